@@ -48,7 +48,10 @@ test('if the first renewal fails, a valid lease is handed out, and a lost one ha
 test('with a TTL below the response time, a grant still resolves, and tryLock times out', async () => {
   using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(1);
-  cluster.fault = () => void clock.advance(10);
+  cluster.fault = () => {
+    clock.advance(10);
+    return undefined;
+  };
   expect((await client.leases.grant({ ttlMs: 5 })).signal.aborted).toBe(true);
   await expect(client.locks.mutex('m').tryLock({ ttlMs: 5 })).rejects.toMatchObject({ code: 'TIMEOUT' });
 });

@@ -4,6 +4,7 @@
  * ```text
  * # A follower acknowledges entries before they are on its disk.
  * # Tests: test/core/raft       (only if the simulator does not run this code)
+ * # Client                      (instead, if the client's partition properties must find it)
  * # Quick                       (only if a run has found it within seconds; CI samples these)
  * --- src/core/raft/follower.ts
  *  a line that stays; needed only if the old text would not be unique without it
@@ -24,6 +25,8 @@ export interface Mutant {
   /** Filters for the test files that must find the bug. Undefined if the simulator must find it. */
   readonly tests: readonly string[] | undefined;
   readonly isQuick: boolean;
+  /** Whether it counts for the score of the client's partition properties, which alone search for it. */
+  readonly isForClient?: boolean;
   readonly replacements: readonly Replacement[];
 }
 
@@ -55,6 +58,7 @@ export function readMutant(root: string, name: string): Mutant {
     name,
     description: /^# (.*)/.exec(head)?.[1] ?? '',
     tests: /^# Tests: (.+)$/m.exec(head)?.[1]?.split(' '),
+    isForClient: /^# Client$/m.test(head),
     isQuick: /^# Quick$/m.test(head),
     replacements,
   };

@@ -10,6 +10,7 @@
  * `--sample N` runs N mutants that are marked as quick. The commit hash chooses them, so CI covers all of them over time.
  *
  * `--by partitions` runs only the partition properties, with `CASES` cases, and fails if they find too few mutants.
+ * `--by client` does that for the mutants that are marked `# Client`. With `THOROUGH=1`, it must find them all.
  */
 
 import { execFileSync, spawn } from 'node:child_process';
@@ -20,6 +21,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { scriptFlags } from '../../../bench/script-flags.ts';
+import { IS_THOROUGH } from '../../support/cases.ts';
 import { copyBuild, applyMutant } from './apply-mutant.ts';
 import { mutantNames, readMutant } from './mutant.ts';
 import { nodesFor, scoredMutants, seekInBuild, seekMutant } from './partition-score.ts';
@@ -50,11 +52,18 @@ const flags = scriptFlags('stress -- mutants', {
 const passes = new Map<string, Promise<boolean>>();
 
 if (flags.by === undefined) await main();
-else if (flags.by === 'partitions' && flags.sample === undefined) await scorePartitions();
-else throw new Error('--by takes only the value partitions, and excludes --sample');
+else if (flags.sample !== undefined) throw new Error('--by excludes --sample');
+else if (flags.by === 'partitions') await scorePartitions(scoredMutants(ROOT), PARTITION_SCORE_MIN);
+else if (flags.by === 'client')
+  await scorePartitions(mutantNames(ROOT).filter(isForClient), IS_THOROUGH ? 1 : PARTITION_SCORE_MIN);
+else throw new Error('--by takes the value partitions or client');
 
-async function scorePartitions(): Promise<void> {
-  const names = flags.only?.split(',') ?? scoredMutants(ROOT);
+function isForClient(name: string): boolean {
+  return nodesFor(ROOT, name) === 'virtual';
+}
+
+async function scorePartitions(scored: readonly string[], scoreMin: number): Promise<void> {
+  const names = flags.only?.split(',') ?? scored;
   const survivors: string[] = [];
   await inParallel(names, async (name) => {
     const { cases, violation } = await seekMutant(ROOT, name, flags.seed);
@@ -69,12 +78,16 @@ async function scorePartitions(): Promise<void> {
   const found = names.length - survivors.length;
   console.info(`${found} of ${names.length} mutants found`);
   if (survivors.length > 0) console.info(`not found: ${survivors.join(', ')}`);
-  if (found < PARTITION_SCORE_MIN * names.length) process.exitCode = 1;
+  if (found < scoreMin * names.length) process.exitCode = 1;
 }
 
 async function main(): Promise<void> {
   const names =
-    flags.only?.split(',') ?? (flags.sample === undefined ? mutantNames(ROOT) : sample(Number(flags.sample)));
+    flags.only?.split(',') ??
+    (flags.sample === undefined
+      ? mutantNames(ROOT).filter((name) => !isForClient(name))
+      : sample(Number(flags.sample)));
+  if (names.some(isForClient)) throw new Error('a mutant that is marked # Client needs --by client');
   const verdicts = new Map<string, MutantResult>();
   for (const budget of flags.budgets.split(',').map(Number)) {
     await inParallel(
