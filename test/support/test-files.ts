@@ -9,12 +9,12 @@ export const CLUSTERS: readonly string[] = ['test/core/replica/**/*.test.ts', 't
 /** The tests of `IO` that `npm test` runs: each main guarantee and feature once. `npm run test:io` runs the others. */
 export const SMOKE: readonly string[] = [
   'test/core/raft/random-members.io.test.ts',
+  'test/system/partitions/shipped-client.io.test.ts',
   'test/system/processes/features.io.test.ts',
   'test/system/processes/leader-lost.io.test.ts',
   'test/system/processes/restart.io.test.ts',
   'test/testing/simulation/run.io.test.ts',
   'test/testing/simulation/schedule.io.test.ts',
-  'test/testing/simulation/seeds-*.io.test.ts',
 ];
 
 /** Run by `npm run test:long`, unless they are in a group below: they take half a minute or more. */
@@ -208,6 +208,7 @@ export const SAMPLES: readonly string[] = ['test/system/manual/samples.io.test.t
 
 /** Files that take about a minute or more, and therefore start first. */
 export const LONGEST: readonly string[] = [
+  'test/system/partitions/shipped-client.io.test.ts',
   'test/apps/alerts/service-faults.long.test.ts',
   'test/cli/commands/apps/run-instances.long.test.ts',
   'test/system/package/fresh-project.test.ts',
