@@ -82,3 +82,11 @@ test('calls behind a watch keep their order, and need no more of the queue than 
   await Promise.all(Array.from({ length: 20 }, (_, at) => client.kv.put('a', String(at))));
   expect((await clientOf(cluster.endpoints).kv.get('a'))?.text()).toBe('19');
 });
+
+test("a heartbeat does not pass its instance's status at the barrier", async () => {
+  const { registry } = (await setUp(1)).client;
+  await registry.registerOnce({ service: 'api', id: 'a', address: '10.0.0.1', port: 80, ttlMs: 600_000 });
+  await using _ = registry.watch();
+  await Promise.all([registry.heartbeat('api', 'a', { status: 'critical' }), registry.heartbeat('api', 'a')]);
+  expect(await registry.lookup('api')).toMatchObject([{ status: 'passing' }]);
+});

@@ -2,7 +2,7 @@ import type { StoreError } from '../../lib/base/errors.ts';
 import type { Queue } from '../../lib/base/queue.ts';
 import type { ClientSettings } from '../options.ts';
 import { tooBusyError } from './call-outcome.ts';
-import { type Call, isRenewal, isSheddable, LazyBody } from './call.ts';
+import { type Call, isRenewal, isSheddable, LazyBody, type NewCall } from './call.ts';
 
 /** Number of calls that a client may have in flight until the node reports its own limit. */
 const NODE_IN_FLIGHT_MAX = 1_024;
@@ -11,6 +11,15 @@ const OVERLOAD_WAIT_MS = 500;
 /** The default of `queueBytesMax`, which applies only in an overload. */
 const OVERLOAD_BYTES_MAX = 64 * 1_024 * 1_024;
 const SCALAR_BYTES = 8;
+
+interface Overload {
+  /** The longest timeout that has run out. Calls with a longer one are not shed. */
+  timeoutMs: number;
+  /** The same for `AbortSignal.timeout`, which concerns all calls with a signal; 0 if none has run out. */
+  signalMs: number;
+  /** When a call last ran out of time, or was shed. */
+  lastMs: number;
+}
 
 /**
  * Client-side admission control and load shedding, like CoDel. It predicts nothing, since the first seconds of an overload
@@ -25,9 +34,9 @@ export class Admission {
   /** The in-flight limit that the node last reported. */
   #nodeMax = NODE_IN_FLIGHT_MAX;
   #leaderSinceMs = Infinity;
-  /** The longest timeout that has run out in this overload, which does not affect calls with a longer one. */
-  #expiredTimeoutMs = -Infinity;
-  #overloadEndsMs = 0;
+  #overload: Overload | undefined;
+  /** Calls that were made but not served: the open ones, and all that were shed from the queue. */
+  #backlog = 0;
   /** Size of the unsent calls to which a limit in bytes applies. Others are not measured. */
   #queuedBytes = 0;
 
@@ -47,7 +56,7 @@ export class Admission {
   /** Discards what is known about the previous node, after the client has switched nodes or disconnected. */
   onNodeChanged(): void {
     this.#leaderSinceMs = Infinity;
-    this.#expiredTimeoutMs = -Infinity;
+    this.#overload = undefined;
     this.#nodeMax = NODE_IN_FLIGHT_MAX;
   }
 
@@ -56,7 +65,9 @@ export class Admission {
     nowMs: number,
   ): void {
     this.#leaderSinceMs = hasLeader ? Math.min(this.#leaderSinceMs, nowMs) : Infinity;
-    if (!hasLeader || isIdle || nowMs > this.#overloadEndsMs) this.#expiredTimeoutMs = -Infinity;
+    if (this.#overload === undefined) return;
+    const { timeoutMs, signalMs, lastMs } = this.#overload;
+    if (!hasLeader || isIdle || nowMs - lastMs > Math.max(timeoutMs, signalMs)) this.#overload = undefined;
   }
 
   /** Returns the error for a new call if `queueMax` calls are waiting. */
@@ -67,65 +78,90 @@ export class Admission {
   }
 
   /** Returns the error for a new call if `queueBytesMax` bytes are waiting. */
-  refuseByBytes(timeoutMs: number, nowMs: number): StoreError | undefined {
-    const bytesMax = this.#bytesMax(timeoutMs);
+  refuseByBytes(call: NewCall, nowMs: number): StoreError | undefined {
+    const bytesMax = this.#bytesMax(call);
     if (this.#queuedBytes < bytesMax) return undefined;
     return this.#shed(`${bytesMax} bytes are already waiting (queueBytesMax)`, nowMs);
   }
 
   /** Returns the error for the next call of a queue, if it has waited too long. */
   refuseByWait(call: Call, queue: Queue<Call>, nowMs: number): StoreError | undefined {
-    const { startMs, timeoutMs } = call;
     const { queueTimeoutMs = Infinity } = this.#settings;
-    const waitedMs = nowMs - startMs;
-    const isOverload = timeoutMs <= this.#expiredTimeoutMs && waitedMs > overloadWaitMs(call);
+    const waitedMs = nowMs - call.startMs;
+    const isOverload = this.#hasWaitedTooLong(call, waitedMs);
     if (!isOverload && waitedMs <= queueTimeoutMs) return undefined;
     // A retry is always sent: it may reveal its outcome, and its caller needs the true error.
-    if (call.request !== 0 || startMs < this.#leaderSinceMs || !isSheddable(call)) return undefined;
-    // Without a window of newer calls, this is the rest of a burst, and refusing it would serve no other call.
-    const newerMs = queue.at(-this.inFlightMax)?.startMs ?? startMs;
-    if (!isOverload && newerMs - startMs <= queueTimeoutMs) return undefined;
-    const option = isOverload ? 'timeoutMs' : 'queueTimeoutMs';
-    return this.#shed(
-      `the call was queued for ${Math.round(waitedMs)} ms: start fewer at once, or raise ${option}`,
-      nowMs,
-    );
+    if (call.request !== 0 || call.startMs < this.#leaderSinceMs) return undefined;
+    if (!isSheddable(call) || isRenewal(call)) return undefined;
+    if (!isOverload && !this.#hasGrownSince(call.startMs + queueTimeoutMs, queue)) return undefined;
+    this.#backlog++;
+    const advice = `start fewer at once, or raise ${isOverload ? 'the timeout' : 'queueTimeoutMs'}`;
+    return this.#shed(`the call was queued for ${Math.round(waitedMs)} ms: ${advice}`, nowMs);
   }
 
   onQueued(call: Call): void {
-    if (this.#bytesMax(call.timeoutMs) === Infinity || isRenewal(call)) return;
+    call.backlog = ++this.#backlog;
+    if (this.#bytesMax(call) === Infinity || isRenewal(call)) return;
     call.queuedBytes = approximateBytes(call.body);
     this.#queuedBytes += call.queuedBytes;
   }
 
-  /** Called when a call is sent, and when it ends. */
   onDequeued(call: Call): void {
     this.#queuedBytes -= call.queuedBytes;
     call.queuedBytes = 0;
   }
 
-  /** Calls in flight count too: in an overload, every call is sent just too late, and none expires in the queue. */
-  onTimeout(call: Call, nowMs: number): void {
-    const waitedMs = (call.state === 'sent' ? call.sentMs : nowMs) - call.startMs;
-    if (call.startMs < this.#leaderSinceMs || waitedMs <= overloadWaitMs(call)) return;
-    // Rounding covers the calls that get what is left of the same timeout.
-    this.#expiredTimeoutMs = Math.max(this.#expiredTimeoutMs, Math.ceil(call.timeoutMs));
-    this.#overloadEndsMs = nowMs + this.#expiredTimeoutMs;
+  onEnded(call: Call): void {
+    this.#backlog--;
+    this.onDequeued(call);
   }
 
-  #bytesMax(timeoutMs: number): number {
-    return (
-      this.#settings.queueBytesMax ?? (timeoutMs <= this.#expiredTimeoutMs ? OVERLOAD_BYTES_MAX : Infinity)
-    );
+  /** Calls in flight count too: in an overload, every call is sent just too late, and none expires in the queue. */
+  onTimeout(call: Call, nowMs: number): void {
+    // Rounding covers the calls that get what is left of the same timeout.
+    this.#recordExpiry(call, 'timeoutMs', Math.ceil(call.timeoutMs), nowMs);
+  }
+
+  /** A signal does not reveal its deadline. So only a call in flight counts, lest one hasty call shed an import. */
+  onAbort(call: Call, reason: unknown, nowMs: number): void {
+    if (call.state === 'sent' && (reason as Error | undefined)?.name === 'TimeoutError')
+      this.#recordExpiry(call, 'signalMs', nowMs - call.startMs, nowMs);
+  }
+
+  #recordExpiry(call: Call, limit: 'timeoutMs' | 'signalMs', limitMs: number, nowMs: number): void {
+    const waitedMs = (call.state === 'sent' ? call.sentMs : nowMs) - call.startMs;
+    if (call.startMs < this.#leaderSinceMs || waitedMs <= overloadWaitMs(limitMs)) return;
+    this.#overload ??= { timeoutMs: 0, signalMs: 0, lastMs: nowMs };
+    this.#overload[limit] = Math.max(this.#overload[limit], limitMs);
+    this.#overload.lastMs = nowMs;
+  }
+
+  #hasWaitedTooLong(call: Call, waitedMs: number): boolean {
+    if (this.#overload === undefined) return false;
+    const { timeoutMs, signalMs } = this.#overload;
+    if (call.timeoutMs <= timeoutMs && waitedMs > overloadWaitMs(call.timeoutMs)) return true;
+    return call.unlisten !== undefined && signalMs > 0 && waitedMs > overloadWaitMs(signalMs);
+  }
+
+  /** Whether a window more calls have been made than served since then. That never holds for a burst or a pool. */
+  #hasGrownSince(timeMs: number, queue: Queue<Call>): boolean {
+    const next = queue.firstAfter(({ startMs }) => startMs <= timeMs);
+    return next !== undefined && this.#backlog - next.backlog >= this.inFlightMax;
+  }
+
+  #bytesMax(call: NewCall): number {
+    const isShed =
+      this.#overload !== undefined && call.timeoutMs <= this.#overload.timeoutMs && isSheddable(call);
+    return this.#settings.queueBytesMax ?? (isShed ? OVERLOAD_BYTES_MAX : Infinity);
   }
 
   #shed(message: string, nowMs: number): StoreError {
-    this.#overloadEndsMs = nowMs + this.#expiredTimeoutMs;
+    if (this.#overload !== undefined) this.#overload.lastMs = nowMs;
     return tooBusyError(message, OVERLOAD_WAIT_MS);
   }
 }
 
-function overloadWaitMs({ timeoutMs }: Call): number {
+function overloadWaitMs(timeoutMs: number): number {
   return Math.min(OVERLOAD_WAIT_MS, timeoutMs / 2);
 }
 

@@ -1,3 +1,5 @@
+import { partitionPoint } from './partition-point.ts';
+
 /** A FIFO queue that does not move the remaining items on every removal. */
 export class Queue<T> {
   #items: (T | undefined)[] = [];
@@ -29,6 +31,11 @@ export class Queue<T> {
   /** Returns the item at a position. Negative positions count from the end, as in `Array.at`. */
   at(position: number): T | undefined {
     return this.#items.at(position < 0 ? position : this.#head + position);
+  }
+
+  /** Binary search for the first item that does not satisfy `isBefore`, which no later item may satisfy. */
+  firstAfter(isBefore: (item: T) => boolean): T | undefined {
+    return this.#items[partitionPoint(this.#items, (item) => item === undefined || isBefore(item))];
   }
 
   shift(): T | undefined {
