@@ -46,7 +46,8 @@ export function sendFailure(
   error: unknown,
   { bug, onBug }: { readonly bug: string; readonly onBug: (error: unknown) => void },
 ): void {
-  if (!(error instanceof Refusal)) onBug(error);
+  // The request's own error means that its caller has disconnected.
+  if (!(error instanceof Refusal) && error !== response.req.errored) onBug(error);
   if (response.headersSent) return void response.destroy();
   const { status, message } = error instanceof Refusal ? error : { status: 500, message: bug };
   if (status === 401) response.setHeader('www-authenticate', 'Basic realm="Kvorum", charset="UTF-8"');

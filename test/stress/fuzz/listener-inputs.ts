@@ -29,7 +29,7 @@ const PATHS: Partial<Record<PortName, readonly string[]>> = {
   api: ['/v1/keys/a', '/v1/keys?prefix='],
   shop: ['/v1/products?limit=', '/v1/sessions'],
 };
-const METHODS = ['GET', 'GET', 'GET', 'POST', 'POST', 'HEAD', 'OPTIONS', 'DELETE', 'CONNECT'];
+const METHODS = ['GET', 'GET', 'GET', 'POST', 'POST', 'PUT', 'HEAD', 'OPTIONS', 'DELETE', 'CONNECT'];
 const HEADERS = [
   ...'host authorization cookie origin expect upgrade accept accept-encoding content-type content-encoding traceparent'.split(
     ' ',
@@ -82,6 +82,7 @@ const CLIENT_HELLO = Buffer.from(
 /** Returns the bytes for one connection. */
 export function hostileStream(port: PortName, random: SeededRandom): Uint8Array {
   const bytes = Uint8Array.from(wellFormedStream(port, random));
+  if (random.chance(0.1)) return bytes.subarray(0, -1);
   return random.chance(0.4) ? damage(bytes, random) : bytes;
 }
 
@@ -111,7 +112,7 @@ function wellFormedStream(port: PortName, random: SeededRandom): Uint8Array {
   const known = random.pick(random.chance(0.5) ? COMMON_PATHS : (PATHS[port] ?? COMMON_PATHS));
   const path = random.chance(0.3) ? `${known}${random.pick(VALUES).slice(0, 60)}` : known;
   const method = random.pick(METHODS);
-  const body = method === 'POST' ? random.pick(BODIES) : '';
+  const body = method.startsWith('P') ? random.pick(BODIES) : '';
   if (['gateway', 'etcd', 'http2'].includes(port) && random.chance(0.5))
     return http2Request(method, path, extra, body);
   const request = http1Request(method, path, random.chance(0.15) ? [...UPGRADE, ...extra] : extra, body);

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../../cli/run-cli.ts';
@@ -13,6 +15,7 @@ import { fuzz } from '../../stress/fuzz/fuzz.ts';
 import { listenerTarget } from '../../stress/fuzz/listener-target.ts';
 import { type PortName, Servers, TLS_PORTS } from '../../stress/fuzz/servers.ts';
 import { cases } from '../../support/cases.ts';
+import { probe } from '../../support/probe.ts';
 
 const servers = new Servers();
 beforeAll(() => servers.start());
@@ -102,6 +105,17 @@ test('any certificate gets the same verdict from every TLS port, and different h
       [{ ...plain, names: [['other', 'b']] }, 'root'],
     ],
   });
+});
+
+test('an upload that its caller abandons is not logged as a bug', async () => {
+  const socket = connect(servers.port('consul'), '127.0.0.1');
+  socket.write(
+    'PUT /v1/kv/a HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-length: 2\r\nexpect: 100-continue\r\n\r\n',
+  );
+  await once(socket, 'data');
+  await once(socket.end('a'), 'close');
+  expect((await probe(`http://${servers.address('consul')}/v1/kv/public/a`)).status).toBe(404);
+  servers.check();
 });
 
 test('no hostile connection ends a server, or makes it log an exception', async () => {
