@@ -104,17 +104,18 @@ export class LocksClient {
   /** Forcibly releases a lock from all of its holders, whose signals are then aborted. Resolves to the number of holders. */
   async break(name: Bytes, options: CallOptions = {}): Promise<number> {
     const key = toBinary(name);
+    const call = timeLeft(options);
     let broken = 0;
     // Loops because each response lists only some holders. Stops after the original number of holders, so that clients
     // that acquire the lock meanwhile keep it.
     for (let held = Infinity; broken < held;) {
-      const { result } = await this.#machine.query({ kind: 'read', name: key }, options);
+      const { result } = await this.#machine.query({ kind: 'read', name: key }, call());
       const { lock } = expectKind(result, 'read');
       if (lock === undefined) break;
       if (held === Infinity) ({ held } = lock);
       const holders = lock.holders.slice(0, held - broken);
       await Promise.all(
-        holders.map(({ token }) => this.#machine.command({ kind: 'break', name: key, token }, options)),
+        holders.map(({ token }) => this.#machine.command({ kind: 'break', name: key, token }, call())),
       );
       broken += holders.length;
     }

@@ -34,6 +34,27 @@ export const STORED_FAILURES: Readonly<Record<string, Plan>> = {
     app: 0,
     act: { kind: 'lease', ttlMs: 10_000 },
   }),
+  'a report that registers again exceeds its deadline': {
+    ...planOf(
+      {
+        afterMs: 5_000,
+        app: 2,
+        act: { kind: 'register', ttlMs: 2_000, holdMs: 500, next: 'drain', timeoutMs: 5_000 },
+      },
+      { afterMs: 4, app: 2, act: { ...CUT_OFF, direction: 'in', forMs: 3_000 } },
+      { afterMs: 1, app: 2, act: { kind: 'transact', key: 2, timeoutMs: 5_000 } },
+      {
+        afterMs: 2_000,
+        app: 0,
+        act: { ...CUT_OFF, sides: 'node | peers', how: 'delay', direction: 'out', forMs: 4_000 },
+      },
+      { afterMs: 2_230, app: 2, act: { ...CUT_OFF, how: 'reset', direction: 'in', forMs: 4_000 } },
+    ),
+    seed: 1_324_621_734,
+    nodes: 5,
+    latencyMs: 0.2,
+    apps: [{}, {}, {}],
+  },
 };
 
 function planOf(...steps: readonly Step[]): Plan {
