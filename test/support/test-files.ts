@@ -208,6 +208,7 @@ export const SAMPLES: readonly string[] = ['test/system/manual/samples.io.test.t
 
 /** Files that take about a minute or more, and therefore start first. */
 export const LONGEST: readonly string[] = [
+  'test/system/processes/features.io.test.ts',
   'test/system/partitions/shipped-client.io.test.ts',
   'test/apps/alerts/service-faults.long.test.ts',
   'test/cli/commands/apps/run-instances.long.test.ts',
