@@ -19,6 +19,8 @@ const unknowns = (outcomes: readonly Outcome[]) => outcomes.filter(({ isUnknown 
 const longestMs = (outcomes: readonly Outcome[]) =>
   Math.max(...outcomes.map(({ startMs, endMs }) => endMs - startMs));
 
+const refusals = (outcomes: readonly Outcome[]) => outcomes.filter(({ code }) => code === 'TOO_BUSY').length;
+
 test('a burst may use its whole timeout, and a longer one has at most a window of unknown outcomes', async () => {
   const burst = { shape: 'burst', count: 600 } as const;
   const { durationMs } = await run([burst]);
@@ -99,8 +101,6 @@ test('an explicit queueBytesMax always applies, and the default only after a tim
     { ...FLOOD, count: 5_000 },
     { ...huge, atMs: 10_000 },
   ]);
-  const refusals = (outcomes: readonly Outcome[]) =>
-    outcomes.filter(({ code }) => code === 'TOO_BUSY').length;
   expect([refusals(byDefault.first), refusals(byDefault.last)]).toEqual([0, 100 - 64]);
 });
 

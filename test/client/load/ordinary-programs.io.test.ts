@@ -48,7 +48,10 @@ test.for(groups)(
       return { ...program, parts: program.parts.map((part) => ({ ...part, timeoutMs })) };
     });
     for (const [at, result] of (await runPrograms(timed)).entries()) {
-      expect([...failuresOf(unlimited[at]!), ...failuresOf(result)], JSON.stringify(timed[at])).toEqual([]);
+      expect(
+        [...failuresOf(unlimited[at]!), ...failuresOf(result)],
+        `program ${JSON.stringify(timed[at])}`,
+      ).toEqual([]);
       expect(result.outcomes.map(({ length }) => length)).toEqual(
         programs[at]!.parts.map(({ count }) => count),
       );

@@ -72,10 +72,12 @@ async function runProgram(program: LoadProgram, cluster: VirtualCluster): Promis
 
 async function runPart({ shape, count, width = 1 }: Part, call: () => Promise<void>): Promise<unknown> {
   let left = count;
-  const start = (most: number, next?: number): Promise<unknown> => {
+  const start = (most: number, afterEach?: number): Promise<unknown> => {
     const length = Math.min(left, most);
     left -= length;
-    return Promise.all(Array.from({ length }, () => call().then(() => next && start(next, next))));
+    return Promise.all(
+      Array.from({ length }, () => call().then(() => afterEach && start(afterEach, afterEach))),
+    );
   };
   if (shape === 'burst') return start(count);
   if (shape !== 'stream') return start(width, shape === 'pool' ? 1 : width);
@@ -113,12 +115,10 @@ async function startJob(
   const job = defineJob('import');
   await client.job(job).send({}, SETUP);
   const running = await new Promise<RunningJob>((resolve) => {
-    client
-      .job(job)
-      .work((_, run) => new Promise<void>((complete) => resolve({ run, complete })), {
-        concurrency: 1,
-        signals: false,
-      });
+    client.job(job).work((_, run) => new Promise<void>((complete) => resolve({ run, complete })), {
+      concurrency: 1,
+      signals: false,
+    });
   });
   connect(endpoints, { onConnection: () => undefined })
     .job(job)

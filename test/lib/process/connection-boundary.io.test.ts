@@ -30,7 +30,7 @@ function bug(): never {
 }
 
 async function expectOneFailure(request: () => Promise<{ readonly status: number }>) {
-  await expect(request()).rejects.toThrow();
+  await expect(request()).rejects.toThrow(/hang up|ECONNRESET|EPIPE|fetch failed/);
   expect((await request()).status).toBe(200);
 }
 

@@ -125,11 +125,11 @@ function http1Request(method: string, path: string, extra: readonly Field[], bod
   return Buffer.from(`${method} ${path} HTTP/1.1\r\n${lines}\r\n${body}`, 'latin1');
 }
 
+const frame = (type: number, flags: number, stream: number, payload: string): string =>
+  String.fromCharCode(0, payload.length >> 8, payload.length & 0xff, type, flags, 0, 0, 0, stream) + payload;
+const literal = (text: string): string => String.fromCharCode(text.length) + text;
+
 function http2Request(method: string, path: string, extra: readonly Field[], body: string): Buffer {
-  const frame = (type: number, flags: number, stream: number, payload: string): string =>
-    String.fromCharCode(0, payload.length >> 8, payload.length & 0xff, type, flags, 0, 0, 0, stream) +
-    payload;
-  const literal = (text: string): string => String.fromCharCode(text.length) + text;
   const fields: readonly Field[] = [
     [':method', method],
     [':scheme', 'https'],

@@ -87,17 +87,18 @@ test('the alert for a dead node lasts until the node responds', async () => {
   expect(stdout).toContain('SUCCESS');
 });
 
+const series = (name: string, instance: string, hours: number) => ({
+  series: `kvorum_gateway_certificate_${name}_seconds{instance="${instance}"}`,
+  values: `${hours * 3_600}x240`,
+});
+const firing = (time: string, instances: readonly string[]) => ({
+  expr: 'count by (instance) (ALERTS{alertname="KvorumCertificateEnds",alertstate="firing"})',
+  eval_time: time,
+  exp_samples: instances.map((instance) => ({ labels: `{instance="${instance}"}`, value: 1 })),
+});
+
 test('the alert for a certificate follows its lifetime, if the gateway reports that', async () => {
   const directory = temporaryDirectory();
-  const series = (name: string, instance: string, hours: number) => ({
-    series: `kvorum_gateway_certificate_${name}_seconds{instance="${instance}"}`,
-    values: `${hours * 3_600}x240`,
-  });
-  const firing = (time: string, instances: readonly string[]) => ({
-    expr: 'count by (instance) (ALERTS{alertname="KvorumCertificateEnds",alertstate="firing"})',
-    eval_time: time,
-    exp_samples: instances.map((instance) => ({ labels: `{instance="${instance}"}`, value: 1 })),
-  });
   const scenario = {
     interval: '1m',
     input_series: [series('start', 'new', 0), series('end', 'new', 4), series('end', 'old', 4)],

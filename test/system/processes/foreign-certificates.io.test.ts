@@ -76,7 +76,7 @@ test('any certificate gets the same verdict from every TLS port, and different h
       servers.check();
       // The gateway needs a name for its service, and the dashboard a password.
       const isServed = isValid && (port !== 'gateway' || holder !== undefined);
-      const refusal = { node: 403, etcd: 0 }[String(port)] ?? 401;
+      const refusal = { node: 403, etcd: 0 }[port as string] ?? 401;
       expect(status, `${port}: ${body}`).toBe(isServed && port !== 'dashboard' ? 200 : refusal);
       if (isServed && port === 'node') expect(JSON.parse(body).user).toBe(users.get(holder) ?? 'anonymous');
       if (isServed && port === 'gateway' && profile.subject.length === 0) {
