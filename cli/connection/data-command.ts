@@ -89,7 +89,7 @@ function defaultTimeoutOption(): Option {
 /** For commands that serve other processes' calls. It sets `queueTimeoutMs` of their clients. */
 export function queueTimeoutOption(): Option {
   const summary = 'how long a request is queued in a lasting overload before it is refused';
-  return timeOption('--queue-timeout <time>', summary, { parse: parseTime, usual: '750ms' });
+  return timeOption('--queue-timeout <time>', summary, { parse: parseTime, usual: '1s' });
 }
 
 interface ClientFlags extends DataFlags {

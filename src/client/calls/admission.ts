@@ -37,6 +37,8 @@ export class Admission {
   #overload: Overload | undefined;
   /** Calls that were made but not served: the open ones, and all that were shed from the queue. */
   #backlog = 0;
+  /** When a queued call was last shed. `queueTimeoutMs` goes on from there, also while no new calls arrive. */
+  #queueShedMs = -Infinity;
   /** Size of the unsent calls to which a limit in bytes applies. Others are not measured. */
   #queuedBytes = 0;
 
@@ -93,7 +95,9 @@ export class Admission {
     // A retry is always sent: it may reveal its outcome, and its caller needs the true error.
     if (call.request !== 0 || call.startMs < this.#leaderSinceMs) return undefined;
     if (!isSheddable(call) || isRenewal(call)) return undefined;
-    if (!isOverload && !this.#hasGrownSince(call.startMs + queueTimeoutMs, queue)) return undefined;
+    const isShedding = isOverload || nowMs - this.#queueShedMs <= queueTimeoutMs;
+    if (!isShedding && !this.#hasGrownSince(call.startMs + queueTimeoutMs, queue)) return undefined;
+    this.#queueShedMs = nowMs;
     this.#backlog++;
     const advice = `start fewer at once, or raise ${isOverload ? 'the timeout' : 'queueTimeoutMs'}`;
     return this.#shed(`the call was queued for ${Math.round(waitedMs)} ms: ${advice}`, nowMs);

@@ -58,7 +58,7 @@ test("one call's short timeout does not shed an import", async () => {
 test('with queueTimeoutMs, a lasting overload is shed before any timeout', async () => {
   const { first } = await run([{ ...FLOOD, count: 4_500 }], { queueTimeoutMs: 750 });
   expect(new Set(first.map(({ code }) => code))).toEqual(new Set(['ok', 'TOO_BUSY']));
-  expect(longestMs(first.filter(({ endMs }) => endMs < 10_000))).toBeLessThan(1_200);
+  expect(longestMs(first)).toBeLessThan(1_200);
 });
 
 test('with queueTimeoutMs, a long burst beside a few other calls is still sent', async () => {
