@@ -102,6 +102,7 @@ export const DAILY: readonly string[] = [
   'test/system/package/from-git.test.ts',
   'test/system/package/from-tarball.test.ts',
   'test/system/package/start-pages.test.ts',
+  'test/system/partitions/client/replay.io.test.ts',
   'test/system/peers/dashboard/data-user.test.ts',
   'test/system/peers/dashboard/picture.test.ts',
   'test/system/peers/dashboard/play.test.ts',
@@ -201,6 +202,7 @@ export const NODES: readonly string[] = [
   'test/service/http-interceptor.io.test.ts',
   'test/service/tls.io.test.ts',
   'test/system/processes/foreign-certificates.io.test.ts',
+  'test/system/partitions/shipped-client.io.test.ts',
 ];
 
 /** Run with the tests of the package, which they install, and by `npm run test:nodes` on the newest Node. */
