@@ -8,8 +8,8 @@ import { type Call, isRenewal, isSheddable, LazyBody, type NewCall } from './cal
 const NODE_IN_FLIGHT_MAX = 1_024;
 /** Time in ms for which a call may be queued in an overload, unless half of its timeout is less. */
 const OVERLOAD_WAIT_MS = 500;
-/** The default of `queueBytesMax`, which applies only in an overload. */
-const OVERLOAD_BYTES_MAX = 64 * 1_024 * 1_024;
+/** The default of `queueBytesMax`, which applies only in an overload. A larger one copies more values that are then shed. */
+const OVERLOAD_BYTES_MAX = 16 * 1_024 * 1_024;
 const SCALAR_BYTES = 8;
 
 interface Overload {
@@ -37,6 +37,7 @@ export class Admission {
   #overload: Overload | undefined;
   /** Calls that were made but not served: the open ones, and all that were shed from the queue. */
   #backlog = 0;
+  #lastSentMs = -Infinity;
   /** When a queued call was last shed. `queueTimeoutMs` goes on from there, also while no new calls arrive. */
   #queueShedMs = -Infinity;
   /** Size of the unsent calls to which a limit in bytes applies. Others are not measured. */
@@ -105,19 +106,22 @@ export class Admission {
 
   onQueued(call: Call): void {
     call.backlog = ++this.#backlog;
+    call.afterSentMs = this.#lastSentMs;
     if (this.#bytesMax(call) === Infinity || isRenewal(call)) return;
     call.queuedBytes = approximateBytes(call.body);
     this.#queuedBytes += call.queuedBytes;
   }
 
-  onDequeued(call: Call): void {
+  onSent(call: Call, nowMs: number): void {
+    call.sentMs = nowMs;
+    this.#lastSentMs = nowMs;
     this.#queuedBytes -= call.queuedBytes;
     call.queuedBytes = 0;
   }
 
   onEnded(call: Call): void {
     this.#backlog--;
-    this.onDequeued(call);
+    this.#queuedBytes -= call.queuedBytes;
   }
 
   /** Calls in flight count too: in an overload, every call is sent just too late, and none expires in the queue. */
@@ -149,7 +153,7 @@ export class Admission {
 
   /** Whether a window more calls have been made than served since then. That never holds for a burst or a pool. */
   #hasGrownSince(timeMs: number, queue: Queue<Call>): boolean {
-    const next = queue.firstAfter(({ startMs }) => startMs <= timeMs);
+    const next = queue.firstAfter(({ afterSentMs }) => afterSentMs <= timeMs);
     return next !== undefined && this.#backlog - next.backlog >= this.inFlightMax;
   }
 

@@ -101,7 +101,7 @@ test('an explicit queueBytesMax always applies, and the default only after a tim
     { ...FLOOD, count: 5_000 },
     { ...huge, atMs: 10_000 },
   ]);
-  expect([refusals(byDefault.first), refusals(byDefault.last)]).toEqual([0, 100 - 64]);
+  expect([refusals(byDefault.first), refusals(byDefault.last)]).toEqual([0, 100 - 16]);
 });
 
 test('a lock and a job are renewed until their release and acknowledgement have left the queue', async () => {
