@@ -28,7 +28,13 @@ import type {
 } from '../../src/wire/client-frames.ts';
 import type { ClientFrame, ServerFrame } from '../../src/wire/frames.ts';
 import { encodeServerFrames } from '../../src/wire/server-codec.ts';
-import { EARLY_DATA_HEADER, LOAD_HEADER, PROTOCOL_HEADER } from '../../src/wire/wire-limits.ts';
+import {
+  ANCESTORS_HEADER,
+  CLUSTER_NUMBER_HEADER,
+  EARLY_DATA_HEADER,
+  LOAD_HEADER,
+  PROTOCOL_HEADER,
+} from '../../src/wire/wire-limits.ts';
 
 /**
  * A fault to inject when a node receives a frame. An error code makes the node respond with that error. Without a
@@ -65,6 +71,9 @@ export class ScriptedCluster {
   readonly nodes: readonly ScriptedNode[];
   #leader: number | undefined = 1;
   clusterId = 'test';
+  /** Nodes of older releases announce neither a number nor ancestors. */
+  clusterNumber: number | undefined;
+  ancestors: readonly number[] | undefined;
   /** Whether the nodes support deadline propagation. Nodes of older releases do not. */
   takesTimeLeft = true;
   /** Whether the nodes handle the frames in an upgrade request. */
@@ -215,6 +224,7 @@ export class ScriptedNode {
   /** Set if the node reports that it is slow. */
   isSlow: true | undefined;
   onConnection: () => void = () => undefined;
+  onHello: (welcome: () => void) => void = (welcome) => welcome();
 
   constructor(cluster: ScriptedCluster, id: number, server: WebSocketServer) {
     this.#cluster = cluster;
@@ -325,7 +335,9 @@ export class ScriptedNode {
 
   #listen(): void {
     this.#server.on('headers', (headers) => {
-      const { takesTimeLeft, protocol } = this.#cluster;
+      const { takesTimeLeft, protocol, clusterNumber, ancestors } = this.#cluster;
+      if (clusterNumber !== undefined) headers.push(`${CLUSTER_NUMBER_HEADER}: ${clusterNumber}`);
+      if (ancestors !== undefined) headers.push(`${ANCESTORS_HEADER}: ${ancestors.join()}`);
       if (this.#cluster.takesEarlyData) headers.push(`${EARLY_DATA_HEADER}: accepted`);
       if (takesTimeLeft) headers.push(`${LOAD_HEADER}: 1`);
       if (protocol !== undefined) headers.push(`${PROTOCOL_HEADER}: ${protocol}`);
@@ -353,7 +365,7 @@ export class ScriptedNode {
     switch (frame.kind) {
       case 'hello':
         if (this.leader !== this.id) this.#asFollower.add(socket);
-        return this.send(socket, this.#welcome());
+        return this.onHello(() => this.send(socket, this.#welcome()));
       case 'ping':
         return this.send(socket, { kind: 'pong' });
       case 'status-request':

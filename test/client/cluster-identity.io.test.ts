@@ -1,0 +1,111 @@
+/** What a client does with a node, by what the node announces and by where the client finds it. */
+
+import { expect, onTestFinished, test } from 'vitest';
+import type { StoreError } from '../../src/lib/base/errors.ts';
+import { until } from '../support/until.ts';
+import { clientOf } from './fixture.ts';
+import { ScriptedCluster, type ScriptedNode } from './scripted-cluster.ts';
+
+type Identity = Partial<Pick<ScriptedCluster, 'clusterId' | 'clusterNumber' | 'ancestors'>>;
+
+const OWN = { clusterId: 'shop~0000000a', clusterNumber: 7 };
+const FORMING = { ...OWN, clusterNumber: 0 };
+const CHILD = { clusterId: 'shop~0000000b', clusterNumber: 7, ancestors: [0xa] };
+
+/** The client's cluster, and the other node's. */
+const RELATIONS: Record<string, readonly [Identity, Identity]> = {
+  same: [OWN, OWN],
+  'older release': [OWN, { ...OWN, clusterNumber: undefined }],
+  'no number yet': [OWN, FORMING],
+  'own is forming': [FORMING, OWN],
+  'both are forming': [FORMING, FORMING],
+  namesake: [OWN, { ...OWN, clusterNumber: 8 }],
+  child: [OWN, CHILD],
+  'starting child': [OWN, { ...CHILD, clusterNumber: 0 }],
+  sibling: [OWN, { ...CHILD, ancestors: [] }],
+  parent: [OWN, { ...OWN, clusterId: 'shop' }],
+  "namesake's child": [OWN, { ...CHILD, clusterNumber: 8 }],
+  'other name': [OWN, { clusterId: 'other', clusterNumber: 8 }],
+};
+
+/** Except at the start, the other node appears once the client's own node has stopped. */
+const ADDRESSES = ['at the start', 'same endpoint', 'other endpoint', 'learned address'] as const;
+
+test('the outcome of a put for each relation and address', async () => {
+  const rows = [['', ...ADDRESSES]];
+  for (const [name, pair] of Object.entries(RELATIONS))
+    rows.push([name, ...(await Promise.all(ADDRESSES.map((address) => outcomeOf(pair, address))))]);
+  const lines = rows.map((row) => row.map((cell) => cell.padEnd(18)).join(''));
+  expect(`\n${lines.map((line) => line.trimEnd()).join('\n')}\n`).toMatchInlineSnapshot(`
+    "
+                      at the start      same endpoint     other endpoint    learned address
+    same              written           written           written           written
+    older release     written           written           written           written
+    no number yet     written           written           written           waits
+    own is forming    written           written           written           written
+    both are forming  written           written           written           written
+    namesake          written           written           written           waits
+    child             CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  replaced
+    starting child    CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
+    sibling           CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
+    parent            CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
+    namesake's child  CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
+    other name        CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
+    "
+  `);
+});
+
+async function outcomeOf(pair: readonly [Identity, Identity], address: (typeof ADDRESSES)[number]) {
+  const [own, other] = await Promise.all([start(pair[0]), start(pair[1])]);
+  const [first, second] = [own.node(1), other.node(1)];
+  if (address === 'learned address') own.advertised = [second.address, own.node(2).address];
+  if (address === 'at the start') welcomeTogether([first, second]);
+  else await second.stop();
+  const isListed = address === 'at the start' || address === 'other endpoint';
+  const target = address === 'same endpoint' ? first : second;
+  const client = clientOf(isListed ? [first.address, second.address] : [first.address], {
+    backoffMaxMs: 20,
+    onConnection: () => undefined,
+  });
+  if (address !== 'at the start') {
+    await client.ready();
+    await first.stop();
+    Object.assign(own, pair[1]);
+    await target.restart();
+  }
+  let attempts = 0;
+  target.onConnection = () => attempts++;
+  let outcome: string | undefined;
+  let isReplaced = false;
+  void client.replaced.then(() => (isReplaced = true));
+  client.kv.put('a', '1').then(
+    () => (outcome = 'written'),
+    ({ code }: StoreError) => (outcome = code),
+  );
+  await until(
+    'an outcome',
+    () => outcome === 'written' || (address === 'at the start' ? outcome : attempts > 5),
+  );
+  const result = isReplaced ? 'replaced' : (outcome ?? 'waits');
+  await client.close();
+  return result;
+}
+
+/** Starts a cluster whose second member is down. A client of a single node would keep probing its other endpoints. */
+async function start(identity: Identity): Promise<ScriptedCluster> {
+  const cluster = Object.assign(await ScriptedCluster.start(2), identity);
+  onTestFinished(() => cluster.close());
+  await cluster.node(2).stop();
+  return cluster;
+}
+
+/** A new client waits only briefly for its second endpoint, which a slow host could exceed. */
+function welcomeTogether(nodes: readonly ScriptedNode[]): void {
+  const held: (() => void)[] = [];
+  let hellos = 0;
+  for (const node of nodes)
+    node.onHello = (welcome) => {
+      held.push(welcome);
+      if (++hellos >= nodes.length) for (const send of held.splice(0)) send();
+    };
+}
