@@ -1,7 +1,7 @@
 import type { NodeId } from '../lib/base/flavor.ts';
 import type { MemberAddress, NodeStatus } from '../wire/client-frames.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
-import { atAddress } from './connections/endpoint-survey.ts';
+import { atAddress } from './connections/endpoint-addresses.ts';
 import type { CallOptions } from './options.ts';
 
 /** The status of one node, or the error that occurred while fetching it. */

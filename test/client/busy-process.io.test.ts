@@ -9,6 +9,8 @@ test.each([
   ['only after', 'reply'],
 ])('a process that is busy %s it reads a reply keeps its connection', async (_, awaited) => {
   await using cluster = await InProcessCluster.start(1);
+  // A client that connects before the election reports a second event.
+  await cluster.leader();
   const program = `import { connect } from ${JSON.stringify(CLIENT)};
     const client = connect(undefined, { timeoutMs: 60_000, onConnection: ({ kind }) => console.log(kind) });
     const work = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_600);

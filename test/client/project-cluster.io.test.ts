@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { SocketChannel } from '../../src/client/calls/socket-channel.ts';
 import { Client, connect } from '../../src/client/client.ts';
+import { EndpointTable } from '../../src/client/connections/endpoint-table.ts';
 import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import { socketSettings } from '../../src/client/options.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
@@ -66,7 +67,7 @@ test('a client refuses another cluster at the endpoints of `dev`, and warns of o
   const connectIn = (files: LocalFiles): Client => {
     const settings = inProject(files, undefined, () => socketSettings({ onConnection }));
     // The test's node stands in for one at a default port.
-    return new Client({}, new SocketChannel({ ...settings, endpoints: [address] }));
+    return new Client({}, new SocketChannel({ ...settings, table: new EndpointTable([address], new Map()) }));
   };
 
   await using refusing = inProject({ clusterId: 'own', endpoints: address }, undefined, () =>

@@ -11,12 +11,10 @@ const PROBE_MS = 1_000;
 /** Finds the nodes that run an older release, so that an error can name all of them at once. */
 export class OutdatedNodeFinder {
   readonly #settings: ClientSettings;
-  readonly #links: { readonly endpoints: readonly string[] };
   #probing: Promise<readonly StatusProbe[]> | undefined;
 
-  constructor(settings: ClientSettings, links: { readonly endpoints: readonly string[] }) {
+  constructor(settings: ClientSettings) {
     this.#settings = settings;
-    this.#links = links;
   }
 
   /** Returns an error that names all nodes that do not understand the frame, not only the one in the original error. */
@@ -31,7 +29,7 @@ export class OutdatedNodeFinder {
   }
 
   async #probeAll(): Promise<readonly StatusProbe[]> {
-    const probes = this.#links.endpoints.map((endpoint) =>
+    const probes = this.#settings.table.endpoints.map((endpoint) =>
       probeStatus(endpoint, this.#settings, { timeoutMs: PROBE_MS }),
     );
     const answers = await Promise.allSettled(probes);

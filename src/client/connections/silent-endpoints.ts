@@ -1,18 +1,12 @@
 import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import type { ClientSettings } from '../options.ts';
-import { Link } from './link.ts';
+import { areDistinct } from '../target/compare-clusters.ts';
+import { Link, type LinkHandler } from './link.ts';
 
 /** Initial delay before the endpoints are probed again, in ms. It grows exponentially up to the maximum. */
 const BACKOFF_MS_MIN = 2_000;
 const BACKOFF_MS_MAX = 60_000;
-
-export interface SilentEndpointsHandler {
-  /** Returns whether the client's cluster has only one member, as after a restore or recovery. */
-  isAlone(): boolean;
-  /** A node of a different cluster has responded. */
-  onOtherCluster(): void;
-}
 
 /**
  * Keeps probing the endpoints that did not respond when the client determined its cluster. This detects a backup
@@ -21,23 +15,16 @@ export interface SilentEndpointsHandler {
  */
 export class SilentEndpoints {
   readonly #left: Set<string>;
-  readonly #clusterId: string;
   readonly #settings: ClientSettings;
-  readonly #handler: SilentEndpointsHandler;
+  readonly #onOtherCluster: () => void;
   readonly #links = new Set<Link>();
   readonly #backoff = new Backoff(BACKOFF_MS_MIN, BACKOFF_MS_MAX);
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(
-    endpoints: readonly string[],
-    clusterId: string,
-    settings: ClientSettings,
-    handler: SilentEndpointsHandler,
-  ) {
+  constructor(endpoints: readonly string[], settings: ClientSettings, onOtherCluster: () => void) {
     this.#left = new Set(endpoints);
-    this.#clusterId = clusterId;
     this.#settings = settings;
-    this.#handler = handler;
+    this.#onOtherCluster = onOtherCluster;
     this.#scheduleProbes();
   }
 
@@ -47,8 +34,12 @@ export class SilentEndpoints {
     await Promise.all(Array.from(this.#links, (link) => link.close()));
   }
 
+  get #isAlone(): boolean {
+    return this.#settings.table.members.size === 1;
+  }
+
   #scheduleProbes(): void {
-    if (this.#left.size === 0 || !this.#handler.isAlone()) return;
+    if (this.#left.size === 0 || !this.#isAlone) return;
     this.#timer = setTimeout(() => {
       for (const endpoint of this.#left) this.#probe(endpoint);
     }, this.#backoff.nextMs());
@@ -60,18 +51,20 @@ export class SilentEndpoints {
       this.#links.delete(link);
       if (this.#links.size === 0) this.#scheduleProbes();
     };
-    const link = new Link(endpoint, this.#settings, {
+    const handler: LinkHandler = {
       onWelcome: (answered, { clusterId }) => {
         void answered.close();
         this.#left.delete(endpoint);
         done(answered);
-        if (clusterId !== this.#clusterId && this.#handler.isAlone()) this.#handler.onOtherCluster();
+        if (this.#isAlone && areDistinct(this.#settings.table.own ?? {}, { clusterId }))
+          this.#onOtherCluster();
       },
       onFrames: () => undefined,
       onDrain: () => undefined,
       onRefused: () => undefined,
       onDown: done,
-    });
+    };
+    const link = new Link(endpoint, this.#settings, handler, { purpose: 'survey' });
     link.unref();
     this.#links.add(link);
   }

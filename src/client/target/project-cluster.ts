@@ -4,8 +4,8 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { type DirectoryIdentity, isCopyOf } from '../../lib/files/directory-identity.ts';
 import { isKnownDead, type ProcessIdentity, stateOf } from '../../lib/platform/process-identity.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
-import { clusterName } from '../../lib/text/cluster-name.ts';
 import { DEFAULT_DIRECTORY } from '../default-endpoints.ts';
+import { compareClusters } from './compare-clusters.ts';
 
 /** File in a local cluster's directory that holds its endpoints, from the start of `kvorum dev` until the cluster stops. */
 export const ENDPOINTS_FILE = 'endpoints';
@@ -122,7 +122,7 @@ export function checkProjectNode(
   const { directory } = project;
   // A recovered or restored cluster keeps its name.
   const isSame = (own: string | undefined): boolean =>
-    own !== undefined && clusterName(own) === clusterName(clusterId);
+    own !== undefined && compareClusters({ clusterId: own }, { clusterId }) !== 'other';
   // The user may have deleted the directory and started afresh.
   if (
     project.clusterId === undefined ||

@@ -16,6 +16,7 @@ export type ErrorReason =
   | 'no-number' // the value of a counter is not an integer
   | 'provisional-denial' // a node refuses credentials by its own state, which it could not confirm with a quorum
   | 'no-status' // no node has reported its status
+  | `${'unknown' | 'recreated' | 'recovered' | 'related' | 'other'}-cluster` // the verdict of `compareClusters`
   | 'other-project'; // something other than the project's cluster has its port
 
 export const UNAUTHENTICATED = 'this cluster requires authentication';

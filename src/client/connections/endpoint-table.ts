@@ -1,0 +1,182 @@
+import { StoreError } from '../../lib/base/errors.ts';
+import type { NodeId } from '../../lib/base/flavor.ts';
+import type { MemberAddress } from '../../wire/client-frames.ts';
+import { type AnnouncedCluster, type ClusterVerdict, compareClusters } from '../target/compare-clusters.ts';
+
+/** Maximum number of former members' addresses that a client still tries. */
+const FORMER_ADDRESSES_MAX = 16;
+
+/**
+ * What a link is for. Only `calls` are bound to the client's own cluster. A `survey` finds out the cluster of the
+ * configured endpoints, and `status` also accepts a node that does not know its cluster's number yet.
+ */
+export type LinkPurpose = 'calls' | 'survey' | 'status';
+
+/** Addresses that a login or another client has learned, each with the cluster that must respond there. */
+export type InheritedAddresses = ReadonlyMap<string, AnnouncedCluster>;
+
+interface Endpoint {
+  /**
+   * A `member` was reported by the client's own cluster, and a `probe` by any node that was asked for its status. All
+   * but the `configured` ones are learned: behind a published port or a tunnel, they may lead to any other cluster.
+   */
+  source: 'configured' | 'member' | 'probe' | 'inherited';
+  /** The cluster that has reported a `probe` or an `inherited` address. */
+  reporter?: AnnouncedCluster | undefined;
+  /** What the client's cluster last announced here; undefined if it has never responded here. */
+  seen?: AnnouncedCluster;
+}
+
+/** A node that has completed a handshake. */
+interface RespondingNode extends AnnouncedCluster {
+  readonly endpoint: string;
+  readonly nodeId: NodeId | undefined;
+  readonly isRelayed: boolean;
+}
+
+/** Every address that a client knows, and which cluster it accepts there. All connections of a client share it. */
+export class EndpointTable {
+  /** The endpoint at which the cluster has last responded is the last of those with `seen`. */
+  readonly #endpoints = new Map<string, Endpoint>();
+  /** The configured and the inherited addresses. */
+  readonly initial: readonly string[];
+  /** The cluster that serves the client's calls; undefined until one has responded. */
+  own: AnnouncedCluster | undefined;
+  /** Addresses of its nodes by id, as a node last reported them. */
+  members: ReadonlyMap<NodeId, string> = new Map();
+
+  constructor(initial: readonly string[], inherited: InheritedAddresses) {
+    this.initial = initial;
+    for (const address of initial) {
+      const reporter = inherited.get(address);
+      this.#endpoints.set(address, { source: reporter ? 'inherited' : 'configured', reporter });
+    }
+  }
+
+  /** Addresses of the members, plus the initial ones. The nodes at any of them may have been replaced. */
+  get endpoints(): readonly string[] {
+    return [...new Set([...this.members.values(), ...this.initial])];
+  }
+
+  /** The learned ones among `endpoints`, for another client. */
+  get learned(): InheritedAddresses {
+    return new Map(
+      this.endpoints.flatMap((address) => {
+        const reporter = this.reporterOf(address);
+        return reporter === undefined ? [] : [[address, reporter]];
+      }),
+    );
+  }
+
+  /**
+   * All addresses to try, in order. A node that has just started may report outdated member addresses, so those at which
+   * the cluster responded earlier are the fallback.
+   */
+  get candidates(): readonly string[] {
+    const served = [...this.#endpoints.keys()].filter((address) => this.hasServed(address));
+    return [...new Set([...this.endpoints, ...served.toReversed().slice(0, FORMER_ADDRESSES_MAX)])];
+  }
+
+  /**
+   * Returns one address for each node other than the link's. If the link does not use a member's address, these are the
+   * configured endpoints, since only those reach nodes behind mapped ports.
+   */
+  besides({ nodeId, endpoint, isRelayed }: RespondingNode): readonly string[] {
+    const isOther = (address: string): boolean =>
+      address !== this.members.get(nodeId ?? 0) && (isRelayed || address !== endpoint);
+    const initial = this.isMember(endpoint) ? [] : this.initial.filter(isOther);
+    return initial.length > 0 ? initial : [...this.members.values()].filter(isOther);
+  }
+
+  isMember(address: string): boolean {
+    return [...this.members.values()].includes(address);
+  }
+
+  hasServed(address: string): boolean {
+    return this.#endpoints.get(address)?.seen !== undefined;
+  }
+
+  /**
+   * Whether an address is a current member's, or an initial one at which the cluster has responded. A former member's
+   * address does not count, since any other process may now use it.
+   */
+  belongsToCluster(address: string): boolean {
+    return this.isMember(address) || (this.hasServed(address) && this.initial.includes(address));
+  }
+
+  /** Returns the cluster that must respond at an address; undefined unless the address was learned. */
+  reporterOf(address: string): AnnouncedCluster | undefined {
+    const endpoint = this.#endpoints.get(address);
+    return endpoint?.source === 'member' ? this.own : endpoint?.reporter;
+  }
+
+  /** Returns why the client must not use the node at an address. The error's `reason` is the verdict. */
+  check(address: string, seen: AnnouncedCluster, purpose: LinkPurpose): StoreError | undefined {
+    const learned = compareClusters(this.reporterOf(address) ?? {}, seen);
+    if (learned === 'unknown' && purpose === 'status') return undefined;
+    if (learned !== 'same') return unreachableCluster(learned);
+    const verdict = purpose === 'calls' ? compareClusters(this.own ?? {}, seen) : 'same';
+    if (verdict === 'same' || verdict === 'unknown' || verdict === 'recreated') return undefined;
+    const message = `the node belongs to cluster ${seen.clusterId}, not ${this.own?.clusterId}`;
+    return new StoreError('CLUSTER_MISMATCH', message, { reason: `${verdict}-cluster` });
+  }
+
+  /** Records that the client's cluster has responded. The first response decides which cluster that is. */
+  recordResponse(node: RespondingNode): void {
+    const endpoint = this.#endpointAt(node.endpoint);
+    this.own = updateIdentity(this.own, node);
+    endpoint.seen = updateIdentity(endpoint.seen, node);
+    this.#endpoints.delete(node.endpoint);
+    this.#endpoints.set(node.endpoint, endpoint);
+  }
+
+  /** Replaces the members by those that the client's cluster has reported. */
+  setMembers(members: readonly MemberAddress[]): void {
+    this.members = new Map(members.map(({ id, address }) => [id, address]));
+    this.learn(members);
+  }
+
+  /** Records addresses that the client's cluster has reported. */
+  learn(members: readonly MemberAddress[]): void {
+    for (const { address } of members) {
+      const endpoint = this.#endpointAt(address);
+      if (endpoint.source !== 'configured') endpoint.source = 'member';
+    }
+  }
+
+  /** Records the addresses that a status probe has found. */
+  learnFromProbe(node: AnnouncedCluster, addresses: readonly string[]): void {
+    for (const address of addresses) {
+      const endpoint = this.#endpointAt(address);
+      if (endpoint.source !== 'configured') endpoint.reporter = updateIdentity(endpoint.reporter, node);
+    }
+  }
+
+  #endpointAt(address: string): Endpoint {
+    const endpoint = this.#endpoints.get(address) ?? { source: 'probe' };
+    this.#endpoints.set(address, endpoint);
+    return endpoint;
+  }
+}
+
+/** Creates the error for an address that counts as unreachable, because of the cluster that responds there. */
+export function unreachableCluster(verdict: Exclude<ClusterVerdict, 'same'>): StoreError {
+  const message =
+    verdict === 'unknown'
+      ? 'the node has not loaded the identity of its cluster yet'
+      : 'from here, this address leads to another cluster';
+  return new StoreError('UNREACHABLE', message, { reason: `${verdict}-cluster` });
+}
+
+/** Whether a link has failed because another cluster responds at its address. */
+export function isOtherCluster({ reason }: StoreError): boolean {
+  return reason !== 'unknown-cluster' && reason?.endsWith('-cluster') === true;
+}
+
+/** Keeps a known number, since a node that has just restarted announces 0. */
+function updateIdentity(
+  known: AnnouncedCluster | undefined,
+  { clusterId, clusterNumber }: AnnouncedCluster,
+): AnnouncedCluster {
+  return known && known.clusterId === clusterId && !clusterNumber ? known : { clusterId, clusterNumber };
+}
