@@ -41,14 +41,14 @@ test('the outcome of a put for each relation and address', async () => {
                       at the start      same endpoint     other endpoint    learned address
     same              written           written           written           written
     older release     written           written           written           written
-    no number yet     written           written           written           waits
-    own is forming    written           written           written           written
+    no number yet     written           waits             waits             waits
+    own is forming    written           written           written           waits
     both are forming  written           written           written           written
-    namesake          written           written           written           waits
-    child             CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  replaced
+    namesake          CLUSTER_MISMATCH  written           waits             waits
+    child             CLUSTER_MISMATCH  replaced          replaced          replaced
     starting child    CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
-    sibling           CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
-    parent            CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
+    sibling           CLUSTER_MISMATCH  replaced          replaced          waits
+    parent            CLUSTER_MISMATCH  replaced          replaced          waits
     namesake's child  CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
     other name        CLUSTER_MISMATCH  replaced          CLUSTER_MISMATCH  waits
     "

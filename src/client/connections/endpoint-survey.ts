@@ -13,9 +13,12 @@ export const ONE_CLUSTER_ADVICE: string =
 
 /** Returns an error that names each endpoint's cluster, if the endpoints belong to several clusters. */
 export function findConflict(links: readonly Link[]): StoreError | undefined {
-  if (!links.some(({ clusterId }) => links.some((other) => areDistinct({ clusterId }, other))))
-    return undefined;
-  const clusters = links.map((link) => `${nameOf(link)} to ${link.clusterId}`);
+  if (!links.some((one) => links.some((other) => areDistinct(one, other)))) return undefined;
+  const hasOneId = new Set(links.map(({ clusterId }) => clusterId)).size === 1;
+  const clusters = links.map(
+    (link) =>
+      `${nameOf(link)} to ${link.clusterId}${hasOneId ? ` with number ${link.clusterNumber ?? 0}` : ''}`,
+  );
   const message = `the endpoints belong to different clusters: ${clusters.join(', ')}`;
   return new StoreError('CLUSTER_MISMATCH', message, { outcome: 'not-applied', advice: ONE_CLUSTER_ADVICE });
 }
@@ -38,9 +41,10 @@ export function findUnsurveyed(links: readonly Link[], endpoints: readonly strin
   );
 }
 
-/** Sorts the links in the order in which the client accepts them: the leader's first. */
+/** Sorts the links in the order in which the client accepts them: those with a number first, led by the leader's. */
 export function sortByPreference(links: readonly Link[]): readonly Link[] {
-  const rank = ({ cluster, nodeId }: Link): number => Number(cluster.leader === nodeId);
+  const rank = ({ clusterNumber, cluster, nodeId }: Link): number =>
+    (clusterNumber === 0 ? 0 : 2) + Number(cluster.leader === nodeId);
   return links.toSorted((one, other) => rank(other) - rank(one));
 }
 

@@ -2,15 +2,17 @@ import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { MemberAddress } from '../../wire/client-frames.ts';
 import { type AnnouncedCluster, type ClusterVerdict, compareClusters } from '../target/compare-clusters.ts';
+import { isRefusal } from './refused-client.ts';
 
 /** Maximum number of former members' addresses that a client still tries. */
 const FORMER_ADDRESSES_MAX = 16;
 
-/**
- * What a link is for. Only `calls` are bound to the client's own cluster. A `survey` finds out the cluster of the
- * configured endpoints, and `status` also accepts a node that does not know its cluster's number yet.
- */
-export type LinkPurpose = 'calls' | 'survey' | 'status';
+/** What a link is for. Each purpose accepts more nodes than the one before it. */
+export type LinkPurpose =
+  | 'calls' // only the client's own cluster
+  | 'search' // also a node without a number yet, at a configured endpoint where that cluster was
+  | 'survey' // any cluster at a configured endpoint
+  | 'status'; // also a node at a learned address whose number cannot be compared yet
 
 /** Addresses that a login or another client has learned, each with the cluster that must respond there. */
 export type InheritedAddresses = ReadonlyMap<string, AnnouncedCluster>;
@@ -58,6 +60,10 @@ export class EndpointTable {
     return [...new Set([...this.members.values(), ...this.initial])];
   }
 
+  get configured(): readonly string[] {
+    return this.initial.filter((address) => this.#endpoints.get(address)?.source === 'configured');
+  }
+
   /** The learned ones among `endpoints`, for another client. */
   get learned(): InheritedAddresses {
     return new Map(
@@ -74,18 +80,25 @@ export class EndpointTable {
    */
   get candidates(): readonly string[] {
     const served = [...this.#endpoints.keys()].filter((address) => this.hasServed(address));
-    return [...new Set([...this.endpoints, ...served.toReversed().slice(0, FORMER_ADDRESSES_MAX)])];
+    // Until a member has responded at its own address, only the other endpoints are known to work.
+    const first = served.some((address) => this.isMember(address))
+      ? []
+      : this.initial.filter((address) => served.includes(address));
+    return [...new Set([...first, ...this.endpoints, ...served.toReversed().slice(0, FORMER_ADDRESSES_MAX)])];
   }
 
   /**
    * Returns one address for each node other than the link's. If the link does not use a member's address, these are the
-   * configured endpoints, since only those reach nodes behind mapped ports.
+   * configured endpoints, since only those reach nodes behind mapped ports. An only endpoint may be a load balancer, and
+   * lead to another node this time.
    */
   besides({ nodeId, endpoint, isRelayed }: RespondingNode): readonly string[] {
     const isOther = (address: string): boolean =>
       address !== this.members.get(nodeId ?? 0) && (isRelayed || address !== endpoint);
-    const initial = this.isMember(endpoint) ? [] : this.initial.filter(isOther);
-    return initial.length > 0 ? initial : [...this.members.values()].filter(isOther);
+    const members = [...this.members.values()].filter(isOther);
+    if (this.isMember(endpoint) || this.reporterOf(endpoint) !== undefined) return members;
+    const configured = this.configured.filter(isOther);
+    return configured.length > 0 ? configured : [endpoint, ...members];
   }
 
   isMember(address: string): boolean {
@@ -104,6 +117,13 @@ export class EndpointTable {
     return this.isMember(address) || (this.hasServed(address) && this.initial.includes(address));
   }
 
+  /** Whether an address is configured, and has certainly led to the client's cluster, or is a member's. */
+  wasClusterAt(address: string): boolean {
+    const { source, seen } = this.#endpoints.get(address) ?? {};
+    const wasOwn = seen !== undefined && compareClusters(this.own ?? {}, seen) === 'same';
+    return source === 'configured' && (wasOwn || this.isMember(address));
+  }
+
   /** Returns the cluster that must respond at an address; undefined unless the address was learned. */
   reporterOf(address: string): AnnouncedCluster | undefined {
     const endpoint = this.#endpoints.get(address);
@@ -115,10 +135,24 @@ export class EndpointTable {
     const learned = compareClusters(this.reporterOf(address) ?? {}, seen);
     if (learned === 'unknown' && purpose === 'status') return undefined;
     if (learned !== 'same') return unreachableCluster(learned);
-    const verdict = purpose === 'calls' ? compareClusters(this.own ?? {}, seen) : 'same';
-    if (verdict === 'same' || verdict === 'unknown' || verdict === 'recreated') return undefined;
-    const message = `the node belongs to cluster ${seen.clusterId}, not ${this.own?.clusterId}`;
+    if (this.own === undefined || purpose === 'survey' || purpose === 'status') return undefined;
+    const verdict = compareClusters(this.own, seen);
+    // A node announces 0 while it starts or rebuilds its state, but can already name the leader, and relay.
+    const mayBeOwn = this.own.clusterNumber === 0 || (purpose === 'search' && this.wasClusterAt(address));
+    if (verdict === 'same' || (verdict === 'unknown' && mayBeOwn)) return undefined;
+    if (verdict === 'unknown' || verdict === 'recreated') return unreachableCluster(verdict);
+    const message = `the node belongs to cluster ${seen.clusterId}, not ${this.own.clusterId}`;
     return new StoreError('CLUSTER_MISMATCH', message, { reason: `${verdict}-cluster` });
+  }
+
+  /**
+   * Returns what a failure at an address means for the client. Its TLS options may be those of a proxy, so a TLS failure
+   * at a learned address that has never served it only makes that address unreachable.
+   */
+  interpret(address: string, error: StoreError): StoreError {
+    const isTlsFailure = isRefusal(error) && error.code !== 'DENIED';
+    if (!isTlsFailure || this.reporterOf(address) === undefined || this.hasServed(address)) return error;
+    return new StoreError('UNREACHABLE', error.message, { cause: error });
   }
 
   /** Records that the client's cluster has responded. The first response decides which cluster that is. */
@@ -128,6 +162,11 @@ export class EndpointTable {
     endpoint.seen = updateIdentity(endpoint.seen, node);
     this.#endpoints.delete(node.endpoint);
     this.#endpoints.set(node.endpoint, endpoint);
+  }
+
+  /** Lets the next number at a configured endpoint become that of the client's cluster, which was created again. */
+  forgetNumber(): void {
+    this.own = { ...this.own, clusterNumber: 0 };
   }
 
   /** Replaces the members by those that the client's cluster has reported. */
@@ -163,7 +202,7 @@ export class EndpointTable {
 export function unreachableCluster(verdict: Exclude<ClusterVerdict, 'same'>): StoreError {
   const message =
     verdict === 'unknown'
-      ? 'the node has not loaded the identity of its cluster yet'
+      ? 'the identity of its cluster cannot be verified yet'
       : 'from here, this address leads to another cluster';
   return new StoreError('UNREACHABLE', message, { reason: `${verdict}-cluster` });
 }

@@ -16,6 +16,11 @@ export class HandshakePacing {
   #isOutage = false;
   #respondedMs: number | undefined;
 
+  /** Whether the client needed a relay to its last leader. It then asks for one without waiting for its direct dial. */
+  get wasRelayed(): boolean {
+    return this.#lastRoute === 'relayed';
+  }
+
   onLeader({ isRelayed }: Link): void {
     this.#lastRoute = isRelayed ? 'relayed' : 'direct';
     this.#isOutage = false;

@@ -52,12 +52,11 @@ export class SilentEndpoints {
       if (this.#links.size === 0) this.#scheduleProbes();
     };
     const handler: LinkHandler = {
-      onWelcome: (answered, { clusterId }) => {
+      onWelcome: (answered) => {
         void answered.close();
-        this.#left.delete(endpoint);
+        if (answered.clusterNumber !== 0) this.#left.delete(endpoint);
         done(answered);
-        if (this.#isAlone && areDistinct(this.#settings.table.own ?? {}, { clusterId }))
-          this.#onOtherCluster();
+        if (this.#isAlone && areDistinct(this.#settings.table.own ?? {}, answered)) this.#onOtherCluster();
       },
       onFrames: () => undefined,
       onDrain: () => undefined,

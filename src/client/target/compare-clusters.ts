@@ -24,7 +24,8 @@ export function compareClusters(expected: AnnouncedCluster, seen: AnnouncedClust
   if (expected.clusterId === undefined || seen.clusterId === undefined) return byNumber;
   if (expected.clusterId === seen.clusterId) return byNumber;
   // A recovery keeps the name and the number, and gets a new suffix.
-  if (byNumber !== 'same' || clusterName(expected.clusterId) !== clusterName(seen.clusterId)) return 'other';
+  const keepsNumber = byNumber === 'same' || expected.clusterNumber === 0;
+  if (!keepsNumber || clusterName(expected.clusterId) !== clusterName(seen.clusterId)) return 'other';
   // So does another restore of the same backup, which only its ancestors reveal.
   const suffix = numberInId(expected.clusterId);
   const descends = suffix === undefined || (seen.ancestors?.includes(suffix) ?? true);
@@ -38,6 +39,6 @@ export function areDistinct(one: AnnouncedCluster, other: AnnouncedCluster): boo
 }
 
 function compareNumbers(expected: number | undefined, seen: number | undefined): ClusterVerdict {
-  if (!expected || seen === undefined || expected === seen) return 'same';
-  return seen === 0 ? 'unknown' : 'recreated';
+  if (expected === undefined || seen === undefined || expected === seen) return 'same';
+  return expected === 0 || seen === 0 ? 'unknown' : 'recreated';
 }
