@@ -15,10 +15,11 @@ const RESPONSE_TIMEOUT_MS = 1_000;
 export async function fetchStages(
   client: Client,
   endpoint: string,
+  member?: number,
 ): Promise<readonly StageReport[] | undefined> {
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
   try {
-    const answer = await client.requestNode(endpoint, { method: 'GET', path: '/stages', signal });
+    const answer = await client.requestNode(endpoint, { method: 'GET', path: '/stages', signal, member });
     return JSON.parse(await text(await expectOk(answer))) as readonly StageReport[];
   } catch (error) {
     if (error instanceof StoreError && isRefusal(error)) throw error;

@@ -14,7 +14,7 @@ import type { DataFlags } from './data-command.ts';
 export async function connectCallers(
   flags: DataFlags,
   given: Pick<ClientOptions, 'name' | 'operator'>,
-): Promise<(access: AccessOptions, endpoints?: readonly string[]) => Client> {
+): Promise<(access: AccessOptions) => Client> {
   const { tls } = accessOf(flags);
   const options = {
     ...given,
@@ -26,8 +26,5 @@ export async function connectCallers(
   };
   const trial = await connectTo(flags.target, { ...options, anonymous: true });
   await trial.close();
-  return (access, known) => {
-    const endpoints = known?.join(',') ?? flags.target.endpoints;
-    return connect(endpoints, { ...options, ...access, target: { ...flags.target, endpoints } });
-  };
+  return (access) => connect(flags.target.endpoints, { ...options, ...access, target: flags.target });
 }

@@ -6,7 +6,12 @@ import type { CallOptions } from './options.ts';
 
 /** The status of one node, or the error that occurred while fetching it. */
 export type NodeReport =
-  | { readonly endpoint: string; readonly status: NodeStatus }
+  | {
+      readonly endpoint: string;
+      readonly status: NodeStatus;
+      /** The endpoint whose node has relayed the request, if this host cannot reach the node itself. */
+      readonly relayedBy?: string;
+    }
   | {
       readonly endpoint: string;
       readonly error: unknown;
@@ -55,10 +60,32 @@ export async function fetchAllStatuses(
     );
     wave = [...new Set(named.map(({ address }) => address))].filter((address) => !reports.has(address));
   }
-  return Array.from(reports.values(), (report) => {
+  const all = [...reports.values()];
+  return all.flatMap((report) => {
     const nodeId = ids.get(report.endpoint);
+    // A learned address that this host cannot reach adds nothing, if its node has responded at another endpoint.
+    const clusterId = channel.table?.reporterOf(report.endpoint)?.clusterId;
+    const isCovered = all.some(
+      (other) => isDirect(other) && other.status.clusterId === clusterId && other.status.nodeId === nodeId,
+    );
+    if (isCovered && !isDirect(report)) return [];
     return 'error' in report && nodeId !== undefined ? { ...report, nodeId } : report;
   });
+}
+
+/** Omits further reports of a node that responds at several endpoints, such as its own address and a load balancer. */
+export function distinctNodes(reports: readonly NodeReport[]): readonly NodeReport[] {
+  const seen = new Set<string>();
+  return reports.filter((report) => {
+    if ('error' in report) return true;
+    const { clusterId, nodeId, pid, counts } = report.status;
+    const name = `${nodeName(clusterId, nodeId)} ${counts['clusterNumber']} ${pid}`;
+    return !seen.has(name) && seen.add(name);
+  });
+}
+
+function isDirect(report: NodeReport): report is Extract<NodeReport, { readonly status: NodeStatus }> {
+  return 'status' in report && report.relayedBy === undefined;
 }
 
 async function probeNode(
@@ -67,9 +94,9 @@ async function probeNode(
   options: CallOptions,
 ): Promise<ProbeResult> {
   try {
-    const { status, members, otherAddresses } = await channel.probe(endpoint, options);
+    const { status, members, otherAddresses, relayedBy } = await channel.probe(endpoint, options);
     const others = otherAddresses.map((address) => atAddress(endpoint, address));
-    return { report: { endpoint, status }, members, others };
+    return { report: { endpoint, status, ...(relayedBy && { relayedBy }) }, members, others };
   } catch (error) {
     return { report: { endpoint, error }, members: [], others: [] };
   }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { fetchStages } from '../../../cluster/node-stages.ts';
 import { evaluateCluster, noResponseError } from '../../../src/client/cluster/evaluate-cluster.ts';
+import { distinctNodes } from '../../../src/client/fetch-all-statuses.ts';
 import type { StageReport } from '../../../src/node/metrics/stage-histograms.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { note, printJson, printTable } from '../../output/output.ts';
@@ -31,8 +32,9 @@ export function addStagesCommand(parent: Command): void {
   onCluster(command, async ({ client, call }, flags: DataFlags) => {
     const nodes: NodeStages[] = [];
     const reports = await client.statusAll(call);
-    for (const report of reports) {
-      const stages = 'status' in report ? await fetchStages(client, report.endpoint) : undefined;
+    for (const report of distinctNodes(reports)) {
+      const stages =
+        'status' in report ? await fetchStages(client, report.endpoint, report.status.nodeId) : undefined;
       if ('error' in report || stages === undefined) note(`${report.endpoint}: does not respond`);
       else {
         const { nodeId, role } = report.status;

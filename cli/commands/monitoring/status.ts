@@ -154,9 +154,9 @@ function alertNotes(alerts: readonly OpenAlert[] | StoreError = []): readonly st
 export function statusJson({ leader, nodes, members }: ClusterState): object {
   return {
     leader: leader?.id ?? null,
-    nodes: nodes.map(({ endpoint, name, status, member: found, error }) => {
+    nodes: nodes.map(({ endpoint, relayedBy, name, status, member: found, error }) => {
       const member = members && (found?.role ?? null);
-      if (status !== undefined) return { endpoint, reachable: true, ...status, member };
+      if (status !== undefined) return { endpoint, reachable: true, relayedBy, ...status, member };
       const nodeId = name === undefined ? undefined : Number(name.slice(1));
       return {
         endpoint,
@@ -177,7 +177,14 @@ export function statusTable({ nodes, fault }: ClusterState): Table {
   };
 }
 
-function cellsOf({ name = '-', endpoint, condition, role, status }: EvaluatedNode): readonly string[] {
+function cellsOf({
+  name = '-',
+  endpoint,
+  relayedBy,
+  condition,
+  role,
+  status,
+}: EvaluatedNode): readonly string[] {
   if (status === undefined) {
     const state = condition === 'refusing' ? 'refused' : 'unreachable';
     return [name, endpoint, state, ...Array.from({ length: 7 }, () => '-')];
@@ -185,7 +192,7 @@ function cellsOf({ name = '-', endpoint, condition, role, status }: EvaluatedNod
   const { term, leader, commitIndex, appliedIndex, revision, uptimeMs, version } = status;
   return [
     name,
-    endpoint,
+    relayedBy === undefined ? endpoint : `${endpoint} (relayed)`,
     role ?? '-',
     String(term),
     leader === undefined ? '-' : `n${leader}`,

@@ -9,11 +9,8 @@ import type { ApiLimits } from './api-limits.ts';
 
 type Access = { readonly token: string } | { readonly anonymous: true };
 
-/** Connects to these nodes with a caller's credentials, and with none of the server's. */
-export type ConnectCaller = (
-  access: Access & Pick<AccessOptions, 'learned'>,
-  endpoints: readonly string[],
-) => Client;
+/** Connects with a caller's credentials, and with none of the server's. */
+export type ConnectCaller = (access: Access & Pick<AccessOptions, 'learned'>) => Client;
 
 interface Caller extends PooledCaller {
   /** Name of the token's user; undefined unless the nodes have accepted the token, or are being asked. */

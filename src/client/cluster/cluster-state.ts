@@ -48,6 +48,8 @@ export type NodeCondition =
 
 export interface EvaluatedNode {
   readonly endpoint: string;
+  /** See `NodeReport`. */
+  readonly relayedBy?: string;
   /** Name such as `n1`; undefined if it is not known. */
   readonly name: string | undefined;
   readonly condition: NodeCondition;

@@ -4,7 +4,7 @@ import { type ErrorCode, errorMessage, StoreError } from '../../lib/base/errors.
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { NodeStatus } from '../../wire/client-frames.ts';
 import { ONE_CLUSTER_ADVICE } from '../connections/endpoint-survey.ts';
-import type { NodeReport } from '../fetch-all-statuses.ts';
+import { distinctNodes, type NodeReport } from '../fetch-all-statuses.ts';
 import type {
   ClusterObservation,
   ClusterState,
@@ -30,9 +30,9 @@ export function evaluateCluster(observation: ClusterObservation): ClusterState {
   const leader = findLeader(observation, statuses);
   const isAlive = ({ id, progress }: Member): boolean =>
     statuses.has(id) || (leader !== undefined && (id === leader.id || progress?.recentlyActive === true));
-  const nodes = reports.map((report): EvaluatedNode => {
+  const nodes = distinctNodes(reports).map((report): EvaluatedNode => {
     if ('error' in report) return evaluateUnresponsive(report, members, isAlive);
-    const { endpoint, status } = report;
+    const { status } = report;
     const isForeign = status.clusterId !== clusterId;
     const member = isForeign ? undefined : members?.find(({ id }) => id === status.nodeId);
     const isRemoved = !isForeign && members !== undefined && member === undefined;
@@ -42,7 +42,7 @@ export function evaluateCluster(observation: ClusterObservation): ClusterState {
         ? 'removed'
         : evaluateResponding(status, member, leader);
     const role = isRemoved ? 'removed' : member?.role === 'learner' ? 'learner' : status.role;
-    return { endpoint, name: `n${status.nodeId}`, condition, member, role, status, error: undefined };
+    return { ...report, name: `n${status.nodeId}`, condition, member, role, error: undefined };
   });
   const voters = members?.filter(({ role }) => role !== 'learner') ?? [];
   const missing = voters.filter((voter) => !isAlive(voter));

@@ -17,6 +17,12 @@ export type LinkPurpose =
 /** Addresses that a login or another client has learned, each with the cluster that must respond there. */
 export type InheritedAddresses = ReadonlyMap<string, AnnouncedCluster>;
 
+/** The route to a member through the node at a configured endpoint. */
+export interface MemberRoute {
+  readonly endpoint: string;
+  readonly member: MemberAddress;
+}
+
 interface Endpoint {
   /**
    * A `member` was reported by the client's own cluster, and a `probe` by any node that was asked for its status. All
@@ -27,6 +33,8 @@ interface Endpoint {
   reporter?: AnnouncedCluster | undefined;
   /** What the client's cluster last announced here; undefined if it has never responded here. */
   seen?: AnnouncedCluster;
+  /** A configured endpoint has none, so that its failure stays visible. */
+  relay?: MemberRoute;
 }
 
 /** A node that has completed a handshake. */
@@ -130,6 +138,10 @@ export class EndpointTable {
     return endpoint?.source === 'member' ? this.own : endpoint?.reporter;
   }
 
+  relayTo(address: string): MemberRoute | undefined {
+    return this.#endpoints.get(address)?.relay;
+  }
+
   /** Returns why the client must not use the node at an address. The error's `reason` is the verdict. */
   check(address: string, seen: AnnouncedCluster, purpose: LinkPurpose): StoreError | undefined {
     const learned = compareClusters(this.reporterOf(address) ?? {}, seen);
@@ -170,13 +182,14 @@ export class EndpointTable {
   }
 
   /** Replaces the members by those that the client's cluster has reported. */
-  setMembers(members: readonly MemberAddress[]): void {
+  setMembers(endpoint: string, members: readonly MemberAddress[]): void {
     this.members = new Map(members.map(({ id, address }) => [id, address]));
-    this.learn(members);
+    this.learn(endpoint, members);
   }
 
   /** Records addresses that the client's cluster has reported. */
-  learn(members: readonly MemberAddress[]): void {
+  learn(from: string, members: readonly MemberAddress[]): void {
+    this.learnRelays(from, members);
     for (const { address } of members) {
       const endpoint = this.#endpointAt(address);
       if (endpoint.source !== 'configured') endpoint.source = 'member';
@@ -188,6 +201,15 @@ export class EndpointTable {
     for (const address of addresses) {
       const endpoint = this.#endpointAt(address);
       if (endpoint.source !== 'configured') endpoint.reporter = updateIdentity(endpoint.reporter, node);
+    }
+  }
+
+  /** Records that the node at an endpoint can relay to these members. */
+  learnRelays(endpoint: string, members: readonly MemberAddress[]): void {
+    if (this.#endpoints.get(endpoint)?.source !== 'configured') return;
+    for (const member of members) {
+      const target = this.#endpointAt(member.address);
+      if (target.source !== 'configured') target.relay = { endpoint, member };
     }
   }
 
@@ -210,6 +232,11 @@ export function unreachableCluster(verdict: Exclude<ClusterVerdict, 'same'>): St
 /** Whether a link has failed because another cluster responds at its address. */
 export function isOtherCluster({ reason }: StoreError): boolean {
   return reason !== 'unknown-cluster' && reason?.endsWith('-cluster') === true;
+}
+
+/** Whether a member whose own address has failed in this way may respond through a relay. */
+export function mayRelayAfter(error: StoreError): boolean {
+  return error.code !== 'DENIED' && !isOtherCluster(error);
 }
 
 /** Keeps a known number, since a node that has just restarted announces 0. */

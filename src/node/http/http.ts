@@ -1,5 +1,6 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { pipeline } from 'node:stream';
+import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
+import type { Socket } from 'node:net';
+import { type Duplex, pipeline } from 'node:stream';
 import type { ErrorReason } from '../../lib/base/error-reason.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import { isHttp1, OTHER_VERSION } from '../../lib/process/is-http-1.ts';
@@ -13,6 +14,8 @@ export interface HttpRoute {
   readonly part?: string;
   /** Whether the caller needs write permission for `part`, and not only read permission. */
   readonly writes?: boolean;
+  /** Whether even a POST only reads, and has no body, so that another node may relay it. */
+  readonly isReadOnly?: boolean;
   /** Returns a reduced response for callers without the permission. If absent, such callers are rejected. */
   readonly brief?: () => NodeHttpResponse;
   /** Handles the request. If it throws, the response has status 400. */
@@ -39,7 +42,8 @@ export interface Refusal {
 }
 
 /** Time in ms after which a receiver that reads nothing is disconnected, since an open stream costs memory. */
-const STREAM_STALL_MS = 300_000;
+export const STREAM_STALL_MS = 300_000;
+const REFUSAL_FLUSH_MS = 1_000;
 
 /** Authorizes a request. Returns the error response, or undefined if the caller may use the route. */
 export type HttpGuard = (request: IncomingMessage, route: HttpRoute) => Promise<NodeHttpResponse | undefined>;
@@ -89,17 +93,43 @@ export function respond(
   response.end(response.req.method === 'HEAD' ? undefined : content);
 }
 
+/** Rejects a socket that the HTTP server no longer handles: writes the whole response, then closes the socket. */
+export function refuseSocket(
+  socket: Duplex,
+  { status, code, message, reason }: Refusal,
+  headers: readonly string[] = [],
+): void {
+  const body = `${JSON.stringify({ error: { code, message, reason } })}\n`;
+  const head = [
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+    'connection: close',
+    ...headers,
+    ...(code === 'NOT_ENCRYPTED' ? [`upgrade: ${USE_TLS.upgrade}`] : []),
+    'content-type: application/json',
+    `content-length: ${Buffer.byteLength(body)}`,
+  ];
+  socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
+  (socket as Socket).setTimeout(REFUSAL_FLUSH_MS, () => socket.destroy());
+}
+
+export function findRoute(
+  { url = '/' }: IncomingMessage,
+  routes: readonly HttpRoute[],
+): HttpRoute | undefined {
+  const [path] = url.split('?', 1);
+  return routes.find((route) => route.path === path);
+}
+
 async function answer(
   request: IncomingMessage,
   routes: readonly HttpRoute[],
   guard: HttpGuard,
 ): Promise<NodeHttpResponse> {
   if (!isHttp1(request)) return refusal(400, 'BAD_REQUEST', OTHER_VERSION);
-  const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
-  const route = routes.find((each) => each.path === path);
+  const route = findRoute(request, routes);
   if (route === undefined) return refusal(404, 'BAD_REQUEST', 'there is nothing at this path');
   if (!route.methods.includes(request.method ?? '')) {
-    const answer = refusal(405, 'BAD_REQUEST', `${path} accepts ${route.methods.join(', ')}`);
+    const answer = refusal(405, 'BAD_REQUEST', `${route.path} accepts ${route.methods.join(', ')}`);
     return { ...answer, headers: { allow: route.methods.join(', ') } };
   }
   const refused = await guard(request, route);

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../client/client.ts';
+import { distinctNodes } from '../../client/fetch-all-statuses.ts';
 import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { parseRecentMetrics } from '../../lib/metrics/parse-recent-metrics.ts';
 import type { RecentMetrics } from '../../lib/metrics/recent-metrics.ts';
@@ -113,12 +114,16 @@ export class MetricsCollector {
           ]
         : [],
     );
-    const queries = reports.flatMap((report): MetricsQuery[] => {
+    const queries = distinctNodes(reports).flatMap((report): MetricsQuery[] => {
       if ('error' in report) return [];
       const { endpoint: address, status } = report;
       const source = { kind: 'node', services: [], name: `n${status.nodeId}`, address } as const;
       return [
-        { source, ask: (timeoutMs) => this.#client.metricsHistory(address, AbortSignal.timeout(timeoutMs)) },
+        {
+          source,
+          ask: (timeoutMs) =>
+            this.#client.metricsHistory(address, AbortSignal.timeout(timeoutMs), status.nodeId),
+        },
       ];
     });
     const asked = await this.#queryAll(queries);

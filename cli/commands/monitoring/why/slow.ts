@@ -59,7 +59,7 @@ export function addSlowCommand(parent: Command): void {
       const nodes: NodeStages[] = [];
       for (const report of reports) {
         if ('error' in report) continue;
-        const stages = await fetchStages(client, report.endpoint);
+        const stages = await fetchStages(client, report.endpoint, report.status.nodeId);
         const { nodeId, role } = report.status;
         if (stages !== undefined) nodes.push({ nodeId, role, stages });
       }

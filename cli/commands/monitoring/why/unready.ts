@@ -44,7 +44,7 @@ export function addUnreadyCommand(parent: Command): void {
       requireAccess(state);
       const found = findNodeByName(node, state);
       if (found === undefined) throw await unknownNode(node, client, call);
-      const answer = found.status && (await fetchReadiness(client, found.endpoint, call.signal));
+      const answer = found.status && (await fetchReadiness(client, found, call.signal));
       const timeoutMs = Math.min(call.timeoutMs, SPARES_TIMEOUT_MS);
       const spares = await client.spares
         .list({ ...call, timeoutMs, consistency: 'stale' })
@@ -88,12 +88,14 @@ interface Readiness {
 
 async function fetchReadiness(
   client: Client,
-  endpoint: string,
+  { endpoint, status }: EvaluatedNode,
   signal: AbortSignal,
 ): Promise<Readiness | undefined> {
   try {
     return JSON.parse(
-      await text(await client.requestNode(endpoint, { method: 'GET', path: '/ready', signal })),
+      await text(
+        await client.requestNode(endpoint, { method: 'GET', path: '/ready', signal, member: status?.nodeId }),
+      ),
     ) as Readiness;
   } catch (error) {
     if (error instanceof StoreError || error instanceof SyntaxError) return undefined;

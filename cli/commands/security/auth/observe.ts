@@ -1,7 +1,8 @@
-import { text } from 'node:stream/consumers';
+import { json } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import { expectOk as answered } from '../../../../src/client/access/request-node.ts';
-import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { expectOk } from '../../../../src/client/access/request-node.ts';
+import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
+import { eitherSignal } from '../../../../src/lib/process/either-signal.ts';
 import { accepted } from '../../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { EXIT } from '../../../output/exit-status.ts';
@@ -58,27 +59,43 @@ export function addObserveCommand(parent: Command): void {
   });
 }
 
-/** Collects the requests that would be denied. Queries every node, because each knows only the requests it checked. */
+/**
+ * Collects the requests that would be denied. Queries every node, because each knows only the requests it checked.
+ *
+ * @throws StoreError UNREACHABLE instead of returning none, if a member was missed
+ */
 async function readRefusals({ client, call }: CliContext): Promise<readonly Refusal[]> {
-  // Connects with `ready`, which needs no permission, so that this command does not appear in its own output.
+  // Uses only calls that need no permission, so that this command does not appear in its own output.
   await client.ready(call);
-  const all = await Promise.all(
-    client.endpoints.map(async (endpoint) => {
-      try {
-        const answer = await client.requestNode(endpoint, {
-          method: 'GET',
-          path: '/observed',
-          signal: call.signal,
-        });
-        return await text(await answered(answer));
-      } catch (error) {
-        if (!(error instanceof StoreError)) throw error;
-        note(`cannot query ${endpoint}: ${error.message}`);
-        return '[]';
-      }
-    }),
+  const members = [...(client.channel.table?.members ?? [])];
+  const byMember = new Map<number | undefined, readonly Refusal[]>();
+  const failures = new Map<string, string>();
+  const signal = eitherSignal([call.signal, AbortSignal.timeout(call.timeoutMs)]);
+  const read = async (endpoint: string): Promise<void> => {
+    const [id] = members.find(([, address]) => address === endpoint) ?? [];
+    const member = id ?? (await client.channel.pingNode?.(endpoint, call));
+    const response = await client.requestNode(endpoint, { method: 'GET', path: '/observed', member, signal });
+    byMember.set(member, (await json(await expectOk(response))) as readonly Refusal[]);
+  };
+  await Promise.all(
+    client.endpoints.map((endpoint) =>
+      read(endpoint).catch((error: unknown) =>
+        failures.set(endpoint, signal.aborted ? 'no response in time' : errorMessage(error)),
+      ),
+    ),
   );
-  // Removes identical responses, because one node may be reachable at two endpoints.
-  const refusals = [...new Set(all)].flatMap((answer) => JSON.parse(answer) as readonly Refusal[]);
-  return refusals.filter(({ lack }) => lack.from !== AUTH_COMMANDS_RESOURCE);
+  const missed = members.filter(([id]) => !byMember.has(id));
+  for (const [, address] of missed) note(`cannot query ${address}: ${failures.get(address)}`);
+  const refusals = members
+    .flatMap(([id]) => byMember.get(id) ?? [])
+    .filter(({ lack }) => lack.from !== AUTH_COMMANDS_RESOURCE);
+  if (refusals.length > 0 || missed.length === 0) return refusals;
+  const names = missed.map(([id]) => `n${id}`).join(', ');
+  throw new StoreError(
+    'UNREACHABLE',
+    `without the records of ${names}, it is unknown whether a client would be denied`,
+    {
+      advice: 'Run this again once `npx kvorum status` shows every member.',
+    },
+  );
 }

@@ -1,9 +1,8 @@
+import type { IncomingMessage } from 'node:http';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { parseRecentMetrics } from '../../lib/metrics/parse-recent-metrics.ts';
 import type { RecentMetrics } from '../../lib/metrics/recent-metrics.ts';
-import type { ClientSettings } from '../options.ts';
 import { boundedText } from './bounded-text.ts';
-import { requestWithCredentials } from './node-http.ts';
 import { expectOk } from './request-node.ts';
 
 /** Maximum size of one process's metrics in bytes. A node's metrics are about 10 KiB, and a busy gateway's a few MiB. */
@@ -13,20 +12,11 @@ const BYTES_MAX = 16 * 1_024 * 1_024;
 const NOT_FOUND = 404;
 
 /**
- * Fetches a node's metrics for the last hour.
+ * Reads a node's response with its metrics for the last hour.
  *
- * @throws StoreError UNREACHABLE, VERSION_UNSUPPORTED, or a TLS or authentication error
+ * @throws StoreError UNREACHABLE, VERSION_UNSUPPORTED, or an authentication error
  */
-export async function fetchNodeMetrics(
-  endpoint: string,
-  settings: ClientSettings,
-  signal: AbortSignal,
-): Promise<RecentMetrics> {
-  const response = await requestWithCredentials(settings, endpoint, {
-    method: 'GET',
-    path: '/figures',
-    signal,
-  });
+export async function readNodeMetrics(response: IncomingMessage): Promise<RecentMetrics> {
   if (response.statusCode === NOT_FOUND) {
     response.destroy();
     throw new StoreError('VERSION_UNSUPPORTED', 'its release records no metrics history');
