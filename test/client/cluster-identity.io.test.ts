@@ -55,6 +55,31 @@ test('the outcome of a put for each relation and address', async () => {
   `);
 });
 
+test('a node that had no number at its handshake gets no call once it leads another cluster', async () => {
+  const [own, other] = await Promise.all([start(OWN), start(FORMING)]);
+  const endpoints = [own.node(1).address, other.node(1).address];
+  own.advertised = other.advertised = endpoints;
+  other.leader = undefined;
+  const reasons: string[] = [];
+  const client = clientOf(endpoints, {
+    onConnection: (event) => 'reason' in event && reasons.push(event.reason),
+  });
+  await client.ready();
+  own.leader = undefined;
+  const put = client.kv.put('a', '1');
+  await until('a handshake with the other node', () => other.seen.length > 0);
+  other.clusterNumber = 8;
+  other.leader = 1;
+  await until(
+    'several attempts',
+    () => other.version('a') > 0 || reasons.filter((each) => each.includes('another cluster')).length > 2,
+  );
+  own.leader = 1;
+  own.node(1).announce();
+  await put;
+  expect([own.version('a'), other.version('a')]).toEqual([1, 0]);
+});
+
 async function outcomeOf(pair: readonly [Identity, Identity], address: (typeof ADDRESSES)[number]) {
   const [own, other] = await Promise.all([start(pair[0]), start(pair[1])]);
   const [first, second] = [own.node(1), other.node(1)];

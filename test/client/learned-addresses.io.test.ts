@@ -1,6 +1,6 @@
 /** The client's node is behind a published port, and its advertised address leads to another cluster. */
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import fc from 'fast-check';
@@ -10,9 +10,11 @@ import { type Client, connect } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
 import { run, runAsProcess, start } from '../cli/run-cli.ts';
 import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
+import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { TestAuthority } from '../node/test-authority.ts';
 import { cases } from '../support/cases.ts';
 import { freePorts } from '../support/free-ports.ts';
+import { probe } from '../support/probe.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 import { PublishedNode } from './published-node.ts';
@@ -218,6 +220,49 @@ test('a login through a tunnel works at a member that becomes reachable later', 
     expect((await runAsProcess([...words, ...PRINT_ENDPOINTS], options)).stdout).toContain(member);
   expect(await run(['login', 'ann'], options)).toMatchObject({ status: 0 });
   expect(loginsIn(options.env)).toMatchObject([{ endpoints: [member, node.endpoint], unverified: [] }]);
+});
+
+test('a started program fails over to a member that its login could not verify', async () => {
+  const member = await freeEndpoint();
+  await using node = new PublishedNode(await freeEndpoint(), member);
+  await node.start();
+  await requireLogin(node);
+  const options = { env: await logIn(node.endpoint), cwd: temporaryDirectory() };
+  const program = `import { existsSync } from 'node:fs';
+    import { connect } from '${new URL('../../dist/package/client.js', import.meta.url).href}';
+    console.log(process.env.KVORUM_ENDPOINTS);
+    while (!existsSync('moved')) await new Promise((resolve) => setTimeout(resolve, 20));
+    await connect().kv.put('a', '1', { timeoutMs: 60_000 });
+    process.exit();`;
+  const child = start(['exec', '--', process.execPath, '--input-type=module', '-e', program], options);
+  expect(await until('the program', () => child.stdout().trim() || undefined)).toBe(node.endpoint);
+  await node.stop();
+  await node.listen({ listen: member });
+  writeFileSync(join(options.cwd, 'moved'), '');
+  expect(await child.ended).toMatchObject({ status: 0 });
+
+  await node.stop();
+  await node.recoverFrom(node);
+  await node.listen({ listen: member });
+  await until('the election', async () => (await probe(`http://${member}/ready`)).ok);
+  expect((await run(['login', 'ann'], options)).stderr).toContain(`login --endpoints ${member}`);
+});
+
+test('a client of a forming cluster ends up connected directly', async () => {
+  await using cluster = await InProcessCluster.create(3);
+  await cluster.startNode(1, { electionTicksMin: 1_000, electionTicksMax: 2_000 });
+  const endpoints: string[] = [];
+  await using client = connect(cluster.address(1), {
+    timeoutMs: 60_000,
+    onConnection: ({ kind, endpoint }) => kind === 'connected' && endpoints.push(endpoint),
+  });
+  const put = client.kv.put('a', '1');
+  await until('the connection', () => endpoints.length > 0);
+  await Promise.all([2, 3].map((id) => cluster.startNode(id)));
+  await put;
+  expect(
+    await until('a direct link', async () => endpoints.at(-1) === cluster.address(await cluster.leader())),
+  ).toBe(true);
 });
 
 test('a login replaces that of its own cluster, and none of another with the same member address', async () => {

@@ -10,7 +10,7 @@ import { keyVariable } from '../../../src/client/access/key-variable.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
-import { endpointsToPass } from '../../connection/connected-parent.ts';
+import { endpointVariables } from '../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { noteLoginTarget } from '../../connection/note-login-target.ts';
 import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
@@ -58,17 +58,18 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
         if (code !== 'EPIPE') context().setExitStatus(EXIT.denied);
       });
       const { endpoints, timeout, ca, cert, key, tokenFile } = flags;
+      const variables = endpointVariables(endpoints, flags.target.known);
       // Each command runs in its own process, so that Ctrl-C stops only that command.
       const environment = {
         ...context().env,
-        KVORUM_ENDPOINTS: endpoints,
+        ...variables,
         KVORUM_TIMEOUT: `${timeout}ms`,
         ...(ca !== undefined && { KVORUM_CA: ca }),
         ...(cert !== undefined && { KVORUM_CERT: cert }),
         ...(key !== undefined && { [keyVariable(context().env)]: key }),
         ...(tokenFile !== undefined && { KVORUM_TOKEN_FILE: tokenFile }),
       };
-      context().env['KVORUM_ENDPOINTS'] = environment.KVORUM_ENDPOINTS;
+      Object.assign(context().env, variables);
       if (context().stdin.isTTY) await runInteractive(flags, environment, create);
       else
         for await (const line of createInterface({ input: context().stdin })) {
@@ -110,7 +111,6 @@ async function runLine(
   if (words.length === 0 || line.startsWith('#')) return 0;
   try {
     await refuseOtherProject(flags);
-    environment['KVORUM_ENDPOINTS'] = await endpointsToPass(flags);
   } catch (error) {
     return reportFailure(error, {});
   }

@@ -68,6 +68,11 @@ export class EndpointTable {
     return [...new Set([...this.members.values(), ...this.initial])];
   }
 
+  /** Until a member has responded at its own address, only the other endpoints are known to work. */
+  get hasReachedMember(): boolean {
+    return [...this.members.values()].some((address) => this.hasServed(address));
+  }
+
   get configured(): readonly string[] {
     return this.initial.filter((address) => this.#endpoints.get(address)?.source === 'configured');
   }
@@ -88,10 +93,7 @@ export class EndpointTable {
    */
   get candidates(): readonly string[] {
     const served = [...this.#endpoints.keys()].filter((address) => this.hasServed(address));
-    // Until a member has responded at its own address, only the other endpoints are known to work.
-    const first = served.some((address) => this.isMember(address))
-      ? []
-      : this.initial.filter((address) => served.includes(address));
+    const first = this.hasReachedMember ? [] : this.initial.filter((address) => served.includes(address));
     return [...new Set([...first, ...this.endpoints, ...served.toReversed().slice(0, FORMER_ADDRESSES_MAX)])];
   }
 

@@ -2,16 +2,22 @@ import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { connectedParent } from '../../../cli/connection/connected-parent.ts';
+import {
+  absolutePaths,
+  connectedParent,
+  programConnection,
+} from '../../../cli/connection/connected-parent.ts';
 import { context, withContext } from '../../../cli/context.ts';
 import { keyVariable } from '../../../src/client/access/key-variable.ts';
+import { clientSettings } from '../../../src/client/options.ts';
+import { resolveTarget } from '../../../src/client/target/resolve-target.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const directory = temporaryDirectory();
 const [tokenFile, operatorFile] = [join(directory, 'app.token'), join(directory, 'renamed.token')];
 writeFileSync(tokenFile, 'kvt_secret\n');
 writeFileSync(operatorFile, 'kvo_secret\n');
-const ALL = { endpoints: 'a:1,b:1', ca: 'ca.pem', cert: 'app.pem', key: 'app-key.pem', tokenFile };
+const ALL = { trustedEndpoints: 'a:1,b:1', ca: 'ca.pem', cert: 'app.pem', key: 'app-key.pem', tokenFile };
 
 function environmentOf(
   env: NodeJS.ProcessEnv,
@@ -55,17 +61,42 @@ test('inherited variables stay, credentials are not mixed, and the operator toke
   );
 });
 
-test('a saved login passes on its CA, but not its token', () => {
+test('a saved login passes on its CA, but not its token', async () => {
   const login = { endpoints: ['a:1'], user: 'ann', token: 'kvl_secret', endsAt: '' };
   const pem = '-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n';
-  expect(
-    environmentOf({}, { endpoints: 'a:1', target: { login: { ...login, authorities: [pem] } } }),
-  ).toEqual({
-    KVORUM_ENDPOINTS: 'a:1',
-    KVORUM_CA: pem,
-  });
-  expect(environmentOf({}, { endpoints: 'a:1', target: { login: { ...login, authorities: [] } } })).toEqual({
-    KVORUM_ENDPOINTS: 'https://a:1',
+  const withAuthorities = async (authorities: readonly string[]) => {
+    const target = {
+      endpoints: 'a:1',
+      source: 'login',
+      reason: '',
+      login: { ...login, authorities },
+    } as const;
+    return environmentOf({}, await programConnection({ endpoints: 'a:1', timeout: 1, target }));
+  };
+  expect(await withAuthorities([pem])).toEqual({ KVORUM_ENDPOINTS: 'a:1', KVORUM_CA: pem });
+  expect(await withAuthorities([])).toEqual({ KVORUM_ENDPOINTS: 'https://a:1' });
+});
+
+test('unverified addresses travel with their cluster, and apply only to the same endpoints', () => {
+  fc.assert(
+    fc.property(fc.string({ minLength: 1 }), (clusterId) => {
+      const known = { clusterId, clusterNumber: 7, unverified: ['c:1', '[::1]:2'] };
+      const env = environmentOf({}, { trustedEndpoints: 'a:1,b:1', known });
+      const tableOf = (endpoints?: string) =>
+        clientSettings({ target: resolveTarget({ env, endpoints }) }).table;
+      expect(env['KVORUM_ENDPOINTS']).toBe('a:1,b:1');
+      expect(Object.fromEntries(tableOf().learned)).toEqual({ 'c:1': known, '[::1]:2': known });
+      expect(tableOf('a:1,b:1').initial).toHaveLength(4);
+      expect(tableOf('other:1').initial).toEqual(['other:1']);
+    }),
+  );
+});
+
+test("for another directory, inherited paths become absolute, except one to that directory's own file", () => {
+  const env = { KVORUM_CA: 'ca.pem', KVORUM_CERT: 'other.pem', KVORUM_TOKEN_FILE: 'app.token' };
+  expect(withContext({ ...context(), env }, () => absolutePaths(ALL, directory))).toEqual({
+    KVORUM_CA: resolve('ca.pem'),
+    KVORUM_CERT: resolve('other.pem'),
   });
 });
 

@@ -3,7 +3,7 @@ import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/us
 import { LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { checkArguments } from '../../../../src/lib/platform/programs.ts';
-import { addRespondingEndpoint, connectedParent } from '../../../connection/connected-parent.ts';
+import { programConnection, connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { parsePause, parseTime, timeOption } from '../../../input/parsers.ts';
@@ -40,7 +40,6 @@ export function addLockHoldCommand(parent: Command): Command {
         usual: '10s',
       }),
     )
-    .hook('preAction', addRespondingEndpoint)
     .action((name: string, words: readonly string[], flags: HoldFlags) => runLocked(name, words, flags));
 }
 
@@ -53,6 +52,7 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
   checkArguments(words);
   return withClient(flags, async ({ client, call, signal }) => {
     await client.ready(call);
+    const parent = connectedParent(await programConnection(flags));
     if (flags.wait === undefined) releaseWarnings();
     const mutex = client.locks.mutex(name);
     const lockOptions = {
@@ -73,7 +73,7 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
       program.forwardSignal(stop, isAgain);
     });
     releaseWarnings();
-    const program = new UserProgram(words, { parent: connectedParent(flags), environment });
+    const program = new UserProgram(words, { parent, environment });
     const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
     if (fault !== undefined) {
       context().setExitStatus(fault);

@@ -11,7 +11,7 @@ import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { DAY_MS, SECOND_MS } from '../../../../src/lib/base/time-units.ts';
 import { checkArguments, findProgram } from '../../../../src/lib/platform/programs.ts';
-import { addRespondingEndpoint, connectedParent } from '../../../connection/connected-parent.ts';
+import { programConnection, connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { timeOption, timeParser } from '../../../input/parsers.ts';
@@ -45,14 +45,12 @@ export function workCommand(
       usual: '1h',
     },
   );
-  return dataCommand(parent, usage, summary, examples, { timeout })
-    .hook('preAction', addRespondingEndpoint)
-    .addOption(
-      timeOption('--notice <time>', 'grace period for running commands after SIGTERM or Ctrl-C', {
-        parse: timeParser({ min: 0, max: COMMAND_TIMEOUT_MS_MAX }),
-        usual: '25s',
-      }),
-    );
+  return dataCommand(parent, usage, summary, examples, { timeout }).addOption(
+    timeOption('--notice <time>', 'grace period for running commands after SIGTERM or Ctrl-C', {
+      parse: timeParser({ min: 0, max: COMMAND_TIMEOUT_MS_MAX }),
+      usual: '25s',
+    }),
+  );
 }
 
 export interface CommandWork {
@@ -77,11 +75,12 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
   checkArguments(work.command);
   // Remove the listener limit, because each running command adds listeners to this process and its output streams.
   for (const emitter of [process, context().stdout, context().stderr]) emitter.setMaxListeners(0);
+  const parent = connectedParent(await programConnection(flags));
   await withClient({ ...flags, timeout: REQUEST_TIMEOUT_MS, follow: true }, async ({ client }) => {
     const { job, concurrency, onFree } = work;
     const { notice: noticeMs } = flags;
     const closing = new AbortController();
-    const shared = { parent: connectedParent(flags), queue: job.name, limitMs: flags.timeout, noticeMs };
+    const shared = { parent, queue: job.name, limitMs: flags.timeout, noticeMs };
     let running = 0;
     onFree?.();
     const act = async (_: unknown, run: JobRun): Promise<void> => {
