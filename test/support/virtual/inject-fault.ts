@@ -36,6 +36,8 @@ export interface FaultTargets {
   readonly cluster: VirtualCluster;
   /** The client that the fault is aimed at. */
   readonly client: VirtualProcess;
+  /** That client's proxy, which is cut off from the nodes together with it. */
+  readonly proxy?: VirtualProcess | undefined;
   readonly clients: readonly VirtualProcess[];
 }
 
@@ -81,18 +83,19 @@ function cut(fault: Cut, targets: FaultTargets): Heal {
   return combine(heals);
 }
 
-function sidesOf(fault: Cut, { cluster, client, clients }: FaultTargets): readonly [Hosts, Hosts] {
+function sidesOf(fault: Cut, { cluster, client, proxy, clients }: FaultTargets): readonly [Hosts, Hosts] {
   const node = cluster.fromLeader(fault.node);
   const peer = cluster.fromLeader(fault.node + 1);
   const peers = cluster.nodes.filter((other) => other !== node);
+  const callers = proxy === undefined ? [client] : [client, proxy];
   const sides: Record<Sides, readonly [Hosts, Hosts]> = {
-    'client | node': [[client], [node]],
-    'client | cluster': [[client], cluster.nodes],
+    'client | node': [callers, [node]],
+    'client | cluster': [callers, cluster.nodes],
     'node | peer': [[node], [peer]],
     'node | peers': [[node], peers],
     'node | all': [[node], [...peers, ...clients]],
     'two nodes | peers': [[node, peer], peers.filter((other) => other !== peer)],
-    'client and node | peers': [[client, node], peers],
+    'client and node | peers': [[...callers, node], peers],
   };
   return sides[fault.sides];
 }

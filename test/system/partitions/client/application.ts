@@ -1,10 +1,10 @@
 import { type Client, connect } from '../../../../src/client/client.ts';
-import type { CallOptions, ReadOptions } from '../../../../src/client/options.ts';
+import type { CallOptions, ClientOptions, ReadOptions } from '../../../../src/client/options.ts';
 import { type ErrorCode, type Outcome, StoreError } from '../../../../src/lib/base/errors.ts';
 import { completesWithin, idle, VirtualProcess } from '../../../support/virtual/virtual-process.ts';
 import type { CaseContext } from './case-context.ts';
 import type { Checker, Problem } from './checker.ts';
-import type { AppSettings, Deadline } from './plan.ts';
+import type { Deadline } from './plan.ts';
 import type { Property } from './properties.ts';
 import type { StoreState } from './store-state.ts';
 import { CLOSE_MS, LAST_TIMER_MS, RECOVERY_MS, TIMER_SLACK_MS, WORKER_CLOSE_MS } from './time-bounds.ts';
@@ -55,11 +55,11 @@ export class Application {
   isClosed = false;
   readonly #pending = new Set<string>();
 
-  constructor(context: CaseContext, { hasOneEndpoint = false, ...options }: AppSettings) {
-    const { cluster, world, checker } = context;
+  constructor(context: CaseContext, endpoints: readonly string[], options: ClientOptions) {
+    const { world, checker } = context;
     this.context = context;
     this.checker = checker;
-    this.client = connect(hasOneEndpoint ? cluster.endpoints.slice(-1) : cluster.endpoints, {
+    this.client = connect(endpoints, {
       ...options,
       onConnection: (event) => world.log(JSON.stringify(event)),
     });

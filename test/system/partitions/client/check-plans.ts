@@ -8,7 +8,13 @@ import type { Plan } from './plan.ts';
 import { runPlan } from './run-plan.ts';
 import { simplerPlans } from './simpler-plans.ts';
 
-const OPERATIONS: ReadonlySet<string> = new Set(['restart-app', 'compact', 'transfer', 'burst']);
+const OPERATIONS: ReadonlySet<string> = new Set([
+  'restart-app',
+  'reload-proxies',
+  'compact',
+  'transfer',
+  'burst',
+]);
 
 const request = JSON.parse(process.argv[2]!) as ClientRequest;
 const report: ClientReport = { cases: 0, observed: {}, faults: {}, traces: [] };
@@ -60,6 +66,8 @@ async function checkPlan(plan: Plan): Promise<void> {
   if (violation !== undefined) throw new Error([violation, 'Schedule:', ...schedule].join('\n'));
   for (const [property, count] of Object.entries(observed)) add(report.observed, property, count);
   add(report.faults, 'membership changes', memberChanges);
+  for (const { topology } of plan.apps)
+    if (topology !== undefined) add(report.faults, `${topology.front}, members ${topology.members}`, 1);
   for (const { act } of plan.steps) {
     if (act.kind === 'cut') add(report.faults, `cut ${act.sides}`, 1);
     else if ('forMs' in act || OPERATIONS.has(act.kind)) add(report.faults, act.kind, 1);

@@ -12,6 +12,7 @@ import {
   timed,
 } from './generate-acts.ts';
 import type { Action, ActionKind, AppSettings, Plan, Step } from './plan.ts';
+import { TOPOLOGIES } from './topology.ts';
 
 type Steps = fc.Arbitrary<readonly Step[]>;
 
@@ -53,6 +54,11 @@ const APP_SETTINGS: readonly AppSettings[] = [
   { failFastAfterMs: 1_000 },
 ];
 
+const appSettings: fc.Arbitrary<AppSettings> = fc.oneof(
+  { weight: 2, arbitrary: oneOf(...APP_SETTINGS) },
+  fc.record({ topology: oneOf(...TOPOLOGIES) }),
+);
+
 const casts: fc.Arbitrary<Cast> = fc
   .tuple(fc.nat(APPS - 1), oneOf(...THEMES), oneOf(...THEMES))
   .map(([app, ...themes]) => ({
@@ -78,7 +84,7 @@ export function plans(nodes: number): fc.Arbitrary<Plan> {
     nodes: fc.constant(nodes),
     latencyMs: oneOf(0.2, 1, 1, 15),
     hasShortLog: fc.boolean(),
-    apps: fc.array(oneOf(...APP_SETTINGS), { minLength: APPS, maxLength: APPS }),
+    apps: fc.array(appSettings, { minLength: APPS, maxLength: APPS }),
     // A later fault could end the long one early.
     steps: sequence(
       repeat(2, 5, rounds),
@@ -93,6 +99,7 @@ function faultInFlight({ app, other, own, others }: Cast): Steps {
   return sequence(
     step(other, others, [0, 500, 2_000]),
     repeat(2, 4, step(app, own, [0])),
+    repeat(0, 1, step(app, oneOf({ kind: 'reload-proxies' }), [0, 2])),
     step(app, timed(fc.oneof(nodeFaults, clientFaults), 20, 500, 3_000), [0, 1, 2, 4, 7, 30]),
     repeat(1, 3, step(app, own, [0, 1, 300])),
   );

@@ -1,5 +1,6 @@
 import type { ClientOptions, ReadOptions } from '../../../../src/client/options.ts';
 import type { Fault } from '../../../support/virtual/inject-fault.ts';
+import type { Topology } from './topology.ts';
 
 /** One case, as plain data. */
 export interface Plan {
@@ -21,6 +22,7 @@ export interface AppSettings extends Pick<
 > {
   /** Whether the application is given only the last node's address. */
   readonly hasOneEndpoint?: boolean;
+  readonly topology?: Topology;
 }
 
 export interface Step {
@@ -36,6 +38,7 @@ export type TimedFault = Fault & { readonly forMs: number };
 /** What an operator does. `node` is an offset from the leader. */
 export type Operation =
   | { readonly kind: 'restart-app' }
+  | { readonly kind: 'reload-proxies' }
   | { readonly kind: 'compact' }
   | { readonly kind: 'transfer' | 'demote' | 'replace'; readonly node: number };
 

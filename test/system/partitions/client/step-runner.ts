@@ -1,8 +1,10 @@
 import { type Fault, injectFault } from '../../../support/virtual/inject-fault.ts';
 import { idle } from '../../../support/virtual/virtual-process.ts';
+import type { VirtualProxy } from '../../../support/virtual/virtual-proxy.ts';
 import { Application } from './application.ts';
 import type { CaseContext } from './case-context.ts';
 import type { Plan, Step, TimedFault } from './plan.ts';
+import { buildTopology, hostOfApp } from './topology.ts';
 import { startWorker } from './workloads/jobs.ts';
 import { runAction } from './workloads/run-action.ts';
 
@@ -15,6 +17,7 @@ export class StepRunner {
   readonly apps: Application[] = [];
   readonly #context: CaseContext;
   readonly #plan: Plan;
+  readonly #proxies: readonly (VirtualProxy | undefined)[];
   /** The functions that heal the current faults, oldest first. */
   readonly #heals = new Set<() => void>();
   readonly #closing: Promise<void>[] = [];
@@ -22,6 +25,9 @@ export class StepRunner {
   constructor(context: CaseContext, plan: Plan) {
     this.#context = context;
     this.#plan = plan;
+    this.#proxies = plan.apps.map(
+      ({ topology }, at) => topology && buildTopology(topology, at, context.cluster),
+    );
   }
 
   /** Starts the applications, each with a connection and a session. */
@@ -39,6 +45,8 @@ export class StepRunner {
     switch (act.kind) {
       case 'restart-app':
         return this.#restartApp(app);
+      case 'reload-proxies':
+        return this.#proxies.forEach((proxy) => proxy?.reload());
       case 'compact':
         return void operator.compact();
       case 'transfer':
@@ -62,6 +70,7 @@ export class StepRunner {
     if (lasting === undefined || operator.isChangingMembers) return;
     const hitsLastNode = 'node' in lasting && cluster.fromLeader(lasting.node).id === nodes;
     if (hitsLastNode && apps.some(({ hasOneEndpoint }) => hasOneEndpoint)) return;
+    if (apps.some(({ topology }) => topology?.front === 'tunnel')) return;
     world.log(`lasting ${JSON.stringify(lasting)}`);
     this.#context.isDisturbed = true;
     this.#inject(lasting, 0);
@@ -73,8 +82,13 @@ export class StepRunner {
   }
 
   async #startApp(at: number): Promise<Application> {
-    const process = this.#context.world.spawn(`127.0.1.${at + 1}`);
-    const app = await process.call(() => new Application(this.#context, this.#plan.apps[at]!));
+    const process = this.#context.world.spawn(hostOfApp(at));
+    const { hasOneEndpoint = false, topology: _, ...options } = this.#plan.apps[at]!;
+    const proxy = this.#proxies[at];
+    const endpoints = proxy
+      ? [`${proxy.process.host}:80`]
+      : this.#context.cluster.endpoints.slice(hasOneEndpoint ? -1 : 0);
+    const app = await process.call(() => new Application(this.#context, endpoints, options));
     this.apps[at] = app;
     return app;
   }
@@ -106,6 +120,12 @@ export class StepRunner {
 
   #inject(fault: Fault, app: number): () => void {
     const clients = this.apps.map(({ process }) => process);
-    return injectFault(fault, { cluster: this.#context.cluster, client: clients[app]!, clients });
+    const proxies = this.#proxies.flatMap((proxy) => proxy?.process ?? []);
+    return injectFault(fault, {
+      cluster: this.#context.cluster,
+      client: clients[app]!,
+      proxy: this.#proxies[app]?.process,
+      clients: [...clients, ...proxies],
+    });
   }
 }
