@@ -130,7 +130,7 @@ test("a node counts failed logins by the client's address only for an authorized
       );
   const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   onTestFinished(() => now.mockRestore());
-  for (let at = 0; at < 4; at++) expect(await outcome('server', '192.0.2.1', 'outdated')).toBe('DENIED');
+  for (let at = 0; at < 4; at++) expect(await outcome('server', '192.0.2.1', `guess-${at}`)).toBe('DENIED');
   expect(await outcome('server', '192.0.2.1', ANN.password)).toBe('TOO_BUSY');
   expect(await outcome('server', '192.0.2.2', ANN.password)).toBe('ok');
   // Through any other server, a repeated password counts once, and guesses count together.

@@ -1,11 +1,15 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { expect, test } from 'vitest';
+import { request } from 'node:https';
+import { createServer } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
 import { hashPassword } from '../../../src/lib/passwords/password.ts';
 import { readRefusal } from '../../../src/node/transport/outgoing-link.ts';
 import {
   CALLER_ADDRESS_HEADER,
   CALLER_IDENTITY_HEADER,
+  MEMBER_HEADER,
   RELAY_HEADER,
 } from '../../../src/wire/wire-limits.ts';
 import { InProcessCluster, TestSession } from '../in-process-cluster.ts';
@@ -65,4 +69,50 @@ test('without TLS, a client that cannot reach the leader is also relayed to it',
   client.send({ kind: 'hello', clusterId: undefined, client: 'raw' });
   expect(await client.next('welcome')).toMatchObject({ nodeId: leader });
   client.close();
+});
+
+test('a named member authorizes the caller of a relayed request, and only reads are relayed', async () => {
+  using authority = new TestAuthority();
+  await using cluster = await startSecured(authority, 3);
+  const leader = await cluster.leader();
+  const follower = (leader % 3) + 1;
+  const ca = authority.pair.cert;
+  await guard(cluster, leader, ca);
+  const send = async (user: string | undefined, method: string, path: string, member: unknown = leader) => {
+    const forged = { [CALLER_ADDRESS_HEADER]: '::1', [CALLER_IDENTITY_HEADER]: 'kvorum:///user/root' };
+    const headers = { ...forged, [MEMBER_HEADER]: String(member) };
+    const tls = { ca, ...(user && authority.user(user)), checkServerIdentity: () => undefined };
+    const sent = request(`https://${cluster.address(follower)}${path}`, {
+      method,
+      headers,
+      agent: false,
+      ...tls,
+    });
+    const [response] = await once(sent.end(), 'response');
+    await text(response);
+    return [response.statusCode, Number(response.headers[MEMBER_HEADER])];
+  };
+  expect(await send('root', 'POST', '/backup')).toEqual([200, leader]);
+  expect(await send('worker', 'POST', '/backup')).toEqual([403, leader]);
+  expect(await send(undefined, 'GET', '/status')).toEqual([401, leader]);
+  for (const path of ['/login', '/certificate', '/faults'])
+    expect((await send('root', 'POST', path))[0]).toBe(400);
+  for (const member of [follower, 9, 'x', '', cluster.address(leader)])
+    expect(await send(undefined, 'GET', '/health', member)).toEqual([200, follower]);
+});
+
+test.for(['refuses', 'closes'])('a relay to a member that %s the connection gets a response', async (how) => {
+  await using cluster = await InProcessCluster.start(3);
+  await cluster.leader();
+  await cluster.stop(2);
+  const server = createServer((socket) =>
+    socket.on('error', () => undefined).once('data', () => socket.destroy()),
+  );
+  onTestFinished(() => void server.close());
+  if (how === 'closes')
+    await once(server.listen(Number(cluster.address(2).split(':')[1]), '127.0.0.1'), 'listening');
+  const headers = { [MEMBER_HEADER]: '2' };
+  const [, response] = await once(webSocketTo(cluster.address(1), '/client', headers), 'unexpected-response');
+  expect([response.statusCode, await readRefusal(response)]).toMatchObject([503, { code: 'UNREACHABLE' }]);
+  expect((await fetch(`http://${cluster.address(1)}/status`, { headers })).status).toBe(503);
 });
