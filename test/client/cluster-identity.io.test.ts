@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { StoreError } from '../../src/lib/base/errors.ts';
 import { until } from '../support/until.ts';
-import { clientOf } from './fixture.ts';
+import { clientOf, refusingEndpoint } from './fixture.ts';
 import { ScriptedCluster, type ScriptedNode } from './scripted-cluster.ts';
 
 type Identity = Partial<Pick<ScriptedCluster, 'clusterId' | 'clusterNumber' | 'ancestors'>>;
@@ -78,6 +78,31 @@ test('a node that had no number at its handshake gets no call once it leads anot
   own.node(1).announce();
   await put;
   expect([own.version('a'), other.version('a')]).toEqual([1, 0]);
+});
+
+test('a client asks its node again for the number, if that node names no leader', async () => {
+  const cluster = await start(FORMING);
+  cluster.leader = 2;
+  cluster.node(1).believes = undefined;
+  const put = clientOf([cluster.node(1).address]).kv.put('a', '1');
+  await until('the handshake', () => cluster.seen.length > 0);
+  cluster.clusterNumber = 7;
+  await cluster.node(2).restart();
+  expect(await put).toMatchObject({ version: 1 });
+});
+
+test('a client that has got its number at a learned address follows a recreation at its endpoint', async () => {
+  const cluster = await start(FORMING);
+  await cluster.node(2).restart();
+  cluster.leader = 2;
+  cluster.counts = { clusterNumber: 7 };
+  cluster.advertised = [await refusingEndpoint(), cluster.node(2).address];
+  const client = clientOf([cluster.node(1).address]);
+  await client.ready();
+  await until('the number', () => client.clusterNumber);
+  cluster.clusterNumber = 8;
+  cluster.node(2).cut();
+  expect(await client.kv.put('a', '1')).toMatchObject({ version: 1 });
 });
 
 async function outcomeOf(pair: readonly [Identity, Identity], address: (typeof ADDRESSES)[number]) {

@@ -10,7 +10,7 @@ import { keyVariable } from '../../../src/client/access/key-variable.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
-import { endpointVariables } from '../../connection/connected-parent.ts';
+import { endpointVariables, programConnection } from '../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { noteLoginTarget } from '../../connection/note-login-target.ts';
 import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
@@ -111,6 +111,8 @@ async function runLine(
   if (words.length === 0 || line.startsWith('#')) return 0;
   try {
     await refuseOtherProject(flags);
+    const { trustedEndpoints, known } = await programConnection(flags);
+    Object.assign(environment, endpointVariables(trustedEndpoints, known));
   } catch (error) {
     return reportFailure(error, {});
   }

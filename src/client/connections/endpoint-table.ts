@@ -33,8 +33,8 @@ interface Endpoint {
   reporter?: AnnouncedCluster | undefined;
   /** What the client's cluster last announced here; undefined if it has never responded here. */
   seen?: AnnouncedCluster;
-  /** A configured endpoint has none, so that its failure stays visible. */
-  relay?: MemberRoute;
+  /** The member that has this address. */
+  member?: MemberAddress;
 }
 
 /** A node that has completed a handshake. */
@@ -140,8 +140,11 @@ export class EndpointTable {
     return endpoint?.source === 'member' ? this.own : endpoint?.reporter;
   }
 
-  relayTo(address: string): MemberRoute | undefined {
-    return this.#endpoints.get(address)?.relay;
+  /** Returns the relays to the member at an address. A configured one has none, so that its failure stays visible. */
+  relaysTo(address: string): readonly MemberRoute[] {
+    const { source, member } = this.#endpoints.get(address) ?? {};
+    if (source === 'configured' || member === undefined) return [];
+    return this.configured.map((endpoint) => ({ endpoint, member }));
   }
 
   /** Returns why the client must not use the node at an address. The error's `reason` is the verdict. */
@@ -172,7 +175,12 @@ export class EndpointTable {
   /** Records that the client's cluster has responded. The first response decides which cluster that is. */
   recordResponse(node: RespondingNode): void {
     const endpoint = this.#endpointAt(node.endpoint);
+    const wasForming = this.own?.clusterNumber === 0;
     this.own = updateIdentity(this.own, node);
+    // A number that arrives at a learned address is also that of the endpoints which led there.
+    if (wasForming && endpoint.source !== 'configured')
+      for (const other of this.#endpoints.values())
+        if (other.seen?.clusterNumber === 0) other.seen = this.own;
     endpoint.seen = updateIdentity(endpoint.seen, node);
     this.#endpoints.delete(node.endpoint);
     this.#endpoints.set(node.endpoint, endpoint);
@@ -184,16 +192,16 @@ export class EndpointTable {
   }
 
   /** Replaces the members by those that the client's cluster has reported. */
-  setMembers(endpoint: string, members: readonly MemberAddress[]): void {
+  setMembers(members: readonly MemberAddress[]): void {
     this.members = new Map(members.map(({ id, address }) => [id, address]));
-    this.learn(endpoint, members);
+    this.learn(members);
   }
 
   /** Records addresses that the client's cluster has reported. */
-  learn(from: string, members: readonly MemberAddress[]): void {
-    this.learnRelays(from, members);
-    for (const { address } of members) {
-      const endpoint = this.#endpointAt(address);
+  learn(members: readonly MemberAddress[]): void {
+    for (const member of members) {
+      const endpoint = this.#endpointAt(member.address);
+      endpoint.member = member;
       if (endpoint.source !== 'configured') endpoint.source = 'member';
     }
   }
@@ -209,10 +217,7 @@ export class EndpointTable {
   /** Records that the node at an endpoint can relay to these members. */
   learnRelays(endpoint: string, members: readonly MemberAddress[]): void {
     if (this.#endpoints.get(endpoint)?.source !== 'configured') return;
-    for (const member of members) {
-      const target = this.#endpointAt(member.address);
-      if (target.source !== 'configured') target.relay = { endpoint, member };
-    }
+    for (const member of members) this.#endpointAt(member.address).member = member;
   }
 
   #endpointAt(address: string): Endpoint {

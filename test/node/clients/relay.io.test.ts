@@ -14,7 +14,7 @@ import {
 } from '../../../src/wire/wire-limits.ts';
 import { InProcessCluster, TestSession } from '../in-process-cluster.ts';
 import { RawClient, webSocketTo } from '../raw-client.ts';
-import { startSecured } from '../secured-cluster.ts';
+import { createSecured, startSecured } from '../secured-cluster.ts';
 import { TestAuthority } from '../test-authority.ts';
 
 const RELAYED = { [RELAY_HEADER]: 'leader' };
@@ -115,4 +115,21 @@ test.for(['refuses', 'closes'])('a relay to a member that %s the connection gets
   const [, response] = await once(webSocketTo(cluster.address(1), '/client', headers), 'unexpected-response');
   expect([response.statusCode, await readRefusal(response)]).toMatchObject([503, { code: 'UNREACHABLE' }]);
   expect((await fetch(`http://${cluster.address(1)}/status`, { headers })).status).toBe(503);
+});
+
+test('a node that is not ready relays no certificate to a member, since it may lack a revocation', async () => {
+  using authority = new TestAuthority();
+  await using cluster = await createSecured(authority, 5);
+  for (const id of [1, 2]) await cluster.startNode(id, { tls: authority.node(id, 'require') });
+  const responderTo = async (certificate: object) => {
+    const tls = { ca: authority.pair.cert, ...certificate, checkServerIdentity: () => undefined };
+    const sent = request(`https://${cluster.address(1)}/health`, {
+      headers: { [MEMBER_HEADER]: 2 },
+      agent: false,
+      ...tls,
+    });
+    const [response] = await once(sent.end(), 'response');
+    return JSON.parse(await text(response)).nodeId;
+  };
+  expect([await responderTo({}), await responderTo(authority.user('root'))]).toEqual([2, 1]);
 });

@@ -33,7 +33,7 @@ test("a node of 0.19 serves a relayed request, and its own data never passes for
 
   cluster.local.program = program;
   await cluster.local.restart(1);
-  await cluster.leader();
+  await cluster.statusWhere(1, 'has a leader', ({ leader }) => leader !== undefined);
   expect(await responders()).toEqual([1, 2, 3]);
   expect(await json(await client.requestNode(second, request))).toMatchObject({
     nodeId: 2,

@@ -68,14 +68,18 @@ async function readRefusals({ client, call }: CliContext): Promise<readonly Refu
   // Uses only calls that need no permission, so that this command does not appear in its own output.
   await client.ready(call);
   const members = [...(client.channel.table?.members ?? [])];
-  const byMember = new Map<number | undefined, readonly Refusal[]>();
+  const queried = new Set<number | undefined>();
+  // By node and caller, because one node may respond at two endpoints.
+  const records = new Map<string, Refusal>();
   const failures = new Map<string, string>();
   const signal = eitherSignal([call.signal, AbortSignal.timeout(call.timeoutMs)]);
   const read = async (endpoint: string): Promise<void> => {
     const [id] = members.find(([, address]) => address === endpoint) ?? [];
     const member = id ?? (await client.channel.pingNode?.(endpoint, call));
     const response = await client.requestNode(endpoint, { method: 'GET', path: '/observed', member, signal });
-    byMember.set(member, (await json(await expectOk(response))) as readonly Refusal[]);
+    for (const refusal of (await json(await expectOk(response))) as readonly Refusal[])
+      records.set(JSON.stringify([member, refusal.user, refusal.address, refusal.message]), refusal);
+    queried.add(member);
   };
   await Promise.all(
     client.endpoints.map((endpoint) =>
@@ -84,11 +88,9 @@ async function readRefusals({ client, call }: CliContext): Promise<readonly Refu
       ),
     ),
   );
-  const missed = members.filter(([id]) => !byMember.has(id));
+  const missed = members.filter(([id]) => !queried.has(id));
   for (const [, address] of missed) note(`cannot query ${address}: ${failures.get(address)}`);
-  const refusals = members
-    .flatMap(([id]) => byMember.get(id) ?? [])
-    .filter(({ lack }) => lack.from !== AUTH_COMMANDS_RESOURCE);
+  const refusals = [...records.values()].filter(({ lack }) => lack.from !== AUTH_COMMANDS_RESOURCE);
   if (refusals.length > 0 || missed.length === 0) return refusals;
   const names = missed.map(([id]) => `n${id}`).join(', ');
   throw new StoreError(
