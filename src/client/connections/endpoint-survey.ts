@@ -43,9 +43,11 @@ export function findUnsurveyed(links: readonly Link[], endpoints: readonly strin
 
 /** Sorts the links in the order in which the client accepts them: those with a number first, led by the leader's. */
 export function sortByPreference(links: readonly Link[]): readonly Link[] {
-  const rank = ({ clusterNumber, cluster, nodeId }: Link): number =>
-    (clusterNumber === 0 ? 0 : 2) + Number(cluster.leader === nodeId);
   return links.toSorted((one, other) => rank(other) - rank(one));
+}
+
+function rank({ clusterNumber, cluster, nodeId }: Link): number {
+  return (clusterNumber === 0 ? 0 : 2) + Number(cluster.leader === nodeId);
 }
 
 /** Formats the endpoint together with the resolved address that was connected to. */
