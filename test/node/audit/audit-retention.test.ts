@@ -1,9 +1,9 @@
-import { readdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
-import { applyRetention, fileName } from '../../../src/node/audit/audit-files.ts';
+import { applyRetention, fileName, listFiles } from '../../../src/node/audit/audit-files.ts';
 import { AUDIT_LIMITS } from '../../../src/node/audit/audit-limits.ts';
 import { AuditTrail } from '../../../src/node/audit/audit-trail.ts';
 import { SILENT_LOG } from '../../../src/node/event-log.ts';
@@ -16,7 +16,7 @@ test('a jump of the wall clock deletes no audit file that is still within its re
   utimesSync(join(folder, old), 0, 0);
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * AUDIT_LIMITS.auditDays * DAY_MS });
   onTestFinished(() => void vi.useRealTimers());
-  await applyRetention(folder, AUDIT_LIMITS);
+  await applyRetention(folder, AUDIT_LIMITS, Infinity);
   expect(readdirSync(folder).toSorted()).toEqual([`${recent}.gz`, open]);
 });
 
@@ -50,3 +50,27 @@ test.each([[[]], [[2]]])(
     expect(readdirSync(join(directory, 'audit'))).toEqual(later.map((index) => fileName(index, index)));
   },
 );
+
+test.each([
+  [DAY_MS - 1, [2, 3]],
+  [DAY_MS, [3]],
+])('%i ms after a start with a much later date, the files %j are left', async (uptimeMs, left) => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const directory = temporaryDirectory();
+  const folder = join(directory, 'audit');
+  mkdirSync(folder);
+  for (const index of [1, 2]) {
+    const path = join(folder, fileName(index, index));
+    writeFileSync(path, '{}\n');
+    utimesSync(path, 0, new Date(index * 2 * AUDIT_LIMITS.auditDays * DAY_MS));
+  }
+  // The first line fills a file, which has the new date and starts another pass.
+  const trail = new AuditTrail(directory, { ...AUDIT_LIMITS, auditFileBytes: 1 }, SILENT_LOG);
+  const by = { user: 'ann', address: '127.0.0.1' };
+  trail.note({ by, index: 3, revision: 3, wallMs: 0, machine: 'kv', kind: 'put', record: undefined });
+  trail.flush();
+  vi.advanceTimersByTime(uptimeMs);
+  await trail.close();
+  expect(listFiles(folder).map(({ revision }) => revision)).toEqual(left);
+});
