@@ -93,6 +93,7 @@ export const DAILY: readonly string[] = [
   'test/sql/sql.io.test.ts',
   'test/sql/transfers.io.test.ts',
   'test/stress/fuzz/fuzz.io.test.ts',
+  'test/testing/simulation/wrong-clock.io.test.ts',
   'test/stress/nemesis/workloads/documents.io.test.ts',
   'test/stress/permissions/entry-points/cli-entry-points.io.test.ts',
   'test/system/manual/tutorial.io.test.ts',

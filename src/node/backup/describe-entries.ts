@@ -4,7 +4,6 @@ import { decodeLogged } from '../../core/machine/framework/logged-command.ts';
 import { LEASES } from '../../core/machine/store/keys/lease-requests.ts';
 import type { Entry } from '../../core/raft/entry.ts';
 import { isSkipEntry } from '../../core/replica/apply/overruns/skip-entries.ts';
-import type { Replica } from '../../core/replica/replica.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { LogChunk } from './log-chunk.ts';
 
@@ -28,17 +27,6 @@ export function describeEntries(chunk: LogChunk): EntriesDescription {
     if (!ACTIVE_WHEN_IDLE.has(logged.machine)) return { wallMs, mayChangeData: true };
   }
   return { wallMs, mayChangeData: false };
-}
-
-/** Returns the leader's wall clock at the last applied command; 0 if the log has none. */
-export function lastCommandWallMs(replica: Replica): number {
-  const log = replica.inspect();
-  for (let index = replica.applied.index; index > log.base.index; index--) {
-    const entry = log.entryAt(index);
-    const logged = entry?.kind === 'command' ? decodeLogged(msgpackCodec, entry.data) : undefined;
-    if (logged !== undefined && !isSkipEntry(logged)) return Math.ceil(logged.wallMs);
-  }
-  return 0;
 }
 
 /** Returns the leader's wall clock at the first command from an index on; undefined if there is none. */

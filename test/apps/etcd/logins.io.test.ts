@@ -24,9 +24,9 @@ interface Logins {
   logIn(): Promise<string>;
 }
 
-/** Starts a node and an etcd API server. The user `ann` has the role `reader`. */
-async function start(): Promise<Logins> {
-  const guarded = await GuardedCluster.start(1, {
+/** Starts a cluster and an etcd API server. The user `ann` has the role `reader`. */
+async function start(nodes = 1): Promise<Logins> {
+  const guarded = await GuardedCluster.start(nodes, {
     reader: [{ machine: 'kv', may: 'read', from: 'app/', to: 'app0' }],
     server: [{ machine: 'registry', may: 'write', from: '' }],
   });
@@ -67,12 +67,25 @@ async function start(): Promise<Logins> {
   return { root, url: server.url, renewed, httpOf, post, logIn };
 }
 
-function skipHours(hours: number): void {
+/** Needs several nodes, since a single one follows a jump only after a minute. */
+async function skipHours({ root }: Logins, hours: number): Promise<void> {
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + hours * HOUR_MS });
+  await until('the new date on all nodes', async () =>
+    (await root.statusAll()).every(
+      (report) => 'status' in report && report.status.counts['clusterWallMs']! > Date.now() - HOUR_MS,
+    ),
+  );
 }
 
+test("a jump of one node's clock does not expire a login", async () => {
+  const http = (await start()).httpOf('server');
+  const { token } = await http.logIn({ ...ANN, client: '127.0.0.1' });
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 13 * HOUR_MS });
+  await expect(http.logIn({ renew: token })).resolves.toHaveProperty('token');
+});
+
 test('use renews the token of an etcd client, and no other', async () => {
-  const etcd = await start();
+  const etcd = await start(3);
   const [used, unused, other] = [
     await etcd.logIn(),
     await etcd.logIn(),
@@ -80,11 +93,11 @@ test('use renews the token of an etcd client, and no other', async () => {
   ];
   const read = async (token: string): Promise<number> =>
     (await etcd.post('kv/range', { key: KEY }, token)).status;
-  skipHours(8);
+  await skipHours(etcd, 8);
   expect([await read(used), await read(other)]).toEqual([200, 200]);
   await until('the renewal', () => etcd.renewed.length === 1);
   await expect(etcd.httpOf('server').logIn({ renew: other })).rejects.toMatchObject({ code: 'DENIED' });
-  skipHours(8);
+  await skipHours(etcd, 8);
   expect([await read(used), await read(unused)]).toEqual([200, 401]);
   await until('the expiry', async () => (await read(other)) === 401);
   await until('the next renewal', () => etcd.renewed.length === 2);
@@ -100,7 +113,7 @@ test.each<readonly [string, (root: Client) => Promise<unknown>]>([
   ['its password changes', (root) => root.auth.updateUser(ANN.user, { password: 'another-secret' })],
   ['its user is deleted', (root) => root.auth.deleteUser(ANN.user)],
 ])('a watch outlives its token, and ends when %s', async (_, revoke) => {
-  const etcd = await start();
+  const etcd = await start(3);
   let seen = '';
   const options = { method: 'POST', headers: { authorization: await etcd.logIn() } };
   const watch = httpRequest(`${etcd.url}/v3/watch`, options, (response) =>
@@ -108,7 +121,7 @@ test.each<readonly [string, (root: Client) => Promise<unknown>]>([
   );
   watch.on('error', () => undefined).end(JSON.stringify({ create_request: { key: KEY } }));
   await until('the watch', () => seen.includes('"created"'));
-  skipHours(13);
+  await skipHours(etcd, 13);
   // Any change of users makes the node check its connections.
   await etcd.root.auth.addUser('bob', {});
   await etcd.root.kv.put('app/one', 'new');

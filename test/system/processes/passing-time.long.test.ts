@@ -167,7 +167,7 @@ async function expectColumn(
   for (const [row, check] of checks)
     await expect
       .poll(async () => [...new Set(await check(client))], { message: row })
-      .toEqual([cells.get(row) === 'paused']);
+      .toEqual([cells.get(row)?.startsWith('paused')]);
 }
 
 const FLAGS = ['--limit', 'auditDays=7'];

@@ -112,3 +112,16 @@ test('a node ignores a jump of its own clock also before its next turn', () => {
   const { nowMs } = cluster;
   expect(cluster.leader.replica.clusterWallMs({ monotonicMs: nowMs, wallMs: nowMs + DAY_MS })).toBe(nowMs);
 });
+
+test('with one node down, a clock that is behind the log is outvoted', () => {
+  const cluster = started();
+  for (const node of cluster.nodes.values()) node.wallAheadMs = DAY_MS;
+  cluster.tick(5);
+  sendForTomorrow(cluster);
+  const [down, slow] = followers(cluster);
+  cluster.cut.add(down!.replica.status().id);
+  slow!.wallAheadMs = 0;
+  cluster.tick(70 * SECOND_TICKS);
+  const now = { monotonicMs: cluster.nowMs, wallMs: cluster.nowMs + DAY_MS };
+  expect(cluster.leader.replica.clusterWallMs(now)).toBe(now.wallMs);
+});
