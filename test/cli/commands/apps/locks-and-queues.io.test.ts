@@ -38,11 +38,21 @@ test('a command runs while it holds a lock, and its exit status is passed on', a
   expect(status).toBe(7);
   expect(Number(stdout)).toBeGreaterThan(held.token);
   expect(await client.locks.list()).toEqual([]);
-  expect(await run(['lock', 'm', '--', 'no-such-program'], { endpoints })).toMatchObject({ status: 127 });
-  expect(await client.locks.list()).toEqual([]);
-  // For these two, `spawn` throws instead of emitting an error.
-  for (const program of ['', `${process.execPath}/x`]) {
-    expect((await run(['lock', 'm', '--ttl', '10m', '--', program], { endpoints })).status).not.toBe(0);
+});
+
+test('lock and exec have the documented status for a program that cannot start, and no lock stays held', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  // For the last two, `spawn` throws instead of emitting an error.
+  const statuses = {
+    'no-such-program': 127,
+    [import.meta.dirname]: 126,
+    '': 2,
+    [`${process.execPath}/x`]: 2,
+  };
+  for (const [program, status] of Object.entries(statuses)) {
+    for (const words of [['lock', 'm', '--ttl', '10m'], ['exec']])
+      expect(await run([...words, '--', program], { endpoints })).toMatchObject({ status });
     expect(await client.locks.list()).toEqual([]);
   }
 });
