@@ -96,12 +96,13 @@ test("a service's address follows a change of its host's address", async () => {
       hostChecks: new HostChecks(nothing),
       hostMaintenance: nothing,
       onCriticalTooLong: nothing,
+      onRollback: nothing,
       onReplaced: nothing,
       onCheckChange: () => undefined,
       onError: nothing,
     },
   );
-  onTestFinished(() => service.remove());
+  onTestFinished(() => service.deregister());
   const { registry } = fixture.client;
   await service.start();
   const [shown] = await registry.lookup('moving');

@@ -1,15 +1,19 @@
 import { once } from 'node:events';
+import { cpSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { type ConsulOptions, type ConsulServer, serveConsul } from '../../../src/apps/consul/serve-consul.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import type { Permission } from '../../../src/core/machine/framework/requests.ts';
+import type { StoreError } from '../../../src/lib/base/errors.ts';
 import { GuardedCluster, tokenOf } from '../../node/guarded-cluster.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 
 const TIMEOUT_MS = 60_000;
+const STATE_BYTES = 4 * 1024 * 1024;
 
 /** A response of the agent. */
 export interface Reply {
@@ -75,6 +79,23 @@ export class ConsulFixture {
     await this.cluster[Symbol.asyncDispose]();
   }
 
+  /** Starts the only node, or restarts it. If `isFull`, its size limit is below its size, so it refuses registrations. */
+  async restart({ isFull }: { readonly isFull: boolean }): Promise<void> {
+    const { kv, registry } = this.client;
+    if (this.cluster.nodes.has(1)) {
+      if (isFull && (await kv.get('filler/0')) === undefined)
+        for (let at = 0; at < 10; at++) await kv.put(`filler/${at}`, new Uint8Array(STATE_BYTES / 8));
+      await this.cluster.stop(1);
+    }
+    await this.cluster.startNode(1, isFull ? { limits: { stateBytesMax: STATE_BYTES } } : {});
+    await until('the size limit', () =>
+      registry.registerOnce({ service: 'probe', address: '127.0.0.1', port: 1 }).then(
+        () => !isFull,
+        (error: StoreError) => isFull && error.code === 'NO_SPACE',
+      ),
+    );
+  }
+
   /** Starts an agent. It is closed at the end of the test. */
   async agent(options: Partial<ConsulOptions> = {}): Promise<ConsulAgent> {
     const client = connect(this.#endpoints, {
@@ -117,6 +138,15 @@ export class ConsulAgent {
   async stop(): Promise<void> {
     await this.server.close();
     await this.#client.close();
+  }
+
+  /** Returns a copy of the agent's directory as a kill would leave it now. The agent sends nothing more. */
+  async kill(directory: string): Promise<string> {
+    const copy = temporaryDirectory();
+    cpSync(directory, copy, { recursive: true, filter: (path) => !path.endsWith('.draft') });
+    await this.#client.close();
+    await this.server.close();
+    return copy;
   }
 
   async request(

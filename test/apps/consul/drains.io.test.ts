@@ -10,11 +10,8 @@ import { startService } from '../../service/fixture.ts';
 import { cases } from '../../support/cases.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
+import { checkAgentModel, DB, REGISTER, REJECTED } from './agent-model.ts';
 import { ConsulFixture } from './consul-fixture.ts';
-
-const REGISTER = '/v1/agent/service/register';
-const REJECTED = { Tags: ['x'.repeat(2_000)] };
-const DB = { Name: 'db', Port: 5432, Check: { CheckID: 'alive', TTL: '1h', Status: 'passing' } };
 
 async function setUp() {
   const fixture = await ConsulFixture.start();
@@ -35,40 +32,9 @@ function stepsOf<const Kind extends string>(...kinds: Kind[]) {
 }
 
 test('at an agent, the status follows the model under drains, checks, maintenance, updates and restarts', async () => {
-  const { fixture, statusOf, drain } = await setUp();
+  const { fixture } = await setUp();
   const steps = stepsOf('drain', 'drain', 'failure', 'service', 'host', 'restart', 'register');
-  const property = fc.asyncProperty(steps, async (generated) => {
-    const directory = temporaryDirectory();
-    let agent = await fixture.agent({ directory });
-    const model = { drain: false, failure: false, service: false, host: false };
-    const settle = async () => {
-      const health = model.failure ? 'critical' : 'passing';
-      const status = model.drain || model.service || model.host ? 'draining' : health;
-      await agent.until('/v1/agent/services', ({ text }) => text.includes('db') && !text.includes('xxx'));
-      const { body } = await agent.request('/v1/agent/checks');
-      expect('_service_maintenance:db' in body).toBe(model.drain || model.service);
-      await expect.poll(() => statusOf('db')).toBe(status);
-    };
-    await agent.put(REGISTER, DB);
-    await settle();
-    for (const [kind, isOn] of generated) {
-      if (kind === 'drain') await drain(isOn, 'db', 'db', '--agent', agent.server.url);
-      if (kind === 'failure') await agent.put(`/v1/agent/check/${isOn ? 'fail' : 'pass'}/alive`);
-      if (kind === 'service') await agent.put(`/v1/agent/service/maintenance/db?enable=${isOn}`);
-      if (kind === 'host') await agent.put(`/v1/agent/maintenance?enable=${isOn}`);
-      // Unless the host is in maintenance mode, that request ends the mode of its services.
-      if (kind === 'host' && !isOn && !model.host) model.service = false;
-      if (kind === 'register') {
-        await Promise.all([1, 2, 3].map(() => agent.put(REGISTER, { ...DB, ...(!isOn && REJECTED) })));
-        model.drain &&= !isOn;
-      } else if (kind === 'restart') {
-        await agent.stop();
-        agent = await fixture.agent({ directory });
-      } else model[kind] = isOn;
-      await settle();
-    }
-    await agent.stop();
-  });
+  const property = fc.asyncProperty(steps, (generated) => checkAgentModel(fixture, generated));
   await fc.assert(property, { numRuns: cases(30), endOnFailure: true });
 });
 

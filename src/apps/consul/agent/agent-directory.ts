@@ -1,13 +1,29 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readdir, readFile, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
 import { persistFile, makeFolder } from '../../../lib/files/persist-file.ts';
 import { trySyncDirectory } from '../../../lib/platform/sync-directory.ts';
 import { DRAIN_REASON } from '../catalog/check-shapes.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { Outcome } from '../checks/outcome.ts';
 import { hostScopedKey, type ServiceDefinition } from './service-definition.ts';
+
+/** A check that a service has lost, with its last result. */
+export interface ReplacedCheck {
+  readonly serviceId: string;
+  readonly definition: CheckDefinition;
+  readonly last: Outcome;
+}
+
+/** The state of a service after an update. */
+export interface ServiceUpdate {
+  readonly definition: ServiceDefinition;
+  readonly isDrained: boolean;
+  /** Whether it only adds checks to what the registry has accepted. */
+  readonly isOfChecks?: boolean;
+}
 
 /** A service with the state that the agent needs after a restart. */
 export interface PersistedService {
@@ -18,6 +34,10 @@ export interface PersistedService {
   readonly isDrained?: boolean;
   /** Last result of each check, by check id. */
   readonly outcomes: Readonly<Record<string, Outcome>>;
+  /** Until the registry has accepted `definition`: the accepted update and the later ones, for a rollback. */
+  readonly updates?: readonly ServiceUpdate[];
+  /** The checks that those updates have replaced, in this service or another. */
+  readonly replaced?: readonly ReplacedCheck[];
 }
 
 /** Persisted state of the agent's host. */
@@ -35,6 +55,10 @@ export class AgentDirectory {
   readonly #path: string | undefined;
   #hostFile: string | undefined;
   #hostSaved: Promise<void> = Promise.resolve();
+  /** The last unfinished write of each service's file. */
+  readonly #writes = new Map<string, Promise<void>>();
+  /** Contents for the writes that have not started; undefined removes the file. */
+  readonly #unwritten = new Map<string, string | undefined>();
 
   /** @param path - the directory; undefined disables persistence */
   constructor(path: string | undefined) {
@@ -74,7 +98,7 @@ export class AgentDirectory {
     if (this.#path === undefined) return;
     // Release 0.18 knows a drain only as a maintenance mode with this reason.
     const maintenance = service.maintenance ?? (service.isDrained === true ? DRAIN_REASON : undefined);
-    await persistFile(
+    await this.#write(
       this.#fileOf(this.#path, service.definition),
       `${JSON.stringify({ version: VERSION, ...service, maintenance })}\n`,
     );
@@ -82,8 +106,27 @@ export class AgentDirectory {
 
   async remove(service: Pick<ServiceDefinition, 'id' | 'node'>): Promise<void> {
     if (this.#path === undefined) return;
-    await rm(this.#fileOf(this.#path, service), { force: true });
-    await unlessMissing(trySyncDirectory(this.#path));
+    await this.#write(this.#fileOf(this.#path, service), undefined);
+  }
+
+  /** Changes a file in the order of the calls. Calls that wait for the same write are coalesced, and the last one wins. */
+  async #write(file: string, text: string | undefined): Promise<void> {
+    const before = Promise.resolve(this.#writes.get(file));
+    const isQueued = this.#unwritten.has(file);
+    this.#unwritten.set(file, text);
+    if (isQueued) return before;
+    const written = before.catch(() => undefined).then(() => this.#flush(file));
+    this.#writes.set(file, written);
+    await written;
+    if (this.#writes.get(file) === written) this.#writes.delete(file);
+  }
+
+  async #flush(file: string): Promise<void> {
+    const text = this.#unwritten.get(file);
+    this.#unwritten.delete(file);
+    if (text !== undefined) return persistFile(file, text);
+    await rm(file, { force: true });
+    await unlessMissing(trySyncDirectory(dirname(file)));
   }
 
   /** Reads the persisted state of the host, which is empty before the first start. */

@@ -54,6 +54,10 @@ export class RunningCheck {
     return { id, name, ...this.#last };
   }
 
+  get last(): Outcome {
+    return this.#last;
+  }
+
   get isTtl(): boolean {
     return this.definition.work.kind === 'ttl';
   }

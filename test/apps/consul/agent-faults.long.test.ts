@@ -1,0 +1,63 @@
+/** An agent under outages of the cluster, kills and refused writes. */
+
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { cases } from '../../support/cases.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { checkAgentModel, DB, REGISTER, type Step, STEP_KINDS } from './agent-model.ts';
+import { ConsulFixture } from './consul-fixture.ts';
+
+/** A minus stands for a step that is off. */
+const EXAMPLES = [
+  'outage register service failure kill',
+  'drain outage -register kill',
+  'outage register drain -register kill',
+  'drain check full -check -drain outage -check kill',
+  'full -check failure kill -failure',
+];
+const word = fc.tuple(fc.constantFrom('', '', '-'), fc.constantFrom(...STEP_KINDS, 'outage', 'full'));
+const plan = fc
+  .array(word, { minLength: 10, maxLength: 16 })
+  .map((words) => words.map((each) => each.join('')).join(' '));
+
+async function startFixture(): Promise<ConsulFixture> {
+  const fixture = await ConsulFixture.start();
+  onTestFinished(() => fixture.close());
+  return fixture;
+}
+
+test.each([...EXAMPLES, ...fc.sample(plan, cases(12))])('an agent follows the model: %s', async (words) => {
+  const steps = words.split(' ').map((each) => [each.replace('-', ''), !each.startsWith('-')] as Step);
+  await checkAgentModel(await startFixture(), steps);
+});
+
+test('a refused check returns to the service that had it, with its result, also after a kill', async () => {
+  const fixture = await startFixture();
+  const directory = temporaryDirectory();
+  const first = await fixture.agent({ directory });
+  for (const service of [DB, { Name: 'web' }]) await first.put(REGISTER, service);
+  await first.until('/v1/catalog/services', ({ body }) => 'web' in body && 'db' in body);
+  await first.put('/v1/agent/check/fail/alive');
+  await fixture.restart({ isFull: true });
+  await fixture.cluster.stop(1);
+  const check = { ID: 'alive', Name: 'alive', TTL: '1h', ServiceID: 'web', Status: 'passing' };
+  expect((await first.put('/v1/agent/check/register', { ...check, Name: 'x'.repeat(600) })).status).toBe(400);
+  expect((await first.put('/v1/agent/check/register', check)).status).toBe(200);
+  const agent = await fixture.agent({ directory: await first.kill(directory) });
+  await fixture.restart({ isFull: true });
+  await expect
+    .poll(async () => (await agent.request('/v1/agent/checks')).body?.alive)
+    .toMatchObject({ ServiceID: 'db', Status: 'critical' });
+});
+
+test('a status reaches the registry after a refused rename, and with more checks than it takes', async () => {
+  const fixture = await startFixture();
+  const agent = await fixture.agent();
+  const Checks = Array.from({ length: 32 }, (_, at) => ({ ...DB.Check, CheckID: `web-${at}` }));
+  await agent.put(REGISTER, { Name: 'web', Checks });
+  await agent.until('/v1/catalog/services', ({ body }) => 'web' in body);
+  await fixture.restart({ isFull: true });
+  await agent.put(REGISTER, { ID: 'web', Name: 'other' });
+  await agent.put('/v1/agent/service/maintenance/web?enable=true');
+  await expect.poll(() => fixture.client.registry.lookup('web')).toMatchObject([{ status: 'draining' }]);
+});
