@@ -24,7 +24,14 @@ import type { Shape } from '../../core/machine/features/collection/collection-ty
 import type { SchemaIssue } from '../../lib/base/errors.ts';
 import { excerpt } from '../../lib/text/excerpt.ts';
 import { type FieldType, scalarText, toType, UNAMBIGUOUS_TYPES } from './field-types.ts';
-import { fieldOf, type Warn, warnOfDropped, warnOfUnconverted } from './import-warnings.ts';
+import {
+  fieldOf,
+  findOtherCase,
+  suggestLocalTypes,
+  type Warn,
+  warnOfDropped,
+  warnOfUnconverted,
+} from './import-warnings.ts';
 import { digitsOf, isRounded } from './numerals.ts';
 
 export interface Conversion {
@@ -51,14 +58,22 @@ export function convertFields(given: Fieldset, conversion: Conversion): Fieldset
   const { defined, shape, types, warn } = conversion;
   let document = renamed(given, conversion);
   for (const [field, type] of types) {
+    const column = findOtherCase(document, field);
+    if (column !== undefined && !types.has(column))
+      warn(
+        `type ${field}`,
+        `--type names ${field}, but the field is ${column}; use --type ${column}=${type}`,
+      );
     const place = Object.hasOwn(document, field) ? [field] : field.split('.');
     const text = scalarText(valueIn(document, place));
     if (text === undefined) continue;
     const value = text === '' && type !== 'text' ? null : toType(text, type);
-    if (value === undefined)
+    if (value === undefined) {
+      const advice = suggestLocalTypes(document, field) ?? '--help lists the types';
       throw new Error(
-        `${field} is ${excerpt(JSON.stringify(text))}, which cannot be converted to ${type}; --help lists the types`,
+        `${field} is ${excerpt(JSON.stringify(text))}, which cannot be converted to ${type}; ${advice}`,
       );
+    }
     document = converted(document, place, value, conversion);
   }
   document = shaped(document, shape, [], conversion) as Fieldset;
@@ -129,7 +144,10 @@ function shaped(given: unknown, shape: Shape, place: Place, conversion: Conversi
 /** Runs the schema. It must not get a value that it would only coerce, or replace by a fallback. */
 function validated(document: Fieldset, defined: DefinedCollection, { shape, warn }: Conversion): Fieldset {
   const misfit = checkShape(shape, toJson(document), undefined).find(({ isError }) => isError);
-  if (misfit !== undefined) throw new Error(`${misfit.message}; correct it, or convert it with --type`);
+  if (misfit !== undefined) {
+    const advice = suggestLocalTypes(document, misfit.path) ?? 'correct it, or convert it with --type';
+    throw new Error(`${misfit.message}; ${advice}`);
+  }
   try {
     const output = defined.shape.created(document);
     warnOfDropped(document, pairItems(document, output, ANY).aligned, shape, warn);

@@ -1,6 +1,7 @@
 /** The types to which an import converts fields. */
 
 import { parse } from 'csv-parse/sync';
+import { type DecimalSign, parseDecimal } from '../../lib/text/decimal-number.ts';
 import { parseDate } from '../../lib/text/timestamp.ts';
 import { digitsOf, isRounded, numeral, withNumerals } from './numerals.ts';
 
@@ -31,10 +32,8 @@ const TYPES = {
   list: toList,
   bytes: toBytes,
   text: (text) => text,
-  'number-comma': (text) =>
-    /^[+-]?(?:\d+|\d{1,3}(?:\.\d{3})+)(?:,\d+)?$/.test(text)
-      ? toNumber(text.replaceAll('.', '').replace(',', '.'))
-      : undefined,
+  'number-comma': (text) => toLocalNumber(text, ','),
+  'number-point': (text) => toLocalNumber(text, '.'),
   'date-dmy': (text) => toLocalDate(text, 'dmy'),
   'date-mdy': (text) => toLocalDate(text, 'mdy'),
   'date-seconds': (text) => toEpochDate(text, 1_000),
@@ -50,7 +49,7 @@ export type FieldType =
   | 'list'
   | 'bytes'
   | 'text'
-  | 'number-comma'
+  | `number-${'comma' | 'point'}`
   | `date-${'dmy' | 'mdy' | 'seconds' | 'ms'}`;
 
 /** The types that a schema can select, since no text has two meanings in one of them. */
@@ -64,6 +63,9 @@ export const UNAMBIGUOUS_TYPES: readonly FieldType[] = [
   'json',
   'bytes',
 ];
+
+/** The types that declare a decimal mark or a date format. */
+export const LOCAL_TYPES: readonly FieldType[] = ['date-dmy', 'date-mdy', 'number-comma', 'number-point'];
 
 export const FIELD_TYPES = Object.keys(TYPES) as readonly FieldType[];
 
@@ -92,6 +94,13 @@ function toNumber(text: string): unknown {
   if (!/^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i.test(text) || !Number.isFinite(Number(text)))
     return undefined;
   return isRounded(text) ? numeral(text) : Number(text);
+}
+
+function toLocalNumber(text: string, decimal: DecimalSign): unknown {
+  const parsed = parseDecimal(text.replace(/^[+−-]/, ''), decimal);
+  if (typeof parsed === 'string') return undefined;
+  const fraction = parsed.fraction !== '' || text.includes(decimal) ? `.${parsed.fraction || '0'}` : '';
+  return toNumber(`${/^[−-]/.test(text) ? '-' : ''}${parsed.whole}${fraction}`);
 }
 
 /** Reads a date with the year first, which has only one meaning. */

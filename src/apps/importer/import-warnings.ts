@@ -1,10 +1,10 @@
 /** Finds what an import would lose, or store in a form that its user probably does not want. */
 
-import { type Fieldset, isPlain, own, type Place } from '../../client/collection/plain-objects.ts';
+import { type Fieldset, isPlain, own, type Place, valueIn } from '../../client/collection/plain-objects.ts';
 import { declaredNames, fieldShape, itemShape } from '../../client/collection/shape/check-shape.ts';
 import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
 import { isWrapper } from './extended-json.ts';
-import { type FieldType, toType } from './field-types.ts';
+import { type FieldType, LOCAL_TYPES, toType } from './field-types.ts';
 
 /** Reports a problem that does not stop the import, once for each subject. */
 export type Warn = (subject: string, message: string) => void;
@@ -65,4 +65,20 @@ function warnOfWrappers(value: unknown, place: Place, warn: Warn): void {
 /** Names a field without the positions in its lists. */
 export function fieldOf(place: Place): string {
   return place.filter((name, at) => at === 0 || !/^\d+$/.test(String(name))).join('.');
+}
+
+/** Returns the field of a document whose name differs from a missing one only in letter case. */
+export function findOtherCase(document: Fieldset, field: string): string | undefined {
+  if (Object.hasOwn(document, field)) return undefined;
+  return Object.keys(document).find((name) => name.toLowerCase() === field.toLowerCase());
+}
+
+/** Names the flags that would read a field's text as a local number or date; undefined if none does. */
+export function suggestLocalTypes(document: Fieldset, field: string): string | undefined {
+  const text = own(document, field) ?? valueIn(document, field.split('.'));
+  if (typeof text !== 'string' || toType(text, 'number') !== undefined) return undefined;
+  const flags = LOCAL_TYPES.filter((type) => toType(text, type) !== undefined).map(
+    (type) => `--type ${field}=${type}`,
+  );
+  return flags.length === 0 ? undefined : `declare its format with ${flags.join(' or ')}`;
 }

@@ -6,7 +6,7 @@ import { fieldShape, has } from '../../client/collection/shape/check-shape.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { CollectionStatus } from '../../core/machine/features/collection/collection-types.ts';
 import type { Conversion } from './convert-fields.ts';
-import { type FieldType, toType } from './field-types.ts';
+import { type FieldType, LOCAL_TYPES, toType } from './field-types.ts';
 
 /** Compares the types of indexed values, and finds text that looks like another type. */
 export class TypeSurvey {
@@ -89,6 +89,12 @@ export class TypeSurvey {
     const flags = [...this.#lookalikes].flatMap(([field, [type]]) =>
       type === undefined ? [] : `${field}=${type}`,
     );
+    for (const [field, [first, second]] of this.#lookalikes)
+      if ([first, second].every((type) => type !== undefined && LOCAL_TYPES.includes(type)))
+        this.#conversion.warn(
+          `format ${field}`,
+          `${field} fits both ${first} and ${second}; choose the right one for --type`,
+        );
     if (flags.length > 0)
       this.#conversion.warn(
         'text',

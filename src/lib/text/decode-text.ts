@@ -3,6 +3,11 @@ import { StoreError } from '../base/errors.ts';
 /** Number of bytes sampled to detect UTF-16 without a byte-order mark. */
 const SAMPLE_BYTES = 1_000;
 const LINE_FEED = 0x0a;
+const BYTE_ORDER_MARKS = [
+  [0xef, 0xbb, 0xbf],
+  [0xff, 0xfe],
+  [0xfe, 0xff],
+];
 
 /**
  * Decodes a user's text file as UTF-8 or UTF-16, without its byte-order mark. Notepad and PowerShell on Windows may
@@ -55,6 +60,11 @@ export function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be'
   );
   if (even === 0 && odd > sample.length / 10) return 'utf-16le';
   return odd === 0 && even > sample.length / 10 ? 'utf-16be' : 'utf-8';
+}
+
+/** Whether a text declares that it is UTF-8 or UTF-16. */
+export function hasByteOrderMark(bytes: Uint8Array): boolean {
+  return BYTE_ORDER_MARKS.some((mark) => mark.every((byte, at) => bytes[at] === byte));
 }
 
 function isUtf8(bytes: Uint8Array): boolean {

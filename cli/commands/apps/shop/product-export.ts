@@ -1,8 +1,8 @@
 import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import type { DecimalSign } from '../../../../src/apps/shop/csv/decimal-number.ts';
 import { encodeList, LIST_ENCODINGS, type ListEncoding } from '../../../../src/apps/shop/csv/encode-list.ts';
 import { formatProducts } from '../../../../src/apps/shop/csv/format-products.ts';
+import type { DecimalSign } from '../../../../src/lib/text/decimal-number.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { warnIfIgnored } from '../../../input/ignored-flags.ts';

@@ -1,6 +1,6 @@
 import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
+import type { DecimalSign } from '../../../lib/text/decimal-number.ts';
 import { minorDigits } from '../../../lib/text/minor-digits.ts';
-import type { DecimalSign } from './decimal-number.ts';
 import { formatExportedRow } from './exported-row.ts';
 import { EXPORTED_HEADING } from './list-columns.ts';
 import { formatCsvRow, toSpreadsheetText } from './spreadsheet-text.ts';

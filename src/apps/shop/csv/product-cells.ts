@@ -4,9 +4,9 @@ import {
   PRODUCT_NAME_LENGTH_MAX,
   SKU_LENGTH_MAX,
 } from '../../../core/machine/features/shop/shop-limits.ts';
+import { bothReadings, type DecimalSign, parseDecimal } from '../../../lib/text/decimal-number.ts';
 import { readYesNo } from '../../../lib/text/read-yes-no.ts';
 import { CURRENCY_HINT, isCurrency, namesCurrency } from './currency.ts';
-import { bothReadings, type DecimalSign, parseDecimal } from './decimal-number.ts';
 
 /** Error for an invalid CSV cell. The message has no subject, as in `is not a number`: the caller prepends the cell. */
 export class CellFault extends Error {

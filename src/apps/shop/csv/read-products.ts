@@ -1,7 +1,7 @@
+import type { DecimalSign } from '../../../lib/text/decimal-number.ts';
 import { minorDigits } from '../../../lib/text/minor-digits.ts';
 import { ROWS_MAX, ROWS_TO_HEADER_MAX } from './csv-limits.ts';
 import { CURRENCY_HINT } from './currency.ts';
-import type { DecimalSign } from './decimal-number.ts';
 import { decodeList } from './decode-list.ts';
 import { type ExportedRow, parseExportedRow } from './exported-row.ts';
 import { type Column, countColumns, type ListColumns, readHeader } from './list-columns.ts';

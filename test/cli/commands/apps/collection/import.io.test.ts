@@ -10,7 +10,7 @@ import { type Ended, run } from '../../../run-cli.ts';
 
 type Importer = (
   file: string,
-  content: string,
+  content: string | Uint8Array,
   flags?: string,
 ) => Promise<Ended & { readonly documents: unknown }>;
 
@@ -233,4 +233,48 @@ test('rows of data are no title, although a later one has the name of the key fi
     documents: [],
     stderr: expect.stringContaining('lacks the key field'),
   });
+});
+
+test('the refusals of a European spreadsheet name each flag that it needs', async () => {
+  const load = await importer();
+  const file = Buffer.from(
+    'ID;At;price;note\r\nu1;14.03.2026;12,50;Zoë \x80\r\nu2;01.02.2026;-1\xa0234,5;\r\n',
+    'latin1',
+  );
+  expect((await load('a.csv', file, '--key-field id')).stderr).toContain('--encoding windows-1252');
+  const attempt = (flags: string) => load('a.csv', file, `--encoding windows-1252 --key-field ${flags}`);
+  for (const [flags, advice] of [
+    ['id', 'use --key-field ID, or --rename ID=id'],
+    ['ID --type at=date --dry-run', 'use --type At=date'],
+    [
+      'ID --type At=date',
+      /line 2: .* with --type At=date-dmy\n.* with --type At=date-dmy or --type At=date-mdy/,
+    ],
+    ['ID --type price=number', 'with --type price=number-comma\n'],
+  ] as const) {
+    const { stderr, documents } = await attempt(flags);
+    expect(stderr).toMatch(advice);
+    expect(documents).toEqual([]);
+  }
+  expect((await attempt('ID --type At=date-dmy,price=number-comma')).documents).toEqual([
+    { ID: 'u1', At: new Date('2026-03-14'), price: 12.5, note: 'Zoë €' },
+    { ID: 'u2', At: new Date('2026-02-01'), price: -1_234.5, note: null },
+  ]);
+});
+
+test('neither a schema nor a published shape guesses a decimal mark', async () => {
+  const load = await importer();
+  await load('a.csv', POSTGRES_CSV, '--schema SCHEMA');
+  const file = POSTGRES_CSV.replace('19.99', '"1,234"');
+  for (const flags of ['--schema SCHEMA', ''])
+    expect((await load('a.csv', file, flags)).stderr).toContain(
+      '--type price=number-comma or --type price=number-point',
+    );
+  const { documents } = await load('a.csv', file, '--schema SCHEMA --type price=number-point');
+  expect(documents).toMatchObject([{ price: 1_234 }, { price: 0.5 }]);
+});
+
+test('text that fits two date formats causes a warning with both', async () => {
+  const { stderr } = await (await importer())('a.csv', 'id;at\na;01/02/2026', '--key-field id');
+  expect(stderr).toContain('at fits both date-dmy and date-mdy');
 });
