@@ -14,5 +14,5 @@ export async function readCacheFile(file: string): Promise<unknown> {
 /** Persists a value on disk, so that the gateway can start without the store. The file is replaced atomically. */
 export async function writeCacheFile(file: string, value: unknown): Promise<void> {
   makeFolder(dirname(file));
-  await persistFile(file, `${JSON.stringify(value)}\n`, { draft: `${file}.${process.pid}.new` });
+  await persistFile(file, `${JSON.stringify(value)}\n`);
 }

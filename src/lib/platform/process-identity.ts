@@ -67,15 +67,21 @@ function withoutFlags(startedAt: string): string {
 export function isKnownDead(identity: ProcessIdentity): boolean {
   if (identity.namespace !== ownNamespace() || stateOf(identity) !== 'stopped') return false;
   if (identity.lifeFile !== undefined || observeAny(identity.pid) !== undefined) return true;
+  // Other users' processes may be hidden, or `ps` may be missing.
+  return isPidUnused(identity.pid);
+}
+
+/** Whether no process of any user has this pid. */
+export function isPidUnused(pid: number): boolean {
   try {
-    // Other users' processes may be hidden, or `ps` may be missing.
-    return !process.kill(identity.pid, 0);
+    return !process.kill(pid, 0);
   } catch (error) {
     return systemCode(error) === 'ESRCH';
   }
 }
 
-function ownNamespace(): string {
+/** Returns the PID namespace of this process, or the name of a system that has none. */
+export function ownNamespace(): string {
   try {
     return readlinkSync('/proc/self/ns/pid');
   } catch {

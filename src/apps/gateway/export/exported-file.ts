@@ -93,10 +93,7 @@ export class ExportedFile {
   }
 
   async #replace(text: string): Promise<void> {
-    await persistFile(this.#file, text, {
-      draft: hiddenSibling(this.#file, 'new'),
-      mode: await modeOf(this.#file),
-    });
+    await persistFile(this.#file, text, { mode: await modeOf(this.#file) });
   }
 }
 

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Order } from '../../../core/machine/features/shop/shop-types.ts';
 import { replaceFileBy } from '../../../lib/files/atomic-file.ts';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
+import { allocateDraft, removeAbandonedDrafts } from '../../../lib/files/unique-draft.ts';
 import { move } from '../../../lib/platform/files.ts';
 import { syncDirectory } from '../../../lib/platform/sync-directory.ts';
 
@@ -18,6 +19,7 @@ export interface PendingFile {
 }
 
 const PENDING = /^orders-([\w-]+)\.([0-9a-f]{64})\.pending$/;
+/** A draft of a release before 0.20, whose name does not identify its writer. */
 const DRAFT = /^orders-([\w-]+)\.draft$/;
 
 /**
@@ -34,8 +36,9 @@ export class ArchiveDirectory {
     this.#clusterTag = sha256Of(uniqueClusterId).slice(0, 12);
   }
 
-  /** Deletes this cluster's drafts, and returns the pending files of all clusters. */
+  /** Deletes abandoned drafts, and returns the pending files of all clusters. */
   async recover(): Promise<readonly PendingFile[]> {
+    removeAbandonedDrafts(this.#path);
     const pending: PendingFile[] = [];
     for (const name of await readdir(this.#path)) {
       const [, draftId] = DRAFT.exec(name) ?? [];
@@ -57,7 +60,7 @@ export class ArchiveDirectory {
     const stamp = new Date().toISOString().replaceAll(/[:-]|\.\d+/g, '');
     const fileId = `${stamp}-${this.#clusterTag}-${randomBytes(6).toString('hex')}`;
     const file = this.#pendingFile(fileId, sha256Of(text));
-    const draft = join(this.#path, `orders-${fileId}.draft`);
+    const draft = allocateDraft(file.path);
     const written = replaceFileBy(file.pendingPath, (output) => output.writeFile(text), { draft });
     return unlessMissing(written.then(() => file));
   }
