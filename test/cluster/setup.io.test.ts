@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -69,6 +69,25 @@ test('while one command installs and builds a fresh clone, another reports that 
   expect(second.said).toContain(`waiting for another command (process ${first.process.pid})`);
   expect(second.said).toContain('dependencies  ok (up to date)');
   expect(existsSync(join(clone, 'dist/.kvorum-setup'))).toBe(false);
+});
+
+test('a command waits for the install that a killed one has left running, and then repeats it', async () => {
+  for (const name of ['go-on', 'installs', 'node_modules'])
+    rmSync(join(clone, name), { recursive: true, force: true });
+  onTestFinished(() => writeFileSync(join(clone, 'go-on'), ''));
+  const first = new Setup();
+  await until(
+    'the installation',
+    () => installs() > 0 && readFileSync(join(clone, 'dist/.kvorum-setup'), 'utf8').includes('ci'),
+  );
+  first.process.kill('SIGKILL');
+  await once(first.process, 'exit');
+  const second = new Setup();
+  await until('the other', () => second.said !== '');
+  expect(second.said).toContain('waiting for another command');
+  writeFileSync(join(clone, 'go-on'), '');
+  expect(await once(second.process, 'exit')).toEqual([0, null]);
+  expect(installs()).toBe(2);
 });
 
 test('an empty lock file that a power failure has left does not block the next command', async () => {
