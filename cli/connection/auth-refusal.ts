@@ -29,11 +29,14 @@ const ADVICE: Partial<Readonly<Record<AuthRefusal, string>>> = {
 };
 
 /** Returns the reply. If the cluster rejected the change, throws a CommandFailure with the reason instead. */
-export function accepted<T extends { readonly kind: string }>(reply: T | Refused): Exclude<T, Refused> {
+export function accepted<T extends { readonly kind: string }>(
+  reply: T | Refused,
+  advice: typeof ADVICE = {},
+): Exclude<T, Refused> {
   if (!isRefused(reply)) return reply as Exclude<T, Refused>;
   const { reason, message } = reply;
   const code = reason.toUpperCase().replaceAll('-', '_');
-  throw new CommandFailure(code, EXIT_STATUS[reason], message, ADVICE[reason]);
+  throw new CommandFailure(code, EXIT_STATUS[reason], message, advice[reason] ?? ADVICE[reason]);
 }
 
 function isRefused(reply: { readonly kind: string }): reply is Refused {
