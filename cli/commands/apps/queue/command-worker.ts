@@ -73,8 +73,8 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
     return;
   }
   checkArguments(work.command);
-  // Remove the listener limit, because each running command adds listeners to this process and its output streams.
-  for (const emitter of [process, context().stdout, context().stderr]) emitter.setMaxListeners(0);
+  // Remove the listener limit, because each running command adds listeners to this process.
+  process.setMaxListeners(0);
   const parent = connectedParent(await programConnection(flags));
   await withClient({ ...flags, timeout: REQUEST_TIMEOUT_MS, follow: true }, async ({ client }) => {
     const { job, concurrency, onFree } = work;

@@ -1,0 +1,34 @@
+import { readFileSync } from 'node:fs';
+import { isPidUnused } from '../../src/lib/platform/process-identity.ts';
+
+/** Passes a {@link ProcessLaunch} to a process of a local cluster, as JSON. */
+export const LAUNCH_VARIABLE = 'KVORUM_LAUNCH';
+
+export interface ProcessLaunch {
+  readonly parentPid: number;
+  /** The PID file of the new process. */
+  readonly path: string;
+  /** Random ID that the PID file will contain. An outdated file may have the same pid. */
+  readonly launchId: string;
+}
+
+const POLL_INTERVAL_MS = 10;
+
+/** Blocks until the PID file names this process. Exits if the parent dies first, since no command could find this process. */
+export function waitUntilRecorded(): void {
+  const launch = process.env[LAUNCH_VARIABLE];
+  if (launch === undefined) return;
+  delete process.env[LAUNCH_VARIABLE];
+  const { parentPid, path, launchId } = JSON.parse(launch) as ProcessLaunch;
+  for (;;) {
+    // Windows never changes `ppid`. Elsewhere, a dead parent keeps its pid until it is reaped.
+    const isOrphan = process.ppid !== parentPid || isPidUnused(parentPid);
+    try {
+      if (readFileSync(path, 'utf8').includes(launchId)) return;
+    } catch {
+      // The file does not exist yet.
+    }
+    if (isOrphan) process.exit(1);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_INTERVAL_MS);
+  }
+}
