@@ -41,7 +41,8 @@ export type Partition = readonly (readonly NodeId[])[] | undefined;
  *     cluster.json        the nodes and their addresses
  *     run.json            the last `cluster start`, and whether it was stopped
  *     partition.json      the groups of `partition`, until `heal`
- *     growth.json         the size that `cluster start --nodes` has asked for, until the cluster has it
+ *     healing.json        the processes that have missed `heal`
+ *     growth.json         the plan of a growth, `add`, `replace` or `delete`, until it is complete
  *     n1/process.json     the process that was last started for node 1
  *     n1/node.log         everything that node 1 has printed since it was created
  *     n1/data/            the data directory of node 1

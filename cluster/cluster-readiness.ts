@@ -60,9 +60,9 @@ export class ClusterReadiness {
     });
   }
 
-  async waitUntilResponding(id: NodeId): Promise<void> {
+  async waitUntilResponding(id: NodeId, signal?: AbortSignal): Promise<void> {
     const what = `a response from node ${id}`;
-    await waitUntil({ what, timeoutMs: RESPONSIVE_TIMEOUT_MS, progress: () => this.loading }, () => {
+    await waitUntil({ what, timeoutMs: RESPONSIVE_TIMEOUT_MS, signal, progress: () => this.loading }, () => {
       this.#cluster.requireLiving(id);
       return fetchStatus(this.#cluster.listenOf(id), this.#cluster.token);
     });

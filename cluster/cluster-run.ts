@@ -1,9 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { ENDPOINTS_FILE, RUN_FILE } from '../src/client/target/project-cluster.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
 import { removeFileSync } from '../src/lib/files/persist-file.ts';
+import { STATE_POLL_INTERVAL_MS } from '../src/lib/platform/process-identity.ts';
+import { ClusterError } from './cluster-error.ts';
+import { dirFlag } from './dir-flag.ts';
 import { updateJsonBestEffort, readJson, writeJson, writeText } from './json-file.ts';
 
 /**
@@ -21,9 +24,9 @@ export class ClusterRun {
   }
 
   /** Starts a run. Call it before the first process starts. */
-  static begin(directory: string): ClusterRun {
+  static begin(directory: string, startingFlags?: readonly string[]): ClusterRun {
     const id = randomUUID();
-    writeJson(pathIn(directory), { id, kept: true });
+    writeJson(pathIn(directory), { id, kept: true, startingFlags });
     return new ClusterRun(pathIn(directory), id);
   }
 
@@ -46,6 +49,36 @@ export class ClusterRun {
     if (!isObject(last)) return undefined;
     if (last['id'] !== this.#id) return 'replaced';
     return last['stopped'] === true ? 'stopped' : undefined;
+  }
+
+  /** Throws ClusterError `node-failed` if the run has ended. */
+  requireActive(): void {
+    if (this.end() === undefined) return;
+    const start = `npx kvorum cluster start${dirFlag({ dir: dirname(this.#path) })}`;
+    throw new ClusterError('node-failed', `another command has stopped the cluster; \`${start}\` starts it`);
+  }
+
+  /** Runs `act` with a signal that the end of the run aborts. It then fails like {@link ClusterRun.requireActive}. */
+  async whileActive<T>(act: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const ended = new AbortController();
+    const timer = setInterval(() => this.end() !== undefined && ended.abort(), STATE_POLL_INTERVAL_MS);
+    try {
+      return await act(ended.signal);
+    } finally {
+      clearInterval(timer);
+      this.requireActive();
+    }
+  }
+
+  /** The nodes' flags, until `cluster start` has made the cluster ready. The next start continues with them. */
+  get startingFlags(): readonly string[] | undefined {
+    const last = readJson(this.#path);
+    return isObject(last) ? (last['startingFlags'] as readonly string[] | undefined) : undefined;
+  }
+
+  /** Records that the cluster is ready. Call it under the cluster lock, while the run is active. */
+  recordReady(): void {
+    writeJson(this.#path, { id: this.#id, kept: true });
   }
 }
 

@@ -50,6 +50,7 @@ export class ClusterSupervisor {
     const over = new AbortController();
     const supervised = new Map<LocalPart['id'], Promise<unknown>>();
     let { token } = this.#cluster;
+    const healing = this.#finishHeals(over.signal);
     while (!guard.check() && !signal.aborted && this.#run.end() === undefined) {
       for (const part of this.#cluster.parts) {
         if (supervised.has(part.id)) continue;
@@ -67,8 +68,17 @@ export class ClusterSupervisor {
       await sleep(STATE_POLL_INTERVAL_MS, { signal });
     }
     over.abort();
-    await Promise.all(supervised.values());
+    await Promise.all([healing, ...supervised.values()]);
     return guard.check() ? 'deleted' : undefined;
+  }
+
+  /** Heals the nodes that have missed a heal, also if something other than `cluster resume` resumes them. */
+  async #finishHeals(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      // Ignore a failure: the next poll retries.
+      await this.#cluster.network.finishHeal(signal).catch(() => undefined);
+      await sleep(STATE_POLL_INTERVAL_MS, { signal });
+    }
   }
 
   /** Once permissions are enforced, restarts the sidecars one at a time, because they receive the token only at startup. */
@@ -111,7 +121,7 @@ export class ClusterSupervisor {
       onPause: ({ reason }, pauseMs) => this.#notify({ kind: 'ended', id, title, reason, pauseMs }),
     });
     if (stop.aborted) return;
-    await withClusterLock(this.#cluster.directory.path, () => supervised.recordStop(end.reason));
+    await withClusterLock(this.#cluster.directory.path, () => supervised.recordStop('fault', end.reason));
     this.#notify({ kind: 'left', id, title, reason: end.reason });
   }
 

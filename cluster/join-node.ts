@@ -11,6 +11,7 @@ export interface JoinOptions {
   /** Member that the node replaces once it has caught up. */
   readonly replaces?: NodeId | undefined;
   readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
   /** Address of the node; by default it uses the next free port. */
   readonly place?: Omit<LocalNodeAddress, 'id'>;
   /** A join with the same incarnation as an interrupted one gets the same id. */
@@ -26,16 +27,16 @@ export interface JoinOptions {
  * @throws StoreError with the cluster's error code if the cluster rejects the node
  */
 export async function joinNode(cluster: LocalCluster, options: JoinOptions): Promise<NodeId> {
-  const { wantsVote, replaces, timeoutMs, incarnation = generateIncarnation() } = options;
+  const { wantsVote, replaces, timeoutMs, signal, incarnation = generateIncarnation() } = options;
   const place = options.place ?? { address: `127.0.0.1:${await cluster.freePort()}` };
   const { address } = place;
   await using client = connectLocal(cluster, timeoutMs);
-  const granted = await client.members.join({ address, incarnation, replaces });
+  const granted = await client.members.join({ address, incarnation, replaces }, signal && { signal });
   const { id } = granted;
   await options.prepare?.(id);
   const identity = identityOfJoinedNode(granted, { address, incarnation, wantsVote, replaces });
   await writeIdentity(cluster.directory.dataPath(id), identity);
   cluster.adopt({ id, ...place });
-  await cluster.start([id]);
+  await cluster.startUnderLock([id]);
   return id;
 }

@@ -2,8 +2,7 @@ import { join } from 'node:path';
 import { isObject } from '../src/lib/base/is-object.ts';
 import { readJson, writeJson } from './json-file.ts';
 import type { LocalProcess } from './local-process.ts';
-import { isFree } from './ports.ts';
-import { type ServedCluster, Sidecars } from './sidecars.ts';
+import { choosePort, type ServedCluster, Sidecars } from './sidecars.ts';
 
 const HOST = '127.0.0.1';
 const NAME = 'consul';
@@ -64,10 +63,10 @@ export class LocalAgent {
 
   async #choosePorts(cluster: ServedCluster): Promise<AgentPorts> {
     const known = this.ports;
-    if (known !== undefined && (await isFree(known.http)) && (await isFree(known.dns))) return known;
-    const http = await cluster.freePort();
-    const dns = await cluster.freePort([http]);
-    writeJson(join(this.#directory, 'agent.json'), { version: VERSION, http, dns });
+    const http = await choosePort(cluster, known?.http);
+    const dns = await choosePort(cluster, known?.dns, [http]);
+    if (http !== known?.http || dns !== known.dns)
+      writeJson(join(this.#directory, 'agent.json'), { version: VERSION, http, dns });
     return { http, dns };
   }
 }

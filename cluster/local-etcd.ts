@@ -2,8 +2,7 @@ import { join } from 'node:path';
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
 import { readJson, writeJson } from './json-file.ts';
-import { isFree } from './ports.ts';
-import { type Launch, type ServedCluster, Sidecars } from './sidecars.ts';
+import { choosePort, type Launch, type ServedCluster, Sidecars } from './sidecars.ts';
 
 const HOST = '127.0.0.1';
 /** Prefix of an etcd-compatible server's process name. The node id follows, as in `etcd-1`. */
@@ -68,20 +67,13 @@ export class LocalEtcd {
   }
 
   async #prepare(cluster: ServedCluster, id: NodeId): Promise<Launch> {
-    const port = await this.#portFor(cluster, id);
+    const port = await choosePort(cluster, this.ports[id]);
+    if (port !== this.ports[id])
+      writeJson(this.#path, { version: VERSION, ports: { ...this.ports, [id]: port } });
     // List the server's own node first, because the server pairs with its first endpoint. Skip a node that has left.
     const own = cluster.ids.includes(id) ? [cluster.addressOf(id)] : [];
     const endpoints = [...new Set([...own, ...cluster.endpoints])];
     return { flags: [`--listen=${HOST}:${port}`], endpoints };
-  }
-
-  /** Returns a server's previous port if it is still free; otherwise records and returns another port. */
-  async #portFor(cluster: ServedCluster, id: NodeId): Promise<number> {
-    const known = this.ports[id];
-    if (known !== undefined && (await isFree(known))) return known;
-    const port = await cluster.freePort();
-    writeJson(this.#path, { version: VERSION, ports: { ...this.ports, [id]: port } });
-    return port;
   }
 }
 

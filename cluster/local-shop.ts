@@ -1,10 +1,8 @@
 import { dirname, join } from 'node:path';
 import type { ProcessState } from '../src/lib/platform/process-identity.ts';
-import { withClusterLock } from './cluster-lock.ts';
 import { isReady } from './local-part.ts';
-import { isFree } from './ports.ts';
 import { ShopDirectory, type ShopFile, type ShopProcessEntry } from './shop-file.ts';
-import { type Launch, type ServedCluster, Sidecars } from './sidecars.ts';
+import { choosePort, type Launch, type ServedCluster, Sidecars } from './sidecars.ts';
 import type { ProgramKind } from './supervisor/program-kinds.ts';
 
 const HOST = '127.0.0.1';
@@ -88,12 +86,10 @@ export class LocalShop {
 
   /** Starts the processes that are not running. From then on, the cluster has a shop. */
   async start(cluster: ServedCluster): Promise<void> {
-    await withClusterLock(this.directory.path, async () => {
-      for (const name of NAMES)
-        if (!this.names.includes(name))
-          this.processEntries = [...this.processEntries, { name, port: await cluster.freePort() }];
-      await this.sidecars.start(cluster);
-    });
+    for (const name of NAMES)
+      if (!this.names.includes(name))
+        this.processEntries = [...this.processEntries, { name, port: await cluster.freePort() }];
+    await this.sidecars.start(cluster);
   }
 
   /** Stops all processes permanently; the cluster then runs without a shop. */
@@ -118,23 +114,17 @@ export class LocalShop {
     const keep = join(dirname(this.directory.processPath(name)), 'settings.json');
     // Make the gateway log only errors, because a log of all requests would fill the disk.
     const own = kindOf(name) === 'gateway' ? ['--log=errors', `--keep=${keep}`] : [];
-    const port = await this.#portFor(cluster, name);
+    const port = await choosePort(cluster, this.#portOf(name));
+    if (port !== this.#portOf(name))
+      this.processEntries = this.processEntries.map((place) =>
+        place.name === name ? { name, port } : place,
+      );
     const flags = [...own, `--port=${port}`, `--host=${HOST}`, `--notice=${NOTICE}`];
     return { flags, environment: { KVORUM_SHOP_KEY: this.directory.key() } };
   }
 
   #portOf(name: string): number {
     return this.processEntries.find((place) => place.name === name)?.port ?? 0;
-  }
-
-  /** Returns a process's previous port if it is still free; otherwise records and returns another port. */
-  async #portFor(cluster: ServedCluster, name: string): Promise<number> {
-    const known = this.#portOf(name);
-    const isOfNode = cluster.endpoints.some((endpoint) => endpoint.endsWith(`:${known}`));
-    if (!isOfNode && (await isFree(known))) return known;
-    const port = await cluster.freePort();
-    this.processEntries = this.processEntries.map((place) => (place.name === name ? { name, port } : place));
-    return port;
   }
 }
 

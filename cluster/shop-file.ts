@@ -1,12 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { isObject } from '../src/lib/base/is-object.ts';
+import { removeFileSync } from '../src/lib/files/persist-file.ts';
 import { damaged, readJson, readText, writeJson, writeText } from './json-file.ts';
 
 const VERSION = 1;
 const KEY_BYTES = 32;
-/** File mode of the shop's staff key: only the user who runs the cluster may read it. */
-const KEY_MODE = 0o600;
+const PASSWORD_BYTES = 10;
+/** File mode of a secret: only the user who runs the cluster may read it. */
+const SECRET_MODE = 0o600;
 
 export interface ShopProcessEntry {
   /** Name such as `shop-1`, or `gateway-1` for the gateway in front of the shop processes. */
@@ -28,6 +30,7 @@ export interface ShopFile {
  *
  *     shop.json               the processes and their ports
  *     shop.key                key that authenticates a request as coming from staff
+ *     shop.password           the first admin's password, until a start has shown it
  *     shop-1/process.json     the process that was last started as `shop-1`
  *     shop-1/shop.log         everything that `shop-1` has printed
  *     gateway-1/…             the same for the gateway, plus its last configuration
@@ -54,11 +57,20 @@ export class ShopDirectory {
 
   /** Returns the shop's staff key, generating it on the first call. */
   key(): string {
-    const known = readText(this.keyPath)?.trim();
-    if (known !== undefined && known !== '') return known;
-    const key = randomBytes(KEY_BYTES).toString('hex');
-    writeText(this.keyPath, `${key}\n`, KEY_MODE);
-    return key;
+    return readOrCreateSecret(this.keyPath, KEY_BYTES);
+  }
+
+  /** Returns the first admin's password, generating it on the first call. */
+  adminPassword(): string {
+    return readOrCreateSecret(this.#passwordPath, PASSWORD_BYTES);
+  }
+
+  forgetAdminPassword(): void {
+    removeFileSync(this.#passwordPath);
+  }
+
+  get #passwordPath(): string {
+    return join(this.path, 'shop.password');
   }
 
   get keyPath(): string {
@@ -76,6 +88,14 @@ export class ShopDirectory {
   get #shopPath(): string {
     return join(this.path, 'shop.json');
   }
+}
+
+function readOrCreateSecret(path: string, bytes: number): string {
+  const known = readText(path)?.trim();
+  if (known !== undefined && known !== '') return known;
+  const secret = randomBytes(bytes).toString('hex');
+  writeText(path, `${secret}\n`, SECRET_MODE);
+  return secret;
 }
 
 function isShopFile(value: unknown): value is ShopFile {

@@ -35,9 +35,9 @@ test.runIf(process.platform === 'linux')(
     const path = join(directory, 'process.json');
     const ended = new LocalProcess({ title: 'node 1', path, logPath: join(directory, 'node.log') });
     ended.record({ pid: process.pid, startedAt: 'long ago' });
-    ended.recordStop('a reason that the next note leaves out');
+    ended.recordStop('fault', 'a reason that the next note leaves out');
     fillDiskFor(path);
-    ended.recordStop();
+    ended.recordStop('stop');
     expect([ended.hasDied, ended.fault]).toEqual([false, undefined]);
   },
 );

@@ -169,7 +169,10 @@ async function writeSite(answers: SiteAnswers, out: string): Promise<readonly st
     if (systemCode(error) !== 'EEXIST') throw error;
     throw badUsage(`--out ${out}: this is a file, and is never replaced; name a new directory`);
   }
-  await writeNewFiles(files.map(({ name, ...file }) => ({ ...file, path: join(out, name) })));
+  await writeNewFiles(
+    files.map(({ name, ...file }) => ({ ...file, path: join(out, name) })),
+    JSON.stringify(answers),
+  );
   return files.map(({ name }) => join(out, name));
 }
 

@@ -1,8 +1,13 @@
-import { open, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { existsSync } from 'node:fs';
+import { type FileHandle, lstat, open, readFile, rm } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { present } from '../base/assert.ts';
 import { StoreError } from '../base/errors.ts';
+import { parseJsonFields } from '../base/parse-json.ts';
+import { isOwnPath } from '../platform/files.ts';
 import { trySyncDirectory } from '../platform/sync-directory.ts';
-import { systemCode } from './disk-error.ts';
+import { systemCode, unlessMissing } from './disk-error.ts';
+import { persistFile, removeFileSync } from './persist-file.ts';
 
 export interface NewFile {
   readonly path: string;
@@ -11,31 +16,62 @@ export interface NewFile {
 }
 
 /**
- * Creates a set of related files: all of them or none. They survive a power failure once the promise resolves.
+ * Creates a set of related files in one directory. They survive a power failure once the promise resolves. A journal
+ * holds their texts meanwhile, so that a repeated call completes an interrupted one, with the keys of the first.
  *
+ * @param request - what the user has asked for; only a call with the same request continues a journal
  * @throws StoreError CONFIG_INVALID if one of them exists, since it may be the only copy of a key
  */
-export async function writeNewFiles(files: readonly NewFile[]): Promise<void> {
+export async function writeNewFiles(files: readonly NewFile[], request: string): Promise<void> {
+  const first = present(files[0], 'there is a file to write').path;
+  const journal = join(dirname(first), `.${basename(first)}.journal`);
+  const begun = existsSync(first) ? await readJournal(journal, request) : undefined;
+  if (begun === undefined) {
+    for (const { path } of files) if (await unlessMissing(lstat(path))) throw existsError(path);
+    await persistFile(journal, JSON.stringify({ request, texts: files.map(({ text }) => text) }));
+  }
   const written: string[] = [];
   try {
-    for (const { path, text, mode } of files) {
-      const file = await open(path, 'wx', mode);
+    for (const [at, { path, mode, text: own }] of files.entries()) {
+      const text = begun?.[at] ?? own;
+      // Of two calls with different keys, the one that creates the first file wins.
+      await using file = await openFile({ path, mode, text }, { mayExist: begun !== undefined || at > 0 });
       written.push(path);
-      try {
-        await file.writeFile(text);
-        await file.sync();
-      } finally {
-        await file.close();
-      }
+      await file.writeFile(text);
+      await file.sync();
     }
-    for (const folder of new Set(files.map(({ path }) => dirname(path)))) await trySyncDirectory(folder);
+    await trySyncDirectory(dirname(first));
   } catch (error) {
-    await Promise.all(written.map((path) => rm(path, { force: true })));
-    if (systemCode(error) !== 'EEXIST') throw error;
-    const taken = files[written.length]?.path;
-    throw new StoreError('CONFIG_INVALID', `${taken} already exists, and is never overwritten`, {
-      cause: error,
-      advice: 'Choose another name, or move the file away first.',
-    });
+    if (begun === undefined)
+      for (const path of [...written.toReversed(), journal]) await rm(path, { force: true });
+    throw error;
   }
+  removeFileSync(journal);
+}
+
+async function readJournal(path: string, request: string): Promise<readonly string[] | undefined> {
+  // In a shared directory, another user could plant a journal with a key that they know.
+  if (!existsSync(path) || !isOwnPath(path)) return undefined;
+  const journal = parseJsonFields(await readFile(path, 'utf8'));
+  return journal?.['request'] === request ? (journal['texts'] as readonly string[]) : undefined;
+}
+
+/** Creates a file. With `mayExist`, it also opens this user's file if that holds only the start of the text. */
+async function openFile(
+  { path, mode, text }: NewFile,
+  { mayExist }: { readonly mayExist: boolean },
+): Promise<FileHandle> {
+  try {
+    return await open(path, 'wx', mode);
+  } catch (error) {
+    if (systemCode(error) !== 'EEXIST') throw error;
+    if (mayExist && isOwnPath(path) && text.startsWith(await readFile(path, 'utf8'))) return open(path, 'r+');
+    throw existsError(path);
+  }
+}
+
+function existsError(path: string): StoreError {
+  return new StoreError('CONFIG_INVALID', `${path} already exists, and is never overwritten`, {
+    advice: 'Choose another name, or move the file away first.',
+  });
 }

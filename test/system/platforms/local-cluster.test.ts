@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { connect, nodeConfig, startNode } from '../../../src/index.ts';
 import { signal } from '../../../src/lib/platform/process-identity.ts';
+import { PROGRAM, startNode as startProcess } from '../../cli/run-cli.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { TIMEOUT_MS, until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
@@ -73,6 +74,26 @@ test('all nodes are killed under writes and restarted, and keep each acknowledge
   await Promise.all(Array.from({ length: 8 }, (_, writer) => write(writer)));
   const values = await Promise.all(acknowledged.map(async (key) => (await client.kv.get(key))?.text()));
   expect(values).toEqual(acknowledged);
+});
+
+test('a node exits if its command dies before it has written the PID file', async () => {
+  const project = createProject({
+    'die.cjs': `const children = require('node:child_process');
+      const { spawn } = children;
+      children.spawn = (...args) => {
+        require('node:fs').writeFileSync('pid', String(spawn(...args).pid));
+        process.kill(process.pid, 'SIGKILL');
+      };`,
+  });
+  const line = `cluster start --detach --nodes 1 --no-consul --port ${clusterPort()}`;
+  await startProcess(['--require', './die.cjs', PROGRAM, ...line.split(' ')], {
+    cwd: project.path,
+    env: process.env as Record<string, string>,
+  }).ended;
+  const pid = Number(readFileSync(join(project.path, 'pid'), 'utf8'));
+  await until('the exit of the node', () => !isAlive(pid));
+  expect(readFileSync(clusterOf(project).processFor(1).logPath, 'utf8')).toBe('');
+  await project.run(line);
 });
 
 test('`dev -- npm test` runs the script beside a node, and stops that gracefully', async () => {

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { connectLocal } from '../../../../cluster/connect-local.ts';
 import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { waitUntilReady } from '../../../../cluster/local-part.ts';
@@ -8,6 +7,7 @@ import { waitUntil } from '../../../../cluster/wait-until.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
 import type { NewProduct } from '../../../../src/core/machine/features/shop/product-types.ts';
+import { printWarning } from '../../../output/output.ts';
 import { accepted } from '../../apps/shop/refusal.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -32,7 +32,6 @@ export interface OpenShop {
 }
 
 const ADMIN = 'admin';
-const PASSWORD_BYTES = 10;
 
 const PRODUCTS: readonly (NewProduct & { readonly sku: string })[] = [
   { sku: 'mug', name: 'Blue mug', priceMinor: 1_250, stock: 1_000 },
@@ -40,7 +39,7 @@ const PRODUCTS: readonly (NewProduct & { readonly sku: string })[] = [
   { sku: 'notebook', name: 'Notebook', priceMinor: 650, stock: 1_000 },
 ];
 
-/** Credentials of a newly created admin. The password is not stored anywhere. */
+/** Credentials of a newly created admin. */
 export interface NewAdmin {
   readonly name: string;
   readonly password: string;
@@ -82,7 +81,7 @@ async function findProduct({ shop }: Client, call: CallOptions): Promise<Product
 /**
  * Seeds an unused shop with an admin and three products. Returns the admin's credentials, or undefined if the shop is
  * in use. If an earlier start was interrupted before it set `shop.firstContent` to `done`, the user may not have seen
- * the password, so this call completes the seeding and sets a new password.
+ * the password, so this call completes the seeding and returns the same one.
  */
 export async function seedShop(
   shop: LocalShop,
@@ -94,16 +93,25 @@ export async function seedShop(
   const { products } = client.shop;
   for (const product of PRODUCTS)
     if ((await products.find(product.sku, call)) === undefined) accepted(await products.add(product, call));
-  return makeAdmin(client, call);
+  return makeAdmin(client, shop.directory.adminPassword(), call);
 }
 
-async function makeAdmin({ shop: { users } }: Client, call: CallOptions): Promise<NewAdmin> {
-  const password = randomBytes(PASSWORD_BYTES).toString('hex');
+async function makeAdmin(
+  { shop: { users } }: Client,
+  password: string,
+  call: CallOptions,
+): Promise<NewAdmin | undefined> {
   const known = await users.find(ADMIN, call);
+  // Only the password shows that an interrupted start has registered this user.
+  if (known !== undefined && (await users.login(ADMIN, password, call)) === undefined) {
+    printWarning(
+      `the shop already has a user ${ADMIN}, who is unchanged; \`npx kvorum shop user role NAME admin\` makes a user an admin`,
+    );
+    return undefined;
+  }
   const newUser = { name: ADMIN, email: 'admin@example.org', password };
   const { userId } = known ?? accepted(await users.register(newUser, call)).user;
-  const change = { role: 'admin', ...(known !== undefined && { password }) } as const;
-  accepted(await users.update(userId, change, call));
+  accepted(await users.update(userId, { role: 'admin' }, call));
   return { name: ADMIN, password };
 }
 

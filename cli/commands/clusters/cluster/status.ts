@@ -44,12 +44,23 @@ export function addStatusCommand(parent: Command): void {
         for (const line of describeRestarts(cluster)) note(line);
         if (partition !== undefined) {
           const heal = `npx kvorum cluster heal${dirFlag(flags)}`;
-          note(`partitioned into ${describeGroups(partition)}; \`${heal}\` heals it`);
+          const paused = describeUnhealed(cluster);
+          note(
+            `partitioned into ${describeGroups(partition)}; ${paused.join('; ') || `\`${heal}\` heals it`}`,
+          );
         }
       }
       if (leader === undefined) context().setExitStatus(EXIT.notReachable);
       await new SupervisorProcess(cluster).ensure();
     });
+}
+
+/** Describes the nodes that have missed a heal because they are paused. */
+export function describeUnhealed(cluster: LocalCluster): readonly string[] {
+  const flag = dirFlag({ dir: cluster.directory.path });
+  return cluster.network.unhealed
+    .filter((id) => cluster.processState(id) === 'paused')
+    .map((id) => `node ${id} is paused, and \`npx kvorum cluster resume ${id}${flag}\` heals it`);
 }
 
 /** Describes the processes that have exited unexpectedly since a command started them, and why they exited. */

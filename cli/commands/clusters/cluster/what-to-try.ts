@@ -77,9 +77,10 @@ export function printShopHints({ shop }: LocalCluster, { product }: OpenShop): v
 /** Prints the dashboard's address and the credentials of a new admin, then records that the password was shown. */
 export function printShopAccess({ shop }: LocalCluster, { admin }: OpenShop): void {
   if (shop.gatewayUrl !== undefined) note(`Nodes and services are shown at ${shop.gatewayUrl}/_kvorum/.`);
-  if (admin === undefined) return;
-  note(`The admin is ${admin.name}, with the password ${admin.password}. It is shown only this once.`);
-  shop.firstContent = 'done';
+  if (admin !== undefined)
+    note(`The admin is ${admin.name}, with the password ${admin.password}. It is shown only this once.`);
+  if (shop.firstContent !== 'done') shop.firstContent = 'done';
+  shop.directory.forgetAdminPassword();
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
 import type { CertificateRequest, KeyedCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import { context } from '../../../context.ts';
 import { timeParser } from '../../../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
 import { addExamples } from '../../../output/help-page.ts';
@@ -78,10 +79,11 @@ export async function writeCertificate(
   const path = out ?? fileName(name);
   const files = { cert: `${path}.pem`, key: `${path}-key.pem` };
   const { cert, key } = await make();
-  await writeNewFiles([
+  const pair = [
     { path: files.key, text: key, mode: 0o600 },
     { path: files.cert, text: cert, mode: 0o644 },
-  ]);
+  ];
+  await writeNewFiles(pair, JSON.stringify(context().args));
   if (json) printJson(files);
   else for (const file of [files.cert, files.key]) print(file);
   return files;

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type NewAdmin, seedShop } from '../../../../../cli/commands/clusters/cluster/open-shop.ts';
+import { context, withContext } from '../../../../../cli/context.ts';
 import { LocalShop } from '../../../../../cluster/local-shop.ts';
 import type { Client } from '../../../../../src/client/client.ts';
 import { setUp } from '../../../../client/fixture.ts';
@@ -38,11 +39,24 @@ test('the next start completes an interrupted seeding', async () => {
   shop.firstContent = 'begun';
   const { products, users } = client.shop;
   await products.add({ sku: 'mug', name: 'Blue mug', priceMinor: 1, stock: 1 });
-  await users.register({ name: 'admin', email: 'admin@example.org', password: 'never shown' });
+  const password = shop.directory.adminPassword();
+  await users.register({ name: 'admin', email: 'admin@example.org', password });
   const admin = await seedShop(shop, client, {});
   expect(await logIn(client, admin)).toMatchObject({ role: 'admin' });
-  expect(await users.login('admin', 'never shown')).toBeUndefined();
+  expect(admin?.password).toBe(password);
   expect(await skus(client)).toEqual(['mug', 'lamp', 'notebook']);
+});
+
+test("the next start changes neither the password nor the role of someone else's user admin", async () => {
+  const { client, shop } = await newStore();
+  shop.firstContent = 'begun';
+  const user = { name: 'admin', email: 'eve@example.org', password: 'her own password' };
+  await client.shop.users.register(user);
+  const heldWarnings: string[] = [];
+  expect(await withContext({ ...context(), heldWarnings }, () => seedShop(shop, client, {}))).toBeUndefined();
+  expect(heldWarnings).toEqual([expect.stringContaining('shop user role')]);
+  const found = await client.shop.users.login(user.name, user.password);
+  expect([found?.email, found?.role]).toEqual([user.email, undefined]);
 });
 
 test('a shop that has ever been used is not seeded, even if it is empty', async () => {

@@ -1,0 +1,107 @@
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { NodeId } from '../src/lib/base/flavor.ts';
+import { removeFileSync } from '../src/lib/files/persist-file.ts';
+import type { Partition } from './cluster-file.ts';
+import { withClusterLock } from './cluster-lock.ts';
+import type { ClusterReadiness, LocalNodes } from './cluster-readiness.ts';
+import { readJson, writeJson } from './json-file.ts';
+import { postCut } from './node-http.ts';
+import { cutFrom, type Groups } from './partition.ts';
+
+/** A heal that has not reached all nodes. */
+interface Healing {
+  readonly groups: Groups;
+  /** The processes that may still have their cuts. A restarted node has none. */
+  readonly pids: readonly (number | undefined)[];
+}
+
+/** Injects network partitions into a local cluster, and heals them. */
+export class ClusterNetwork {
+  readonly #cluster: LocalNodes;
+  readonly #readiness: ClusterReadiness;
+
+  constructor(cluster: LocalNodes, readiness: ClusterReadiness) {
+    this.#cluster = cluster;
+    this.#readiness = readiness;
+  }
+
+  /** Makes the nodes close their connections between the groups, until {@link heal}. */
+  async partition(groups: Groups): Promise<void> {
+    const { directory } = this.#cluster;
+    await withClusterLock(directory.path, () => {
+      directory.writePartition(groups);
+      this.#recordUnhealed([]);
+    });
+    await this.#cut(this.#cluster.living);
+  }
+
+  /** Heals the running nodes. The paused ones remain {@link unhealed}. */
+  async heal(): Promise<void> {
+    const { directory } = this.#cluster;
+    await withClusterLock(directory.path, () => {
+      if (directory.readPartition() !== undefined) this.#recordUnhealed(this.#cluster.living);
+      directory.writePartition(undefined);
+    });
+    await this.#cut(this.#cluster.living);
+  }
+
+  /** The groups, for as long as a node may be cut off. */
+  get partitioned(): Partition {
+    return (
+      this.#cluster.directory.readPartition() ??
+      (this.unhealed.length > 0 ? this.#healing?.groups : undefined)
+    );
+  }
+
+  /** The nodes that have missed the last heal. */
+  get unhealed(): readonly NodeId[] {
+    const pids = this.#healing?.pids;
+    return pids === undefined ? [] : this.#cluster.living.filter((id) => pids.includes(this.#pidOf(id)));
+  }
+
+  /** Heals those of the {@link unhealed} nodes that run again. */
+  async finishHeal(signal: AbortSignal): Promise<void> {
+    if (this.#cluster.directory.readPartition() === undefined) await this.#cut(this.unhealed, signal);
+  }
+
+  /** Gives nodes that have just been started or resumed the partition or the heal that they have missed. */
+  async reapplyPartition(ids: readonly NodeId[]): Promise<void> {
+    if (this.partitioned !== undefined) await this.#cut(ids);
+  }
+
+  async #cut(ids: readonly NodeId[], signal?: AbortSignal): Promise<void> {
+    const running = ids.filter((id) => this.#cluster.processState(id) === 'running');
+    await Promise.all(running.map((id) => this.#cutNode(id, signal)));
+    if (!this.unhealed.some((id) => running.includes(id))) return;
+    await withClusterLock(this.#cluster.directory.path, () =>
+      this.#recordUnhealed(this.unhealed.filter((id) => !running.includes(id))),
+    );
+  }
+
+  async #cutNode(id: NodeId, signal: AbortSignal | undefined): Promise<void> {
+    await this.#readiness.waitUntilResponding(id, signal);
+    const { directory, ids, token } = this.#cluster;
+    const groups = directory.readPartition();
+    await postCut(this.#cluster.listenOf(id), cutFrom(id, groups ?? [ids], ids), token);
+    // This request may have arrived after that of a later command.
+    if (!isDeepStrictEqual(groups, directory.readPartition())) await this.#cutNode(id, signal);
+  }
+
+  #recordUnhealed(ids: readonly NodeId[]): void {
+    if (ids.length === 0) removeFileSync(this.#healingPath);
+    else writeJson(this.#healingPath, { groups: this.partitioned, pids: ids.map((id) => this.#pidOf(id)) });
+  }
+
+  #pidOf(id: NodeId): number | undefined {
+    return this.#cluster.directory.readProcess(id)?.pid;
+  }
+
+  get #healing(): Healing | undefined {
+    return readJson(this.#healingPath) as Healing | undefined;
+  }
+
+  get #healingPath(): string {
+    return join(this.#cluster.directory.path, 'healing.json');
+  }
+}
