@@ -73,9 +73,9 @@ test('`auth enable` leaves an existing user unchanged, and its advice names the 
 
 test('a start fails after a late Ctrl-C, and a second start waits for the first', async () => {
   await using space = new Workspace();
-  expect(
-    await space.start(SINGLE, { name: 'spawn cluster keep', nth: 1, how: 'SIGINT' }).ended,
-  ).toMatchObject({ status: 130 });
+  expect(await space.start(SINGLE, { name: 'rename run.json', nth: 2, how: 'SIGINT' }).ended).toMatchObject({
+    status: 130,
+  });
   const first = await holdAfter(space, `${START} --nodes 3`, 'send join');
   const second = space.start(`${START} --nodes 3`);
   await until('the wait', () => second.text.includes('waiting for another command'));
