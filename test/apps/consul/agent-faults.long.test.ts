@@ -61,3 +61,17 @@ test('a status reaches the registry after a refused rename, and with more checks
   await agent.put('/v1/agent/service/maintenance/web?enable=true');
   await expect.poll(() => fixture.client.registry.lookup('web')).toMatchObject([{ status: 'draining' }]);
 });
+
+test('an agent that has restarted in a full store deregisters its former instance', async () => {
+  const fixture = await startFixture();
+  const directory = temporaryDirectory();
+  const first = await fixture.agent({ directory });
+  await first.put(REGISTER, DB);
+  await first.until('/v1/catalog/services', ({ body }) => 'db' in body);
+  await fixture.restart({ isFull: true });
+  const agent = await fixture.agent({ directory: await first.kill(directory) });
+  await agent.put('/v1/agent/service/maintenance/db?enable=true');
+  await expect.poll(() => fixture.client.registry.lookup('db')).toMatchObject([{ status: 'draining' }]);
+  await agent.put('/v1/agent/service/deregister/db');
+  await expect.poll(() => fixture.client.registry.lookup('db')).toEqual([]);
+});

@@ -88,6 +88,11 @@ test('a single node follows a forward jump of its clock only after a minute', ()
   expect(received(cluster)).toBe(0);
   cluster.tick(15 * SECOND_TICKS);
   expect(received(cluster)).toBe(1);
+  // The correction of that date counts at once, although the log is ahead of it.
+  cluster.leader.wallAheadMs = 0;
+  cluster.tick(1);
+  const { nowMs } = cluster;
+  expect(cluster.leader.replica.clusterWallMs({ monotonicMs: nowMs, wallMs: nowMs })).toBe(nowMs);
 });
 
 test('a leader change on an idle cluster delays a TTL by at most three seconds', () => {
