@@ -1,6 +1,6 @@
 /** Single cases of commands that are interrupted, piped or run twice. `npm run stress -- interruptions` tries all points. */
 
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { START } from '../../stress/interruptions/scenarios.ts';
 import { type StartedCommand, Workspace } from '../../stress/interruptions/workspace.ts';
@@ -97,7 +97,10 @@ test('a repeated start gives the remaining nodes the state machines of the first
   );
   const line = `${START} --machine idle.mjs`;
   await killAfter(space, line, 'rename n1/process.json');
+  await space.run('cluster restart 2');
   expect(await space.run(line)).not.toContain('no effect');
+  for (const { pid } of space.processes.filter(({ command }) => command === 'node'))
+    expect(readFileSync(`/proc/${pid}/cmdline`, 'utf8')).toContain('--machine');
   expect([space.cluster.living, space.cluster.nodeFlags]).toEqual([
     [1, 2, 3],
     [expect.stringContaining('--machine')],
@@ -167,4 +170,15 @@ test('a start finishes the growth that release 0.19 has planned', async () => {
   writeFileSync(space.pathOf('.kvorum/growth.json'), JSON.stringify({ incarnation, size: 3 }));
   await space.run(START);
   await expectRoles(space, 'voter,voter,voter');
+});
+
+test('a node can be replaced after its interrupted join, and a start names an interrupted replacement', async () => {
+  await using space = new Workspace();
+  await space.run(START);
+  await killAfter(space, 'cluster add --json', 'print');
+  await space.run('cluster kill 4');
+  await killAfter(space, 'cluster replace 4', 'rename cluster.json');
+  await expect(space.run(`${START} --nodes 3`)).rejects.toThrow('`npx kvorum cluster replace 4`');
+  await space.run('cluster replace 4');
+  await expectRoles(space, 'voter,voter,voter,voter');
 });

@@ -61,6 +61,11 @@ export function planGrowth(cluster: LocalCluster, { nodes: size, dir }: OpenFlag
   const command = (words: string): string => `\`npx kvorum cluster ${words}${dirFlag({ dir })}\``;
   const holds = `${dir} holds a cluster of ${plural(ids.length, 'node')}, not ${size}`;
   if (size < ids.length) {
+    const replaced = readPlan(cluster).join?.replaces;
+    if (replaced !== undefined && ids.includes(replaced)) {
+      const advice = `start it without --nodes, and run ${command(`replace ${replaced}`)}`;
+      throw new ClusterError('bad-request', `${holds}; to finish its interrupted replacement, ${advice}`);
+    }
     const deletions = ids.slice(size).map((id) => command(`delete ${id}`));
     throw new ClusterError(
       'bad-request',
@@ -87,8 +92,13 @@ export async function finishGrowth(cluster: LocalCluster, signal: AbortSignal): 
 
 /** Completes the join of an interrupted command if the cluster has its member, and otherwise drops it. */
 export async function settleJoin(cluster: LocalCluster, options: ChangeOptions): Promise<void> {
-  if ((await findJoining(cluster, options)) === undefined) updatePlan(cluster, { join: undefined });
-  else await completeAndNote(cluster, options);
+  const { incarnation, join: planned } = readPlan(cluster);
+  const member = (await listMembers(cluster, options)).find((each) => each.incarnation === incarnation);
+  if (member === undefined) return updatePlan(cluster, { join: undefined });
+  if (member.role !== 'voter') return completeAndNote(cluster, options);
+  // The join has finished without its command, and the node need not be running any more.
+  if (planned?.replaces !== undefined) await stopFormerMember(cluster, planned.replaces);
+  forgetJoin(cluster);
 }
 
 async function completeAndNote(cluster: LocalCluster, options: ChangeOptions): Promise<void> {
