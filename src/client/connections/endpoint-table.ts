@@ -169,7 +169,7 @@ export class EndpointTable {
   interpret(address: string, error: StoreError): StoreError {
     const isTlsFailure = isRefusal(error) && error.code !== 'DENIED';
     if (!isTlsFailure || this.reporterOf(address) === undefined || this.hasServed(address)) return error;
-    return new StoreError('UNREACHABLE', error.message, { cause: error });
+    return new StoreError('UNREACHABLE', `at a member's own address, ${error.message}`, { cause: error });
   }
 
   /** Records that the client's cluster has responded. The first response decides which cluster that is. */
