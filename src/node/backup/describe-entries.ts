@@ -3,7 +3,7 @@ import { CLOCK } from '../../core/machine/framework/command.ts';
 import { decodeLogged } from '../../core/machine/framework/logged-command.ts';
 import { LEASES } from '../../core/machine/store/keys/lease-requests.ts';
 import type { Entry } from '../../core/raft/entry.ts';
-import { isSkipEntry } from '../../core/replica/apply/overruns/skip-entries.ts';
+import { isSkipEntry } from '../../core/replica/shared/is-skip-entry.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { LogChunk } from './log-chunk.ts';
 

@@ -27,6 +27,7 @@ function node(nodeId: number, more: Partial<NodeStatus> = {}): NodeReport {
     term: 3,
     appliedIndex: 7,
     lastIndex: 9,
+    counts: {},
     alarms: [],
     ...more,
   };

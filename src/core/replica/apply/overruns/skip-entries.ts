@@ -1,10 +1,11 @@
 import type { Codec } from '../../../../lib/base/codec.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
-import { CLOCK, type LoggedCommand } from '../../../machine/framework/command.ts';
+import { CLOCK } from '../../../machine/framework/command.ts';
 import { decodeLogged, encodeLogged } from '../../../machine/framework/logged-command.ts';
 import type { MachineCall } from '../../../machine/root/time-limit/time-limit.ts';
 import type { Entry, Position } from '../../../raft/entry.ts';
 import type { RaftInspection } from '../../../raft/inspection.ts';
+import { isSkipEntry, SKIP_MARKER } from '../../shared/is-skip-entry.ts';
 
 /** A log entry about an earlier entry that has overrun. See `SkipVote`. */
 export interface SkipEntry {
@@ -22,16 +23,9 @@ export interface FoundSkipEntry extends SkipEntry {
   readonly at: Position;
 }
 
-/** The last value of each skip entry, by which it is found without decoding every entry. */
-const MARKER = 'skip-entry';
 /** Number of skip entries that are remembered after they are applied, so that a repeated request gets the same result. */
 const APPLIED_MAX = 16;
 const NO_STEPS: readonly string[] = [];
-
-/** Whether a command is a skip entry. It has no log time, and takes effect before its position is reached. */
-export function isSkipEntry({ machine, body }: LoggedCommand): boolean {
-  return machine === CLOCK && (body as { readonly marker?: unknown } | null)?.marker === MARKER;
-}
 
 /** The skip entries in the part of the log that is not applied yet. */
 export class SkipEntries {
@@ -44,11 +38,11 @@ export class SkipEntries {
   constructor(log: RaftInspection, codec: Codec) {
     this.#log = log;
     this.#codec = codec;
-    this.#suffix = codec.encode(MARKER).slice();
+    this.#suffix = codec.encode(SKIP_MARKER).slice();
   }
 
   encode({ action, index, step, call: { machine, what, kind } }: SkipEntry): Uint8Array {
-    const body = { action, index, step, call: { machine, what, kind }, marker: MARKER };
+    const body = { action, index, step, call: { machine, what, kind }, marker: SKIP_MARKER };
     return encodeLogged(this.#codec, { machine: CLOCK, session: undefined, body, timeMs: 0, wallMs: 0 });
   }
 
