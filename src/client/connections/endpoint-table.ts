@@ -237,8 +237,8 @@ export function unreachableCluster(verdict: Exclude<ClusterVerdict, 'same'>): St
 }
 
 /** Whether a link has failed because another cluster responds at its address. */
-export function isOtherCluster({ reason }: StoreError): boolean {
-  return reason !== 'unknown-cluster' && reason?.endsWith('-cluster') === true;
+export function isOtherCluster(error: StoreError): boolean {
+  return error.reason !== 'unknown-cluster' && error.reason?.endsWith('-cluster') === true;
 }
 
 /** Whether a member whose own address has failed in this way may respond through a relay. */
