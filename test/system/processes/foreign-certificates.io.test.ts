@@ -16,6 +16,7 @@ import { listenerTarget } from '../../stress/fuzz/listener-target.ts';
 import { type PortName, Servers, TLS_PORTS } from '../../stress/fuzz/servers.ts';
 import { cases } from '../../support/cases.ts';
 import { probe } from '../../support/probe.ts';
+import { until } from '../../support/until.ts';
 
 const servers = new Servers();
 beforeAll(() => servers.start());
@@ -49,6 +50,11 @@ function holderOf({ subject = [], names = [] }: Profile) {
 }
 
 test('any certificate gets the same verdict from every TLS port, and different holders never share a user', async () => {
+  // Until a node has responded in time, the dashboard serves its page to a local browser as `anonymous`.
+  await until('the dashboard to know that authentication is enabled', async () => {
+    const [status] = await requestSecurely(servers.address('dashboard'), '/', { ca: root.cert });
+    return status === 401;
+  });
   const users = new Map<string | undefined, string>();
   const holdersByName = new Map<string, string>();
   const property = fc.asyncProperty(anyProfile, anyIssuer, async (profile, issuer) => {
