@@ -8,6 +8,8 @@ export type Health = 'sick' | 'warning' | 'fine';
 export interface NodeRow {
   /** Address that was polled; unique among the rows. */
   readonly address: string;
+  /** Set if the dashboard reaches the node only through this endpoint. */
+  readonly relayedBy?: string;
   /** Name such as `n1`; empty if it is not known. */
   readonly name: string;
   readonly health: Health;

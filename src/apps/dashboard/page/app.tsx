@@ -76,9 +76,9 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
   );
 }
 
-/** Prefers the nodes that respond, since behind a published port, a member's address may lead to another cluster. */
+/** Prefers the nodes that respond directly, since behind a published port, a member's address may lead to another cluster. */
 function endpointsOf({ nodes }: PageState): readonly string[] {
-  const responding = nodes.filter(({ behind }) => behind !== undefined);
+  const responding = nodes.filter(({ behind, relayedBy }) => behind !== undefined && relayedBy === undefined);
   return (responding.length > 0 ? responding : nodes).map(({ address }) => address);
 }
 

@@ -209,7 +209,7 @@ test("a displayed command omits a member's address that leads to another cluster
     await using own = await Browser.open();
     const text = (): Promise<string> => own.evaluate('document.body.textContent');
     await own.goTo(new URL('?view=services&service=web', published.url).href);
-    await expect.poll(text).toMatch(/does not respond here.*passing/s);
+    await expect.poll(text).toMatch(/1 of 1 nodes respond.*passing/s);
     await own.evaluate("document.querySelector('tbody button').click()");
     await expect.poll(text).toContain(`drain --endpoints ${node.endpoint} -- web 1`);
   } finally {
