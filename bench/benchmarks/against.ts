@@ -1,10 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import type { connect } from '../../src/client/client.ts';
 import type { defineCollection } from '../../src/client/collection/define-collection.ts';
+import { HOUR_MS } from '../../src/lib/base/time-units.ts';
 import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
 import { runAll } from '../measure/closed-load.ts';
 import { HttpCaller } from '../measure/http-caller.ts';
@@ -34,6 +36,10 @@ const IDLE_WATCHES = 10_000;
 const PATH_LENGTH = 200;
 const LARGE_VALUE = new Uint8Array(100_000);
 const SCANNED_DOCUMENTS = 1_000;
+/** Number of keys that one operation of `revocation` or `delete-prefix` deletes. */
+const DELETED_KEYS = 10_000;
+/** Nodes count as idle after a window in which they have used this little CPU time. */
+const IDLE = { windowMs: 250, cpuSecondsMax: 0.025, windowsMax: 20 } as const;
 const MICROS_PER_SECOND = 1e6;
 
 /** Another build of Kvorum. */
@@ -76,6 +82,8 @@ interface Load {
 interface Loaded {
   readonly target: Target;
   readonly operation: (sequence: number) => Promise<void>;
+  /** Writes the data for a turn, which is not measured. */
+  readonly prepare?: () => Promise<void>;
 }
 
 const LOADS: readonly Load[] = [
@@ -129,6 +137,22 @@ const LOADS: readonly Load[] = [
       );
       return { target, operation: (sequence) => target.get(keyOf(sequence, bench.keys)) };
     },
+  },
+  {
+    name: 'revocation',
+    asks: `CPU time of three nodes per revocation of a lease with ${DELETED_KEYS} keys`,
+    inFlight: 1,
+    count: 1,
+    warmUpTurns: 3,
+    start: (bench, build) => startDeletions(bench, build, { hasLease: true }),
+  },
+  {
+    name: 'delete-prefix',
+    asks: `CPU time of three nodes per deletePrefix of ${DELETED_KEYS} keys`,
+    inFlight: 1,
+    count: 1,
+    warmUpTurns: 3,
+    start: (bench, build) => startDeletions(bench, build, { hasLease: false }),
   },
   {
     name: 'idle-watches',
@@ -258,9 +282,12 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
       if (load.needs === undefined || load.needs in build.exported)
         builds.push({ name: other.name, ...(await load.start(bench, build)) });
       else bench.note(`${other.name} has no ${load.needs}, so ${load.name} are not compared`);
-      const turn = bench.isQuick ? { ...load, count: load.count / QUICK_DIVISOR } : load;
+      const turn = bench.isQuick ? { ...load, count: Math.ceil(load.count / QUICK_DIVISOR) } : load;
       for (let left = bench.isQuick ? 0 : load.warmUpTurns; left > 0; left--)
-        for (const { operation } of builds) await runAll(operation, load);
+        for (const { operation, prepare } of builds) {
+          await prepare?.();
+          await runAll(operation, load);
+        }
       return Promise.all(
         builds.map(async ({ name, ...loaded }) => ({ name, measure: await meter(loaded, turn) })),
       );
@@ -275,18 +302,27 @@ async function loadBuild({ program, library }: Pick<Build, 'program' | 'library'
 
 /**
  * Returns the function that measures a turn. It counts all CPU time since the previous turn, because nodes postpone
- * work: followers apply entries late, and the state is stored later still.
+ * work: followers apply entries late, and the state is stored later still. A load with `prepare` waits for that work instead.
  */
-async function meter({ target, operation }: Loaded, load: Load): Promise<() => Promise<Measurements>> {
+async function meter(
+  { target, operation, prepare }: Loaded,
+  load: Load,
+): Promise<() => Promise<Measurements>> {
   const leaderPid = await target.leaderPid?.();
   const micros = (seconds: number): number => (seconds * MICROS_PER_SECOND) / load.count;
   let [servers, leader] = [exactCpuSeconds(target.pids), mainThreadCpuSeconds(leaderPid)];
   return async () => {
+    if (prepare !== undefined) {
+      await prepare();
+      await waitUntilIdle(target);
+      [servers, leader] = [exactCpuSeconds(target.pids), mainThreadCpuSeconds(leaderPid)];
+    }
     const [serversBefore, leaderBefore = 0, startMs] = [servers, leader, performance.now()];
     const clientBefore = process.cpuUsage();
     await runAll(operation, load);
     const client = process.cpuUsage(clientBefore);
     const perSecond = (load.count * 1000) / (performance.now() - startMs);
+    if (prepare !== undefined) await waitUntilIdle(target);
     [servers, leader] = [exactCpuSeconds(target.pids), mainThreadCpuSeconds(leaderPid)];
     return {
       cpuMicros: micros(servers - serversBefore),
@@ -294,6 +330,41 @@ async function meter({ target, operation }: Loaded, load: Load): Promise<() => P
       clientMicros: (client.user + client.system) / load.count,
       perSecond,
     };
+  };
+}
+
+async function waitUntilIdle({ pids }: Target): Promise<void> {
+  for (let left = IDLE.windowsMax; left > 0; left--) {
+    const before = exactCpuSeconds(pids);
+    await pause(IDLE.windowMs);
+    if (exactCpuSeconds(pids) - before < IDLE.cpuSecondsMax) return;
+  }
+}
+
+async function startDeletions(
+  bench: Bench,
+  build: Build,
+  { hasLease }: { readonly hasLease: boolean },
+): Promise<Loaded> {
+  const target = await startCluster(bench, build);
+  const { kv, leases } = target.client;
+  const count = DELETED_KEYS / (bench.isQuick ? QUICK_DIVISOR : 1);
+  const value = new Uint8Array(64);
+  let turn = 0;
+  let lease: bigint | undefined;
+  return {
+    target,
+    prepare: async () => {
+      turn++;
+      if (hasLease) lease = (await leases.grant({ ttlMs: HOUR_MS })).id;
+      const options = lease === undefined ? {} : { lease };
+      await runAll(async (at) => void (await kv.put(`${turn}/${at}`, value, options)), {
+        count,
+        inFlight: 256,
+      });
+    },
+    operation: async () =>
+      void (await (lease === undefined ? kv.deletePrefix(`${turn}/`) : leases.revoke(lease))),
   };
 }
 

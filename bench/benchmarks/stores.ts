@@ -126,7 +126,7 @@ async function runOnKvorum(
 ): Promise<number> {
   const { kind, connections, inFlight, durationMs } = load;
   const endMs = Date.now() + durationMs;
-  const isPut = kind === 'put' || kind === 'multi';
+  const isPut = kind === 'put';
   const options = { consistency: kind === 'get' ? 'linearizable' : 'stale' } as const;
   let operations = 0;
   const work = async ({ kv }: Client): Promise<void> => {
@@ -144,6 +144,12 @@ async function runOnKvorum(
 async function warmedUp(bench: Bench, store: Servers, idleMib: number, run: RunLoad): Promise<Subject> {
   const loads = new Map<string, KeyLoad>();
   for (const [name, figure] of Object.entries(FIGURES)) {
+    const puts = loads.get('puts');
+    // Kvorum's client batches automatically, so both rows of concurrent puts have the same load.
+    if (store instanceof KvorumTarget && figure.kind === 'multi' && puts !== undefined) {
+      loads.set(name, puts);
+      continue;
+    }
     const window = async (): Promise<number> => {
       const { load, rate } = await fastestLoad(run, figure, bench.isQuick ? bench.warmUpMs : WINDOW_MS);
       loads.set(name, load);

@@ -22,22 +22,23 @@ const ROWS: readonly (readonly [benchmark: string, metric: string, title: string
 
 /**
  * Formats the medians of `stores` and `failover` with a column for each store; undefined if neither has run. The brackets
- * hold Kvorum's figure divided by the peer's.
+ * hold the range of the rounds, and a peer's cell ends with Kvorum's median divided by its own.
  */
 export function storeTable(
   results: readonly BenchmarkResult[],
   stores: readonly StoreVersion[],
 ): string | undefined {
   const rows = ROWS.flatMap(([benchmark, metric, title]) => {
-    const medians = results.find(({ name }) => name === benchmark)?.medians;
+    const { medians, spreads } = results.find(({ name }) => name === benchmark) ?? {};
     const own = medians?.['kvorum']?.[metric];
     if (own === undefined) return [];
     const cells = stores.map(({ name }) => {
       const value = medians?.[name]?.[metric];
       if (value === undefined) return '';
-      return name === 'kvorum'
-        ? formatNumber(own)
-        : `${formatNumber(value)} (${Number((own / value).toPrecision(2))})`;
+      const { low = value, high = value } = spreads?.[name]?.[metric] ?? {};
+      const range = low === high ? '' : ` (${formatNumber(low)} to ${formatNumber(high)})`;
+      const ratio = name === 'kvorum' ? '' : `, ratio ${Number((own / value).toPrecision(2))}`;
+      return formatNumber(value) + range + ratio;
     });
     return [[title, ...cells]];
   });
