@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
-import { STEP_RECORDS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
+import {
+  STEP_DOCUMENTS_MAX,
+  STEP_RECORDS_MAX,
+} from '../../../../src/core/machine/features/collection/collection-limits.ts';
 import { COLLECTIONS } from '../../../../src/core/machine/features/collection/collection-requests.ts';
 import { collections } from '../../../../src/core/machine/features/collection/collection.ts';
+import { INDEX_END } from '../../../../src/core/machine/features/collection/index-keys.ts';
 import { HEARTBEAT_TICKS, members, put, ReplicaCluster, type TestNode } from '../replica-cluster.ts';
 
 const APPLY_ENTRIES_MIN = 10;
@@ -165,11 +169,8 @@ test('many small commands on a large document are applied over several turns', (
   expect(Math.max(...applied)).toBeLessThanOrEqual(48);
 });
 
-const remove = (prefix: string) => ({ kind: 'delete-prefix', prefix });
-
-test('earlier replies leave before a heavy entry is applied, and no turn applies two of them', () => {
-  const { cluster, write } = startedAt(1);
-  for (let at = 0; at < 600; at++) write(put(`${at % 2}/${at}`));
+/** Proposes commands together, and returns the positions of those that each turn responds to. */
+function repliesByTurn(cluster: ReplicaCluster, machine: string, bodies: readonly unknown[]): number[][] {
   const [{ leader }, id] = [cluster, cluster.open()];
   const turn = leader.replica.turn.bind(leader.replica);
   const answered: number[][] = [];
@@ -178,10 +179,41 @@ test('earlier replies leave before a heavy entry is applied, and no turn applies
     if (output.replies.length > 0) answered.push(output.replies.map(({ caller }) => caller - 1_000));
     return output;
   };
-  const commands = [put('a'), remove('a'), remove('0/'), remove('1/')].map((body, at) => {
-    const command = { machine: 'kv', session: { id, sequence: at + 1, ackedBelow: 1 }, body };
+  const commands = bodies.map((body, at) => {
+    const command = { machine, session: { id, sequence: at + 1, ackedBelow: 1 }, body };
     return { kind: 'command', caller: 1_000 + at, command } as const;
   });
   cluster.give(leader, ...commands);
+  return answered;
+}
+
+const remove = (prefix: string) => ({ kind: 'delete-prefix', prefix });
+
+test('earlier replies leave before a heavy entry is applied, and no turn applies two of them', () => {
+  const { cluster, write } = startedAt(1);
+  for (let at = 0; at < 600; at++) write(put(`${at % 2}/${at}`));
+  const answered = repliesByTurn(cluster, 'kv', [put('a'), remove('a'), remove('0/'), remove('1/')]);
   expect(answered).toEqual([[0, 1], [2], [3]]);
+});
+
+test('a full step of deleteMany is a heavy entry, but a small or refused one is not', () => {
+  const { cluster, write } = startedAt(1, (started) => {
+    for (const node of started.nodes.values()) {
+      node.machines = [collections];
+      node.restart();
+    }
+    for (const id of members) started.introduce(id);
+  });
+  const documents = Array.from({ length: STEP_DOCUMENTS_MAX + 1 }, (_, id) => JSON.stringify({ id }));
+  const definition = { key: 'id', indexes: [] };
+  write({ kind: 'insert-many', collection: 'c', mode: 'insert', definition, documents }, COLLECTIONS);
+  const [refused, span] = ['unknown', ''].map((name) => ({
+    kind: 'delete-span',
+    collection: 'c',
+    index: { name, on: ['id'] },
+    from: '',
+    to: INDEX_END,
+  }));
+  expect(repliesByTurn(cluster, COLLECTIONS, [refused, refused, span])).toEqual([[0, 1], [2]]);
+  expect(repliesByTurn(cluster, COLLECTIONS, [refused, span])).toEqual([[0, 1]]);
 });

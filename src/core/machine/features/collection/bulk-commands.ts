@@ -10,7 +10,7 @@ import {
   STEP_RECORDS_MAX,
   TXN_COLLECTION_WORK_MAX,
 } from './collection-limits.ts';
-import { documentsOf, locate } from './collection-query.ts';
+import { countOf, documentsOf, locate } from './collection-query.ts';
 import {
   type CollectionRecord,
   type DocumentRecord,
@@ -78,6 +78,16 @@ export function deleteSpan(records: Space, span: DeleteSpan, at: At): Applied<Co
 /** Refuses a write once its transaction or bulk command has blocked the node for too long. */
 export function refuseExcessWork(at: At): void {
   if (AppliedAt.addWork(at, 0) >= TXN_COLLECTION_WORK_MAX) throw new Refusal({ reason: 'too-much-work' });
+}
+
+/** Estimates the work of a step, in records. A step with few documents is not worth a commit notice. */
+export function estimateStepRecords(records: CountedRecords, span: DeleteSpan): number {
+  try {
+    const documents = countOf(records, locate(records, span));
+    return documents < STEP_DOCUMENTS_MAX ? documents : STEP_RECORDS_MAX;
+  } catch {
+    return 1; // Applying the command reports the error, such as an unknown index.
+  }
 }
 
 /** Returns the documents of one step, and the position of the last one if more follow. */
