@@ -65,6 +65,7 @@ export const DAILY: readonly string[] = [
   'test/client/write-options.io.test.ts',
   'test/core/machine/features/collection/collection-work.io.test.ts',
   'test/core/machine/store/history/epochs.io.test.ts',
+  'test/core/machine/store/kv/remove-rows.io.test.ts',
   'test/core/records/row-tree.io.test.ts',
   'test/core/replica/apply/overruns.io.test.ts',
   'test/core/replica/snapshots/snapshot-discards-state.io.test.ts',

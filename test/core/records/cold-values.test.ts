@@ -52,6 +52,16 @@ class Node {
     this.model.delete(keyOf(number));
   }
 
+  deleteRows(from: number, limit: number, isUndone: boolean): void {
+    const space = this.tree.space(COLLECTIONS);
+    this.tree.savepoint();
+    for (const row of space.rows(`d${from}`, undefined, limit)) space.deleteRow(row);
+    if (isUndone) return this.tree.rollback();
+    this.tree.release();
+    const keys = [...this.model.keys()].filter((each) => each >= keyOf(from)).sort();
+    for (const each of keys.slice(0, limit)) this.model.delete(each);
+  }
+
   /** Changes a record and rolls that back. A batch may complete in between, as under the time limit. */
   rollBack(number: number, completes: boolean): void {
     this.tree.savepoint();
@@ -107,6 +117,7 @@ const step = fc.oneof(
   { weight: 5, arbitrary: fc.tuple(fc.constant('write')) },
   { weight: 4, arbitrary: fc.tuple(fc.constant('complete')) },
   fc.tuple(fc.constant('delete'), key),
+  fc.tuple(fc.constant('deleteRows'), key, fc.nat(3), fc.boolean()),
   fc.tuple(fc.constant('rollBack'), key, fc.boolean()),
   fc.tuple(fc.constantFrom('purge', 'compact', 'toggleView', 'check')),
 );
