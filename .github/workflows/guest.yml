@@ -18,18 +18,18 @@ jobs:
       image: node:20-bookworm
       options: --init --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The upgrade builds the last release from the history.
           fetch-depth: 0
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             /opt/kvorum-base-image
             /opt/kvorum-guest
           key: guest-${{ hashFiles('.ci/install', 'cluster/deploy/Dockerfile', 'test/stress/guest/build-system.sh') }}
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
