@@ -195,3 +195,22 @@ test('decoding garbage gives a value or an Error, and never changes a prototype'
   const hostile = Uint8Array.from([0x81, 0xa9, ...Buffer.from('__proto__'), 0x81, 0xa1, 0x61, 0x01]);
   expect((msgpackCodec.decode(hostile) as { a?: number }).a).toBeUndefined();
 });
+
+test.each([
+  { length: 1, replacements: 3 },
+  { length: 63, replacements: 3 },
+  { length: 64, replacements: 1 },
+])('a lone surrogate in $length characters arrives as in every release', ({ length, replacements }) => {
+  const within = (end: string) => {
+    const text = 'a'.repeat(length - 1) + end;
+    return [
+      text,
+      { [text]: new Set([text, '\ufffd😀']) },
+      new Map([[text, Uint8Array.of(1)]]),
+      new Error(text),
+    ];
+  };
+  expect(msgpackCodec.encode(within('\ud83d'))).toEqual(
+    msgpackCodec.encode(within('\ufffd'.repeat(replacements))),
+  );
+});
