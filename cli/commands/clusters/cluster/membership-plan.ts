@@ -92,8 +92,8 @@ export async function finishGrowth(cluster: LocalCluster, signal: AbortSignal): 
 
 /** Completes the join of an interrupted command if the cluster has its member, and otherwise drops it. */
 export async function settleJoin(cluster: LocalCluster, options: ChangeOptions): Promise<void> {
-  const { incarnation, join: planned } = readPlan(cluster);
-  const member = (await listMembers(cluster, options)).find((each) => each.incarnation === incarnation);
+  const { join: planned } = readPlan(cluster);
+  const member = await findJoining(cluster, options);
   if (member === undefined) return updatePlan(cluster, { join: undefined });
   if (member.role !== 'voter') return completeAndNote(cluster, options);
   // The join has finished without its command, and the node need not be running any more.
@@ -111,7 +111,7 @@ async function completeAndNote(cluster: LocalCluster, options: ChangeOptions): P
 export async function completeJoin(cluster: LocalCluster, options: ChangeOptions): Promise<NodeId> {
   const { incarnation, join: planned } = readPlan(cluster);
   const { wantsVote = true, replaces, spareAfterMs: afterMs } = planned ?? {};
-  let id = await findJoining(cluster, options);
+  let id = (await findJoining(cluster, options))?.id;
   const part = cluster.parts.find((each) => each.id === id);
   if (id === undefined || part === undefined) {
     const reserved = planned === undefined && { place: { address: await nextAddress(cluster) } };
@@ -133,13 +133,13 @@ export function forgetJoin(cluster: LocalCluster): void {
   updatePlan(cluster, { join: undefined, incarnation: generateIncarnation() });
 }
 
-/** Returns the id of the planned node, if the cluster has given it one. */
+/** Returns the planned node, if it has become a member. */
 export async function findJoining(
   cluster: LocalCluster,
   options: ChangeOptions,
-): Promise<NodeId | undefined> {
+): Promise<MemberReport | undefined> {
   const { incarnation } = readPlan(cluster);
-  return (await listMembers(cluster, options)).find((member) => member.incarnation === incarnation)?.id;
+  return (await listMembers(cluster, options)).find((member) => member.incarnation === incarnation);
 }
 
 export async function listMembers(
