@@ -42,11 +42,11 @@ test("the README's tour prints what it shows, and a stop leaves no process", asy
       await until('both events', () => command.stdout().includes('hello'));
       command.process.kill();
     }
-    const { stdout, stderr } = await command.ended;
+    const { status, stdout, stderr } = await command.ended;
     // Only a terminal gets these notes, and the README's columns of an order.
     const expected = line.startsWith('shop') ? ['Blue mug 2 2500 created'] : shown;
     for (const text of expected.filter((each) => !/Ctrl-C|stays in rotation/.test(each)))
-      expect(shapeOf(stdout + stderr), `${line}: ${stderr}`).toContain(shapeOf(text));
+      expect(shapeOf(stdout + stderr), `${line} exited with ${status}: ${stderr}`).toContain(shapeOf(text));
   }
   const pids = clusterOf(project).parts.flatMap(({ process }) =>
     process.state === 'running' ? process.identity!.pid : [],
@@ -136,4 +136,24 @@ test('startNode() locks its directory, and keeps its data through an interrupted
   writeFileSync(join(directory, 'state', 'opening'), '');
   node = await startNode(config);
   expect((await client.kv.get('large'))?.text()).toBe(value);
+});
+
+test('processes that contend for a lock get no error, and hold it one at a time', async () => {
+  const project = new Project({
+    count: '0',
+    'count.mjs': `import { readFileSync, writeFileSync } from 'node:fs';
+      import { setTimeout } from 'node:timers/promises';
+      import { lockFolder } from '${new URL('../src/lib/files/folder-lock.js', LIBRARY).href}';
+      for (let left = 100; left > 0; await setTimeout(1)) {
+        const lock = await lockFolder('lock');
+        if (lock === undefined) continue;
+        writeFileSync('count', String(Number(readFileSync('count', 'utf8')) + 1));
+        await lock.release();
+        left--;
+      }`,
+  });
+  const options = { cwd: project.path, env: process.env as Record<string, string> };
+  for (const { ended } of [1, 2, 3].map(() => startProcess(['count.mjs'], options)))
+    expect(await ended).toMatchObject({ status: 0, stderr: '' });
+  expect(readFileSync(join(project.path, 'count'), 'utf8')).toBe('300');
 });
