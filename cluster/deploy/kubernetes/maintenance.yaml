@@ -1,5 +1,5 @@
 # An idle pod with the volume of a stopped node, for `kvorum recover` and `kvorum backup restore`.
-# Add this file to `resources` in kustomization.yaml only for that: see src/docs/operations/deployment.md.
+# Add this file to `resources` in kustomization.yaml only for that: see src/docs/operations/kubernetes.md.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,13 +1,13 @@
-# The Compose file, as in operations/deployment.md. The power fails while a client writes.
+# The Compose file, as in operations/docker.md. The power fails while a client writes.
 . /share/functions.sh || exit
 systemctl --quiet enable --now docker
 docker compose version
 leader() { for n in 1 2 3; do status_of "740$n" '.role == "leader"' && echo "node$n" && return; done; }
 
-check "the manual's line starts all containers" sh -ec "$(manual_line operations/deployment 'compose --file')"
+check "the manual's line starts all containers" sh -ec "$(manual_line operations/docker 'compose --file')"
 check 'the shop responds through the gateway' shop_serves
 check 'no node is published' eval '! is_ready 127.0.0.1:7401'
-check "the override file serves the host's command line" sh -ec "$(manual_block operations/deployment compose.ports.yaml)"
+check "the override file serves the host's command line" sh -ec "$(manual_block operations/docker compose.ports.yaml)"
 export COMPOSE_FILE=$published
 
 start_writer $nodes faults

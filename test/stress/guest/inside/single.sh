@@ -1,10 +1,10 @@
-# `docker run`, as in operations/deployment.md.
+# `docker run`, as in operations/docker.md.
 . /share/functions.sh || exit
 systemctl start docker
 docker --version
 is_healthy() { [ "$(docker inspect -f '{{.State.Health.Status}}' "$1")" = healthy ]; }
 stops() { docker stop "$1" >/dev/null && [ "$(docker wait "$1")" = 0 ]; }
-line=$(manual_line operations/deployment KVORUM_HOSTS=localhost)
+line=$(manual_line operations/docker KVORUM_HOSTS=localhost)
 
 one=$($line)
 check "the manual's line starts a node" within 60 is_ready 127.0.0.1:7401
@@ -30,7 +30,7 @@ check 'it lacks the data of the first' test "$(stat -c %s /root/two.backup)" -lt
 check 'a second container on one volume is refused' prints DIRECTORY_LOCKED timeout 60 docker run --rm --env KVORUM_HOSTS=localhost --volume two:/data kvorum
 docker rm --force "$one" "$two" >/dev/null
 
-line=$(manual_line operations/deployment KVORUM_LISTEN=0.0.0.0)
+line=$(manual_line operations/docker KVORUM_LISTEN=0.0.0.0)
 id=$(${line/--env KVORUM_LISTEN=0.0.0.0:7401/})
 check 'a node that waits for its address names KVORUM_LISTEN' within 60 eval 'docker logs $id 2>&1 | grep KVORUM_LISTEN'
 docker rm --force "$id" >/dev/null

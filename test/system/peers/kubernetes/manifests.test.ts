@@ -22,7 +22,7 @@ interface Resource {
 }
 
 const API = '/api/v1/namespaces/default';
-const MANUAL = readFileSync(join(ROOT, 'src/docs/operations/deployment.md'), 'utf8');
+const MANUAL = readFileSync(join(ROOT, 'src/docs/operations/kubernetes.md'), 'utf8');
 const APPLY = 'kubectl apply --kustomize cluster/deploy/kubernetes';
 const READY = {
   status: {
