@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { brokenLinks, linksOf } from './links.ts';
-import { INDEX, PAGES, readPage, ROOT, SHIPPED_PAGES } from './pages.ts';
+import { codeBlocks, INDEX, PAGES, readPage, ROOT, SHIPPED_PAGES } from './pages.ts';
 
 const README_LINES_MAX = 130;
 
@@ -30,6 +30,17 @@ test.each(SHIPPED_PAGES)('page %s links only to files that the package ships', (
   const isShipped = (path: string): boolean =>
     ['README.md', ...files].some((each) => path === each || path.startsWith(`${each}/`));
   expect(linksOf(ROOT, page).filter(({ path }) => !isShipped(path))).toEqual([]);
+});
+
+test.each([
+  ['five-node cluster', 'npx kvorum cluster start --nodes 5'],
+  ['`put`', 'npx kvorum put '],
+  ['`get`', 'npx kvorum get '],
+  ['`watch`', 'npx kvorum watch '],
+  ['partition tests', 'npm run test:partitions'],
+])('the index links "%s" to a page that begins with its command', (label, command) => {
+  const [, page] = new RegExp(`${label}[^\\]\\n]*\\]\\((.+?)\\)`).exec(readPage(INDEX)) ?? [];
+  expect(codeBlocks(`src/docs/${page}`)[0]?.text).toContain(command);
 });
 
 test('the front page links to the index, which lists every page of the manual or its overview', () => {

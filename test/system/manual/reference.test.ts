@@ -39,7 +39,8 @@ test('the code uses every environment variable that the reference lists', () => 
 
 test('the reference lists exactly the warnings of the code', () => {
   const emitted = new Set(CODE.match(/(?<=(?:code:|CODE =) ')KVORUM_\w+/g));
-  expect(new Set(firstColumn(handwritten('src/docs/reference/errors.md')))).toEqual(emitted);
+  const [warnings = ''] = handwritten('src/docs/reference/errors.md').split('\n## Exit statuses');
+  expect(new Set(firstColumn(warnings))).toEqual(emitted);
 });
 
 test('the reference lists exactly the top-level fields of kvorum.yaml', () => {
