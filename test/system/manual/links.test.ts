@@ -45,7 +45,12 @@ test.each([
 
 test('the front page links to the index, which lists every page of the manual or its overview', () => {
   expect(linksOf(ROOT, 'README.md').map(({ path }) => path)).toContain(INDEX);
-  const overviews = [INDEX, 'src/docs/reference/client-api.md', 'src/docs/reference/commands.md'];
+  const overviews = [
+    INDEX,
+    'src/docs/reference/client-api.md',
+    'src/docs/reference/commands.md',
+    'src/docs/upgrading.md',
+  ];
   const listed = new Set([
     'README.md',
     INDEX,

@@ -138,7 +138,7 @@ const NOTES = {
 
 test('a program gives the results of 0.14 and 0.15, apart from what the upgrade page names', async () => {
   captureWarnings();
-  const page = readFileSync(join(ROOT, 'src/docs/upgrading.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'src/docs/upgrading/0.16.md'), 'utf8');
   for (const words of Object.values(NOTES)) expect(page).toContain(words);
   const property = fc.asyncProperty(programs, async (program) => {
     const has = (trait: string): boolean => program.traits.includes(trait);

@@ -36,7 +36,8 @@ const FILES = [
 const PROJECTS = ['smoke', 'fast', 'package'].flatMap((name) => ['--project', name]);
 
 test('the upgrade page has the entries that excuse a failure', () => {
-  const page = readPage('src/docs/upgrading.md').replaceAll(/\s+/g, ' ');
+  const { version }: { readonly version: string } = JSON.parse(readPage('package.json'));
+  const page = readPage(`src/docs/upgrading/${version.split('.', 2).join('.')}.md`).replaceAll(/\s+/g, ' ');
   expect(CHANGES.filter(({ entry = '' }) => !page.includes(entry))).toEqual([]);
 });
 
