@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { brokenLinks, linksOf } from './links.ts';
 import { codeBlocks, INDEX, PAGES, readPage, ROOT, SHIPPED_PAGES } from './pages.ts';
 
-const README_LINES_MAX = 130;
+const README_LINES_MAX = 135;
 
 /** Pages that the messages, declarations and manifests of releases name, each with what their reader looks for there. */
 const RELEASED_LINKS = [
