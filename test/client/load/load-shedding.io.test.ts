@@ -133,6 +133,15 @@ test('an overload is also shed if its deadlines are signals, but calls without o
   expect(failures(last)).toEqual([]);
 });
 
+test('a call with a signal and a longer timeout is not shed for the expired signals of others', async () => {
+  const { first, last } = await run([
+    { ...FLOOD, count: 4_500, signalMs: 3_000 },
+    { shape: 'burst', count: 100, atMs: 8_000, signalMs: 600_000, timeoutMs: 60_000 },
+  ]);
+  expect(refusals(first)).toBeGreaterThan(0);
+  expect(failures(last)).toEqual([]);
+});
+
 test.for<Part[]>([
   [{ shape: 'pool', width: 200, count: 1_500 }],
   [
