@@ -52,7 +52,7 @@ test('auth observe lists what the leader has recorded, and gives no all-clear wi
   expect((await kvorum('auth', 'observe')).stdout).toContain('anonymous may not write kv "orders/1"');
 });
 
-test('an outdated password locks nobody out, but different guesses do', async () => {
+test('an outdated password causes no lockout, but different guesses do', async () => {
   const { cluster, client } = await setUp();
   await client.auth.addUser('ann', { password: PASSWORD, roles: ['admin'] });
   await client.auth.setMode('on');
