@@ -15,15 +15,25 @@ const CACHE_TTL_MS = 1_000;
 export class ShopCurrency {
   readonly #client: Client;
   #cached: { readonly currency: string; readonly untilMs: number } | undefined;
+  #refreshAtMs = Infinity;
 
   constructor(client: Client) {
     this.#client = client;
   }
 
   async read(call: CallOptions): Promise<string> {
-    if (this.#cached !== undefined && performance.now() < this.#cached.untilMs) return this.#cached.currency;
+    const nowMs = performance.now();
+    if (this.#cached === undefined || nowMs >= this.#cached.untilMs) return this.#refresh(call);
+    // Refreshing early prevents a cache stampede, whose reads would take half the capacity of an overloaded cluster.
+    if (nowMs >= this.#refreshAtMs) void this.#refresh({}).catch(() => undefined);
+    return this.#cached.currency;
+  }
+
+  async #refresh(call: CallOptions): Promise<string> {
+    this.#refreshAtMs = Infinity;
     const { currency } = await this.#client.shop.settings(call);
     this.#cached = { currency, untilMs: performance.now() + CACHE_TTL_MS };
+    this.#refreshAtMs = this.#cached.untilMs - CACHE_TTL_MS / 2;
     return currency;
   }
 
