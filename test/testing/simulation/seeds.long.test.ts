@@ -22,6 +22,7 @@ test.each([
   { seed: 1136, seconds: 60, situation: 'a new index shares its first step with retried ones' },
   { seed: 1547, seconds: 30, nodes: 5, situation: 'a short transaction puts one key twice' },
   { seed: 1461, seconds: 60, situation: 'a run with large values sends a batch to a full store' },
+  { seed: 158_851_064, seconds: 60, situation: 'two nodes of an aged cluster have no state' },
 ])('every guarantee holds if $situation', ({ seed, seconds, nodes }) => {
   expect(runSeed({ seed, seconds, ...(nodes !== undefined && { nodes }) }).failure).toBeUndefined();
 });

@@ -1,3 +1,4 @@
+import { STATE_KEY } from '../../../core/machine/framework/root-records.ts';
 import type { Root } from '../../../core/machine/root/root.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { AppendRequest, Message, SnapshotRequest } from '../../../core/raft/message.ts';
@@ -5,6 +6,7 @@ import type { SizedRecord } from '../../../core/records/record-view.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
 import type { Input } from '../../../core/replica/shared/input.ts';
 import type { Output } from '../../../core/replica/shared/output.ts';
+import type { EncodedRecord } from '../../../core/replica/snapshots/snapshot-chunk.ts';
 import { decodeAck, decodeChunk } from '../../../core/replica/snapshots/snapshot-chunk.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
@@ -191,7 +193,10 @@ export class Safety {
       // Uses the replica's applied index, which may be lower than Raft's: a node of an outdated release does not apply
       // all the entries that Raft hands to it.
       const { appliedIndex } = replica.status();
-      states.push({ id, appliedIndex, node, records: encodedRecords(replica, this.#codec) });
+      let records: Iterable<EncodedRecord> = encodedRecords(replica, this.#codec);
+      // A node gets `Subject.startState` when it starts, but not when it discards its state for a snapshot.
+      if (appliedIndex === 0) records = [...records].filter(([key]) => key !== STATE_KEY);
+      states.push({ id, appliedIndex, node, records });
     }
     return checkReplicasEqual(states).map(({ node }) => node);
   }
