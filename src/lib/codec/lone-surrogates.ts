@@ -8,9 +8,19 @@ import { bytesOf } from '../base/bytes-of.ts';
 const SHORT_LENGTH_MAX = 63;
 const REPLACEMENT = Buffer.from('\ufffd');
 
-/** Whether the value that has this encoding may have a lone surrogate. */
-export function hasReplacement(encoded: Buffer): boolean {
-  return encoded.includes(REPLACEMENT);
+/** Rules out nearly all values, most of them by their encoding alone. */
+export function mayHaveLoneSurrogate(value: unknown, encoded: Buffer): boolean {
+  return encoded.includes(REPLACEMENT) && !isPlainAndWellFormed(value);
+}
+
+function isPlainAndWellFormed(value: unknown): boolean {
+  if (typeof value === 'string') return value.isWellFormed();
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return true;
+  if (Array.isArray(value)) return value.every(isPlainAndWellFormed);
+  if (value.constructor !== Object) return false;
+  for (const name in value)
+    if (!name.isWellFormed() || !isPlainAndWellFormed((value as Record<string, unknown>)[name])) return false;
+  return true;
 }
 
 /** Returns a value that msgpackr encodes alike, except for three U+FFFD for each lone surrogate of a short string. */
