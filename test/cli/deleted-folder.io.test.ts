@@ -17,7 +17,8 @@ test('a shop and a gateway keep running when their working directory is deleted'
   const shop = start(['shop', 'serve', 'users'], { endpoints, cwd });
   const gateway = start(['gateway', '--port', '0', '--settings', '../gateway.yaml'], { endpoints, cwd });
   await until('both', () => shop.stdout().includes('http') && gateway.stderr().includes('routes on'));
-  await rm(cwd, { recursive: true });
+  // The gateway may still be writing its cache there.
+  await rm(cwd, { recursive: true, maxRetries: 10 });
   const url = /http:\S+/.exec(shop.stdout())?.[0];
   const response = await fetch(`${url}/v1/users`, {
     method: 'POST',
