@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Client } from '../../../../src/client/client.ts';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
 import type { Identities } from '../../../../src/operations/backup/age-stream.ts';
@@ -193,5 +194,7 @@ export function printBackupSummary(
   note(`${what}: revision ${revision} of cluster ${clusterId}, taken at ${formatTimestamp(takenMs)}`);
   note(`${records} records with ${bytes} bytes`);
   if (leases + timedKeys > 0)
-    note(`${leases} leases and ${timedKeys} keys with a TTL: after a restore, they keep their remaining TTL`);
+    note(
+      `${plural(leases, 'lease')} and ${plural(timedKeys, 'key')} with a TTL: after a restore, they keep their remaining TTL`,
+    );
 }
