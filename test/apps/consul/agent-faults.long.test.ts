@@ -9,6 +9,7 @@ import { ConsulFixture } from './consul-fixture.ts';
 
 /** A minus stands for a step that is off. */
 const EXAMPLES = [
+  'outage kill',
   'outage register service failure kill',
   'drain outage -register kill',
   'outage register drain -register kill',

@@ -1,3 +1,5 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect } from 'vitest';
 import { AgentDirectory } from '../../../src/apps/consul/agent/agent-directory.ts';
 import { DRAIN_REASON } from '../../../src/apps/consul/catalog/check-shapes.ts';
@@ -78,6 +80,7 @@ class AgentModel {
     } else if (kind === 'outage' || kind === 'full') {
       if (is[kind] === isOn || (kind === 'full' && is.outage)) return;
       is[kind] = isOn;
+      await this.#waitForCatalogCopy();
       await (is.outage ? this.#fixture.cluster.stop(1) : this.#fixture.restart({ isFull: is.full }));
     } else if (kind === 'register') {
       await Promise.all(
@@ -98,6 +101,12 @@ class AgentModel {
       if (kind === 'host' && !isOn && !is.host) is.service = false;
       is[kind] = isOn;
     }
+  }
+
+  /** An agent that starts in an outage shows only the services of this copy, which it saves once a second. */
+  async #waitForCatalogCopy(): Promise<void> {
+    const path = join(this.#directory, 'catalog.json');
+    await until(path, async () => (await readFile(path, 'utf8').catch(() => '')).includes('"db"'));
   }
 
   async #toggle(kind: 'drain' | 'failure' | 'service' | 'host', isOn: boolean): Promise<void> {
