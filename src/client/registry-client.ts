@@ -18,6 +18,7 @@ import type { Revision } from '../lib/base/flavor.ts';
 import { toBinary } from './bytes.ts';
 import { pickOptions, WRITE_OPTIONS } from './calls/option-names.ts';
 import { NO_KEEP_ALIVE } from './calls/process-keep-alive.ts';
+import { IN_ORDER, keepInOrder, RenewalOrder } from './calls/renewal-order.ts';
 import { timeLeft } from './calls/time-left.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
@@ -80,6 +81,7 @@ export class RegistryClient {
   readonly #channel: ClusterChannel;
   /** The instances that this client keeps alive, by service and id. */
   readonly #claims = new Map<string, Claim>();
+  readonly #order = new RenewalOrder<string>();
 
   constructor(channel: ClusterChannel) {
     this.#channel = channel;
@@ -127,7 +129,10 @@ export class RegistryClient {
     options: HeartbeatOptions = {},
   ): Promise<{ readonly known: boolean; readonly recovered: boolean }> {
     const call = pickOptions(options, WRITE_OPTIONS, HEARTBEAT);
-    const { result } = await this.#command({ kind: 'heartbeat', service, id, ...statusIn(options) }, call);
+    const beat = { kind: 'heartbeat', service, id, ...statusIn(options) } as const;
+    const ordered = keepInOrder(beat);
+    const mustFollow = this.#order.mustFollow(`${service}/${id}`, ordered);
+    const { result } = await this.#command(mustFollow ? ordered : beat, call);
     return { known: result.kind === 'alive', recovered: result.kind === 'alive' && result.recovered };
   }
 
@@ -209,7 +214,7 @@ export class RegistryClient {
     options: CallOptions,
     onResult: (result: RegistryResult) => void = () => undefined,
   ): Promise<{ readonly result: RegistryResult; readonly revision: Revision }> {
-    return this.#channel.command(
+    const sent = this.#channel.command(
       MACHINE,
       () => command,
       options,
@@ -219,6 +224,8 @@ export class RegistryClient {
         return { result, revision: reply.revision };
       },
     );
+    if (command.kind === 'heartbeat' && !(IN_ORDER in command)) return sent;
+    return this.#order.track(`${command.service}/${command.id}`, command, sent);
   }
 
   #query(query: RegistryQueryRequest, options: ReadOptions): Promise<RegistryQueryResult> {

@@ -10,6 +10,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
 import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
+import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -46,6 +47,7 @@ export class LeasesClient {
   readonly #renewer: LeaseRenewer;
   /** For each lease that keeps the process alive, the function that lets the process exit. */
   readonly #processReleases = new Map<LeaseId, () => void>();
+  readonly #order = new RenewalOrder<string | undefined>();
   readonly #renewals = new RenewalBatcher((ids) => this.#keepAlive(ids, {}));
 
   constructor(channel: ClusterChannel) {
@@ -84,7 +86,7 @@ export class LeasesClient {
     const wanted = id === undefined ? {} : { id: toLeaseId(id) };
     const obtained = await obtainLease(ttlMs, {
       grant: async () => {
-        const { result } = await this.#machine.command({ kind: 'grant', ttlMs, ...wanted }, left());
+        const result = await this.#sendTracked(wanted.id, { kind: 'grant', ttlMs, ...wanted }, left());
         if (result.kind === 'refused') throw refusal(result.reason, id);
         return fromLeaseId(expectKind(result, 'granted').id);
       },
@@ -102,9 +104,7 @@ export class LeasesClient {
 
   /** Renews a lease once. Resolves to its TTL in ms; undefined if it is gone. This client's leases renew automatically. */
   async keepAlive(id: LeaseId, options: CallOptions = {}): Promise<number | undefined> {
-    toLeaseId(id); // Validates the id first, so that an invalid id cannot fail the rest of the batch.
-    const isUsual = Object.values(options).every((value) => value === undefined);
-    const [ttlMs = 0] = isUsual ? [await this.#renewals.add(id)] : await this.#keepAlive([id], options);
+    const [ttlMs = 0] = await this.#renewOnce(id, options);
     return ttlMs === 0 ? undefined : ttlMs;
   }
 
@@ -117,7 +117,7 @@ export class LeasesClient {
     this.#releaseProcess(id);
     // Aborts the lease's signal first, since the holder must stop before the cluster can grant the same id again.
     this.#renewer.end('it was revoked', id);
-    const { existed, keys } = expectKind((await this.#machine.command(command, options)).result, 'revoked');
+    const { existed, keys } = expectKind(await this.#sendTracked(command.id, command, options), 'revoked');
     return { existed, keys };
   }
 
@@ -154,6 +154,24 @@ export class LeasesClient {
     options: CallOptions,
   ): Promise<LeaseResult & { readonly kind: 'time-to-live' }> {
     return expectKind((await this.#machine.command(command, options)).result, 'time-to-live');
+  }
+
+  async #sendTracked(
+    id: string | undefined,
+    command: LeaseCommand,
+    options: CallOptions,
+  ): Promise<LeaseResult> {
+    return (await this.#order.track(id, command.kind, this.#machine.command(command, options))).result;
+  }
+
+  async #renewOnce(id: LeaseId, options: CallOptions): Promise<readonly number[]> {
+    const encoded = toLeaseId(id); // Validates the id first, so that an invalid id cannot fail the rest of the batch.
+    if (this.#order.mustFollow(encoded, 'keep-alive')) {
+      const command = keepInOrder({ kind: 'keep-alive', ids: [encoded] } as const);
+      return expectKind(await this.#sendTracked(encoded, command, options), 'kept-alive').ttlsMs;
+    }
+    const isUsual = Object.values(options).every((value) => value === undefined);
+    return isUsual ? [await this.#renewals.add(id)] : this.#keepAlive([id], options);
   }
 
   async #keepAlive(ids: readonly LeaseId[], options: CallOptions): Promise<readonly number[]> {

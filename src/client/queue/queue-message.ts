@@ -10,6 +10,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { binaryText, bytesText, toValue } from '../bytes.ts';
+import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
@@ -112,6 +113,7 @@ export class QueueMessage {
   readonly mayAmend: boolean;
   readonly #delivery: QueueReceipt;
   readonly #machine;
+  #extensions: RenewalOrder<number> | undefined;
 
   /** @param queue - queue name as a binary string */
   constructor(channel: ClusterChannel, queue: string, message: ReceivedMessage, clusterVersion: number = 0) {
@@ -230,8 +232,21 @@ export class QueueMessage {
     finishMs: number,
     { progress, ...options }: CallOptions & { readonly progress?: string } = {},
   ): Promise<boolean> {
+    if (progress === undefined && this.#extensions?.mustFollow(this.id, finishMs) !== true)
+      return this.renew(finishMs, options);
     const note = progress === undefined ? {} : { progress: toNote(progress) };
-    return this.#command({ kind: 'extend', ...this.#delivery, finishMs, ...note }, options);
+    const command = keepInOrder({ kind: 'extend', ...this.#delivery, finishMs, ...note } as const);
+    this.#extensions ??= new RenewalOrder();
+    return this.#extensions.track(this.id, finishMs, this.#command(command, options));
+  }
+
+  /**
+   * Like `extend`, but overtakes every queued call.
+   *
+   * @internal
+   */
+  renew(finishMs: number, options: CallOptions = {}): Promise<boolean> {
+    return this.#command({ kind: 'extend', ...this.#delivery, finishMs }, options);
   }
 
   async #command(command: QueueCommand, options: CallOptions): Promise<boolean> {

@@ -189,7 +189,7 @@ export class Queue {
     for (;;) {
       const [message] = await this.receive(options);
       if (message === undefined) return;
-      const extend = (): unknown => message.extend(finishMs).catch(() => undefined);
+      const extend = (): unknown => message.renew(finishMs).catch(() => undefined);
       const timer = setInterval(extend, Math.min(finishMs / 3, TIMER_MS_MAX));
       timer.unref();
       try {
