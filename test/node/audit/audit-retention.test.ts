@@ -1,9 +1,11 @@
-import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
+import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
-import { applyRetention, fileName, listFiles } from '../../../src/node/audit/audit-files.ts';
+import { applyRetention, fileName, listFiles, openFile } from '../../../src/node/audit/audit-files.ts';
 import { AUDIT_LIMITS } from '../../../src/node/audit/audit-limits.ts';
 import { AuditTrail } from '../../../src/node/audit/audit-trail.ts';
 import { SILENT_LOG } from '../../../src/node/event-log.ts';
@@ -73,4 +75,24 @@ test.each([
   vi.advanceTimersByTime(uptimeMs);
   await trail.close();
   expect(listFiles(folder).map(({ revision }) => revision)).toEqual(left);
+});
+
+test('a listed file can be read although it is compressed just before or after it is opened', async () => {
+  const folder = temporaryDirectory();
+  const path = join(folder, fileName(1, 1));
+  writeFileSync(path, '{}\n');
+  const [file] = listFiles(folder);
+  const early = openFile(file!);
+  writeFileSync(`${path}.gz`, gzipSync('{}\n'));
+  rmSync(path);
+  expect(await Promise.all([text(early), text(openFile(file!))])).toEqual(['{}\n', '{}\n']);
+});
+
+test('the list of files stays complete while they are compressed', async () => {
+  const folder = temporaryDirectory();
+  for (let index = 1; index <= 40; index++) writeFileSync(join(folder, fileName(index, index)), '{}\n');
+  const compressed = applyRetention(folder, AUDIT_LIMITS, Infinity).then(() => true);
+  const lengths = new Set<number>();
+  while (!(await Promise.race([compressed, setImmediate(false)]))) lengths.add(listFiles(folder).length);
+  expect([...lengths]).toEqual([40]);
 });
