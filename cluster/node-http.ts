@@ -23,7 +23,8 @@ export async function fetchStatus(address: string, token?: string): Promise<Node
         agent: false,
       });
       const found: unknown = await json(response);
-      if (isStatus(found)) return found;
+      // Nodes of early releases omit `counts`.
+      if (isStatus(found)) return { ...found, counts: { ...found.counts } };
     }
   } catch {
     // The node is down, paused or still starting.
