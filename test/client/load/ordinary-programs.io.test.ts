@@ -17,6 +17,8 @@ const anyProgram: fc.Arbitrary<LoadProgram> = fc.record({
       width: fc.constantFrom(10, 100, 1_000),
       atMs: fc.nat(3_000),
       call: fc.constantFrom('put', 'put', 'fenced put', 'get', 'keep-alive'),
+      // Both runs must pass a timeout, since only renewals without options share a command.
+      timeoutMs: fc.constant(3_600_000),
     }),
     { minLength: 1, maxLength: 3 },
   ),
