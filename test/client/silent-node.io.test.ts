@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { StoppedClock } from '../support/stopped-clock.ts';
 import { until } from '../support/until.ts';
 import { clientOf, setUp, take } from './fixture.ts';
+import { runPrograms } from './load/load-program.ts';
 import { startProxiedCluster } from './proxied-cluster.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
 
@@ -38,16 +39,32 @@ test('calls, watches and lease renewals leave a paused leader, and each write ap
   const watcher = clientOf(endpoints, { ...PATIENT, pingIntervalMs: 750 });
   const watch = watcher.watch({ key: 'a', fromRevision: (await writer.kv.put('a', '1')).revision });
   await take(watch, 1);
-  const lease = await holder.leases.grant({ ttlMs: 20_000 });
-  const grantedMs = lease.renewedMs;
+  const lease = await holder.leases.grant({ ttlMs: HOUR_MS });
   const resume = pause(await cluster.leader());
   expect(await writer.kv.put('a', '2')).toMatchObject({ version: 2 });
   expect((await watch.next()).value?.text()).toBe('2');
-  await until('a renewal', () => lease.renewedMs > grantedMs);
+  expect(await holder.leases.keepAlive(lease.id)).toBe(HOUR_MS);
   resume();
   expect(await writer.kv.put('a', '3')).toMatchObject({ version: 3 });
   expect((await watch.next()).value?.text()).toBe('3');
 });
+
+test.for([0, 5_000])(
+  'automatic renewals leave a paused leader in time, if the other nodes refuse connections for %i ms',
+  async (refusedUntilMs) => {
+    const [result] = await runPrograms([
+      {
+        seed: 1,
+        latencyMs: 1,
+        options: PATIENT,
+        parts: [{ shape: 'burst', count: 1, atMs: 30_000 }],
+        pauses: [{ of: 'leader', atMs: 0, forMs: HOUR_MS }],
+        refusedUntilMs,
+      },
+    ]);
+    expect(result).toMatchObject({ lost: [], outcomes: [[{ code: 'ok' }]] });
+  },
+);
 
 test('1,000 clients of a paused leader open one connection to each other node, and keep only one', async () => {
   const count = 1_000;

@@ -28,6 +28,8 @@ export interface LoadProgram {
     readonly atMs: number;
     readonly forMs: number;
   }[];
+  /** Until then, the followers refuse the application's connections. */
+  readonly refusedUntilMs?: number;
   /** Duration of each log write. */
   readonly syncMs?: number;
   /** When the application releases its lock and ends its job; by default after all parts. */

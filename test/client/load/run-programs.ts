@@ -126,14 +126,18 @@ async function startJob(
   return running;
 }
 
-function injectFaults({ pauses = [], syncMs = 1 }: LoadProgram, { nodes, leader }: VirtualCluster): void {
-  const { clock } = World.current;
+function injectFaults(program: LoadProgram, { nodes, leader }: VirtualCluster): void {
+  const { pauses = [], syncMs = 1, refusedUntilMs } = program;
+  const { clock, network } = World.current;
   const processes = {
     application: [VirtualProcess.current],
     leader: [leader.process],
     followers: nodes.filter((node) => node !== leader).map((node) => node.process),
   };
   for (const node of nodes) node.syncMs = syncMs;
+  if (refusedUntilMs !== undefined)
+    for (const { host } of processes.followers)
+      clock.schedule(refusedUntilMs, network.cut(VirtualProcess.current.host, host, 'reset'));
   for (const { of, atMs, forMs } of pauses)
     for (const each of processes[of]) {
       clock.schedule(atMs, () => each.pause());
