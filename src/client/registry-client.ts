@@ -95,7 +95,7 @@ export class RegistryClient {
     await this.#register(request, options, claim);
     this.#claims.set(`${service}/${id}`, claim);
     return new Registration(request, description.ttlMs ?? TTL_MS, {
-      heartbeat: (status, call) => this.#sendHeartbeat(service, id, claim, { ...call, ...status }),
+      heartbeat: (status, call, cause) => this.#sendHeartbeat(claim, { ...call, ...status }, cause),
       register: (call) => {
         // Clears the old registration number, so that `close` still removes the instance if no reply brings the new one.
         claim.registration = undefined;
@@ -130,9 +130,7 @@ export class RegistryClient {
   ): Promise<{ readonly known: boolean; readonly recovered: boolean }> {
     const call = pickOptions(options, WRITE_OPTIONS, HEARTBEAT);
     const beat = { kind: 'heartbeat', service, id, ...statusIn(options) } as const;
-    const ordered = keepInOrder(beat);
-    const mustFollow = this.#order.mustFollow(`${service}/${id}`, ordered);
-    const { result } = await this.#command(mustFollow ? ordered : beat, call);
+    const { result } = await this.#command(this.#followEarlier(beat), call);
     return { known: result.kind === 'alive', recovered: result.kind === 'alive' && result.recovered };
   }
 
@@ -172,20 +170,27 @@ export class RegistryClient {
   }
 
   async #sendHeartbeat(
-    service: string,
-    id: string,
     claim: Claim,
     options: HeartbeatOptions,
+    cause: 'report' | undefined,
   ): Promise<'alive' | 'forgotten' | 'replaced'> {
     const { registration } = claim;
+    const { service, id } = claim.request;
     const beat = { kind: 'heartbeat', service, id, ...numberOf(claim), ...statusIn(options) } as const;
-    const { result } = await this.#command(beat, pickOptions(options, WRITE_OPTIONS, HEARTBEAT));
+    const call = pickOptions(options, WRITE_OPTIONS, HEARTBEAT);
+    const { result } = await this.#command(cause === 'report' ? this.#followEarlier(beat) : beat, call);
     if (result.kind === 'alive') return 'alive';
     if (result.kind !== 'replaced') return 'forgotten';
     // This client may have replaced the registration itself while the heartbeat was in flight.
     if (claim.registration !== registration) return 'alive';
     this.#release(service, id, claim);
     return 'replaced';
+  }
+
+  /** Keeps a heartbeat behind the pending calls about its instance. */
+  #followEarlier<Beat extends RegistryCommand>(beat: Beat): Beat {
+    const ordered = keepInOrder(beat);
+    return this.#order.mustFollow(`${beat.service}/${beat.id}`, ordered) ? ordered : beat;
   }
 
   #release(service: string, id: string, claim: Claim): void {

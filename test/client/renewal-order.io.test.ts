@@ -1,9 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Client } from '../../src/client/client.ts';
+import { cases } from '../support/cases.ts';
 import { setUp } from './fixture.ts';
 
 const TTL_MS = 600_000;
+const INSTANCE = { service: 's', id: 'a', address: '10.0.0.1', port: 80, ttlMs: TTL_MS };
 
 /** Ways to make the client's next calls wait. */
 const DELAYS = {
@@ -18,15 +20,7 @@ const CALLS = {
   keepAlive: ({ leases }: Client, id: number) => leases.keepAlive(BigInt(id), { timeoutMs: TTL_MS }),
   revoke: ({ leases }: Client, id: number) => leases.revoke(BigInt(id)),
   register: async ({ registry }: Client, id: number) =>
-    (
-      await registry.registerOnce({
-        service: `s${id}`,
-        id: 'a',
-        address: '10.0.0.1',
-        port: 80,
-        ttlMs: TTL_MS,
-      })
-    ).replaced,
+    (await registry.registerOnce({ ...INSTANCE, service: `s${id}` })).replaced,
   heartbeat: ({ registry }: Client, id: number) => registry.heartbeat(`s${id}`, 'a'),
   fail: ({ registry }: Client, id: number) => registry.heartbeat(`s${id}`, 'a', { status: 'critical' }),
   deregister: ({ registry }: Client, id: number) => registry.deregister(`s${id}`, 'a'),
@@ -47,7 +41,7 @@ test('calls about one lease or instance give the same results whether or not eac
       await delayed;
       expect(results).toEqual(expected);
     }),
-    { numRuns: 60 },
+    { numRuns: cases(180) },
   );
 });
 
@@ -70,6 +64,36 @@ test.for(['burst', 'watch'] as const)(
     expect(completed).toEqual([60_000, TTL_MS, 60_000]);
   },
 );
+
+test.for(['acknowledge', 'giveBack'] as const)('an extension does not overtake %s', async (release) => {
+  const { client } = await setUp(1);
+  await client.queue('q').send('work');
+  const [message] = await client.queue('q').receive();
+  const [, ...results] = await Promise.all([
+    DELAYS.burst(client),
+    message![release](),
+    message!.extend(TTL_MS),
+  ]);
+  expect(results).toEqual([true, false]);
+});
+
+test('a report does not overtake an earlier status', async () => {
+  const { client } = await setUp(1);
+  await Promise.all([
+    client.registry.register(INSTANCE).then((registration) => registration.report('passing')),
+    ...Array.from({ length: 10_000 }, () => client.kv.put('k', '')),
+    client.registry.heartbeat('s', 'a', { status: 'draining' }),
+  ]);
+  expect(await client.registry.lookup('s')).toMatchObject([{ status: 'passing' }]);
+});
+
+test('a pending report does not register a closed instance again', async () => {
+  const { registry } = (await setUp(1)).client;
+  const registration = await registry.register(INSTANCE);
+  await registry.deregister('s', 'a');
+  await Promise.all([registration.report('draining'), registration.close()]);
+  expect(await registry.lookup('s')).toEqual([]);
+});
 
 test('a renewal still overtakes calls about other leases, and progress with the same timeout', async () => {
   const { cluster, client } = await setUp(1);

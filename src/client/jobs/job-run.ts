@@ -109,7 +109,7 @@ export class JobRun {
 
   /** Reports the job's progress, which is shown to operators and passed to the next attempt. */
   async progress(done: string | number): Promise<void> {
-    await this.#extend({ progress: String(done) });
+    await this.#checkExtension(this.#message.extend(JOB_VISIBILITY_TIMEOUT_MS, { progress: String(done) }));
   }
 
   /**
@@ -278,11 +278,11 @@ export class JobRun {
    */
   async renew(): Promise<void> {
     // Ignores a failed renewal: while the cluster is unavailable, no other worker can get the job, so work continues.
-    await this.#extend({}).catch(() => undefined);
+    await this.#checkExtension(this.#message.renew(JOB_VISIBILITY_TIMEOUT_MS)).catch(() => undefined);
   }
 
-  async #extend(options: { readonly progress?: string }): Promise<void> {
-    if (await this.#message.extend(JOB_VISIBILITY_TIMEOUT_MS, options)) return;
+  async #checkExtension(extension: Promise<boolean>): Promise<void> {
+    if (await extension) return;
     if (this.#isAcknowledged) await this.#notice?.commit();
     // If the job was lost before its wait, the wait is refused too.
     else if (this.#workflow?.replay.mayBeSuspended !== true) this.end(takenOverError());

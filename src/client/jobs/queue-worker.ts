@@ -294,7 +294,7 @@ export class QueueWorker implements AsyncDisposable {
 
   #renew(): void {
     for (const run of this.#running) void run.renew();
-    for (const message of this.#waiting) void message.extend(JOB_VISIBILITY_TIMEOUT_MS).catch(() => false);
+    for (const message of this.#waiting) void message.renew(JOB_VISIBILITY_TIMEOUT_MS).catch(() => false);
   }
 
   /** Waits up to `stopMs` for running jobs. Unfinished jobs return to the queue without using up an attempt. */

@@ -114,6 +114,8 @@ export class QueueMessage {
   readonly #delivery: QueueReceipt;
   readonly #machine;
   #extensions: RenewalOrder<number> | undefined;
+  /** Whether `acknowledge` or `giveBack` has been called. */
+  #isReleased = false;
 
   /** @param queue - queue name as a binary string */
   constructor(channel: ClusterChannel, queue: string, message: ReceivedMessage, clusterVersion: number = 0) {
@@ -166,6 +168,7 @@ export class QueueMessage {
 
   /** Acknowledges the message, which deletes it. Resolves to false if it has been redelivered to another consumer. */
   acknowledge(options: CallOptions = {}): Promise<boolean> {
+    this.#isReleased = true;
     return this.#command({ kind: 'acknowledge', ...this.#delivery }, options);
   }
 
@@ -181,6 +184,7 @@ export class QueueMessage {
       ...(reason !== undefined && { reason: toNote(reason) }),
       ...(isFinal !== undefined && { isFinal }),
     } as const;
+    this.#isReleased = true;
     return this.#command(command, options);
   }
 
@@ -232,7 +236,11 @@ export class QueueMessage {
     finishMs: number,
     { progress, ...options }: CallOptions & { readonly progress?: string } = {},
   ): Promise<boolean> {
-    if (progress === undefined && this.#extensions?.mustFollow(this.id, finishMs) !== true)
+    if (
+      progress === undefined &&
+      !this.#isReleased &&
+      this.#extensions?.mustFollow(this.id, finishMs) !== true
+    )
       return this.renew(finishMs, options);
     const note = progress === undefined ? {} : { progress: toNote(progress) };
     const command = keepInOrder({ kind: 'extend', ...this.#delivery, finishMs, ...note } as const);
