@@ -37,7 +37,11 @@ export async function listBackups(
     const paths = names.slice(at, at + READS_AT_ONCE).map((name) => childPath(directory, name));
     listed.push(...(await Promise.all(paths.map((path) => describeBackup(storage, path, identities)))));
   }
-  return listed;
+  const unread = listed.filter(({ header }) => header === undefined || header instanceof Error);
+  if (unread.length === 0) return listed;
+  // A file that was pruned meanwhile has a successor, which the first listing may lack.
+  const present = new Set((await storage.list(directory)).map((name) => childPath(directory, name)));
+  return unread.every(({ path }) => present.has(path)) ? listed : listBackups(storage, directory, identities);
 }
 
 /** Reads the size and the header of a backup file. */

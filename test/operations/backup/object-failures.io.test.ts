@@ -1,7 +1,10 @@
-import { expect, test } from 'vitest';
+import { rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
 import { replayToPoint } from '../../../src/operations/backup/log/replay-to-point.ts';
 import { openStorage } from '../../../src/operations/backup/storage/open-storage.ts';
 import { run } from '../../cli/run-cli.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { DENIED, S3Server } from './s3-server.ts';
 import { folderTarget, openCluster, readingOf } from './scheduler-fixture.ts';
@@ -120,4 +123,26 @@ test('locked and unreadable files are named, and all others are pruned', async (
     stderr: expect.stringMatching(new RegExp(`${unreadable}.*${locked}`)),
   });
   expect([s3.keys(/\.backup$/), s3.objects.has(segment!)]).toEqual([[unreadable, locked, newest], false]);
+});
+
+test('a restore finds the successor of a backup that is pruned after the listing', async () => {
+  const { cluster, client } = await openCluster(1);
+  const directory = temporaryDirectory();
+  const save = async (name: string): Promise<number> => {
+    const { revision } = await client.kv.put('name', name);
+    await run(['backup', 'save', join(directory, name)], { endpoints: [cluster.address(1)] });
+    return revision;
+  };
+  await save('old.backup');
+  await save('pruned.backup');
+  // This file is missing too, but stays in every listing.
+  symlinkSync('missing', join(directory, 'link.backup'));
+  const storage = await openStorage(directory);
+  const listing = await storage.list(directory);
+  vi.spyOn(storage, 'list').mockResolvedValueOnce(listing);
+  const revision = await save('new.backup');
+  rmSync(join(directory, 'pruned.backup'));
+  const point = { target: { revision: Infinity, wallMs: Infinity }, isLatest: true, modules: [] };
+  const { replay } = await replayToPoint(directory, point, readingOf(storage));
+  expect(replay.header.revision).toBeGreaterThanOrEqual(revision);
 });

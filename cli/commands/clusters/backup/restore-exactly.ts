@@ -92,16 +92,8 @@ async function confirm({ yes, json }: ConfirmFlags, plan: string, shown: FirstCh
   throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, 'nothing was changed', advice);
 }
 
-async function* keysOf(
-  { open, header, timeMs }: VerifiedBackup,
-  prefix: string,
-): AsyncGenerator<BackedUpKey, void> {
-  const backup = await open();
-  if (backup.header.takenMs !== header.takenMs) {
-    const advice = 'Copy the backup to a file that nothing replaces, and run the command again.';
-    throw new CommandFailure('RESTORE_CONFLICT', EXIT.conflict, 'the backup was replaced meanwhile', advice);
-  }
-  yield* allKeysOf(backup, Buffer.from(prefix), timeMs);
+async function* keysOf({ open, timeMs }: VerifiedBackup, prefix: string): AsyncGenerator<BackedUpKey, void> {
+  yield* allKeysOf(await open(), Buffer.from(prefix), timeMs);
 }
 
 /** Counts changes, and keeps the first ones. */

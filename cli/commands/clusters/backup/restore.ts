@@ -8,7 +8,8 @@ import {
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
-import { badUsage } from '../../../output/failure.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note, noteWarning, printJson } from '../../../output/output.ts';
 import { addPointFlags, hasPoint, type PointFlags, RestoreSource } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
@@ -112,7 +113,12 @@ async function restorePrefix(
   const { header, times } = await checkBackup(source.bytes(), counting);
   if (counts.collections > 0) noteWarning(COLLECTIONS_NOTE);
   await source.warnOfErasure(header, client);
-  const open = (): Promise<Backup> => readBackup(source.bytes());
+  const open = async (): Promise<Backup> => {
+    const backup = await readBackup(source.bytes());
+    if (backup.header.takenMs === header.takenMs) return backup;
+    const advice = 'Copy the backup to a file that nothing replaces, and run the command again.';
+    throw new CommandFailure('RESTORE_CONFLICT', EXIT.conflict, 'the backup was replaced meanwhile', advice);
+  };
   if (flags.exact === true) {
     const { restoreExactly } = await import('./restore-exactly.ts');
     return restoreExactly({ header, timeMs: times.timeMs, open }, prefix, flags, { client, call });

@@ -6,8 +6,9 @@ import { type Backup, readBackup } from '../../../../../src/node/backup/backup-f
 import { openCluster } from '../../../../operations/backup/scheduler-fixture.ts';
 import { storedBackup } from '../../../../support/stored-backup.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
-import { runAtTerminal } from '../../../at-terminal.ts';
-import { type Ended, run } from '../../../run-cli.ts';
+import { until } from '../../../../support/until.ts';
+import { runAtTerminal, TERMINAL } from '../../../at-terminal.ts';
+import { type Ended, PROGRAM, run, startNode } from '../../../run-cli.ts';
 
 test('restore --exact lists its changes, needs a confirmation, and rolls the prefix back', async () => {
   const { cluster, client } = await openCluster(1);
@@ -84,3 +85,27 @@ test('restore --exact fails with a conflict that names the keys which others wro
   });
   expect((await client.kv.range({ prefix: 'u/' })).entries).toMatchObject([{ key: 'u/busy' }]);
 });
+
+test.for(['--exact', '--overwrite'])(
+  'restore %s refuses a backup that was replaced after its check',
+  async (flag) => {
+    const { cluster, client } = await openCluster(1);
+    const options = { endpoints: [cluster.address(1)], cwd: temporaryDirectory() };
+    const save = async (value: string): Promise<void> => {
+      await client.kv.put('u/a', value);
+      expect(await run(['backup', 'save', 'b'], options)).toMatchObject({ status: 0 });
+      await client.kv.put('u/a', 'current');
+    };
+    await save('checked');
+    const words = ['backup', 'restore', 'b', '--prefix', 'u/', flag];
+    const restore = startNode(['--import', TERMINAL, PROGRAM, ...words], {
+      ...options,
+      keepsInputOpen: true,
+    });
+    await until('the prompt', () => restore.stderr().includes('[y/N]'));
+    await save('unchecked');
+    restore.process.stdin.end('y\n');
+    expect(await restore.ended).toMatchObject({ status: 6, stderr: expect.stringContaining('was replaced') });
+    expect((await client.kv.get('u/a'))?.text()).toBe('current');
+  },
+);
