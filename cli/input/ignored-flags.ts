@@ -26,7 +26,7 @@ export function warnIfIgnored<Flags extends object>(
   });
 }
 
-/** Warns of a flag that holds one value, but was typed with several. */
+/** Warns of a flag that holds one value, but was typed with several. A `--no-` flag exists to override. */
 export function warnOfOverridden(command: Command, line: readonly string[]): void {
   const seen = new Map<string, string>();
   for (const { flag, typed } of readWords(command, line)) {
@@ -34,7 +34,7 @@ export function warnOfOverridden(command: Command, line: readonly string[]): voi
     if (option === undefined) continue;
     const [name, text] = [option.attributeName(), typed.join('=')];
     const isCollected = ['object', 'undefined'].includes(typeof command.getOptionValue(name));
-    if (!isCollected && (seen.get(name) ?? text) !== text)
+    if (!isCollected && !option.negate && (seen.get(name) ?? text) !== text)
       printWarning(`the last ${flag} overrides an earlier value`);
     seen.set(name, text);
   }

@@ -69,3 +69,9 @@ test('with --json, warnings are part of an early error, and otherwise appear bef
     await until('the warning', () => waiting.stderr().includes(warning));
   }
 });
+
+test('a --no- flag overrides its opposite without a warning, as in `npm start -- --no-shop`', async () => {
+  const { endpoints } = (await setUp(1)).cluster;
+  const listed = await run(['shop', 'product', 'list', '--active', '--no-active', '--json'], { endpoints });
+  expect(listed).toMatchObject({ status: 0, stderr: '' });
+});
