@@ -76,7 +76,7 @@ const options = { machines: [endless], time: 'virtual', machineTimeMs: 150 } as 
  * The watchdog's clock. Only inside `limited` does it move, by 1 ms per reading, and only there is work terminated. So a
  * stall of the host cannot fail a finite call, and an endless call has left the store's code long before it is terminated.
  */
-const clock = { nowMs: 0, isRunning: false };
+const clock = { nowMs: 0, isRunning: false, terminates: false };
 
 beforeEach(() => {
   const watchdog = new VmWatchdog();
@@ -86,19 +86,22 @@ beforeEach(() => {
   );
   vi.spyOn(VmWatchdog.prototype, 'cpuMs').mockImplementation(() => unwatchedNowMs());
   vi.spyOn(VmWatchdog.prototype, 'run').mockImplementation((timeoutMs, work) =>
-    run(clock.isRunning ? timeoutMs : 60_000, work),
+    run(clock.terminates ? timeoutMs : 60_000, work),
   );
 });
 
 afterEach(() => void vi.restoreAllMocks());
 
 /** Runs an action that is meant to exceed the time limit. */
-async function limited<Result>(action: () => Result | Promise<Result>): Promise<Result> {
-  clock.isRunning = true;
+async function limited<Result>(
+  action: () => Result | Promise<Result>,
+  { terminates = true } = {},
+): Promise<Result> {
+  Object.assign(clock, { isRunning: true, terminates });
   try {
     return await action();
   } finally {
-    clock.isRunning = false;
+    Object.assign(clock, { isRunning: false, terminates: false });
   }
 }
 
@@ -111,7 +114,9 @@ test.for([
   ['query', { kind: 'yields' }, 'the query yields'],
 ] as const)('the endless %s %o fails by name, and changes nothing', async ([method, body, name]) => {
   await using store = memoryStore(options);
-  await expect(limited(() => store.machine('endless')[method](body))).rejects.toMatchObject({
+  // The clock alone fails a query that yields. Its slices are mostly the store's code, which a stall must not terminate.
+  const terminates = body.kind !== 'yields';
+  await expect(limited(() => store.machine('endless')[method](body), { terminates })).rejects.toMatchObject({
     code: 'MACHINE_FAILED',
     retryable: false,
     message: expect.stringContaining(`${name} of the state machine endless exceeded its time limit`),
