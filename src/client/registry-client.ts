@@ -95,7 +95,7 @@ export class RegistryClient {
     await this.#register(request, options, claim);
     this.#claims.set(`${service}/${id}`, claim);
     return new Registration(request, description.ttlMs ?? TTL_MS, {
-      heartbeat: (status, call, cause) => this.#sendHeartbeat(claim, { ...call, ...status }, cause),
+      heartbeat: (status, call, cause) => this.#sendHeartbeat(request, claim, { ...call, ...status }, cause),
       register: (call) => {
         // Clears the old registration number, so that `close` still removes the instance if no reply brings the new one.
         claim.registration = undefined;
@@ -170,12 +170,12 @@ export class RegistryClient {
   }
 
   async #sendHeartbeat(
+    { service, id }: RegisterRequest,
     claim: Claim,
     options: HeartbeatOptions,
     cause: 'report' | undefined,
   ): Promise<'alive' | 'forgotten' | 'replaced'> {
     const { registration } = claim;
-    const { service, id } = claim.request;
     const beat = { kind: 'heartbeat', service, id, ...numberOf(claim), ...statusIn(options) } as const;
     const call = pickOptions(options, WRITE_OPTIONS, HEARTBEAT);
     const { result } = await this.#command(cause === 'report' ? this.#followEarlier(beat) : beat, call);
