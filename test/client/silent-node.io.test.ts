@@ -66,6 +66,16 @@ test.for([0, 5_000])(
   },
 );
 
+test('a write that a silent leader has applied is not applied again by its successor', async () => {
+  const { cluster, client } = await setUp(3, PATIENT);
+  await client.kv.put('a', '1');
+  cluster.node(1).silent = true;
+  const put = client.kv.put('a', '2');
+  await until('the write', () => cluster.version('a') === 2);
+  cluster.leader = 2;
+  expect(await put).toMatchObject({ version: 2 });
+});
+
 test('1,000 clients of a paused leader open one connection to each other node, and keep only one', async () => {
   const count = 1_000;
   const { cluster } = await setUp(3);

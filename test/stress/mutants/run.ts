@@ -173,6 +173,7 @@ async function passesWithoutBug(by: readonly string[] | number): Promise<boolean
       typeof by === 'number'
         ? await searchSeeds([join(scratch, 'dist'), String(by), '0'])
         : await runTests(scratch, by);
+    if (ran.property !== undefined) console.info(`the correct build fails too: ${ran.property}`);
     return ran.property === undefined;
   } finally {
     rmSync(scratch, { recursive: true, force: true });
