@@ -20,8 +20,17 @@ const OPTIONS = [
   '--verbatimModuleSyntax',
 ];
 
-/** Everything that a unit test reads besides `dist/src`. Virtual programs run from `dist/test`. */
-const SOURCES: readonly string[] = ['src', 'test', 'cli', 'cluster', 'bench', 'dist/test', 'tsconfig.json'];
+/** Everything that a unit test reads besides `dist/src`. Processes started from `dist/package` lack the mutant. */
+const SOURCES: readonly string[] = [
+  'src',
+  'test',
+  'cli',
+  'cluster',
+  'bench',
+  'dist/test',
+  'dist/package',
+  'tsconfig.json',
+];
 
 /**
  * Copies the build in `root/dist` together with these files, by default all that unit tests need.
