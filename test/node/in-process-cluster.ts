@@ -95,6 +95,13 @@ export class InProcessCluster implements AsyncDisposable {
     });
   }
 
+  /** Waits until all nodes know the cluster's number. A client that connects earlier polls the status for it. */
+  async untilNumbered(): Promise<void> {
+    await until("the cluster's number", () =>
+      [...this.nodes.values()].every((node) => node.status().counts['clusterNumber'] !== undefined),
+    );
+  }
+
   /** Clusters with TLS override this check. */
   isReady = async (address: string): Promise<boolean> =>
     (await probe(`http://${address}/ready`)).status === 200;

@@ -37,6 +37,7 @@ test('status shows each node once, and marks the relayed ones, also by a saved l
 
 test('auth observe lists what the leader has recorded, and gives no all-clear without a member', async () => {
   const { cluster, kvorum, other } = await setUp();
+  await cluster.untilNumbered();
   await kvorum('auth', 'observe');
   expect(await kvorum('auth', 'observe')).toMatchObject({
     status: 0,

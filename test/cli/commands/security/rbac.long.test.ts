@@ -149,6 +149,7 @@ test('a login stores the CA, and logins to several clusters are saved separately
 test('in observe mode, the callers that would be rejected are listed', async () => {
   const { cluster, kvorum } = await open();
   const endpoints = [cluster.address(1)];
+  await cluster.untilNumbered();
   expect((await kvorum('auth observe', { endpoints })).stdout).toBe('');
   expect(await kvorum('put a 1', { endpoints })).toMatchObject({ status: 0 });
   expect((await kvorum('auth observe', { endpoints })).stdout).toMatch(
