@@ -69,8 +69,9 @@ test('a gateway reports missing permission to read the configuration, and loads 
   const live = await followSettings(front as Client, { startMs: 1 });
   expect(await until(WAIT, () => live.problem)).toContain('front may not read gateway "settings"');
   await (admin as Client).auth.updateUser('front', { roles: ['gateway'] });
-  await until(WAIT, () => live.table.revision === 1);
-  expect(live.problem).toBeUndefined();
+  // If the role arrives between the watch and the read, the denied watch remains a problem until its retry.
+  await until(WAIT, () => live.problem === undefined);
+  expect(live.table.revision).toBe(1);
   live.close();
   await Promise.all([admin?.close(), front?.close()]);
 });
