@@ -37,6 +37,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '1ff93cfb', number: '0.17.0', protocol: PROTOCOL_17 },
   { commit: '8a3197f6', number: '0.18.0', protocol: PROTOCOL_18 },
   { commit: '7c8b181f', number: '0.19.0', protocol: PROTOCOL_19 },
+  { commit: '07bda401', number: '0.20.0', protocol: PROTOCOL_19 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */

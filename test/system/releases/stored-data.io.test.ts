@@ -101,6 +101,7 @@ test.each([
   ['1ff93cfb', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['8a3197f6', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['7c8b181f', [{ queue: 'order', counts: { delayed: 1 } }]],
+  ['07bda401', [{ queue: 'order', counts: { delayed: 1 } }]],
 ])('a node opens the data of every state machine that %s stored', async (commit, workflows) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
@@ -176,7 +177,7 @@ async function expectRecordsOfProtocol13(client: Client): Promise<void> {
   expect(await until('the end of the workflow', () => results)).toEqual(['receipt 17', 995]);
 }
 
-test.each(['159d9b45', '96b59f8d', '2b928a96', '62c0d778', '1ff93cfb', '8a3197f6', '7c8b181f'])(
+test.each(['159d9b45', '96b59f8d', '2b928a96', '62c0d778', '1ff93cfb', '8a3197f6', '7c8b181f', '07bda401'])(
   'a node continues with the batches, collections and workflows that %s stored',
   async (commit) => {
     const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
@@ -189,7 +190,7 @@ test.each(['159d9b45', '96b59f8d', '2b928a96', '62c0d778', '1ff93cfb', '8a3197f6
   },
 );
 
-test.each(['159d9b45', '96b59f8d', '2b928a96', '62c0d778', '1ff93cfb', '8a3197f6', '7c8b181f'])(
+test.each(['159d9b45', '96b59f8d', '2b928a96', '62c0d778', '1ff93cfb', '8a3197f6', '7c8b181f', '07bda401'])(
   'a restore replays the log segments that %s shipped',
   async (commit) => {
     const directory = join(temporaryDirectory(), 'data');
