@@ -19,6 +19,9 @@ export type FieldKind =
   | 'transfer-encoding'
   | 'upgrade';
 
+/** Number of request headers after which a Node.js server drops the others, unless it sets `maxHeadersCount`. */
+export const NODE_HEADERS_MAX = 1_000;
+
 export interface FieldName {
   /** The name as it was spelled. Keeping this string instead of the parsed one makes later lookups cheap. */
   readonly raw: string;

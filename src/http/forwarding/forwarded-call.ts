@@ -17,6 +17,7 @@ import type { Instance } from '../balancing/instance.ts';
 import type { Refusal } from '../balancing/refusal.ts';
 import { isGatewayError, type Result } from '../balancing/result.ts';
 import { isIdempotent } from '../balancing/retry-rule.ts';
+import { NODE_HEADERS_MAX } from '../field-names.ts';
 import { GRPC_UNKNOWN, grpcStatusFields, grpcStatusIn, httpStatusOf } from '../grpc.ts';
 import type { Fields, ResponseHead } from '../message.ts';
 import { canStream, StatusReader } from '../rpc.ts';
@@ -29,6 +30,12 @@ import { type BodySink, CALLER_LEFT, type CallListener, type ServerCall } from '
 /** A call that can be a stream counts as one from its start if it has more than this time in ms. */
 const STREAM_MIN_MS = 15_000;
 const NO_FIELDS: Fields = [];
+/** The instance would lose the last headers, which say who the caller is. */
+const TOO_MANY_HEADERS: CallFailure = {
+  kind: 'headers-too-large',
+  status: 431,
+  reason: `a request must not exceed ${NODE_HEADERS_MAX} headers, including those that the proxy adds`,
+};
 
 /** One call on its way to an instance, with retries, and its response on the way back. */
 export class ForwardedCall<T extends Instance> implements CallListener, DeadlineListener, InstanceHandler {
@@ -207,6 +214,9 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     const { authority, path, fields, client, isLogin = false } = this.#forwarder.requestFor(choice.instance);
     const nowMs = performance.now();
     this.#deadline.addFields(fields, nowMs);
+    // HTTP/1.1 adds `Host`, the framing of a body, and the two headers of an upgrade.
+    const added = 1 + (length !== undefined || !isEnd ? 1 : 0) + (upgrade === undefined ? 0 : 2);
+    if (fields.length / 2 + added > NODE_HEADERS_MAX) return this.#fail(TOO_MANY_HEADERS);
     const isRetry = choice.retries > 0;
     this.#exchange = this.#forwarder.upstream.send(
       choice.instance,

@@ -54,6 +54,7 @@ export interface CallFailure {
     | 'no-response'
     | 'timeout'
     | 'deadline'
+    | 'headers-too-large'
     | 'body-too-large';
   readonly status: number;
   readonly reason: string;

@@ -8,7 +8,7 @@ import { dialPlainly, opened } from '../dial.ts';
 /**
  * Prefix of the protocol name that a node offers in TLS handshakes (ALPN, RFC 7301); the node id follows. The name
  * identifies the sender to the other node's listener and to intermediaries such as a fault-injection proxy. No server
- * ever selects this protocol.
+ * ever selects this protocol. A connection that offers it never has the permissions of its node's certificate.
  */
 export const NODE_PROTOCOL = 'kvorum-node-';
 

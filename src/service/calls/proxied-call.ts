@@ -20,6 +20,7 @@ const CODES: Readonly<Record<CallFailure['kind'], FailureCode>> = {
   'no-instance': 'NO_INSTANCE',
   'too-busy': 'TOO_BUSY',
   'too-many-streams': 'TOO_BUSY',
+  'headers-too-large': 'TOO_BUSY',
   'body-too-large': 'TOO_BUSY',
   'no-response': 'UNREACHABLE',
   timeout: 'TIMEOUT',
@@ -72,13 +73,11 @@ export function proxyCall(call: ServerCall, route: CallRoute): ServerCall {
       );
       return call;
     },
-    onFailure: ({ kind, status, reason, isUnknown = false }) => {
+    onFailure: (failure) => {
+      const { kind, status, isUnknown = false } = failure;
       code = CODES[kind];
       if (call.hasHead) return;
-      const detail =
-        kind === 'too-many-streams'
-          ? `the service ${route.name} has too many open streams; raise \`maxStreams\` of connection()`
-          : `${failureMessage(code, route.name, { hasList: route.hasList() })}${kind === 'no-response' ? `: ${reason}` : ''}`;
+      const detail = describeFailure(failure, route);
       const type = call.header('content-type') ?? '';
       const response = rpcRefusal(call.rpc ?? 'connect', type, { status, detail, isUnknown });
       call.respond(response.status, response.fields, response.body);
@@ -88,6 +87,14 @@ export function proxyCall(call: ServerCall, route: CallRoute): ServerCall {
   if (starting === undefined) forwarded.start();
   else void starting.then(() => forwarded.start());
   return call;
+}
+
+function describeFailure({ kind, reason }: CallFailure, route: CallRoute): string {
+  if (kind === 'headers-too-large') return reason;
+  if (kind === 'too-many-streams')
+    return `the service ${route.name} has too many open streams; raise \`maxStreams\` of connection()`;
+  const message = failureMessage(CODES[kind], route.name, { hasList: route.hasList() });
+  return kind === 'no-response' ? `${message}: ${reason}` : message;
 }
 
 /** Says why a call to a service got no response. */

@@ -1,6 +1,16 @@
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
+import type { Socket } from 'node:net';
+import { NODE_HEADERS_MAX } from '../../http/field-names.ts';
 
-/** Whether a request came through a proxy, in which case its sender may be external. */
-export function isForwarded({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
-  return headers['x-forwarded-for'] !== undefined || headers.forwarded !== undefined;
+interface ReceivedRequest extends Pick<IncomingMessage, 'headers'> {
+  readonly rawHeaders?: readonly string[];
+  readonly socket: Socket & { readonly server?: Pick<Server, 'maxHeadersCount'> };
+}
+
+/** Whether a request may have come through a proxy, in which case its sender may be external. */
+export function isForwarded({ headers, rawHeaders = [], socket }: ReceivedRequest): boolean {
+  if (headers['x-forwarded-for'] !== undefined || headers.forwarded !== undefined) return true;
+  // At its limit, the server may have dropped the proxy's headers.
+  const headersMax = socket.server?.maxHeadersCount ?? NODE_HEADERS_MAX;
+  return headersMax > 0 && rawHeaders.length >= 2 * headersMax;
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { hashPassword } from '../../../src/lib/passwords/password.ts';
@@ -12,10 +12,12 @@ import {
   MEMBER_HEADER,
   RELAY_HEADER,
 } from '../../../src/wire/wire-limits.ts';
-import { InProcessCluster, TestSession } from '../in-process-cluster.ts';
+import { until } from '../../support/until.ts';
+import { get, InProcessCluster, TestSession } from '../in-process-cluster.ts';
 import { RawClient, webSocketTo } from '../raw-client.ts';
 import { createSecured, startSecured } from '../secured-cluster.ts';
-import { TestAuthority } from '../test-authority.ts';
+import { requestSecurely, TestAuthority } from '../test-authority.ts';
+import { admittedHandshakes, CLAIMS, requestText, statusesOf, UPGRADE } from './crowded-handshakes.ts';
 
 const RELAYED = { [RELAY_HEADER]: 'leader' };
 const put = (key: string): object => ({ kind: 'put', key, value: new Uint8Array([1]) });
@@ -132,4 +134,67 @@ test('a node that is not ready relays no certificate to a member, since it may l
     return JSON.parse(await text(response)).nodeId;
   };
   expect([await responderTo({}), await responderTo(authority.user('root'))]).toEqual([2, 1]);
+});
+
+test('no number of headers gives a relayed caller access', async () => {
+  using authority = new TestAuthority();
+  await using cluster = await startSecured(authority, 2);
+  const leader = await cluster.leader();
+  const ca = authority.pair.cert;
+  await guard(cluster, leader, ca);
+  const relay = cluster.address(3 - leader);
+  await until('enforcement', async () => (await requestSecurely(relay, '/status', { ca }))[0] === 401);
+  expect(await admittedHandshakes(relay, leader, ca)).toEqual([]);
+});
+
+test("a connection that a node has dialled never has that node's permissions", async () => {
+  using authority = new TestAuthority();
+  await using cluster = await startSecured(authority, 1);
+  const ca = authority.pair.cert;
+  await guard(cluster, await cluster.leader(), ca);
+  const script = { ca, ...authority.issue({ identity: { kind: 'member', clusterId: 'test', nodeId: 1 } }) };
+  const dialled = { ...script, ALPNProtocols: ['http/1.1', 'kvorum-node-1'] };
+  const send = (text: string, tls = dialled as object) => statusesOf(cluster.address(1), tls, text);
+  const [bare, named] = [[], CLAIMS].map((more) => requestText('/audit', [...more, 'connection: close']));
+  expect([await send(bare!), await send(named!), await send(bare!, script)]).toEqual([[403], [200], [200]]);
+  const discovery = await cluster.client(1, {}, dialled);
+  expect(await get(discovery, 'a')).toMatchObject({ code: 'DENIED' });
+
+  // Node.js responds to an unknown expectation without an event.
+  for (const first of [[], ['expect: nothing']])
+    for (const second of [named, requestText('/peer', UPGRADE)])
+      expect(Math.min(...(await send(requestText('/client', first) + second)))).toBe(400);
+});
+
+test('a relay writes its own headers first, and passes on only known ones, once each', async () => {
+  await using cluster = await InProcessCluster.start(3);
+  await cluster.leader();
+  await cluster.stop(2);
+  let head: string | undefined;
+  const server = createServer((socket) =>
+    socket
+      .on('error', () => undefined)
+      .once('data', (bytes) => {
+        if (bytes.includes(CALLER_ADDRESS_HEADER)) head = String(bytes);
+        socket.destroy();
+      }),
+  );
+  onTestFinished(() => void server.close());
+  const portOf = (id: number) => Number(cluster.address(id).split(':')[1]);
+  await once(server.listen(portOf(2), '127.0.0.1'), 'listening');
+  const known = ['authorization: a', 'authorization: b', 'kvorum-protocol: 19', 'kvorum-member: 2'];
+  const client = connect(portOf(1), '127.0.0.1');
+  client.write(requestText('/client', [...UPGRADE, ...CLAIMS, ...known, 'kvorum-new: 1', 'cookie: a=1']));
+  await text(client);
+  expect(head?.trim().split('\r\n')).toEqual([
+    'GET /client HTTP/1.1',
+    'kvorum-caller-address: 127.0.0.1',
+    'host: node',
+    'authorization: a',
+    'sec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==',
+    'sec-websocket-version: 13',
+    'kvorum-protocol: 19',
+    'connection: upgrade',
+    'upgrade: websocket',
+  ]);
 });

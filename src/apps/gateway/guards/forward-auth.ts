@@ -20,7 +20,7 @@ import type { ForwardAuthRules, GatewayInstance, GatewayRoute } from '../gateway
 import type { Admitted } from '../guard.ts';
 import type { Upstream } from '../instances/upstream.ts';
 import type { DeliveryDependencies } from '../proxy/delivery.ts';
-import { refuse, respond } from '../proxy/gateway-problem.ts';
+import { type GatewayRefusal, refuse, respond } from '../proxy/gateway-problem.ts';
 import { internalCall } from '../proxy/internal-call.ts';
 import type { ProxyContext } from '../proxy/proxy-context.ts';
 import { isReserved, serviceHeaders } from '../proxy/request-headers.ts';
@@ -158,6 +158,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
 
   onFailure({ kind, status, result, reason }: CallFailure): void {
     if (kind === 'no-instance') this.#fail(status, 'no instance is running');
+    else if (kind === 'headers-too-large') this.#fail(status, reason, kind);
     else if (kind === 'timeout') this.#fail(status, `${reason}; raise the \`timeout\` of \`forwardAuth\``);
     else if (result === undefined)
       this.#fail(status, 'too many requests are queued; raise its `maxRequests`');
@@ -209,9 +210,9 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     this.#call.onReset();
   }
 
-  #fail(status: number, reason: string): void {
+  #fail(status: number, reason: string, code: GatewayRefusal['code'] = 'auth-unavailable'): void {
     if (this.#finish(status) === undefined) return;
-    refuse(this.#visit, { code: 'auth-unavailable', detail: `${this.#auth.service}: ${reason}` });
+    refuse(this.#visit, { code, detail: `${this.#auth.service}: ${reason}` });
   }
 
   /** Returns `onAdmitted` the first time, and undefined once the outcome is decided. */

@@ -196,6 +196,8 @@ export class Delivery implements Forwarder<GatewayInstance> {
         };
       case 'deadline':
         return { code: 'too-late', detail: `${name}: ${reason} for the deadline that the client set` };
+      case 'headers-too-large':
+        return { code: kind, detail: reason };
       case 'body-too-large':
         return { code: kind, detail: `the request body must not exceed ${this.rules.bodyBytesMax} bytes` };
     }
