@@ -1,8 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
+import type { Principal } from '../../core/machine/framework/requests.ts';
 import { getSecret, readAuth } from '../../core/machine/store/auth/auth-records.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
+import { LACKS_STATE } from '../../lib/base/error-reason.ts';
 import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { type EventLog, withoutRepeats } from '../event-log.ts';
 import { type NodeHttpResponse, type HttpRoute, refusal } from '../http/http.ts';
@@ -10,6 +12,7 @@ import {
   type Caller,
   Authenticator,
   type AuthenticatorOptions,
+  OPERATOR,
   refusalBy,
   type AuthenticationResult,
 } from './authenticator.ts';
@@ -18,7 +21,12 @@ import { OPERATOR_FILE, operatorToken, searchToken } from './login-tokens.ts';
 export interface NodeAuthOptions extends AuthenticatorOptions {
   readonly directory: string;
   readonly log: EventLog;
+  /** See `AppliedState.knowsPermissions`. */
+  readonly knowsPermissions: () => boolean;
 }
+
+/** Parts of the admin API that follow the stored state after a restart, since they diagnose a node that cannot recover. */
+const DIAGNOSTIC_PARTS: readonly string[] = ['status', 'metrics'];
 
 /** Authentication and authorization (RBAC) at the entry points of one node. */
 export class NodeAuth {
@@ -26,6 +34,7 @@ export class NodeAuth {
   readonly #file: OperatorFile;
   readonly #log: EventLog;
   readonly #records: AuthenticatorOptions['records'];
+  readonly #knowsPermissions: () => boolean;
   #authState: object | undefined;
 
   constructor(options: NodeAuthOptions) {
@@ -33,6 +42,7 @@ export class NodeAuth {
     this.#file = new OperatorFile(options.directory);
     this.#log = withoutRepeats(options.log);
     this.#records = options.records;
+    this.#knowsPermissions = options.knowsPermissions;
   }
 
   /** Checks the state after each batch of inputs. Returns whether any user or permission has changed. */
@@ -64,6 +74,19 @@ export class NodeAuth {
     return verdict instanceof Promise ? verdict.then(logged) : logged(verdict);
   }
 
+  /** Whether this node knows if a user may still have access. Operators need a node that cannot recover. */
+  canAuthorize({ user }: Principal): boolean {
+    return user === OPERATOR || this.#knowsPermissions();
+  }
+
+  /** Authenticates like `admit`, but refuses retryably while the stored state may lack a revocation. */
+  async admitIfCurrent(request: IncomingMessage, caller: Caller): Promise<AuthenticationResult> {
+    const pending = this.admit(request, caller);
+    const verdict = pending instanceof Promise ? await pending : pending;
+    if ('refusal' in verdict || this.canAuthorize(verdict.principal)) return verdict;
+    return { refusal: LACKS_STATE, isUnsure: true };
+  }
+
   /** Logs each rejected token, since the caller may be guessing. */
   #logRejection(verdict: AuthenticationResult, { address }: Caller): AuthenticationResult {
     if ('refusal' in verdict && verdict.isUnsure !== true)
@@ -78,7 +101,9 @@ export class NodeAuth {
     { part, writes = false }: HttpRoute,
   ): Promise<NodeHttpResponse | undefined> {
     if (part === undefined) return undefined;
-    const verdict = await this.admit(request, caller);
+    const verdict = DIAGNOSTIC_PARTS.includes(part)
+      ? await this.admit(request, caller)
+      : await this.admitIfCurrent(request, caller);
     if ('refusal' in verdict) {
       const { status, code, message } = refusalBy(verdict);
       const answer = refusal(status, code, message);

@@ -16,15 +16,20 @@ export function requestText(path: string, headers: readonly string[]): string {
   return [`GET ${path} HTTP/1.1`, 'host: node', ...headers, '', ''].join('\r\n');
 }
 
-/** Writes requests to one TLS connection, and returns the statuses until it is upgraded or closed. */
-export async function statusesOf(address: string, tls: ConnectionOptions, text: string): Promise<number[]> {
+/** Writes each text after the previous one's response. Returns the statuses until the connection is upgraded or closed. */
+export async function statusesOf(
+  address: string,
+  tls: ConnectionOptions,
+  ...texts: string[]
+): Promise<number[]> {
   const [host, port] = address.split(':');
   const socket = connect({ host, port: Number(port), checkServerIdentity: () => undefined, ...tls });
-  socket.write(text);
+  socket.write(texts.shift()!);
   let received = '';
   for await (const bytes of socket) {
     received += bytes;
-    if (received.includes('HTTP/1.1 101')) break;
+    if (received.includes('HTTP/1.1 101') || /connection: close/i.test(received)) break;
+    if (texts.length > 0) socket.write(texts.shift()!);
   }
   return Array.from(received.matchAll(/HTTP\/1\.1 (\d+)/g), ([, status]) => Number(status));
 }
@@ -35,11 +40,11 @@ export async function statusesOf(address: string, tls: ConnectionOptions, text: 
  */
 export async function admittedHandshakes(address: string, member: number, ca: string): Promise<string[]> {
   const admitted: string[] = [];
-  const second = `.${requestText('/status', [...CLAIMS, 'connection: close'])}`;
+  const second = requestText('/status', [...CLAIMS, 'connection: close']);
   for (const count of [0, 992, 993, 994, 995, 996, 1000, 1030])
     for (const last of [[], ['content-length: 1']]) {
       const headers = [...UPGRADE, `kvorum-member: ${member}`, ...Array(count).fill('x: 1'), ...last];
-      const statuses = await statusesOf(address, { ca }, requestText('/client', headers) + second);
+      const statuses = await statusesOf(address, { ca }, `${requestText('/client', headers)}.`, second);
       if (statuses.length === 0 || statuses.some((status) => status < 400 || status >= 500))
         admitted.push(`${count} headers and [${last.join()}]: ${statuses.join()}`);
     }

@@ -130,3 +130,17 @@ test('with one node down, a clock that is behind the log is outvoted', () => {
   const now = { monotonicMs: cluster.nowMs, wallMs: cluster.nowMs + DAY_MS };
   expect(cluster.leader.replica.clusterWallMs(now)).toBe(now.wallMs);
 });
+
+test.each([
+  ['its fast clock is outvoted', DAY_MS, 0, 3],
+  ['its slow clock is outvoted', -DAY_MS, 0, 3],
+  ['the only other clock is slow', 0, -DAY_MS, 2],
+])('a node dates a login correctly if %s', (_, ownMs, otherMs, clocks) => {
+  const cluster = started();
+  const [other, third] = followers(cluster);
+  if (clocks === 2) cluster.cut.add(third!.replica.status().id);
+  [cluster.leader.wallAheadMs, other!.wallAheadMs] = [ownMs, otherMs];
+  cluster.tick(70 * SECOND_TICKS);
+  const now = { monotonicMs: cluster.nowMs, wallMs: cluster.nowMs + ownMs };
+  expect(cluster.leader.replica.latestWallMs(now)).toBe(cluster.nowMs);
+});

@@ -47,7 +47,8 @@ export function decodeToApply(
   return readVersion(tree) < SINCE.exactTexts ? dropByteOrderMarks(logged) : logged;
 }
 
-function decodeWhole(codec: Codec, bytes: Uint8Array, tree: RecordTree): LoggedCommand {
+/** Decodes a command, and completes the last chunk of a transaction with those that `tree` has staged. */
+export function decodeWhole(codec: Codec, bytes: Uint8Array, tree: RecordTree): LoggedCommand {
   const logged = decodeLogged(codec, bytes);
   if (logged.machine !== TXN || !isChunk(logged.body)) return logged;
   const { chunk, offset } = logged.body;
@@ -63,6 +64,6 @@ function decodeWhole(codec: Codec, bytes: Uint8Array, tree: RecordTree): LoggedC
   return { ...logged, body: decodeLogged(codec, whole).body };
 }
 
-function isChunk(body: unknown): body is TxnChunk {
+export function isChunk(body: unknown): body is TxnChunk {
   return typeof body === 'object' && body !== null && 'chunk' in body;
 }

@@ -1,0 +1,93 @@
+import fc from 'fast-check';
+import { expect } from 'vitest';
+import { IS_THOROUGH } from '../../../support/cases.ts';
+import { until } from '../../../support/until.ts';
+import type { Caller } from './callers.ts';
+
+/** Every protected resource contains this text. */
+export const MARKER = 'classified';
+/** Written only after the former callers have lost their access. */
+export const LATE_MARKER: string = `${MARKER}-later`;
+
+export interface Outcome {
+  readonly isServed: boolean;
+  readonly text: string;
+}
+
+/** A sample request for one entry point of a server. */
+export interface Sample {
+  readonly name: string;
+  /** Why a caller without permission may be served. The response must still lack the marker. */
+  readonly open?: string | undefined;
+  /** Whether the request changes something, so that entitled callers send it only after the comparison. */
+  readonly changes?: boolean | undefined;
+  send(caller: Caller): Promise<Outcome>;
+}
+
+/** A stream or blocking query. It resolves once the server waits, to a function that returns what has arrived. */
+export type Wait = (caller: Caller) => Promise<() => string>;
+
+export type Cell = readonly [Sample, Caller];
+
+const CONCURRENT_MAX = 32;
+
+/** Pairs each sample with each caller. Outside the daily run, the seed chooses `count` callers for each sample. */
+export function cellsOf(
+  samples: readonly Sample[],
+  callers: readonly Caller[],
+  count: number = Infinity,
+): Cell[] {
+  const length = IS_THOROUGH ? callers.length : Math.min(count, callers.length);
+  const subsets = fc.shuffledSubarray([...callers], { minLength: length, maxLength: length });
+  const chosen = fc.sample(subsets, { numRuns: samples.length, unbiased: true });
+  return samples.flatMap((sample, at) => chosen[at]!.map((caller): Cell => [sample, caller]));
+}
+
+/** The rule for callers without permission: none is served, and none sees a marker. */
+export async function expectRefused(cells: readonly Cell[]): Promise<void> {
+  const violations: string[] = [];
+  await forEach(cells, async ([sample, caller]) => {
+    const { isServed, text } = await sample.send(caller);
+    if ((isServed && sample.open === undefined) || text.includes(MARKER))
+      violations.push(`${sample.name}, ${caller.name}: ${text.slice(0, 100)}`);
+  });
+  expect(violations).toEqual([]);
+}
+
+/** Waits until each caller is served, since an election or a reconnection refuses retryably. */
+export async function expectServed(cells: readonly Cell[]): Promise<void> {
+  await forEach(cells, async ([sample, caller]) => {
+    let last: Outcome | undefined;
+    await until(sample.name, async () => (last = await sample.send(caller)).isServed).catch((cause) => {
+      throw new Error(`${sample.name} does not serve ${caller.name}: ${last?.text}`, { cause });
+    });
+  });
+}
+
+/** Opens each wait as the used and the valid callers. Call the result after writing `LATE_MARKER`. */
+export async function beginWaits(
+  waits: Readonly<Record<string, Wait>>,
+  callers: readonly Caller[],
+): Promise<() => Promise<void>> {
+  const opened: { name: string; isValid: boolean; read: () => string }[] = [];
+  for (const [name, wait] of Object.entries(waits))
+    for (const caller of callers.filter((each) => isUsed(each) || isValid(each)))
+      opened.push({ name: `${name}, ${caller.name}`, isValid: isValid(caller), read: await wait(caller) });
+  return async () => {
+    for (const { name, read } of opened.filter((each) => each.isValid))
+      await until(name, () => read().includes(LATE_MARKER));
+    const leaks = opened.filter((each) => !each.isValid && each.read().includes(LATE_MARKER));
+    expect(leaks.map(({ name }) => name)).toEqual([]);
+  };
+}
+
+export const isUsed = ({ name }: Caller): boolean => name.startsWith('used-');
+export const isValid = ({ entitled }: Caller): boolean => entitled === 'always';
+
+async function forEach(cells: readonly Cell[], run: (cell: Cell) => Promise<void>): Promise<void> {
+  const pending = cells.values();
+  const work = async (): Promise<void> => {
+    for (const cell of pending) await run(cell);
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_MAX }, work));
+}

@@ -1,0 +1,202 @@
+/** A caller whom a node refused, or would have refused, before a disturbance sees and changes nothing during it. */
+
+import { expect, test } from 'vitest';
+import { MemoryState } from '../../../node/memory-storages.ts';
+import { until } from '../../../support/until.ts';
+import { readPage } from '../../../system/manual/pages.ts';
+import { type Caller, createCallers } from './callers.ts';
+import { DisturbedCluster, OPERATOR_TOKEN } from './disturbed-cluster.ts';
+import {
+  beginWaits,
+  type Cell,
+  cellsOf,
+  expectRefused,
+  expectServed,
+  isUsed,
+  isValid,
+  LATE_MARKER,
+  MARKER,
+} from './matrix.ts';
+import { type NodeRoute, nodeSamples, nodeWatch, PATHS, ROUTES } from './node-samples.ts';
+
+/** The samples that each exemption covers, by its words in the manual. */
+const EXEMPTIONS = {
+  'Status, metrics and the member list follow the stored state':
+    /health|status|stages|metrics|figures|member-list/,
+  'So does the permission to skip an entry': /skip-entry/,
+  'A node that is cut off or behind cannot know of a change':
+    /\/|stale-query|watch|status|member-list|skip|join/,
+};
+const [STATUS, SKIP, BEHIND] = Object.values(EXEMPTIONS) as [RegExp, RegExp, RegExp];
+
+const LOCAL_READS = /health|status|metrics|backup|audit|whoami|stale-query/;
+const SHORT_LOG = { logEntriesMax: 20, logEntriesKept: 2, stateWriteTicks: 10 };
+
+interface State {
+  /** Enables authentication, ends the former callers' access, and disturbs node 1, or the node that it returns. */
+  enter(cluster: DisturbedCluster, endAccess: () => Promise<void>): Promise<number | void>;
+  readonly limits?: object;
+  readonly exempt?: readonly RegExp[];
+  /** The requests that get their response only after the disturbance. */
+  readonly isHeld?: (cell: Cell) => boolean;
+  /** The samples that serve valid callers, and those that serve the operator token. */
+  readonly works?: RegExp;
+  readonly worksForOperator?: RegExp;
+}
+
+/** A state that begins after all nodes have learned of the revocations. */
+function afterRevocations(disturb: (cluster: DisturbedCluster) => unknown): State['enter'] {
+  return async (cluster, endAccess) => {
+    await cluster.enableAuth();
+    await endAccess();
+    await disturb(cluster);
+  };
+}
+
+async function crashAfterRevocations(cluster: DisturbedCluster, endAccess: () => Promise<void>) {
+  await cluster.enableAuth();
+  const crash = await cluster.prepareCrash();
+  await endAccess();
+  await crash();
+}
+
+/** Starts node 1 so far behind that it needs a snapshot, which does not complete. */
+async function awaitSnapshot(cluster: DisturbedCluster): Promise<void> {
+  for (let count = 0; count < 60; count++) await cluster.admin.kv.put(`filler/${count}`, 'x');
+  cluster.blockSnapshot(1);
+  await cluster.start(1);
+  await until('a leader', () => cluster.nodes.nodes.get(1)!.status().leader);
+}
+
+const STATES: Readonly<Record<string, State>> = {
+  healthy: { enter: afterRevocations(() => undefined), works: LOCAL_READS },
+  'without a quorum': { enter: afterRevocations((cluster) => cluster.stop(2, 3)), works: LOCAL_READS },
+  'cut off': { enter: afterRevocations((cluster) => cluster.cut(1, [2, 3])), works: LOCAL_READS },
+  'crashed after `auth enable`': {
+    async enter(cluster, endAccess) {
+      const crash = await cluster.prepareCrash();
+      await afterRevocations(crash)(cluster, endAccess);
+      await cluster.start(1);
+    },
+    exempt: [STATUS, SKIP],
+    works: STATUS,
+  },
+  'crashed after revocations': {
+    async enter(cluster, endAccess) {
+      await crashAfterRevocations(cluster, endAccess);
+      await cluster.start(1);
+    },
+    exempt: [STATUS, SKIP],
+    works: STATUS,
+    worksForOperator: /backup|audit|whoami/,
+  },
+  'elected after a crash, with paused disks': {
+    async enter(cluster, endAccess) {
+      await crashAfterRevocations(cluster, endAccess);
+      for (const id of cluster.ids) cluster.blockEntries(id);
+      await cluster.start(...cluster.ids);
+      return until('a leader', () =>
+        cluster.ids.find((id) => cluster.nodes.nodes.get(id)!.status().role === 'leader'),
+      );
+    },
+    exempt: [STATUS, SKIP],
+    // A node asks its quorum before it refuses credentials.
+    isHeld: ([{ name }, { entitled }]) => entitled === 'never' || /query|watch|certificate/.test(name),
+  },
+  rebuilding: {
+    limits: SHORT_LOG,
+    enter: afterRevocations(async (cluster) => {
+      await cluster.stop(1);
+      Object.assign(cluster.nodes.directories.get(1)!, { state: new MemoryState() });
+      await awaitSnapshot(cluster);
+    }),
+    exempt: [STATUS, SKIP],
+  },
+  'catching up with revocations': {
+    limits: SHORT_LOG,
+    async enter(cluster, endAccess) {
+      await cluster.enableAuth();
+      await cluster.stop(1);
+      await endAccess();
+      await awaitSnapshot(cluster);
+    },
+    exempt: [BEHIND],
+  },
+};
+
+/** The ways to a node: direct, relayed by it to the leader and to a member, and relayed to it. */
+function routesTo({ nodes, ca }: DisturbedCluster, id: number): readonly NodeRoute[] {
+  const other = (id % 3) + 1;
+  const via = (node: number, headers = {}) =>
+    nodes.nodes.has(node) ? [{ address: nodes.address(node), ca, headers }] : [];
+  return [
+    ...via(id),
+    ...via(id, { 'kvorum-relay': 'leader' }),
+    ...via(id, { 'kvorum-member': String(other) }),
+    ...via(other, { 'kvorum-member': String(id) }),
+  ];
+}
+
+test('every path of a node has a sample, and the manual names every exemption', () => {
+  expect(Object.keys(PATHS).toSorted()).toEqual(ROUTES.map(({ path }) => path).toSorted());
+  for (const words of Object.keys(EXEMPTIONS))
+    expect(readPage('src/docs/operations/security.md')).toContain(words);
+});
+
+test.each(Object.keys(STATES))('a node that is %s admits no refused caller', async (name) => {
+  const state = STATES[name]!;
+  const cluster = await DisturbedCluster.start(3, state.limits);
+  const { kv } = cluster.admin;
+  const callers = await createCallers(cluster.admin, cluster.authority);
+  for (const key of ['private', 'deletable']) await kv.put(key, MARKER);
+  const endAccess = async (): Promise<void> => {
+    await callers.endAccess();
+    await cluster.settle();
+  };
+  const routes = routesTo(cluster, (await state.enter(cluster, endAccess)) ?? 1);
+
+  // A node caches no decision, so earlier use matters only to the open connections of the next test.
+  const refused = callers.all.filter((caller) => !isValid(caller) && !isUsed(caller));
+  const guarded = routes
+    .flatMap(nodeSamples)
+    .filter((sample) => !state.exempt?.some((each) => each.test(sample.name)));
+  const cells = cellsOf(guarded, refused, state.exempt?.includes(BEHIND) ? 4 : 1);
+  const held = expectRefused(cells.filter((cell) => state.isHeld?.(cell)));
+  await expectRefused(cells.filter((cell) => !state.isHeld?.(cell)));
+  const matching = (names?: RegExp) => nodeSamples(routes[0]!).filter((sample) => names?.test(sample.name));
+  await expectServed(cellsOf(matching(state.works), callers.all.filter(isValid), 1));
+  const operator: Caller = { name: 'operator', entitled: 'always', token: OPERATOR_TOKEN };
+  await expectServed(cellsOf(matching(state.worksForOperator), [operator]));
+
+  await cluster.heal();
+  await held;
+  expect((await kv.get('deletable'))?.text()).toBe(MARKER);
+});
+
+test('every sample serves a valid caller, and a watch ends with its access', async () => {
+  const cluster = await DisturbedCluster.start(3);
+  const callers = await createCallers(cluster.admin, cluster.authority);
+  await cluster.enableAuth();
+  const routes = routesTo(cluster, ((await cluster.nodes.leader()) % 3) + 1);
+  const watches = Object.fromEntries(
+    routes.map((route) => [JSON.stringify(route.headers), nodeWatch(route)]),
+  );
+  const checkWaits = await beginWaits(watches, callers.all);
+  await callers.endAccess();
+  await cluster.settle();
+  await cluster.admin.kv.put('private', LATE_MARKER);
+  await checkWaits();
+  const samples = nodeSamples(routes[1]!).filter(({ open, name }) => open === undefined && name !== 'peer');
+  await expectServed(cellsOf(samples, callers.all.filter(isValid), 1));
+});
+
+test('after a crash without a quorum, an open cluster gives any caller its backup and audit log', async () => {
+  const cluster = await DisturbedCluster.start(2);
+  await cluster.nodes.untilNumbered();
+  const crash = await cluster.prepareCrash();
+  await cluster.admin.auth.setMode('observe');
+  await crash();
+  await cluster.start(1);
+  const samples = nodeSamples(routesTo(cluster, 1)[0]!).filter(({ name }) => /backup|audit/.test(name));
+  await expectServed(cellsOf(samples, [{ name: 'anonymous', entitled: 'always' }]));
+});
