@@ -11,10 +11,10 @@ const { version } = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8
   readonly version: string;
 };
 
-test("the version number is higher than every release's, and contains the protocol version if that is new", () => {
-  const [major, minor] = version.split('.').map(Number);
+test("the version number is higher than every release's, and the protocol version is the last release's or the next", () => {
+  const [major] = version.split('.').map(Number);
   expect(major).toBe(0);
-  expect([RELEASES.at(-1)?.protocol, minor]).toContain(PROTOCOL_VERSION);
+  expect([0, 1]).toContain(PROTOCOL_VERSION - RELEASES.at(-1)!.protocol);
   for (const { number } of RELEASES)
     expect(version.localeCompare(number, 'en', { numeric: true }), `${version} after ${number}`).toBe(1);
 });
