@@ -106,7 +106,8 @@ export async function serveEtcd(options: EtcdOptions): Promise<EtcdServer> {
   const revocations =
     options.clientCa === undefined
       ? undefined
-      : new CertificateRevocations(client, { usesCommonNames: true });
+      : new CertificateRevocations(client, { usesCommonNames: true, onProblem: onNote });
+  revocations?.start();
   const certified = revocations && certifiedUser(revocations, node);
   const callers = new Callers(options.connect, limits, certified, options.renewLogin);
   const running = new RunningCalls(callers, node, limits, onBug);

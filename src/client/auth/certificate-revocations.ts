@@ -1,15 +1,23 @@
 import type { Socket } from 'node:net';
 import { PAGE_MAX, USER_NAME_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
 import { AUTH_REQUESTS } from '../../core/machine/store/auth/auth-requests.ts';
-import type { CertificateClaims, CertificateStatus } from '../../core/machine/store/auth/auth-types.ts';
-import { StoreError } from '../../lib/base/errors.ts';
+import type {
+  CertificateClaims,
+  CertificateStatus,
+  Revocation,
+} from '../../core/machine/store/auth/auth-types.ts';
+import { holderFingerprint, isIssuedBefore } from '../../core/machine/store/auth/revocation.ts';
+import { binaryText, textKey } from '../../lib/base/binary-string.ts';
+import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { clearInterval, setInterval } from '../../lib/process/node-globals.ts';
-import type { PresentedCertificate } from '../../lib/tls/presented-certificate.ts';
+import { type PresentedCertificate, REVOKED, UNCHECKED } from '../../lib/tls/presented-certificate.ts';
 import type { Client } from '../client.ts';
+import { isDenied } from '../connections/refused-client.ts';
 import { expectKind } from '../machine-client.ts';
 import type { ReadOptions } from '../options.ts';
+import { followAccessChanges } from './follow-access-changes.ts';
 
-/** Interval in ms between checks of the open connections. */
+/** Interval in ms between checks of the open connections. Only a new certificate or a change causes a query. */
 const CHECK_INTERVAL_MS = 500;
 const QUERY_TIMEOUT_MS = 1_000;
 /** Maximum number of certificates without a connection whose status is remembered, for use during a store outage. */
@@ -20,21 +28,30 @@ interface TrackedCertificate {
   readonly claims: CertificateClaims;
   readonly connections: Map<Socket, PresentedCertificate>;
   status: CertificateStatus | undefined;
+  /** Whether the next check must ask the cluster. */
+  isDue: boolean;
+  /** Whether a leader has responded to the last query. Otherwise the list of revocations counts too. */
+  isCurrent?: boolean;
 }
 
 export interface RevocationOptions {
   /** Whether a common name that is not mapped to a user counts as a user name, as in etcd. */
   readonly usesCommonNames?: boolean;
+  /** Called when the cluster begins to refuse this server. */
+  readonly onProblem: (message: string) => void;
+  /** Called with each list of revocations that was read. */
+  readonly onList?: (revocations: readonly Revocation[]) => Promise<void>;
 }
 
 /**
  * Certificate revocation for servers other than nodes. Asks the cluster about each client certificate when a connection
- * opens and while it stays open, and closes the connections whose certificate is revoked, has expired or has lost its
- * CA. While the cluster is unavailable, the last known status applies.
+ * opens and after each change of access, and closes the connections whose certificate is revoked, has expired or has
+ * lost its CA. While the cluster is unavailable, the last known status and list of revocations apply.
  */
 export class CertificateRevocations {
   readonly #client: Client;
-  readonly #usesCommonNames: boolean;
+  readonly #options: RevocationOptions;
+  readonly #closed = new AbortController();
   readonly #certificates = new Map<string, TrackedCertificate>();
   readonly #bySocket = new WeakMap<Socket, TrackedCertificate>();
   /** Connections whose first check is over, so that the server may have accepted requests on them. */
@@ -45,25 +62,55 @@ export class CertificateRevocations {
   /** The check that has not started yet. All connections that open meanwhile share it. */
   #nextCheck: Promise<void> | undefined;
   #isStoreAvailable = true;
-  #isClosed = false;
+  #isDenied = false;
+  /** Times of revocations by `holderFingerprint`; undefined until they are read. */
+  #list: ReadonlyMap<string, number> | undefined;
+  #isListDue = false;
+  #isListLoading = false;
 
-  constructor(client: Client, { usesCommonNames = false }: RevocationOptions = {}) {
+  constructor(client: Client, options: RevocationOptions) {
     this.#client = client;
-    this.#usesCommonNames = usesCommonNames;
+    this.#options = options;
+  }
+
+  /** Begins to follow the revocations, unless it already does. */
+  start(): void {
+    if (this.#timer !== undefined || this.#closed.signal.aborted) return;
+    this.#timer = setInterval(() => void this.#scheduleCheck(), CHECK_INTERVAL_MS).unref();
+    void followAccessChanges(this.#client, this.#closed.signal, {
+      onDenied: (message) => this.#deny(message),
+      onState: ({ hasChanged, changedRevision }) => {
+        [this.#isDenied, this.#isStoreAvailable] = [false, true];
+        if (hasChanged) for (const tracked of this.#certificates.values()) tracked.isDue = true;
+        this.#isListDue ||= hasChanged && changedRevision !== undefined;
+        if (this.#isListDue && !this.#isListLoading) void this.#loadList();
+        void this.#scheduleCheck();
+      },
+    });
+  }
+
+  /** Uses a saved list of revocations, until the cluster has sent one. */
+  restore(revocations: readonly Revocation[]): void {
+    this.#list ??= new Map(revocations);
   }
 
   /** Tracks a connection until it closes. Resolves when its certificate has been checked, if possible. Never rejects. */
   readonly track = async (socket: Socket, shown: PresentedCertificate): Promise<void> => {
-    if (this.#isClosed || socket.destroyed) return;
+    if (this.#closed.signal.aborted || socket.destroyed) return;
     const claims = this.#claimsOf(shown);
     const key = `${Buffer.from(claims.subjectHash).toString('hex')} ${claims.madeMs} ${claims.user ?? ''}`;
-    const tracked = this.#certificates.get(key) ?? { claims, connections: new Map(), status: undefined };
+    const tracked = this.#certificates.get(key) ?? {
+      claims,
+      connections: new Map(),
+      status: undefined,
+      isDue: true,
+    };
+    tracked.isDue = true;
     this.#certificates.set(key, tracked);
     this.#bySocket.set(socket, tracked);
     tracked.connections.set(socket, shown);
     socket.once('close', () => tracked.connections.delete(socket));
-    this.#timer ??= setInterval(() => void this.#scheduleCheck(), CHECK_INTERVAL_MS).unref();
-    shown.isRevoked = tracked.status?.isRevoked ?? false;
+    shown.refusal = this.#refusalOf(tracked);
     if (this.#isStoreAvailable) await this.#scheduleCheck();
     this.#admitted.add(socket);
   };
@@ -74,14 +121,15 @@ export class CertificateRevocations {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closed.abort();
     clearInterval(this.#timer);
   }
 
   #claimsOf(shown: PresentedCertificate): CertificateClaims {
     const { identity, subjectHash, madeMs } = shown;
     const user = identity?.kind === 'user' ? identity.name : undefined;
-    const commonName = this.#usesCommonNames && identity === undefined ? shown.commonName : undefined;
+    const commonName =
+      this.#options.usesCommonNames === true && identity === undefined ? shown.commonName : undefined;
     return {
       ...(isPossibleName(user) && { user }),
       ...(isPossibleName(commonName) && { commonName }),
@@ -103,43 +151,86 @@ export class CertificateRevocations {
     const all = [...this.#certificates];
     const unused = all.filter(([, { connections }]) => connections.size === 0);
     for (const [key] of unused.slice(0, -REMEMBERED_MAX)) this.#certificates.delete(key);
-    const used = all.flatMap(([, tracked]) => (tracked.connections.size > 0 ? tracked : []));
-    // During an outage, keep asking even without connections, since new ones are not checked until it has ended.
-    const pages = Math.ceil(used.length / PAGE_MAX) || Number(!this.#isStoreAvailable);
-    for (let at = 0; at < pages && !this.#isClosed; at++) {
-      const page = used.slice(at * PAGE_MAX, (at + 1) * PAGE_MAX);
-      const statuses = await this.#readStatuses(page.map(({ claims }) => claims));
-      this.#isStoreAvailable = statuses !== undefined;
-      for (const [index, tracked] of page.entries()) this.#apply(tracked, statuses?.[index]);
+    // While the cluster refuses this server, only the poll asks it again.
+    const due = this.#isDenied ? [] : [...this.#certificates.values()].filter(({ isDue }) => isDue);
+    for (let at = 0; at < due.length && !this.#closed.signal.aborted; at += PAGE_MAX) {
+      const page = due.slice(at, at + PAGE_MAX);
+      for (const tracked of page) tracked.isDue = false;
+      const read = await this.#readStatuses(page.map(({ claims }) => claims));
+      this.#isStoreAvailable = read !== undefined;
+      for (const [index, tracked] of page.entries()) {
+        const [known, status] = [tracked.status, read?.statuses[index]];
+        tracked.isCurrent = read?.isCurrent === true;
+        tracked.isDue ||= !tracked.isCurrent;
+        // A stale read must not undo what a leader has reported.
+        if (tracked.isCurrent || known === undefined || status?.isRevoked === true) tracked.status = status;
+      }
+    }
+    for (const tracked of this.#certificates.values()) this.#apply(tracked);
+  }
+
+  #apply(tracked: TrackedCertificate): void {
+    for (const [socket, shown] of tracked.connections) {
+      const wasRefused = shown.refusal !== undefined;
+      shown.refusal = this.#refusalOf(tracked);
+      // A connection that opened with a revoked certificate is left to the server, which can respond with the reason.
+      if (shown.problem !== undefined && !wasRefused && this.#admitted.has(socket)) socket.destroy();
     }
   }
 
-  #apply(tracked: TrackedCertificate, status: CertificateStatus | undefined): void {
-    // A stale read must not undo a revocation.
-    if (status !== undefined && !(tracked.status?.isRevoked === true && tracked.status.user === status.user))
-      tracked.status = status;
-    for (const [socket, shown] of tracked.connections) {
-      const wasRevoked = shown.isRevoked;
-      shown.isRevoked = tracked.status?.isRevoked ?? false;
-      // A connection that opened with a revoked certificate is left to the server, which can respond with the reason.
-      if (shown.problem !== undefined && !wasRevoked && this.#admitted.has(socket)) socket.destroy();
+  #refusalOf({ claims, status, isCurrent }: TrackedCertificate): PresentedCertificate['refusal'] {
+    if (status?.isRevoked === true || (!isCurrent && this.#isListed(claims))) return REVOKED;
+    return this.#isDenied ? UNCHECKED : undefined;
+  }
+
+  #isListed({ user, subjectHash, madeMs }: CertificateClaims): boolean {
+    const holder = user === undefined ? binaryText(subjectHash, 0, subjectHash.length) : textKey(user);
+    return isIssuedBefore(madeMs, this.#list?.get(holderFingerprint(holder)));
+  }
+
+  #deny(message: string): void {
+    if (!this.#isDenied)
+      this.#options.onProblem(
+        `all client certificates are refused, since this server may not check them: ${message}`,
+      );
+    this.#isDenied = true;
+  }
+
+  async #loadList(): Promise<void> {
+    [this.#isListDue, this.#isListLoading] = [false, true];
+    try {
+      let all: readonly Revocation[] = [];
+      for (let hasMore = true; hasMore;) {
+        const query = { kind: 'revocations', skip: all.length } as const;
+        const { result } = await this.#client
+          .machine(AUTH_REQUESTS)
+          .query(query, { signal: this.#closed.signal });
+        const { revocations, more } = expectKind(result, 'revocations');
+        [all, hasMore] = [all.concat(revocations), more];
+      }
+      this.#list = new Map(all);
+      await this.#options.onList?.(all);
+    } catch {
+      this.#isListDue = true;
     }
+    this.#isListLoading = false;
   }
 
   /** Returns undefined if the cluster is unavailable. */
   async #readStatuses(
     certificates: readonly CertificateClaims[],
-  ): Promise<readonly CertificateStatus[] | undefined> {
+  ): Promise<{ readonly statuses: readonly CertificateStatus[]; readonly isCurrent: boolean } | undefined> {
     // Without a quorum, nothing can be revoked, so a stale read is enough.
     for (const consistency of ['linearizable', 'stale'] as const) {
       const options: ReadOptions = { consistency, timeoutMs: QUERY_TIMEOUT_MS };
       try {
         const machine = this.#client.machine(AUTH_REQUESTS);
         const { result } = await machine.query({ kind: 'certificates', certificates }, options);
-        return expectKind(result, 'certificates').statuses;
+        return { statuses: expectKind(result, 'certificates').statuses, isCurrent: consistency !== 'stale' };
       } catch (error) {
+        if (isDenied(error)) return void this.#deny(errorMessage(error));
         if (error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED')
-          return certificates.map(statusBeforeUpgrade);
+          return { statuses: certificates.map(statusBeforeUpgrade), isCurrent: true };
       }
     }
     return undefined;

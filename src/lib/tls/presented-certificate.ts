@@ -11,12 +11,15 @@ const ROOT_MISSING = 'UNABLE_TO_GET_ISSUER_CERT';
 /** The problem of a revoked certificate. */
 export const REVOKED = 'was revoked, or was issued before its user was deleted: create a new one';
 
+/** The problem of any certificate at a server that learns of no revocations. */
+export const UNCHECKED = "cannot be checked, because the cluster refuses this server's credentials";
+
 /** The certificate that a peer has presented, tracked for the lifetime of the connection. */
 export class PresentedCertificate {
   /** Holder of the certificate. Undefined if it names no Kvorum identity. */
   readonly identity: Identity | undefined;
-  /** Whether the cluster has revoked the certificate. Only set on servers that use `CertificateRevocations`. */
-  isRevoked = false;
+  /** Why the cluster does not confirm the certificate. Only set on servers that use `CertificateRevocations`. */
+  refusal: typeof REVOKED | typeof UNCHECKED | undefined;
   readonly #certificate: X509Certificate;
   readonly #expiresWallMs: number;
   readonly #tls: Pick<LoadedTls, 'authorities'>;
@@ -79,7 +82,7 @@ export class PresentedCertificate {
     if (this.#authorities !== this.#tls.authorities) this.#problem = this.#check();
     if (this.#problem === undefined && Date.now() > this.#expiresWallMs)
       return problemOfDates(this.#certificate);
-    return this.#problem ?? (this.isRevoked ? REVOKED : undefined);
+    return this.#problem ?? this.refusal;
   }
 
   #check(): string | undefined {

@@ -1,18 +1,33 @@
 import { EventEmitter, once } from 'node:events';
 import { expect, test } from 'vitest';
-import { CachedDecision } from '../../../src/apps/consul/http/caller-permissions.ts';
+import { CachedDecision } from '../../../src/apps/consul/http/cached-decision.ts';
 
-const away = (): Promise<boolean> => Promise.reject(new Error('away'));
+const unavailable = (): Promise<boolean> => Promise.reject(new Error('unavailable'));
 
 test('the cached decision applies while the store is unavailable, and a late response replaces it', async () => {
-  const verdict = new CachedDecision(0);
-  await expect(verdict.read(away)).rejects.toThrow('away');
-  expect(await verdict.read(() => Promise.resolve(true))).toBe(true);
-  expect(await verdict.read(away)).toBe(true);
+  let ask = unavailable;
+  const decision = new CachedDecision(() => ask());
+  const readExpired = (next: typeof ask): Promise<boolean> => {
+    ask = next;
+    decision.expire();
+    return decision.readOrLastKnown();
+  };
+  await expect(readExpired(unavailable)).rejects.toThrow('unavailable');
+  expect(await readExpired(() => Promise.resolve(true))).toBe(true);
+  expect(await readExpired(unavailable)).toBe(true);
+  await expect(decision.read()).rejects.toThrow('unavailable');
   const late = new EventEmitter();
-  const slow = once(late, 'answer').then(() => false);
-  expect(await verdict.read(() => slow)).toBe(true);
-  late.emit('answer');
+  const slow = once(late, 'response').then(() => false);
+  expect(await readExpired(() => slow)).toBe(true);
+  late.emit('response');
   await slow;
-  expect(await verdict.read(away)).toBe(false);
+  expect(await readExpired(unavailable)).toBe(false);
+});
+
+test('a grant from before a change of permissions does not count', async () => {
+  const responses = [true, false];
+  const decision = new CachedDecision(() => Promise.resolve(responses.shift()!));
+  const early = decision.read();
+  decision.expire();
+  expect([await early, await decision.read()]).toEqual([false, false]);
 });

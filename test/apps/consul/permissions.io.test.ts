@@ -7,7 +7,8 @@ test('an agent needs few permissions, and its callers do not inherit them', asyn
   onTestFinished(() => fixture.close());
   const { auth } = fixture.client;
   // The manual lists these permissions.
-  const rights = { read: ['kv', 'cluster:members'], write: ['kv'], roles: ['service'] };
+  const keys = ['kv:.consul/', 'kv:app/'];
+  const rights = { read: [...keys, 'cluster:members'], write: keys, roles: ['service'] };
   await auth.addRole('consul-agent', rights);
   await auth.addUser('agent', { roles: ['consul-agent'] });
   await auth.addUser('ann', { password: 'open sesame', roles: ['admin'] });
@@ -22,8 +23,10 @@ test('an agent needs few permissions, and its callers do not inherit them', asyn
   const check = { Name: 'memory', TTL: '1m' };
   expect(await agent.put('/v1/agent/check/register', check)).toMatchObject({ status: 403 });
   expect(await agent.put('/v1/agent/check/register', check, own)).toMatchObject({ status: 200 });
-  expect(await agent.put('/v1/kv/a', '1')).toMatchObject({ status: 403 });
-  expect(await agent.put('/v1/kv/a', '1', own)).toMatchObject({ status: 200 });
+  expect(await agent.put('/v1/kv/app/a', '1')).toMatchObject({ status: 403 });
+  expect(await agent.put('/v1/kv/app/a', '1', own)).toMatchObject({ status: 200 });
+  for (const query of ['a?stale', 'a?index=1&wait=1ms', '?recurse&stale'])
+    expect(await agent.request(`/v1/kv/app/${query}`, { headers: own })).toMatchObject({ status: 200 });
   expect(await agent.put('/v1/session/create', { TTL: '15s' }, own)).toMatchObject({ status: 200 });
   expect(await agent.put('/v1/agent/service/register', { Name: 'web' }, own)).toMatchObject({ status: 200 });
   expect(await agent.request('/v1/status/leader')).toMatchObject({ status: 200 });

@@ -46,6 +46,8 @@ export const AUTH_COMMANDS: RequestGenerators<AuthCommand['kind']> = {
 
 export const AUTH_QUERIES: RequestGenerators<AuthQuery['kind']> = {
   mode: fixedRequest(() => true),
+  'last-change': fixedRequest(() => true),
+  revocations: fixedRequest(() => true),
   'read-user': (draw) => {
     const name = draw.pick([...draw.content.users.keys()]);
     return { body: { name }, need: name === draw.user ? () => true : inspect };

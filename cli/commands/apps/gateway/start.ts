@@ -168,6 +168,7 @@ async function start(flags: StartFlags): Promise<void> {
         tracer: Tracer.ofEnvironment(note),
         keep: beside('instances'),
         keepCertificates: beside('certificates'),
+        keepRevocations: beside('revocations'),
         limits: { noticeMs: notice, responseMs: flags.responseTimeout, connectionsMax: flags.maxConnections },
         onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
       });
@@ -210,7 +211,11 @@ class GatewayEventReporter {
 
   #poll({ problem, isUnknown = false }: SettingsSource, failure: unknown): void {
     if (problem !== undefined && problem !== this.#problem)
-      note(`gateway: keeping the current configuration, since the newest cannot be applied. ${problem}`);
+      note(
+        isUnknown
+          ? `gateway: responding with 503, since it has no configuration. ${problem}`
+          : `gateway: keeping the current configuration, since the newest cannot be applied. ${problem}`,
+      );
     this.#problem = problem;
     const store = failure === undefined ? 'available' : isDenied(failure) ? 'denied' : 'unavailable';
     if (store === this.#store) return;

@@ -12,8 +12,8 @@ import { Catalog } from './catalog.ts';
 const VERSION = 1;
 /** Minimum time in ms between two saves. Each instance adds 1 ms, which bounds the CPU time for a large catalog. */
 const SAVE_INTERVAL_MS = 1_000;
-/** Interval in ms at which an unchanged catalog is saved, since permissions may have been revoked. */
-const REFRESH_MS = 60_000;
+/** Interval in ms at which an unchanged catalog is saved, since a refused agent learns of no revocation. */
+const REFRESH_MS = 50_000;
 /** Time in ms for which a denied service is not asked for again, since the nodes log denials. */
 const DENIED_MS = 600_000;
 const NODE_CHECK_MS = 100;
@@ -71,11 +71,14 @@ export class CatalogCopy {
 
   /** Keeps the copy current. This also caches the anonymous permissions, which DNS needs during an outage. */
   follow(signal: AbortSignal): void {
-    const { catalog } = this.#parts;
+    const { catalog, callers } = this.#parts;
     let last = { state: '', timeMs: 0, count: 0 };
     void watchWithRetry(signal, async () => {
       while (!signal.aborted) {
-        const [state, timeMs] = [`${catalog.fills} ${catalog.revision}`, performance.now()];
+        const [state, timeMs] = [
+          `${catalog.fills} ${catalog.revision} ${callers.changes}`,
+          performance.now(),
+        ];
         if (state !== last.state || timeMs - last.timeMs > REFRESH_MS) {
           const instances = (await this.#publicServices(timeMs)).flatMap((name) => catalog.instancesOf(name));
           signal.throwIfAborted();

@@ -10,8 +10,8 @@ import { type AnswerItem, type DnsAnswer, type DnsRecord, RCODES } from './recor
 
 export interface ZoneOptions {
   readonly catalog: Catalog;
-  /** Whether callers without a token may see a service. */
-  readonly mayRead: (service: string) => Promise<boolean>;
+  /** Filters services down to those that callers without a token may see. */
+  readonly visible: (services: readonly string[]) => Promise<readonly string[]>;
   /** Resolves a host name outside the agent's domain. */
   readonly resolve: (name: string, type: 'A' | 'AAAA') => Promise<readonly DnsRecord[]>;
   /** Domain of the agent, such as `consul`. */
@@ -20,6 +20,23 @@ export interface ZoneOptions {
   readonly ttls: ReadonlyMap<string, number>;
   /** TTL in seconds for negative caching of names that do not exist. */
   readonly negativeTtl: number;
+}
+
+export type NameKind = 'service' | 'node' | 'addr' | 'reverse' | 'apex';
+
+interface Question {
+  readonly name: string;
+  readonly type: string;
+  /** The labels before that of the kind, in lower case. */
+  readonly labels: readonly string[];
+}
+
+/** The answer to a question, before it is authorized. */
+interface Lookup {
+  /** The services whose data the answer may contain. */
+  readonly shows: readonly string[];
+  /** @param visible - those of them that anonymous callers may see */
+  answer(visible: readonly string[]): DnsAnswer | Promise<DnsAnswer>;
 }
 
 const EMPTY: readonly AnswerItem[] = [];
@@ -43,6 +60,34 @@ export class Zone {
   #names = { services: new Map<string, string>(), nodes: new Map<string, string>(), index: '' };
 
   readonly #healthyCache = new Map<string, HealthyInstances>();
+
+  readonly #kinds: Readonly<Record<NameKind, (question: Question) => Lookup>> = {
+    service: ({ name, type, labels }) => {
+      const found = this.#findService(labels);
+      const shows = found === undefined ? [] : [found.service];
+      return { shows, answer: ([service]) => this.#ofService(name, type, service, found?.tag) };
+    },
+    node: ({ name, type, labels }) => {
+      const node = this.#lowerCaseNames().nodes.get(labels.join('.'));
+      const instances = node === undefined ? [] : this.#options.catalog.instancesOn(node);
+      return lookUpIn(instances, ([first]) => this.#responseOf(first && this.#ofNode(name, first), type));
+    },
+    // The name itself contains the address.
+    addr: ({ name, type, labels }) =>
+      lookUpIn([], () => this.#responseOf(ofAddress(name, labels.join('.')), type)),
+    reverse: ({ name, type }) => {
+      const { catalog } = this.#options;
+      const address = addressText(name.toLowerCase());
+      const instances = catalog.nodes
+        .flatMap((node) => catalog.instancesOn(node))
+        .filter((each) => each.address === address || hostAddressOf(each) === address);
+      return lookUpIn(instances, (seen) => this.#responseOf(this.#namesOf(name, address, seen), type));
+    },
+    apex: ({ name, type }) => {
+      const agents = type === 'NS' ? this.#options.catalog.instancesOf(AGENT_SERVICE).slice(0, 3) : [];
+      return lookUpIn(agents, (seen) => this.#apex(name, type, seen));
+    },
+  };
 
   constructor(options: ZoneOptions) {
     this.#options = { ...options, domain: options.domain.toLowerCase() };
@@ -81,27 +126,14 @@ export class Zone {
   }
 
   async #answer(name: string, type: string): Promise<DnsAnswer> {
-    const lower = name.toLowerCase();
-    if (lower.endsWith('.arpa')) return this.#responseOf(await this.#namesOf(name, lower), type);
-    const { domain } = this.#options;
-    if (lower === domain) return this.#apex(name, type);
-    const labels = lower.slice(0, -domain.length - 1).split('.');
-    if (labels.length > 1 && labels.at(-1) === DATACENTER) labels.pop();
-    // SRV queries may omit `service`, as in `_web._tcp.consul`.
-    if (type === 'SRV' && labels.at(-1)?.startsWith('_') === true) return this.#ofService(name, labels, type);
-    const kind = labels.pop();
-    const rest = labels.join('.');
-    if (kind === 'service') return this.#ofService(name, labels, type);
-    if (kind === 'node') return this.#responseOf(this.#ofNode(name, rest), type);
-    if (kind === 'addr') return this.#responseOf(ofAddress(name, rest), type);
-    return this.#responseOf(undefined, type);
+    const [kind, labels] = parseName(name.toLowerCase(), type, this.#options.domain);
+    if (kind === undefined) return this.#responseOf(undefined, type);
+    const lookup = this.#kinds[kind]({ name, type, labels });
+    return lookup.answer(lookup.shows.length === 0 ? [] : await this.#options.visible(lookup.shows));
   }
 
-  async #ofService(name: string, labels: readonly string[], type: string): Promise<DnsAnswer> {
-    const found = this.#findService(labels);
-    if (found === undefined || !(await this.#options.mayRead(found.service)))
-      return this.#responseOf(undefined, type);
-    const { service, tag } = found;
+  async #ofService(name: string, type: string, service?: string, tag?: string): Promise<DnsAnswer> {
+    if (service === undefined) return this.#responseOf(undefined, type);
     const { instances, addresses } = this.#healthy(service, tag);
     if (instances.length === 0) return this.#responseOf(undefined, type);
     const ttl = this.#ttlOf(service);
@@ -173,18 +205,12 @@ export class Zone {
     );
   }
 
-  #ofNode(name: string, rest: string): readonly DnsRecord[] | undefined {
-    const node = this.#lowerCaseNames().nodes.get(rest);
-    const [first] = node === undefined ? [] : this.#options.catalog.instancesOn(node);
-    return first === undefined
-      ? undefined
-      : [recordOf(name, hostAddress(this.#options.catalog, first), this.#ttlOf('*'))].filter(
-          (each) => each !== undefined,
-        );
+  #ofNode(name: string, instance: ServiceInstance): readonly DnsRecord[] {
+    const record = recordOf(name, hostAddress(this.#options.catalog, instance), this.#ttlOf('*'));
+    return record === undefined ? [] : [record];
   }
 
-  #apex(name: string, type: string): DnsAnswer {
-    const hosts = this.#options.catalog.instancesOf(AGENT_SERVICE).slice(0, 3);
+  #apex(name: string, type: string, hosts: readonly ServiceInstance[]): DnsAnswer {
     const { domain } = this.#options;
     const items = hosts.map((host): AnswerItem => {
       const target = `${nodeOf(host)}.node.${DATACENTER}.${domain}`;
@@ -193,21 +219,18 @@ export class Zone {
         additional: recordOf(target, host.address, 0),
       };
     });
-    if (type === 'NS') return { rcode: RCODES.ok, items };
+    if (items.length > 0) return { rcode: RCODES.ok, items };
     if (type === 'SOA') return { rcode: RCODES.ok, items: [{ record: this.#authority }] };
     return { rcode: RCODES.ok, items: EMPTY, authority: this.#authority };
   }
 
   /** Returns the PTR records for a reverse lookup: the hosts with that address first, then the services. */
-  async #namesOf(owner: string, lower: string): Promise<readonly DnsRecord[] | undefined> {
-    const address = addressText(lower);
-    if (address === undefined) return undefined;
-    const { catalog, domain, mayRead } = this.#options;
-    const here = catalog.nodes
-      .flatMap((node) => catalog.instancesOn(node))
-      .filter((each) => each.address === address || hostAddressOf(each) === address);
-    const seen: ServiceInstance[] = [];
-    for (const each of here) if (await mayRead(each.service)) seen.push(each);
+  #namesOf(
+    owner: string,
+    address: string | undefined,
+    seen: readonly ServiceInstance[],
+  ): readonly DnsRecord[] | undefined {
+    const { domain } = this.#options;
     const names = new Set<string>();
     for (const each of seen)
       if (hostAddressOf(each) === address) names.add(`${nodeOf(each)}.node.${DATACENTER}.${domain}`);
@@ -252,6 +275,32 @@ export class Zone {
     }
     return this.#names;
   }
+}
+
+/** Splits a name into its kind and the labels before that; the kind is undefined if there is no such name. */
+function parseName(name: string, type: string, domain: string): readonly [NameKind | undefined, string[]] {
+  if (name.endsWith('.arpa')) return ['reverse', []];
+  if (name === domain) return ['apex', []];
+  const labels = name.slice(0, -domain.length - 1).split('.');
+  if (labels.length > 1 && labels.at(-1) === DATACENTER) labels.pop();
+  // SRV queries may omit `service`, as in `_web._tcp.consul`.
+  if (type === 'SRV' && labels.at(-1)?.startsWith('_') === true) return ['service', labels];
+  const kind = labels.pop();
+  return [kind === 'service' || kind === 'node' || kind === 'addr' ? kind : undefined, labels];
+}
+
+/** Returns a lookup whose answer gets only the visible instances. */
+function lookUpIn(
+  instances: readonly ServiceInstance[],
+  answer: (seen: readonly ServiceInstance[]) => DnsAnswer,
+): Lookup {
+  return {
+    shows: [...new Set(instances.map(({ service }) => service))],
+    answer: (visible) => {
+      const names = new Set(visible);
+      return answer(instances.filter(({ service }) => names.has(service)));
+    },
+  };
 }
 
 function byLowerCase(names: readonly string[]): Map<string, string> {

@@ -14,7 +14,8 @@ import { type ExternalHost, hostAddressOf, noteOf } from '../catalog/host-note.t
 import { givenChecks, readStaticCheck, type CheckDefinition } from '../checks/check-definition.ts';
 import { ConsulError } from './consul-error.ts';
 import { type ConsulRequest, inLowerCase } from './consul-request.ts';
-import { type ConsulResponse, type Endpoint, requireWrite, type ConsulDependencies } from './endpoint.ts';
+import { type Need, requireAll, requires, toWrite } from './endpoint-access.ts';
+import { type ConsulResponse, type Endpoint, type ConsulDependencies } from './endpoint.ts';
 import { type LowerFields, objectIn, textIn } from './lower-fields.ts';
 import { warnOfMesh } from './mesh-warning.ts';
 import { requireLocal } from './scopes.ts';
@@ -35,16 +36,50 @@ export const CATALOG_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['PUT', 'POST'],
     path: '/v1/catalog/register',
+    access: requires(needsToRegister),
     differs:
       'requires a service, which lasts as long as the agent that received it, or until it is deregistered',
     handle: register,
   },
-  { methods: ['PUT', 'POST'], path: '/v1/catalog/deregister', handle: deregister },
+  {
+    methods: ['PUT', 'POST'],
+    path: '/v1/catalog/deregister',
+    access: requires(needsToDeregister, (request, { scopes }) =>
+      scopes.admit('delete', request, request.fields).then(() => DONE),
+    ),
+    handle: deregister,
+  },
 ];
+
+interface Registration {
+  readonly wanted: ServiceDefinition;
+  /** Checks for other services of the same host. */
+  readonly foreign: readonly { readonly check: CheckDefinition; readonly other: ServiceDefinition }[];
+}
+
+function needsToRegister({ fields }: ConsulRequest, parts: ConsulDependencies): readonly Need[] {
+  const { wanted, foreign } = readRegistration(fields, parts);
+  const definitions = [wanted, ...foreign.map(({ check, other }) => ({ ...other, checks: [check] }))];
+  return toWrite(definitions.flatMap((each) => parts.agent.changedBy(each)));
+}
 
 async function register(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
   const { fields } = request;
-  const { agent, catalog, scopes } = parts;
+  const { agent, scopes } = parts;
+  const { wanted, foreign } = readRegistration(fields, parts);
+  const inherited = await checksToTakeOver(wanted, parts);
+  await scopes.admit('put', request, fields);
+  const headers = warnOfMesh(objectIn(fields, 'service'), wanted, parts);
+  const definition = withChecksOf({ ...wanted, checks: inherited }, wanted);
+  // The inherited checks are known only now, and may displace others too.
+  await requireAll(() => toWrite(agent.changedBy(definition)), request, parts);
+  await agent.register(definition);
+  for (const { check, other } of foreign) await agent.addCheck(check, other.id, wanted.node);
+  return { ...DONE, headers };
+}
+
+function readRegistration(fields: LowerFields, parts: ConsulDependencies): Registration {
+  const { agent, catalog } = parts;
   const service = objectIn(fields, 'service');
   requireLocal({ ...fields, peername: fields['peername'] || service['peername'] });
   const node = textIn(fields, 'node');
@@ -59,15 +94,10 @@ async function register(request: ConsulRequest, parts: ConsulDependencies): Prom
     { ...service, address: textIn(service, 'address') || address, check: {}, checks: [] },
     node,
   );
-  await requireWrite(request, parts, definition.name);
   const checks = givenChecks(fields).map((check, at) => ({
     check: readStaticCheck(check, `service:${definition.id}:${at + 1}`),
     other: otherServiceOf(check, definition, parts),
   }));
-  for (const { other } of checks) if (other !== undefined) await requireWrite(request, parts, other.name);
-  const inherited = await checksToTakeOver(definition, parts);
-  await scopes.admit('put', request, fields);
-  const headers = warnOfMesh(service, definition, parts);
   const external = kept === undefined ? hostIn(fields) : noteOf(kept).external;
   const wanted = {
     ...definition,
@@ -75,9 +105,10 @@ async function register(request: ConsulRequest, parts: ConsulDependencies): Prom
     ...(node !== agent.node && presence === undefined && external !== undefined && { external }),
     checks: checks.flatMap(({ check, other }) => (other === undefined ? check : [])),
   };
-  await agent.register(withChecksOf({ ...definition, checks: inherited }, wanted));
-  for (const { check, other } of checks) if (other !== undefined) await agent.addCheck(check, other.id, node);
-  return { ...DONE, headers };
+  return {
+    wanted,
+    foreign: checks.flatMap(({ check, other }) => (other === undefined ? [] : { check, other })),
+  };
 }
 
 /** Returns the service of a check, unless that is the registered one or none. */
@@ -116,16 +147,30 @@ async function checksToTakeOver(
   return checks.map((check) => readStaticCheck(inLowerCase(check), ''));
 }
 
+function instancesToDeregister(
+  fields: LowerFields,
+  { catalog }: ConsulDependencies,
+): readonly ServiceInstance[] {
+  requireLocal(fields);
+  const [node, id] = [textIn(fields, 'node'), textIn(fields, 'serviceid')];
+  if (node === '') throw new ConsulError(400, 'Must provide node');
+  return catalog.instancesOn(node).filter((each) => id === '' || serviceIdOf(each) === id);
+}
+
+function needsToDeregister({ fields }: ConsulRequest, parts: ConsulDependencies): readonly Need[] {
+  return instancesToDeregister(fields, parts).flatMap((instance) => {
+    const { service } = instance;
+    const local = parts.agent.service(serviceIdOf(instance), textIn(fields, 'node'));
+    if (local !== undefined) return toWrite([service, local.definition.name]);
+    return { may: 'write', service, needsNode: textIn(fields, 'checkid') === '' };
+  });
+}
+
 async function deregister(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
   const { fields } = request;
-  const { agent, catalog, client, scopes, sessions } = parts;
-  requireLocal(fields);
-  const node = textIn(fields, 'node');
-  if (node === '') throw new ConsulError(400, 'Must provide node');
-  const id = textIn(fields, 'serviceid');
-  const check = textIn(fields, 'checkid');
-  const instances = catalog.instancesOn(node).filter((each) => id === '' || serviceIdOf(each) === id);
-  for (const instance of instances) await requireWrite(request, parts, instance.service);
+  const { agent, client, scopes, sessions } = parts;
+  const instances = instancesToDeregister(fields, parts);
+  const [node, id, check] = [textIn(fields, 'node'), textIn(fields, 'serviceid'), textIn(fields, 'checkid')];
   await scopes.admit('delete', request, fields);
   const localOf = (instance: ServiceInstance): LocalService | undefined =>
     instance.service === AGENT_SERVICE && node === agent.node

@@ -6,8 +6,8 @@ import type { KeyStore } from '../keys/key-store.ts';
 import type { Sessions } from '../keys/sessions.ts';
 import type { UserEvents } from '../keys/user-events.ts';
 import type { CallerPermissions } from './caller-permissions.ts';
-import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
+import type { Access } from './endpoint-access.ts';
 import type { FilterFields } from './filter-fields.ts';
 import { compileFilter } from './filter.ts';
 import { chooseCatalog } from './read-source.ts';
@@ -50,6 +50,7 @@ export interface Endpoint {
   readonly methods: readonly string[];
   /** Path pattern with parameters in braces. `{key*}` matches the rest of the path. */
   readonly path: string;
+  readonly access: Access;
   /** How Kvorum's response differs from Consul's; absent if it does not. */
   readonly differs?: string;
   /** What to use in Kvorum instead, if the endpoint is unsupported. */
@@ -65,7 +66,7 @@ const CATCH_UP_WAIT_MS = 1_000;
 /**
  * Serves a blocking query: waits until the topic changes or the caller's wait time passes, then reads the result.
  *
- * @param read - returns the body; undefined if the caller may not see it
+ * @param read - returns the body
  */
 export async function blockingQuery(
   request: ConsulRequest,
@@ -126,24 +127,4 @@ export function filterIn(
 ): ((item: unknown) => boolean) | undefined {
   const text = request.text('filter');
   return text === undefined ? undefined : compileFilter(text, fields);
-}
-
-/** Throws Consul's permission error unless the caller may read the service. */
-export async function requireRead(
-  { token }: ConsulRequest,
-  { callers }: ConsulDependencies,
-  service: string,
-): Promise<void> {
-  if (await callers.mayRead(token, service)) return;
-  throw new ConsulError(403, `Permission denied: token lacks permission 'service:read' on "${service}"`);
-}
-
-/** Throws Consul's permission error unless the caller may write the service. */
-export async function requireWrite(
-  { token }: ConsulRequest,
-  { callers }: ConsulDependencies,
-  service: string,
-): Promise<void> {
-  if (await callers.mayWrite(token, service)) return;
-  throw new ConsulError(403, `Permission denied: token lacks permission 'service:write' on "${service}"`);
 }

@@ -7,7 +7,9 @@ import { DATACENTER } from '../catalog/shapes.ts';
 import { AGENT_ENDPOINTS } from './agent-endpoints.ts';
 import { CATALOG_ENDPOINTS } from './catalog-endpoints.ts';
 import { ConsulError } from './consul-error.ts';
-import { type Endpoint, requireRead } from './endpoint.ts';
+import type { ConsulRequest } from './consul-request.ts';
+import { visibleServices } from './endpoint-access.ts';
+import type { Endpoint } from './endpoint.ts';
 import { EVENT_ENDPOINTS } from './event-endpoints.ts';
 import { KV_ENDPOINTS } from './kv-endpoints.ts';
 import { READ_ENDPOINTS } from './read-endpoints.ts';
@@ -45,6 +47,7 @@ const UNSUPPORTED_ENDPOINTS: readonly Endpoint[] = Object.entries(ALTERNATIVES).
   methods: ALL,
   path,
   instead,
+  access: { kind: 'public', reason: 'it only names an alternative' },
   handle: () => {
     throw new ConsulError(
       501,
@@ -58,13 +61,12 @@ const PROMETHEUS_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['GET'],
     path: '/sd/prometheus',
+    access: { kind: 'services', named: servicesIn },
     isOwn: true,
     handle: async (request, parts) => {
-      const { callers } = parts;
       const catalog = await chooseCatalog(request, parts);
-      const wanted = request.query.getAll('service').filter((name) => name !== '');
-      for (const name of wanted) await requireRead(request, parts, name);
-      const names = wanted.length > 0 ? wanted : await callers.visible(request.token, catalog.services);
+      const wanted = servicesIn(request);
+      const names = wanted.length > 0 ? wanted : await visibleServices(request, parts, catalog.services);
       const tags = request.query.getAll('tag').filter((tag) => tag !== '');
       const instances = names
         .flatMap((name) => catalog.instancesOf(name))
@@ -73,6 +75,10 @@ const PROMETHEUS_ENDPOINTS: readonly Endpoint[] = [
     },
   },
 ];
+
+function servicesIn({ query }: ConsulRequest): readonly string[] {
+  return query.getAll('service').filter((name) => name !== '');
+}
 
 /** All endpoints of the agent. The manual has a table of them. */
 export const ENDPOINTS: readonly Endpoint[] = [

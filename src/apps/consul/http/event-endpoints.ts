@@ -3,10 +3,10 @@ import { eventKey } from '../keys/internal-keys.ts';
 import { indexOfEvent, type StoredUserEvent, type UserEvent } from '../keys/user-events.ts';
 import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
+import { requires } from './endpoint-access.ts';
 import { type ConsulResponse, type ConsulDependencies, type Endpoint, filterIn } from './endpoint.ts';
 import { EVENT_FIELDS } from './filter-fields.ts';
 import { plainPattern } from './filter.ts';
-import { requireKeys } from './kv-endpoints.ts';
 import { chooseNode } from './read-source.ts';
 
 /** Maximum size in bytes of an event's payload. Consul's own limit is below 512 bytes. */
@@ -19,8 +19,8 @@ export const EVENT_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['PUT', 'POST'],
     path: '/v1/event/fire/{name}',
+    access: requires(() => [{ may: 'write', keys: { prefix: eventKey('') } }]),
     handle: async (request, parts) => {
-      await requireKeys(request, parts, 'write', { prefix: eventKey('') });
       const [node = '', service = '', tag = ''] = ['node', 'service', 'tag'].map((name) =>
         request.text(name),
       );
@@ -34,12 +34,16 @@ export const EVENT_ENDPOINTS: readonly Endpoint[] = [
       return { body: eventShape(event, 0) };
     },
   },
-  { methods: ['GET'], path: '/v1/event/list', handle: list },
+  {
+    methods: ['GET'],
+    path: '/v1/event/list',
+    access: requires(() => [{ may: 'read', keys: { prefix: eventKey('') } }]),
+    handle: list,
+  },
 ];
 
 /** Lists the events for this host, and blocks until the next one if the caller has seen the latest. */
 async function list(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
-  await requireKeys(request, parts, 'read', { prefix: eventKey('') });
   const { signal } = request;
   const name = request.text('name');
   const isSelected = filterIn(request, EVENT_FIELDS) ?? (() => true);

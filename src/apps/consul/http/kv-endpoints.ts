@@ -4,6 +4,7 @@ import type { KeyState } from '../keys/key-state.ts';
 import { type KeyStep, applyKeyStep } from '../keys/key-steps.ts';
 import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
+import { type Access, requires } from './endpoint-access.ts';
 import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
 import { chooseNode } from './read-source.ts';
 
@@ -14,6 +15,7 @@ export const KV_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['GET'],
     path: PATH,
+    access: keyAccess('read', ['recurse', 'keys']),
     differs:
       'the index of a prefix may advance when a key outside it changes, but that wakes no blocking query',
     handle: read,
@@ -21,6 +23,7 @@ export const KV_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['PUT', 'POST'],
     path: PATH,
+    access: keyAccess('write', []),
     handle: async (request, parts) => {
       const { query } = request;
       refuseBoth(request, ['cas', 'acquire', 'release']);
@@ -43,6 +46,7 @@ export const KV_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['DELETE'],
     path: PATH,
+    access: keyAccess('write', ['recurse']),
     handle: async (request, parts) => {
       refuseBoth(request, ['cas', 'recurse']);
       if (!request.has('recurse'))
@@ -52,7 +56,6 @@ export const KV_ENDPOINTS: readonly Endpoint[] = [
           cas: casIn(request),
         });
       const prefix = request.part('key');
-      await requireKeys(request, parts, 'write', { prefix });
       await parts.scopes.admit('delete', request);
       await parts.keys.deleteAll(prefix);
       return { body: true };
@@ -64,7 +67,6 @@ async function read(request: ConsulRequest, parts: ConsulDependencies): Promise<
   const { keys } = parts;
   const isTree = request.has('recurse') || request.has('keys');
   const name = isTree ? request.part('key') : requireKey(request.part('key'));
-  await requireKeys(request, parts, 'read', isTree ? { prefix: name } : { key: name });
   const { index, waitMs, signal } = request;
   const isSame =
     index !== undefined &&
@@ -113,7 +115,6 @@ async function change(
   parts: ConsulDependencies,
   step: KeyStep,
 ): Promise<ConsulResponse> {
-  await requireKeys(request, parts, 'write', { key: step.key });
   await parts.scopes.admit(step.kind === 'set' ? 'put' : 'delete', request);
   const refusal = await parts.keys.change((tx) => applyKeyStep(tx, step));
   return { body: refusal === undefined };
@@ -131,22 +132,11 @@ function refuseBoth({ query }: ConsulRequest, flags: readonly string[]): void {
   if (given.length > 1) throw new ConsulError(400, `Conflicting flags: ${given.join(', ')}`);
 }
 
-/** Throws Consul's permission error unless the caller may access the keys. */
-export async function requireKeys(
-  request: ConsulRequest,
-  { callers }: ConsulDependencies,
-  permission: 'read' | 'write',
-  range: { readonly key: string } | { readonly prefix: string },
-): Promise<void> {
-  if (
-    await callers.mayUseKeys(
-      request.token,
-      permission,
-      range,
-      permission === 'read' ? request.allowedRead : {},
-    )
-  )
-    return;
-  const name = 'key' in range ? range.key : range.prefix;
-  throw new ConsulError(403, `Permission denied: token lacks permission 'key:${permission}' on "${name}"`);
+/** @param treeFlags - the parameters that make the request's key a prefix */
+function keyAccess(may: 'read' | 'write', treeFlags: readonly string[]): Access {
+  return requires((request) => {
+    const name = request.part('key');
+    const isTree = treeFlags.some((flag) => request.has(flag));
+    return [{ may, keys: isTree ? { prefix: name } : { key: requireKey(name) } }];
+  });
 }

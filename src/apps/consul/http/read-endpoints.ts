@@ -4,14 +4,8 @@ import { byHostAndId, checksOn, serviceChecksOf } from '../catalog/check-shapes.
 import { noteOf } from '../catalog/host-note.ts';
 import { catalogShape, DATACENTER, healthShape, nodeShape, serviceShape } from '../catalog/shapes.ts';
 import type { ConsulRequest } from './consul-request.ts';
-import {
-  type ConsulDependencies,
-  type Endpoint,
-  filtered,
-  filterIn,
-  requireRead,
-  blockingQuery,
-} from './endpoint.ts';
+import { type Access, FILTERED, visibleServices } from './endpoint-access.ts';
+import { type ConsulDependencies, type Endpoint, filtered, filterIn, blockingQuery } from './endpoint.ts';
 import {
   CATALOG_FIELDS,
   CHECK_FIELDS,
@@ -22,13 +16,18 @@ import {
 } from './filter-fields.ts';
 import { chooseNode } from './read-source.ts';
 
+const OF_SERVICE: Access = { kind: 'services', named: (request) => [request.part('service')] };
+const STATUS: Access = { kind: 'public', reason: 'as in Consul, clients use it as a health check' };
+
 const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/catalog/datacenters',
+    access: { kind: 'public', reason: 'the name is constant' },
     handle: () => ({ body: [DATACENTER] }),
   },
   {
     path: '/v1/catalog/nodes',
+    access: FILTERED,
     handle: (request, parts) =>
       blockingQuery(request, parts, 'nodes', async (catalog) =>
         filtered(
@@ -40,10 +39,10 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   },
   {
     path: '/v1/catalog/services',
+    access: FILTERED,
     handle: (request, parts) =>
       blockingQuery(request, parts, 'services', async (catalog) => {
-        const { callers } = parts;
-        const names = await callers.visible(request.token, catalog.services);
+        const names = await visibleServices(request, parts, catalog.services);
         const isSelected = filterIn(request, CATALOG_FIELDS);
         const found = names.map((name) => {
           const instances = catalog.instancesOf(name).filter((each) => isOnNode(request, each));
@@ -58,11 +57,13 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   },
   {
     path: '/v1/catalog/service/{service}',
+    access: OF_SERVICE,
     handle: (request, parts) =>
       ofService(request, parts, CATALOG_FIELDS, (instances) => instances.map(catalogShape)),
   },
   {
     path: '/v1/catalog/node/{node}',
+    access: FILTERED,
     handle: (request, parts) =>
       ofNode(request, parts, (instances) => {
         const [first] = instances;
@@ -76,6 +77,7 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   },
   {
     path: '/v1/catalog/node-services/{node}',
+    access: FILTERED,
     handle: (request, parts) =>
       ofNode(request, parts, (instances) => {
         const [first] = instances;
@@ -87,6 +89,7 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   },
   {
     path: '/v1/health/service/{service}',
+    access: OF_SERVICE,
     handle: (request, parts) =>
       ofService(request, parts, HEALTH_FIELDS, (instances) => {
         const wanted = request.isOn('passing') ? instances.filter(isPassing) : instances;
@@ -95,6 +98,7 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   },
   {
     path: '/v1/health/checks/{service}',
+    access: OF_SERVICE,
     handle: (request, parts) =>
       ofService(request, parts, CHECK_FIELDS, (instances) =>
         nearestFirst(
@@ -107,11 +111,13 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   },
   {
     path: '/v1/health/node/{node}',
+    access: FILTERED,
     handle: (request, parts) =>
       ofNode(request, parts, (instances) => filtered(request, checksOn(instances), CHECK_FIELDS)),
   },
   {
     path: '/v1/health/state/{state}',
+    access: FILTERED,
     handle: (request, parts) =>
       blockingQuery(request, parts, 'all', async (catalog) => {
         const state = request.part('state');
@@ -122,6 +128,7 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   },
   {
     path: '/v1/status/leader',
+    access: STATUS,
     handle: async (request, parts) => {
       const { leader, members } = await parts.client.members.list(await chooseNode(request, parts));
       return { body: members.find(({ id }) => id === leader)?.address ?? '' };
@@ -129,6 +136,7 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   },
   {
     path: '/v1/status/peers',
+    access: STATUS,
     handle: async (request, parts) => {
       const { members } = await parts.client.members.list(await chooseNode(request, parts));
       return { body: members.filter(({ role }) => role === 'voter').map(({ address }) => address) };
@@ -150,8 +158,7 @@ function ofService(
   shape: (instances: readonly ServiceInstance[]) => readonly unknown[],
 ): ReturnType<typeof blockingQuery> {
   const service = request.part('service');
-  return blockingQuery(request, parts, `service/${service}`, async (catalog) => {
-    await requireRead(request, parts, service);
+  return blockingQuery(request, parts, `service/${service}`, (catalog) => {
     const all = catalog.instancesOf(service);
     const tags = request.query.getAll('tag').filter((tag) => tag !== '');
     const wanted = all
@@ -168,9 +175,12 @@ function ofNode(
 ): ReturnType<typeof blockingQuery> {
   const node = nodeNamed(parts.catalog, request.part('node'));
   return blockingQuery(request, parts, `node/${node}`, async (catalog) => {
-    const { callers } = parts;
     const found = catalog.instancesOn(node);
-    const names = await callers.visible(request.token, [...new Set(found.map(({ service }) => service))]);
+    const names = await visibleServices(
+      request,
+      parts,
+      found.map(({ service }) => service),
+    );
     return shape(found.filter(({ service }) => names.includes(service)));
   });
 }
@@ -200,9 +210,10 @@ function nearestFirst<Item>(
 /** Returns the instances that the caller may see, grouped by host. */
 async function visibleNodes(
   request: ConsulRequest,
-  { agent, catalog, callers }: ConsulDependencies,
+  parts: ConsulDependencies,
 ): Promise<readonly (readonly [ServiceInstance, ...ServiceInstance[]])[]> {
-  const names = new Set(await callers.visible(request.token, catalog.services));
+  const { agent, catalog } = parts;
+  const names = new Set(await visibleServices(request, parts, catalog.services));
   return nearestFirst(request, agent, catalog.nodes, String).flatMap((node) => {
     const [first, ...others] = catalog
       .instancesOn(node)

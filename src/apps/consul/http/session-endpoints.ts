@@ -6,8 +6,8 @@ import { sessionKey } from '../keys/internal-keys.ts';
 import type { StoredSession } from '../keys/sessions.ts';
 import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
+import { requires } from './endpoint-access.ts';
 import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
-import { requireKeys } from './kv-endpoints.ts';
 import { type LowerFields, textIn, textsIn } from './lower-fields.ts';
 import { chooseNode } from './read-source.ts';
 
@@ -18,13 +18,16 @@ const LOCK_DELAY_MAX_MS = 60_000;
 
 const NO_WAIT = 'responds immediately, even with `index`';
 
+const READ = requires(() => [{ may: 'read', keys: { prefix: sessionKey('') } }]);
+const WRITE = requires(() => [{ may: 'write', keys: { prefix: sessionKey('') } }]);
+
 /** Endpoints for sessions, which are backed by cluster leases. */
 export const SESSION_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['PUT', 'POST'],
     path: '/v1/session/create',
+    access: WRITE,
     handle: async (request, parts) => {
-      await requireSessions(request, parts, 'write');
       const fields = request.body.length === 0 ? {} : request.fields;
       parts.scopes.check(request, fields);
       const node = textIn(fields, 'node') || parts.agent.node;
@@ -55,8 +58,8 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['PUT', 'POST'],
     path: '/v1/session/renew/{id}',
+    access: WRITE,
     handle: async (request, parts) => {
-      await requireSessions(request, parts, 'write');
       const id = request.part('id');
       const session = await parts.sessions.renew(id);
       if (session === undefined) throw new ConsulError(404, `Session id '${id.slice(0, 100)}' not found`);
@@ -66,8 +69,8 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['PUT', 'POST'],
     path: '/v1/session/destroy/{id}',
+    access: WRITE,
     handle: async (request, parts) => {
-      await requireSessions(request, parts, 'write');
       await parts.sessions.destroy(request.part('id'));
       return { body: true };
     },
@@ -75,28 +78,18 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['GET'],
     path: '/v1/session/info/{id}',
+    access: READ,
     differs: NO_WAIT,
     handle: async (request, parts) => {
-      await requireSessions(request, parts, 'read');
       const session = await parts.sessions.read(request.part('id'), await chooseNode(request, parts));
       return { body: session === undefined ? [] : [sessionShape(session)] };
     },
   },
-  { methods: ['GET'], path: '/v1/session/list', differs: NO_WAIT, handle: list },
-  { methods: ['GET'], path: '/v1/session/node/{node}', differs: NO_WAIT, handle: list },
+  { methods: ['GET'], path: '/v1/session/list', access: READ, differs: NO_WAIT, handle: list },
+  { methods: ['GET'], path: '/v1/session/node/{node}', access: READ, differs: NO_WAIT, handle: list },
 ];
 
-/** Throws unless the caller may read or write the keys in which sessions are stored. */
-function requireSessions(
-  request: ConsulRequest,
-  parts: ConsulDependencies,
-  permission: 'read' | 'write',
-): Promise<void> {
-  return requireKeys(request, parts, permission, { prefix: sessionKey('') });
-}
-
 async function list(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
-  await requireSessions(request, parts, 'read');
   const node = request.part('node');
   const found = await parts.sessions.list(await chooseNode(request, parts));
   return { body: found.filter((each) => node === '' || each.node === node).map(sessionShape) };

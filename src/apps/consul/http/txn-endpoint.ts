@@ -7,8 +7,8 @@ import { applyKeyStep } from '../keys/key-steps.ts';
 import type { KeyReader } from '../keys/key-store.ts';
 import { ConsulError } from './consul-error.ts';
 import { inLowerCase, type ConsulRequest } from './consul-request.ts';
+import { type Need, requires } from './endpoint-access.ts';
 import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
-import { requireKeys } from './kv-endpoints.ts';
 import { bytesIn, type LowerFields, numberIn, objectIn, textIn } from './lower-fields.ts';
 import { chooseNode, queryMetaOf } from './read-source.ts';
 
@@ -44,21 +44,25 @@ export const TXN_ENDPOINTS: readonly Endpoint[] = [
   {
     methods: ['PUT', 'POST'],
     path: '/v1/txn',
+    access: requires(
+      (request) => readOperations(request.json).map(needOf),
+      (request, parts) => commit(request, parts, []),
+    ),
     differs: 'supports only KV operations',
     handle: async (request, parts) => {
       const operations = readOperations(request.json);
-      for (const { verb, key } of operations)
-        await requireKeys(
-          request,
-          parts,
-          READS.has(verb) ? 'read' : 'write',
-          verb.endsWith('-tree') ? { prefix: key } : { key },
-        );
       await admitScopes(request, parts, operations);
       return commit(request, parts, operations);
     },
   },
 ];
+
+function needOf({ verb, key }: Operation): Need {
+  return {
+    may: READS.has(verb) ? 'read' : 'write',
+    keys: verb.endsWith('-tree') ? { prefix: key } : { key },
+  };
+}
 
 async function admitScopes(
   request: ConsulRequest,

@@ -1,6 +1,7 @@
 import type { CallOptions } from '../../../client/options.ts';
 import type { ShopSessionCache } from '../../../client/shop/shop-session-cache.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
+import { UNCHECKED } from '../../../lib/tls/presented-certificate.ts';
 import { certificatePresentedBy } from '../../../lib/tls/tls-port.ts';
 import type { HttpRequest } from '../../shared/http-exchange.ts';
 import { Problem, problemOf } from '../../shared/problem.ts';
@@ -84,15 +85,16 @@ export class CallerAuthenticator {
   ): Promise<AuthenticatedCaller> {
     const shown = methods.includes('certificate') ? checkCertificate(request) : undefined;
     if (typeof shown === 'object') return shown;
-    if (shown !== undefined && methods.length === 1) throw new Problem('certificate-needed', shown);
+    let failure = shown?.endsWith(UNCHECKED) === true ? new Problem('unavailable', shown) : undefined;
+    if (shown !== undefined && methods.length === 1)
+      throw failure ?? new Problem('certificate-needed', shown);
     const inHeaders = credentialsOf(request);
     const hasNone = inHeaders.token === undefined && inHeaders.apiKey === undefined;
     const credentials = hasNone ? { token: placed.token, apiKey: undefined } : inHeaders;
     const needed = methods.includes('session') ? 'login-needed' : 'token-needed';
     if (hasNone && placed.token === undefined)
-      throw new Problem(needed, placed.problem ?? 'the request has no token');
+      throw failure ?? new Problem(needed, placed.problem ?? 'the request has no token');
     let reason: string | undefined;
-    let failure: Problem | undefined;
     for (const method of methods) {
       try {
         const found = await this.#check(method, credentials, call);

@@ -1,9 +1,12 @@
 import type { Server } from 'node:http';
 import { CertificateRevocations } from '../../../client/auth/certificate-revocations.ts';
 import type { Client } from '../../../client/client.ts';
+import type { Revocation } from '../../../core/machine/store/auth/auth-types.ts';
+import { errorMessage } from '../../../lib/base/errors.ts';
 import type { Metric } from '../../../lib/metrics/metrics-text.ts';
 import { type CertificateFiles, HostCertificates } from '../../../lib/tls/host-certificates.ts';
 import { acceptTls, type TlsPortOptions } from '../../../lib/tls/tls-port.ts';
+import { readCacheFile, writeCacheFile } from '../cache-file.ts';
 import type { SettingsSource } from '../settings-source.ts';
 import { AcmeRenewer } from './acme/acme-renewer.ts';
 
@@ -15,6 +18,8 @@ export interface CertificateOptions {
   readonly certificate?: CertificateFiles | undefined;
   /** File that caches the store's certificates, so that the gateway can start without the store. */
   readonly keepCertificates?: string;
+  /** File that caches the revocations of client certificates, for the same reason. */
+  readonly keepRevocations?: string;
   /** Interval in ms between polls of the store's certificates. */
   readonly pollIntervalMs?: number;
   /** Called with the reason why a certificate is missing or unusable. The previous one stays in use. */
@@ -27,6 +32,7 @@ export class GatewayCertificates {
   readonly hosts: HostCertificates;
   /** Revocation checks of client certificates. Undefined without a store. */
   readonly #revocations: CertificateRevocations | undefined;
+  readonly #restored: Promise<void>;
   readonly #settings: SettingsSource;
   readonly #acme: AcmeRenewer | undefined;
 
@@ -39,15 +45,24 @@ export class GatewayCertificates {
     this.hosts = new HostCertificates(onFault);
     const own = certificate === undefined ? [] : [certificate];
     this.hosts.begin(own);
+    const { keepRevocations: file } = options;
+    const onList = async (list: readonly Revocation[]): Promise<void> => {
+      if (file === undefined) return;
+      await writeCacheFile(file, list).catch((error: unknown) =>
+        onFault(`the revocations of client certificates were not saved: ${errorMessage(error)}`),
+      );
+    };
+    this.#revocations = client && new CertificateRevocations(client, { onProblem: onFault, onList });
+    this.#restored = this.#restoreRevocations(file);
     const follow = (): void => {
       const { certificates = [], clientCa } = settings.table.https ?? {};
       this.hosts.follow([...own, ...certificates], clientCa);
+      if (clientCa !== undefined) this.#revocations?.start();
     };
     follow();
     if (this.#missingCertificateProblem !== undefined) onFault(this.#missingCertificateProblem);
     settings.onChange(follow);
     if (client === undefined) return;
-    this.#revocations = new CertificateRevocations(client);
     const { keepCertificates: keep, pollIntervalMs } = options;
     this.#acme = new AcmeRenewer({
       client,
@@ -59,6 +74,12 @@ export class GatewayCertificates {
     });
   }
 
+  async #restoreRevocations(file: string | undefined): Promise<void> {
+    const saved = file === undefined ? undefined : await readCacheFile(file);
+    if (Array.isArray(saved) && saved.every(Array.isArray))
+      this.#revocations?.restore(saved as unknown as Revocation[]);
+  }
+
   /** Makes a server accept HTTPS with these certificates. */
   accept(server: Server, options: TlsPortOptions): void {
     acceptTls(server, this.hosts, { ...options, onCertificate: this.#revocations?.track });
@@ -66,7 +87,7 @@ export class GatewayCertificates {
 
   /** Resolves when the existing certificates are usable. */
   get ready(): Promise<void> {
-    return this.#acme?.ready ?? Promise.resolve();
+    return this.#restored.then(() => this.#acme?.ready);
   }
 
   /** Whether the gateway can serve HTTPS. */

@@ -54,6 +54,12 @@ export async function createCallers({ auth }: Client, authority: TestAuthority):
   return { all, endAccess };
 }
 
+/** Creates the administrator `server`, as which a server under test runs, and returns its token. */
+export async function createServerToken({ auth }: Client): Promise<string> {
+  await auth.addUser('server', { roles: ['admin'] });
+  return Object(await auth.createToken('server')).token;
+}
+
 export function bearer({ token }: Caller): Record<string, string> {
   return token === undefined ? {} : { authorization: `Bearer ${token}` };
 }

@@ -1,5 +1,6 @@
 import { onTestFinished } from 'vitest';
 import type { Client } from '../../../../src/client/client.ts';
+import type { ClientOptions } from '../../../../src/client/options.ts';
 import { operatorToken } from '../../../../src/node/auth/login-tokens.ts';
 import type { NodeLimits } from '../../../../src/node/config.ts';
 import { clientOf } from '../../../client/fixture.ts';
@@ -20,6 +21,7 @@ export class DisturbedCluster {
   readonly admin: Client;
   readonly #releases: (() => void)[] = [];
   readonly #cut: number[] = [];
+  #settings = {};
 
   private constructor(authority: TestAuthority, nodes: InProcessCluster) {
     this.authority = authority;
@@ -29,7 +31,11 @@ export class DisturbedCluster {
     this.admin = clientOf(endpoints, { tls: { ca: this.ca, ...certificate }, onConnection: () => undefined });
   }
 
-  static async start(count: number, limits: Partial<NodeLimits> = {}): Promise<DisturbedCluster> {
+  static async start(
+    count: number,
+    limits: Partial<NodeLimits> = {},
+    protocol?: number,
+  ): Promise<DisturbedCluster> {
     const authority = new TestAuthority();
     const nodes = await createSecured(authority, count, limits);
     onTestFinished(async () => {
@@ -37,6 +43,7 @@ export class DisturbedCluster {
       await nodes[Symbol.asyncDispose]();
     });
     const cluster = new DisturbedCluster(authority, nodes);
+    if (protocol !== undefined) cluster.#settings = { protocol };
     await cluster.heal();
     return cluster;
   }
@@ -49,6 +56,13 @@ export class DisturbedCluster {
     return this.nodes.members.map(({ id }) => id);
   }
 
+  /** Options for a server's client, whose calls soon fail during an outage. */
+  serverOptions(token: string | undefined): ClientOptions {
+    const limits = { timeoutMs: 2_000, failFastAfterMs: 200 };
+    const access = { tls: { ca: this.ca }, token, anonymous: token === undefined };
+    return { ...limits, ...access, onConnection: () => undefined };
+  }
+
   async enableAuth(): Promise<void> {
     await this.admin.machine('kvorum-auth').command({ kind: 'set-mode', mode: 'on', secret: SECRET });
     await this.settle();
@@ -56,7 +70,7 @@ export class DisturbedCluster {
 
   async start(...ids: readonly number[]): Promise<void> {
     const tlsOf = (id: number) => this.authority.node(id, 'require', { hosts: ['127.0.0.1'] });
-    await Promise.all(ids.map((id) => this.nodes.startNode(id, { tls: tlsOf(id) })));
+    await Promise.all(ids.map((id) => this.nodes.startNode(id, { ...this.#settings, tls: tlsOf(id) })));
   }
 
   async stop(...ids: readonly number[]): Promise<void> {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
+import { PROTOCOL_19, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
 import { until } from '../../../support/until.ts';
 import type { Caller } from './callers.ts';
@@ -41,6 +42,15 @@ export function cellsOf(
   const subsets = fc.shuffledSubarray([...callers], { minLength: length, maxLength: length });
   const chosen = fc.sample(subsets, { numRuns: samples.length, unbiased: true });
   return samples.flatMap((sample, at) => chosen[at]!.map((caller): Cell => [sample, caller]));
+}
+
+/**
+ * Returns the states that each test passes through, and its cluster's protocol. Only a test's
+ * first state finds the former callers' decisions untouched, so the daily run has a test for each.
+ */
+export function orderedStates(names: readonly string[]): [readonly string[], number][] {
+  if (!IS_THOROUGH) return [[['outage', 'own credentials refused'], PROTOCOL_VERSION]];
+  return [...names.map((name): [string[], number] => [[name], PROTOCOL_VERSION]), [['outage'], PROTOCOL_19]];
 }
 
 /** The rule for callers without permission: none is served, and none sees a marker. */

@@ -7,7 +7,7 @@ import type { Ambiguities, NamingGroup } from './ambiguities.ts';
 import { isAddress } from './string-formats.ts';
 
 /** Authentication methods other than issuers. */
-const BUILT_IN_AUTH_METHODS: readonly string[] = ['session', 'key', 'certificate', 'none'];
+export const BUILT_IN_AUTH_METHODS: readonly string[] = ['session', 'key', 'certificate', 'none'];
 
 /** The `policies`, `issuers` and `services` as written. A name counts as defined even if its entry is invalid. */
 export type Definitions = Partial<Record<NamingGroup, object>>;

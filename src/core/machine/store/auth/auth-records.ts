@@ -3,6 +3,7 @@
  * - `mode`: whether permissions are enforced.
  * - `secret`: random bytes with which nodes sign logins. No client can read them.
  * - `version`: cluster version whose built-in roles apply. Absent before version 12.
+ * - `last-change`: revision of the last change of these records. Absent before version 20.
  * - `u<name>`: a user.
  * - `r<name>`: a role.
  * - `t<hash>`: a token, by its SHA-256 hash.
@@ -23,7 +24,6 @@ import {
 } from '../../../../lib/base/binary-string.ts';
 import { PUBLIC_KEYS_STORE_KEY } from '../../../../lib/base/gateway-store-keys.ts';
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
-import { SECOND_MS } from '../../../../lib/base/time-units.ts';
 import { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { Permission } from '../../framework/requests.ts';
@@ -38,6 +38,7 @@ import {
   EVERYTHING,
 } from './auth-types.ts';
 import { PermissionSet } from './permission-set.ts';
+import { isIssuedBefore } from './revocation.ts';
 
 export interface UserRecord extends Pick<AuthUser, 'roles' | 'active' | 'createdWallMs'> {
   readonly password?: PasswordHash;
@@ -137,9 +138,7 @@ export function certificateStatus(records: ReadRecords, claims: CertificateClaim
   const mapping = hash === EMPTY_SUBJECT_HASH ? undefined : getToken(records, hash);
   const user = claims.user ?? (mapping?.certificate === true ? mapping.user : commonName);
   if (user === undefined) return { isRevoked: false };
-  const revokedMs = records.get<number>(certificatesKey(user));
-  // Allow one extra second, because certificate timestamps have a precision of one second.
-  return { user, isRevoked: revokedMs !== undefined && madeMs + SECOND_MS <= revokedMs };
+  return { user, isRevoked: isIssuedBefore(madeMs, records.get(certificatesKey(user))) };
 }
 
 export function putToken(records: Records, hash: string, token: TokenRecord): void {

@@ -123,6 +123,10 @@ export type AuthResult =
 
 export type AuthQuery =
   | { readonly kind: 'mode' }
+  /** Reads the mode, and from cluster version 20 also `changedRevision`. */
+  | { readonly kind: 'last-change' }
+  /** Lists the holders of revoked certificates, without the first `skip`. */
+  | { readonly kind: 'revocations'; readonly skip: number }
   | { readonly kind: 'read-user'; readonly name: string }
   /** Reads one role, as a list that is empty if there is no such role. */
   | { readonly kind: 'read-role'; readonly name: string }
@@ -130,6 +134,9 @@ export type AuthQuery =
   | { readonly kind: 'users' | 'roles'; readonly after: string; readonly limit: number }
   /** Lists the tokens of one user, or of all users. */
   | { readonly kind: 'tokens'; readonly user?: string; readonly after: number; readonly limit: number };
+
+/** The `holderFingerprint` of revoked certificates, and the wall-clock time in ms up to which they were issued. */
+export type Revocation = readonly [holder: string, revokedWallMs: number];
 
 /** A user, without secrets. */
 export interface AuthUser {
@@ -163,7 +170,9 @@ export interface AuthToken {
 }
 
 export type AuthQueryResult =
-  | { readonly kind: 'mode'; readonly mode: AuthMode }
+  /** `changedRevision` is that of the last change of a user, role, token or the mode; 0 if none is recorded. */
+  | { readonly kind: 'mode'; readonly mode: AuthMode; readonly changedRevision?: number }
+  | { readonly kind: 'revocations'; readonly revocations: readonly Revocation[]; readonly more: boolean }
   | { readonly kind: 'user'; readonly user?: AuthUser }
   /** One status for each certificate of the query, in the same order. */
   | { readonly kind: 'certificates'; readonly statuses: readonly CertificateStatus[] }

@@ -23,7 +23,9 @@ type CommandOf<Kind extends AuthCommand['kind']> = Extract<AuthCommand, { readon
 export const auth: MachineOf<typeof AUTH_REQUESTS> = defineBuiltInMachine(AUTH_REQUESTS, {
   apply: (records, command, at) => {
     const applied = applyAuth(records, command, at);
-    return applied.refused !== true && isLockedOut(records) ? NOBODY_LEFT : applied;
+    if (applied.refused === true) return applied;
+    if (applied.events.length > 0) recordChange(records, at);
+    return isLockedOut(records) ? NOBODY_LEFT : applied;
   },
   query: queryAuth,
   expire,
@@ -214,8 +216,13 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
     const token = table.getToken(records, hash);
     if (token === undefined) return [];
     table.removeToken(records, hash, token);
+    recordChange(records, at);
     return [eventOf('token', String(token.id))];
   });
+}
+
+function recordChange(records: Records, { clusterVersion, revision }: At): void {
+  if (clusterVersion >= SINCE.accessChanges) records.put('last-change', revision);
 }
 
 function setSecretIfMissing(records: Records, secret: Uint8Array | undefined): void {

@@ -1,0 +1,57 @@
+import { sleep } from '../../../lib/process/retry.ts';
+
+const CACHE_TTL_MS = 5_000;
+/** Maximum wait in ms for a fresh decision before the last known one is used. */
+const REFRESH_WAIT_MS = 200;
+
+/** Caches one authorization decision of the cluster. */
+export class CachedDecision {
+  readonly #ask: () => Promise<boolean>;
+  /** The last known decision, of any age. */
+  isAllowed: boolean | undefined;
+  #pending: Promise<boolean> | undefined;
+  #expiresMs = 0;
+  /** Time until which `readOrLastKnown` does not wait for the cluster again. */
+  #backoffMs = 0;
+
+  constructor(ask: () => Promise<boolean>) {
+    this.#ask = ask;
+  }
+
+  set({ isAllowed }: { readonly isAllowed: boolean }): void {
+    this.expire();
+    this.isAllowed = isAllowed;
+    this.#expiresMs = performance.now() + CACHE_TTL_MS;
+  }
+
+  /** Makes the next read ask again. A grant that is on its way does not count. */
+  expire(): void {
+    this.#pending = undefined;
+    this.#expiresMs = 0;
+    this.#backoffMs = 0;
+  }
+
+  /** Returns a decision that has not expired. Rejects if the cluster is unavailable. */
+  async read(): Promise<boolean> {
+    if (this.isAllowed !== undefined && performance.now() < this.#expiresMs) return this.isAllowed;
+    const pending = (this.#pending ??= this.#ask());
+    try {
+      const isAllowed = await pending;
+      if (this.#pending === pending) this.set({ isAllowed });
+      else if (isAllowed) return this.read();
+      else if (this.#expiresMs === 0) this.isAllowed = false;
+      return isAllowed;
+    } finally {
+      if (this.#pending === pending) this.#pending = undefined;
+    }
+  }
+
+  /** Like `read`, but returns the last known decision while the cluster is slow or unavailable. */
+  async readOrLastKnown(): Promise<boolean> {
+    if (this.isAllowed === undefined) return this.read();
+    if (performance.now() < Math.max(this.#expiresMs, this.#backoffMs)) return this.isAllowed;
+    await Promise.race([this.read().catch(() => undefined), sleep(REFRESH_WAIT_MS, { ref: false })]);
+    this.#backoffMs = performance.now() + CACHE_TTL_MS;
+    return this.isAllowed;
+  }
+}

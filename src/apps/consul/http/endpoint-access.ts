@@ -1,0 +1,118 @@
+/** The agent acts with its own credentials. So each endpoint declares its access, and only this module evaluates that. */
+
+import { assert } from '../../../lib/base/assert.ts';
+import type { KeyRange } from './caller-permissions.ts';
+import { ConsulError } from './consul-error.ts';
+import type { ConsulRequest } from './consul-request.ts';
+import type { ConsulDependencies, ConsulResponse, Endpoint } from './endpoint.ts';
+
+/** A permission. With `needsNode`, the last known decision does not suffice, as it never does for keys. */
+export type Need = { readonly may: 'read' | 'write' } & (
+  | { readonly service: string; readonly needsNode?: boolean }
+  | { readonly keys: KeyRange }
+);
+
+export type Access =
+  | { readonly kind: 'public'; readonly reason: string }
+  /** A read of services. It needs permission for those that it names, and otherwise shows only `visibleServices`. */
+  | { readonly kind: 'services'; readonly named?: (request: ConsulRequest) => readonly string[] }
+  | {
+      readonly kind: 'checked';
+      /** Returns the permissions for all that the request shows, changes or displaces. */
+      readonly needs: (request: ConsulRequest, parts: ConsulDependencies) => readonly Need[];
+      /** Responds in place of the handler if that list is empty. By default, the request is denied. */
+      readonly ifNone?: Endpoint['handle'];
+    };
+
+export const FILTERED: Access = { kind: 'services' };
+
+export function requires(
+  needs: Extract<Access, { kind: 'checked' }>['needs'],
+  ifNone?: Endpoint['handle'],
+): Access {
+  return { kind: 'checked', needs, ...(ifNone && { ifNone }) };
+}
+
+export function toWrite(services: readonly string[]): readonly Need[] {
+  return services.map((service) => ({ may: 'write', service }));
+}
+
+/**
+ * Runs an endpoint's handler, if the caller has the declared access.
+ *
+ * @throws ConsulError 403
+ */
+export async function handleAuthorized(
+  endpoint: Endpoint,
+  request: ConsulRequest,
+  parts: ConsulDependencies,
+): Promise<ConsulResponse> {
+  const { access } = endpoint;
+  if (access.kind === 'public') return endpoint.handle(request, parts);
+  if (access.kind === 'services') {
+    const response = await endpoint.handle(request, parts);
+    const named = access.named?.(request) ?? [];
+    assert(named.length > 0 || request.isFiltered, 'a list of services is filtered');
+    for (const service of named)
+      await requireNeed({ may: 'read', service, ...sourceOf(request) }, request, parts);
+    return response;
+  }
+  const needs = await requireAll(() => access.needs(request, parts), request, parts);
+  if (needs.length === 0) return access.ifNone?.(request, parts) ?? { status: 403, raw: 'Permission denied' };
+  const response = await endpoint.handle(request, parts);
+  // A read may have waited for minutes.
+  if (needs.every(({ may }) => may === 'read'))
+    for (const need of needs) await requireNeed(need, request, parts);
+  return response;
+}
+
+/** Returns the services that the caller may see. Call it after any wait. */
+export function visibleServices(
+  request: ConsulRequest,
+  { callers }: ConsulDependencies,
+  services: readonly string[],
+): Promise<readonly string[]> {
+  request.isFiltered = true;
+  return callers.visible(request.token, [...new Set(services)], sourceOf(request));
+}
+
+function sourceOf({ source }: ConsulRequest): { readonly needsNode: boolean } {
+  return { needsNode: source !== undefined && source.consistency !== 'stale' };
+}
+
+/** Checks the needs until they are stable, since another service may take an id while the cluster decides. */
+export async function requireAll(
+  listNeeds: () => readonly Need[],
+  request: ConsulRequest,
+  parts: ConsulDependencies,
+): Promise<readonly Need[]> {
+  const granted = new Set<string>();
+  for (;;) {
+    const needs = listNeeds();
+    const open = needs.filter((need) => !granted.has(JSON.stringify(need)));
+    for (const need of open) {
+      await requireNeed(need, request, parts);
+      granted.add(JSON.stringify(need));
+    }
+    if (!open.some((need) => 'service' in need)) return needs;
+  }
+}
+
+async function requireNeed(
+  need: Need,
+  request: ConsulRequest,
+  { callers }: ConsulDependencies,
+): Promise<void> {
+  const [{ may }, { token }] = [need, request];
+  if ('keys' in need) {
+    const { keys } = need;
+    if (await callers.mayUseKeys(token, may, keys, may === 'read' ? request.allowedRead : {})) return;
+    throw denial(`key:${may}`, 'key' in keys ? keys.key : keys.prefix);
+  }
+  if (await callers.mayUseService(token, may, need.service, need)) return;
+  throw denial(`service:${may}`, need.service);
+}
+
+function denial(permission: string, name: string): ConsulError {
+  return new ConsulError(403, `Permission denied: token lacks permission '${permission}' on "${name}"`);
+}

@@ -1,0 +1,66 @@
+import { AUTH_REQUESTS } from '../../core/machine/store/auth/auth-requests.ts';
+import { errorMessage, StoreError } from '../../lib/base/errors.ts';
+import type { Revision } from '../../lib/base/flavor.ts';
+import { sleep } from '../../lib/process/retry.ts';
+import type { Client } from '../client.ts';
+import { isDenied } from '../connections/refused-client.ts';
+import { expectKind } from '../machine-client.ts';
+
+const POLL_INTERVAL_MS = 1_000;
+/** The interval before protocol 20, when each poll takes two queries, and each write counts as a change. */
+const EARLIER_INTERVAL_MS = 3_000;
+
+/** What a leader has confirmed about access control. */
+export interface AccessState {
+  readonly isEnforced: boolean;
+  /** Whether a user, role, token or revocation may have changed since the previous state. True for the first. */
+  readonly hasChanged: boolean;
+  /** Revision of the last such change; undefined before protocol 20. */
+  readonly changedRevision: Revision | undefined;
+}
+
+export interface AccessListener {
+  /** Called after each successful poll. */
+  onState(state: AccessState): void;
+  /** Called after each poll that the cluster has refused. The server then learns of no revocation. */
+  onDenied(message: string): void;
+}
+
+/** Polls for changes of permissions, for a server that caches decisions. It needs no permission, and never rejects. */
+export async function followAccessChanges(
+  client: Client,
+  signal: AbortSignal,
+  listener: AccessListener,
+): Promise<void> {
+  let known: string | undefined;
+  while (!signal.aborted) {
+    let intervalMs = POLL_INTERVAL_MS;
+    try {
+      const { revision, ...state } = await readState(client, signal);
+      // A cluster that was created again repeats its revisions.
+      const current = `${client.clusterNumber} ${state.changedRevision ?? `store ${revision}`}`;
+      listener.onState({ ...state, hasChanged: current !== known });
+      known = current;
+      if (state.changedRevision === undefined) intervalMs = EARLIER_INTERVAL_MS;
+    } catch (error) {
+      if (error instanceof StoreError && error.code === 'CLOSED') return;
+      if (isDenied(error)) listener.onDenied(errorMessage(error));
+    }
+    await sleep(intervalMs, { signal, ref: false });
+  }
+}
+
+async function readState(
+  client: Client,
+  signal: AbortSignal,
+): Promise<Omit<AccessState, 'hasChanged'> & { readonly revision: Revision }> {
+  const machine = client.machine(AUTH_REQUESTS);
+  const { result, revision } = await machine
+    .query({ kind: 'last-change' }, { signal })
+    .catch((error: unknown) => {
+      if (!(error instanceof StoreError) || error.code !== 'VERSION_UNSUPPORTED') throw error;
+      return machine.query({ kind: 'mode' }, { signal });
+    });
+  const { mode, changedRevision } = expectKind(result, 'mode');
+  return { isEnforced: mode === 'on', changedRevision, revision };
+}
