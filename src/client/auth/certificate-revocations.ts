@@ -6,8 +6,8 @@ import type {
   CertificateStatus,
   Revocation,
 } from '../../core/machine/store/auth/auth-types.ts';
-import { holderFingerprint, isIssuedBefore } from '../../core/machine/store/auth/revocation.ts';
 import { binaryText, textKey } from '../../lib/base/binary-string.ts';
+import { holderFingerprint, isIssuedBefore } from '../../lib/base/certificate-revocation.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { clearInterval, setInterval } from '../../lib/process/node-globals.ts';
 import { type PresentedCertificate, REVOKED, UNCHECKED } from '../../lib/tls/presented-certificate.ts';
@@ -228,7 +228,7 @@ export class CertificateRevocations {
         const { result } = await machine.query({ kind: 'certificates', certificates }, options);
         return { statuses: expectKind(result, 'certificates').statuses, isCurrent: consistency !== 'stale' };
       } catch (error) {
-        if (isDenied(error)) return void this.#deny(errorMessage(error));
+        if (isDenied(error)) this.#deny(errorMessage(error));
         if (error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED')
           return { statuses: certificates.map(statusBeforeUpgrade), isCurrent: true };
       }

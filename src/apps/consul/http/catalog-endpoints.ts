@@ -14,8 +14,8 @@ import { type ExternalHost, hostAddressOf, noteOf } from '../catalog/host-note.t
 import { givenChecks, readStaticCheck, type CheckDefinition } from '../checks/check-definition.ts';
 import { ConsulError } from './consul-error.ts';
 import { type ConsulRequest, inLowerCase } from './consul-request.ts';
-import { type Need, requireAll, requires, toWrite } from './endpoint-access.ts';
-import { type ConsulResponse, type Endpoint, type ConsulDependencies } from './endpoint.ts';
+import { requireAll, requires, toWrite } from './endpoint-access.ts';
+import { type Need, type ConsulResponse, type Endpoint, type ConsulDependencies } from './endpoint.ts';
 import { type LowerFields, objectIn, textIn } from './lower-fields.ts';
 import { warnOfMesh } from './mesh-warning.ts';
 import { requireLocal } from './scopes.ts';

@@ -1,28 +1,9 @@
 /** The agent acts with its own credentials. So each endpoint declares its access, and only this module evaluates that. */
 
 import { assert } from '../../../lib/base/assert.ts';
-import type { KeyRange } from './caller-permissions.ts';
 import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
-import type { ConsulDependencies, ConsulResponse, Endpoint } from './endpoint.ts';
-
-/** A permission. With `needsNode`, the last known decision does not suffice, as it never does for keys. */
-export type Need = { readonly may: 'read' | 'write' } & (
-  | { readonly service: string; readonly needsNode?: boolean }
-  | { readonly keys: KeyRange }
-);
-
-export type Access =
-  | { readonly kind: 'public'; readonly reason: string }
-  /** A read of services. It needs permission for those that it names, and otherwise shows only `visibleServices`. */
-  | { readonly kind: 'services'; readonly named?: (request: ConsulRequest) => readonly string[] }
-  | {
-      readonly kind: 'checked';
-      /** Returns the permissions for all that the request shows, changes or displaces. */
-      readonly needs: (request: ConsulRequest, parts: ConsulDependencies) => readonly Need[];
-      /** Responds in place of the handler if that list is empty. By default, the request is denied. */
-      readonly ifNone?: Endpoint['handle'];
-    };
+import type { Access, ConsulDependencies, ConsulResponse, Endpoint, Need } from './endpoint.ts';
 
 export const FILTERED: Access = { kind: 'services' };
 

@@ -5,9 +5,8 @@ import type { LeaderContact } from '../catalog/leader-contact.ts';
 import type { KeyStore } from '../keys/key-store.ts';
 import type { Sessions } from '../keys/sessions.ts';
 import type { UserEvents } from '../keys/user-events.ts';
-import type { CallerPermissions } from './caller-permissions.ts';
+import type { CallerPermissions, KeyRange } from './caller-permissions.ts';
 import type { ConsulRequest } from './consul-request.ts';
-import type { Access } from './endpoint-access.ts';
 import type { FilterFields } from './filter-fields.ts';
 import { compileFilter } from './filter.ts';
 import { chooseCatalog } from './read-source.ts';
@@ -44,6 +43,25 @@ export interface ConsulResponse {
   readonly index?: number;
   readonly headers?: Readonly<Record<string, string>>;
 }
+
+/** A permission. With `needsNode`, the last known decision does not suffice, as it never does for keys. */
+export type Need = { readonly may: 'read' | 'write' } & (
+  | { readonly service: string; readonly needsNode?: boolean }
+  | { readonly keys: KeyRange }
+);
+
+/** Who may use an endpoint; see `handleAuthorized`. */
+export type Access =
+  | { readonly kind: 'public'; readonly reason: string }
+  /** A read of services. It needs permission for those that it names, and otherwise shows only `visibleServices`. */
+  | { readonly kind: 'services'; readonly named?: (request: ConsulRequest) => readonly string[] }
+  | {
+      readonly kind: 'checked';
+      /** Returns the permissions for all that the request shows, changes or displaces. */
+      readonly needs: (request: ConsulRequest, parts: ConsulDependencies) => readonly Need[];
+      /** Responds in place of the handler if that list is empty. By default, the request is denied. */
+      readonly ifNone?: Endpoint['handle'];
+    };
 
 /** An endpoint of Consul's API, and how Kvorum's behavior differs. The manual has a table of all endpoints. */
 export interface Endpoint {

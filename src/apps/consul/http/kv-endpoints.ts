@@ -4,8 +4,8 @@ import type { KeyState } from '../keys/key-state.ts';
 import { type KeyStep, applyKeyStep } from '../keys/key-steps.ts';
 import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
-import { type Access, requires } from './endpoint-access.ts';
-import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
+import { requires } from './endpoint-access.ts';
+import type { Access, ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
 import { chooseNode } from './read-source.ts';
 
 const PATH = '/v1/kv/{key*}';

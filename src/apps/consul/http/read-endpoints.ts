@@ -4,8 +4,15 @@ import { byHostAndId, checksOn, serviceChecksOf } from '../catalog/check-shapes.
 import { noteOf } from '../catalog/host-note.ts';
 import { catalogShape, DATACENTER, healthShape, nodeShape, serviceShape } from '../catalog/shapes.ts';
 import type { ConsulRequest } from './consul-request.ts';
-import { type Access, FILTERED, visibleServices } from './endpoint-access.ts';
-import { type ConsulDependencies, type Endpoint, filtered, filterIn, blockingQuery } from './endpoint.ts';
+import { FILTERED, visibleServices } from './endpoint-access.ts';
+import {
+  type Access,
+  type ConsulDependencies,
+  type Endpoint,
+  filtered,
+  filterIn,
+  blockingQuery,
+} from './endpoint.ts';
 import {
   CATALOG_FIELDS,
   CHECK_FIELDS,

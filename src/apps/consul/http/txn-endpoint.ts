@@ -7,8 +7,8 @@ import { applyKeyStep } from '../keys/key-steps.ts';
 import type { KeyReader } from '../keys/key-store.ts';
 import { ConsulError } from './consul-error.ts';
 import { inLowerCase, type ConsulRequest } from './consul-request.ts';
-import { type Need, requires } from './endpoint-access.ts';
-import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
+import { requires } from './endpoint-access.ts';
+import type { Need, ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
 import { bytesIn, type LowerFields, numberIn, objectIn, textIn } from './lower-fields.ts';
 import { chooseNode, queryMetaOf } from './read-source.ts';
 

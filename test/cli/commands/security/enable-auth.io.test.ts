@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { probe } from '../../../support/probe.ts';
+import { until } from '../../../support/until.ts';
 import { run } from '../../run-cli.ts';
 
 const ENABLE = ['auth', 'enable', '--admin', 'ann'];
@@ -19,6 +20,7 @@ test('`auth enable` succeeds, and names the members that are cut off or down', a
   await cluster.stop(5);
   const body = JSON.stringify({ cutTo: [1, 2, 3], cutFrom: [1, 2, 3] });
   await (await fetch(`http://${cluster.address(4)}/faults`, { method: 'POST', body })).text();
+  await until('a leader of the others', () => [1, 2, 3].includes(cluster.nodes.get(1)!.status().leader ?? 0));
   const { status, stderr } = await run(ENABLE, { endpoints: [cluster.address(1)], env });
   expect([status, stderr.match(/n\d(?= has not confirmed)/g)]).toEqual([0, ['n4', 'n5']]);
 });

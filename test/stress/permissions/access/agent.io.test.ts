@@ -43,10 +43,10 @@ async function setUp({ hasToken = true, protocol = undefined as number | undefin
   const [directory, notes] = [temporaryDirectory(), [] as string[]];
   const connectAs = (token: string | undefined) =>
     connect(cluster.nodes.address(1), cluster.serverOptions(token));
+  const onNote = (note: string) => void notes.push(note);
   const start = async () => {
     const [client, place] = [connectAs(own), { address: '127.0.0.1', port: 0 }];
     const host = { http: place, dns: { place }, node: 'one', address: place.address, directory };
-    const onNote = (note: string) => void notes.push(note);
     const agent = await serveConsul({
       ...host,
       client,

@@ -11,7 +11,7 @@ import { createGuard } from '../../../../src/apps/gateway/guards/create-guard.ts
 import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { BUILT_IN_AUTH_METHODS } from '../../../../src/apps/gateway/settings/checking/name-errors.ts';
 import { followSettings } from '../../../../src/apps/gateway/settings/follow-settings.ts';
-import { holderFingerprint } from '../../../../src/core/machine/store/auth/revocation.ts';
+import { holderFingerprint } from '../../../../src/lib/base/certificate-revocation.ts';
 import { SINCE } from '../../../../src/lib/base/version.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { join } from '../../../../src/service/join.ts';

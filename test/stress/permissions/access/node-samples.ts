@@ -56,7 +56,15 @@ export const FRAMES: Readonly<Record<ClientFrame['kind'] | 'stale-query', object
   'skip-entry': { index: 1, force: false },
 };
 
-const REFUSALS = ['DENIED', 'NO_LEADER', 'NOT_LEADER', 'TOO_BUSY', 'TIMEOUT', 'LEADERSHIP_LOST', 'READ_UNCONFIRMED'];
+const REFUSALS = [
+  'DENIED',
+  'NO_LEADER',
+  'NOT_LEADER',
+  'TOO_BUSY',
+  'TIMEOUT',
+  'LEADERSHIP_LOST',
+  'READ_UNCONFIRMED',
+];
 
 /** How callers reach a node. */
 export interface NodeRoute {

@@ -2,9 +2,10 @@
 
 import { expect, test } from 'vitest';
 import { MemoryState } from '../../../node/memory-storages.ts';
+import { IS_THOROUGH } from '../../../support/cases.ts';
 import { until } from '../../../support/until.ts';
 import { readPage } from '../../../system/manual/pages.ts';
-import { type Caller, createCallers } from './callers.ts';
+import { type Caller, createCallers, createServerToken } from './callers.ts';
 import { DisturbedCluster, OPERATOR_TOKEN } from './disturbed-cluster.ts';
 import {
   beginWaits,
@@ -160,7 +161,14 @@ test.each(Object.keys(STATES))('a node that is %s admits no refused caller', asy
   const guarded = routes
     .flatMap(nodeSamples)
     .filter((sample) => !state.exempt?.some((each) => each.test(sample.name)));
-  const cells = cellsOf(guarded, refused, state.exempt?.includes(BEHIND) ? 4 : 1);
+  const cells = state.exempt?.includes(BEHIND)
+    ? cellsOf(
+        guarded,
+        refused.filter(({ name }) => IS_THOROUGH || name.includes('revoked')),
+      )
+    : cellsOf(guarded, refused, 1).filter(
+        (_, at) => IS_THOROUGH || at % 3 === Number(process.env['SEED']) % 3,
+      );
   const held = expectRefused(cells.filter((cell) => state.isHeld?.(cell)));
   await expectRefused(cells.filter((cell) => !state.isHeld?.(cell)));
   const matching = (names?: RegExp) => nodeSamples(routes[0]!).filter((sample) => names?.test(sample.name));
@@ -190,13 +198,28 @@ test('every sample serves a valid caller, and a watch ends with its access', asy
   await expectServed(cellsOf(samples, callers.all.filter(isValid), 1));
 });
 
-test('after a crash without a quorum, an open cluster gives any caller its backup and audit log', async () => {
-  const cluster = await DisturbedCluster.start(2);
-  await cluster.nodes.untilNumbered();
-  const crash = await cluster.prepareCrash();
-  await cluster.admin.auth.setMode('observe');
-  await crash();
-  await cluster.start(1);
-  const samples = nodeSamples(routesTo(cluster, 1)[0]!).filter(({ name }) => /backup|audit/.test(name));
-  await expectServed(cellsOf(samples, [{ name: 'anonymous', entitled: 'always' }]));
-});
+test.each([
+  ['observe', expectServed],
+  ['on', expectRefused],
+])(
+  'after a crash, a large transaction that sets the mode %s decides on anonymous backups',
+  async (mode, check) => {
+    const cluster = await DisturbedCluster.start(2, { txnChunkBytes: 4_096 });
+    await cluster.nodes.untilNumbered();
+    await createServerToken(cluster.admin);
+    const crash = await cluster.prepareCrash();
+    const success = [
+      {
+        kind: 'command',
+        machine: 'kvorum-auth',
+        body: { kind: 'set-mode', mode, secret: new Uint8Array(32) },
+      },
+      { kind: 'put', key: 'large', value: new Uint8Array(50_000) },
+    ];
+    await cluster.admin.machine('kvorum-txn').command({ kind: 'txn', compare: [], success, failure: [] });
+    await crash();
+    await cluster.start(1);
+    const samples = nodeSamples(routesTo(cluster, 1)[0]!).filter(({ name }) => /backup|audit/.test(name));
+    await check(cellsOf(samples, [{ name: 'anonymous', entitled: 'never' }]));
+  },
+);

@@ -22,6 +22,7 @@ import {
   displayText,
   textKey,
 } from '../../../../lib/base/binary-string.ts';
+import { isIssuedBefore } from '../../../../lib/base/certificate-revocation.ts';
 import { PUBLIC_KEYS_STORE_KEY } from '../../../../lib/base/gateway-store-keys.ts';
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
 import { RecordSpace } from '../../../records/record-space.ts';
@@ -38,7 +39,6 @@ import {
   EVERYTHING,
 } from './auth-types.ts';
 import { PermissionSet } from './permission-set.ts';
-import { isIssuedBefore } from './revocation.ts';
 
 export interface UserRecord extends Pick<AuthUser, 'roles' | 'active' | 'createdWallMs'> {
   readonly password?: PasswordHash;

@@ -1,5 +1,5 @@
-import { hashOf } from '../../../../lib/base/hash.ts';
-import { SECOND_MS } from '../../../../lib/base/time-units.ts';
+import { hashOf } from './hash.ts';
+import { SECOND_MS } from './time-units.ts';
 
 /** Whether a revocation covers a certificate, whose timestamp has a precision of one second. */
 export function isIssuedBefore(madeMs: number, revokedWallMs: number | undefined): boolean {
