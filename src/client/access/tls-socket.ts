@@ -97,7 +97,10 @@ function explain(socket: TLSSocket, host: string, { authorities }: ReloadingTls)
 }
 
 function refused(problem: string, advice: string = ADVICE): StoreError {
-  return new StoreError('CERTIFICATE_REFUSED', `the certificate of this node ${problem}`, { advice });
+  return new StoreError('CERTIFICATE_REFUSED', `the certificate of this node ${problem}`, {
+    advice,
+    reason: 'untrusted-node',
+  });
 }
 
 const DATES_ADVICE =

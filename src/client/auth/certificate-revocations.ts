@@ -12,7 +12,7 @@ import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { clearInterval, setInterval } from '../../lib/process/node-globals.ts';
 import { type PresentedCertificate, REVOKED, UNCHECKED } from '../../lib/tls/presented-certificate.ts';
 import type { Client } from '../client.ts';
-import { isDenied } from '../connections/refused-client.ts';
+import { isDeniedByNode } from '../connections/refused-client.ts';
 import { expectKind } from '../machine-client.ts';
 import type { ReadOptions } from '../options.ts';
 import { followAccessChanges } from './follow-access-changes.ts';
@@ -81,7 +81,8 @@ export class CertificateRevocations {
       onDenied: (message) => this.#deny(message),
       onState: ({ hasChanged, changedRevision }) => {
         [this.#isDenied, this.#isStoreAvailable] = [false, true];
-        if (hasChanged) for (const tracked of this.#certificates.values()) tracked.isDue = true;
+        for (const tracked of this.#certificates.values())
+          tracked.isDue ||= hasChanged || tracked.isCurrent === false;
         this.#isListDue ||= hasChanged && changedRevision !== undefined;
         if (this.#isListDue && !this.#isListLoading) void this.#loadList();
         void this.#scheduleCheck();
@@ -161,7 +162,7 @@ export class CertificateRevocations {
       for (const [index, tracked] of page.entries()) {
         const [known, status] = [tracked.status, read?.statuses[index]];
         tracked.isCurrent = read?.isCurrent === true;
-        tracked.isDue ||= !tracked.isCurrent;
+        tracked.isDue ||= read === undefined;
         // A stale read must not undo what a leader has reported.
         if (tracked.isCurrent || known === undefined || status?.isRevoked === true) tracked.status = status;
       }
@@ -228,7 +229,7 @@ export class CertificateRevocations {
         const { result } = await machine.query({ kind: 'certificates', certificates }, options);
         return { statuses: expectKind(result, 'certificates').statuses, isCurrent: consistency !== 'stale' };
       } catch (error) {
-        if (isDenied(error)) this.#deny(errorMessage(error));
+        if (isDeniedByNode(error)) this.#deny(errorMessage(error));
         if (error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED')
           return { statuses: certificates.map(statusBeforeUpgrade), isCurrent: true };
       }

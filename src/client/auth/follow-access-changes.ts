@@ -3,7 +3,7 @@ import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { sleep } from '../../lib/process/retry.ts';
 import type { Client } from '../client.ts';
-import { isDenied } from '../connections/refused-client.ts';
+import { isDeniedByNode } from '../connections/refused-client.ts';
 import { expectKind } from '../machine-client.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -13,7 +13,7 @@ const EARLIER_INTERVAL_MS = 3_000;
 /** What a leader has confirmed about access control. */
 export interface AccessState {
   readonly isEnforced: boolean;
-  /** Whether a user, role, token or revocation may have changed since the previous state. True for the first. */
+  /** Whether any access may have ended since the previous state. True for the first. */
   readonly hasChanged: boolean;
   /** Revision of the last such change; undefined before protocol 20. */
   readonly changedRevision: Revision | undefined;
@@ -44,7 +44,7 @@ export async function followAccessChanges(
       if (state.changedRevision === undefined) intervalMs = EARLIER_INTERVAL_MS;
     } catch (error) {
       if (error instanceof StoreError && error.code === 'CLOSED') return;
-      if (isDenied(error)) listener.onDenied(errorMessage(error));
+      if (isDeniedByNode(error)) listener.onDenied(errorMessage(error));
     }
     await sleep(intervalMs, { signal, ref: false });
   }

@@ -20,6 +20,11 @@ export function isDenied(error: unknown): boolean {
   return error instanceof StoreError && (error.code === 'DENIED' || error.code === 'CERTIFICATE_REFUSED');
 }
 
+/** Like `isDenied`, but false if this client has refused a node's certificate, which for a server is an outage. */
+export function isDeniedByNode(error: unknown): boolean {
+  return error instanceof StoreError && isDenied(error) && error.reason !== 'untrusted-node';
+}
+
 /** Returns the error, prefixed with the endpoint at which it occurred. */
 export function atEndpoint(endpoint: string, error: StoreError): StoreError {
   const { code, message, outcome, advice } = error;

@@ -8,27 +8,45 @@ import type { CliContext } from '../../../connection/data-command.ts';
 
 /** Time in ms that the members have to confirm. */
 const CONFIRMATION_MS = 5_000;
-const POLL_MS = 50;
+const POLL_MS = 100;
 
 /** Returns the members that do not confirm that they enforce authentication. Needs no permission. */
 export async function findUnconfirmedMembers({ client, call }: CliContext): Promise<readonly NodeId[]> {
-  const signal = eitherSignal([call.signal, AbortSignal.timeout(Math.min(call.timeoutMs, CONFIRMATION_MS))]);
-  const confirms = async (member: NodeId, address: string): Promise<boolean> => {
-    for (; !signal.aborted; await sleep(POLL_MS)) {
-      const response = await client.requestNode(address, { method: 'GET', path: '/whoami', member, signal });
-      const { mode } = (await json(response)) as Partial<Whoami>;
-      // The change itself may have ended this command's access.
-      if (mode === 'on' || response.statusCode === 401) return true;
-    }
-    return false;
+  const { table } = client.channel;
+  const unconfirmed = new Map(table?.members);
+  const done = new AbortController();
+  const timeout = AbortSignal.timeout(Math.min(call.timeoutMs, CONFIRMATION_MS));
+  const signal = eitherSignal([call.signal, done.signal, timeout]);
+  const enforces = async (member: NodeId, endpoint: string): Promise<boolean> => {
+    const isRelayed = endpoint !== unconfirmed.get(member);
+    const response = await client.requestNode(endpoint, {
+      method: 'GET',
+      path: '/whoami',
+      member,
+      isRelayed,
+      signal,
+    });
+    const { mode } = (await json(response)) as Partial<Whoami>;
+    // The change itself may have ended this command's access.
+    return mode === 'on' || response.statusCode === 401;
   };
-  const missed = Array.from(client.channel.table?.members ?? [], async ([id, address]) =>
-    (await confirms(id, address).catch(isEnforcement)) ? [] : [id],
-  );
-  return (await Promise.all(missed)).flat();
+  const poll = async (member: NodeId, endpoint: string): Promise<void> => {
+    while (unconfirmed.has(member) && !signal.aborted) {
+      // The client checks a learned address by a handshake, which the member may refuse too.
+      const isRefusal = (error: unknown) => endpoint === unconfirmed.get(member) && isEnforcement(error);
+      if (await enforces(member, endpoint).catch(isRefusal)) unconfirmed.delete(member);
+      else await sleep(POLL_MS, { signal });
+    }
+    if (unconfirmed.size === 0) done.abort();
+  };
+  const polls = [...unconfirmed].flatMap(([id, address]) => {
+    const relays = table?.relaysTo(address).map(({ endpoint }) => endpoint) ?? [];
+    return [address, ...relays].map((endpoint) => poll(id, endpoint));
+  });
+  await Promise.all(polls);
+  return [...unconfirmed.keys()];
 }
 
-/** The client checks a learned address by a handshake, which the member may refuse too. */
 function isEnforcement(error: unknown): boolean {
   return error instanceof StoreError && (error.code === 'DENIED' || error.reason === 'provisional-denial');
 }

@@ -32,13 +32,13 @@ export class CachedDecision {
   }
 
   /** Returns a decision that has not expired. Rejects if the cluster is unavailable. */
-  async read(): Promise<boolean> {
+  async read({ isRetry = false }: { readonly isRetry?: boolean } = {}): Promise<boolean> {
     if (this.isAllowed !== undefined && performance.now() < this.#expiresMs) return this.isAllowed;
     const pending = (this.#pending ??= this.#ask());
     try {
       const isAllowed = await pending;
       if (this.#pending === pending) this.set({ isAllowed });
-      else if (isAllowed) return this.read();
+      else if (isAllowed) return isRetry || this.read({ isRetry: true });
       else if (this.#expiresMs === 0) this.isAllowed = false;
       return isAllowed;
     } finally {

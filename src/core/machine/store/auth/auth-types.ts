@@ -170,7 +170,7 @@ export interface AuthToken {
 }
 
 export type AuthQueryResult =
-  /** `changedRevision` is that of the last change of a user, role, token or the mode; 0 if none is recorded. */
+  /** `changedRevision` is that of the last change that may have ended any access; 0 if none is recorded. */
   | { readonly kind: 'mode'; readonly mode: AuthMode; readonly changedRevision?: number }
   | { readonly kind: 'revocations'; readonly revocations: readonly Revocation[]; readonly more: boolean }
   | { readonly kind: 'user'; readonly user?: AuthUser }

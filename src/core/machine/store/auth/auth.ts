@@ -24,7 +24,7 @@ export const auth: MachineOf<typeof AUTH_REQUESTS> = defineBuiltInMachine(AUTH_R
   apply: (records, command, at) => {
     const applied = applyAuth(records, command, at);
     if (applied.refused === true) return applied;
-    if (applied.events.length > 0) recordChange(records, at);
+    if (applied.events.length > 0 && !onlyGrants(command)) recordChange(records, at);
     return isLockedOut(records) ? NOBODY_LEFT : applied;
   },
   query: queryAuth,
@@ -219,6 +219,12 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
     recordChange(records, at);
     return [eventOf('token', String(token.id))];
   });
+}
+
+/** Whether a command can end no access, so that servers need not check their cached grants again. */
+function onlyGrants(command: AuthCommand): boolean {
+  if (command.kind === 'add-token') return command.certificate !== true;
+  return command.kind === 'grant' || ('isNew' in command && command.isNew === true);
 }
 
 function recordChange(records: Records, { clusterVersion, revision }: At): void {
