@@ -39,7 +39,7 @@ export function eventRoutes({ gates, currency }: ShopDependencies, feed: EventFe
       answers: { 200: EVENT },
       contentType: 'text/event-stream',
       problems: ['too-many-streams'],
-      handle: async ({ query, headers, caller, call }) => {
+      handle: async ({ query, headers, call }) => {
         feed.checkCapacity();
         const unit = await currency.read(call);
         // Copies `call` to freeze its `timeoutMs`: the stream outlives the request's deadline, so each authorization check
@@ -50,8 +50,10 @@ export function eventRoutes({ gates, currency }: ShopDependencies, feed: EventFe
           write: (response) =>
             feed.send(response, {
               after: headers['last-event-id'] ?? query.after,
-              show: (event) => eventBody(event, caller, unit),
-              check: () => gates.known.admit(response.req, checkCall),
+              authorize: async () => {
+                const caller = await gates.known.admit(response.req, checkCall);
+                return (event) => eventBody(event, caller, unit);
+              },
             }),
         };
       },

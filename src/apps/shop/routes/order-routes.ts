@@ -172,7 +172,8 @@ function userOf({ isStaff, user }: Caller, wanted: number | undefined): number |
   if (isStaff) return wanted;
   if (wanted !== undefined && wanted !== user?.userId)
     throw new Problem('unknown-user', `there is no user ${wanted} whose orders you may see`);
-  return user?.userId;
+  if (user === undefined) throw new Problem('not-allowed', 'an API key needs the role staff to list orders');
+  return user.userId;
 }
 
 function lineOf(product: string, by: 'sku' | 'productId' | undefined, quantity: number): WantedLine {

@@ -117,11 +117,10 @@ export function passwordResetRoutes(shop: ShopDependencies): readonly Route[] {
       answers: { 200: RESET },
       problems: ['unknown-user'],
       handle: async ({ path, caller, call }) => {
-        const user = await findUser(shop, path.id, call);
-        // Prevents privilege escalation: a staff member could otherwise reset an admin's password and log in as that admin.
-        if (user.role !== undefined && !caller.isAdmin)
-          throw new Problem('not-allowed', 'only admins issue tokens for staff and admins');
+        if (!caller.isAdmin) await requireCustomer(shop, path.id, call);
         const { token, expiresWallMs } = expectAccepted(await users.issueReset(path.id, call));
+        // A promotion just before the command has not revoked this token.
+        if (!caller.isAdmin) await requireCustomer(shop, path.id, call);
         return {
           status: 200,
           body: { token, expiresAt: new Date(expiresWallMs).toISOString() },
@@ -145,6 +144,12 @@ export function passwordResetRoutes(shop: ShopDependencies): readonly Route[] {
       },
     }),
   ];
+}
+
+/** Prevents privilege escalation: a staff member could otherwise reset an admin's password and log in as that admin. */
+async function requireCustomer(shop: ShopDependencies, userId: number, call: CallOptions): Promise<void> {
+  if ((await findUser(shop, userId, call)).role !== undefined)
+    throw new Problem('not-allowed', 'only admins issue tokens for staff and admins');
 }
 
 async function endSession(
