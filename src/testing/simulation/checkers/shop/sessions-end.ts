@@ -3,7 +3,8 @@ import { claimAt, type ShopRead, type ShopRule, type ShopStep } from './shop-ste
 
 /**
  * Rule: a session's token is valid until the session expires or is closed, or its user changes the password or is deleted. A
- * session starts only with the current password, and a password reset token works once.
+ * session starts only with the current password, and a password reset token works once, and only until its user's
+ * password, email address or role changes.
  */
 export class SessionsEnd implements ShopRule {
   /** User of each active session. */
@@ -18,6 +19,8 @@ export class SessionsEnd implements ShopRule {
   readonly #passwords = new Map<number, number>();
   /** The latest password reset token, by user. */
   readonly #resets = new Map<number, string>();
+  /** The role and email address of each user. */
+  readonly #accounts = new Map<number, string>();
 
   check(step: ShopStep): void {
     const { asked, first, tokens } = step;
@@ -45,6 +48,14 @@ export class SessionsEnd implements ShopRule {
   #apply(step: ShopStep, { command, result }: NonNullable<ShopStep['asked']>): void {
     const passwordIndex = step.version < SINCE.userAccounts ? 0 : step.index;
     if (result.kind === 'session') this.#expiries.set(result.session.sessionId, result.session.expiresWallMs);
+    if (result.kind === 'user') {
+      const { userId, role, email } = result.user;
+      const account = `${role} ${email}`;
+      const setsPassword = command.kind === 'update-user' && command.passwordHash !== undefined;
+      const isChanged = setsPassword || account !== this.#accounts.get(userId);
+      if (isChanged && step.version >= SINCE.resetRevocation) this.#resets.delete(userId);
+      this.#accounts.set(userId, account);
+    }
     switch (command.kind) {
       case 'register-user':
         if (result.kind === 'user') this.#passwords.set(result.user.userId, passwordIndex);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { SINCE } from '../../../../../src/lib/base/version.ts';
 import { all } from '../../store.ts';
 import { passwordHash, ShopStore } from './shop-store.ts';
 
@@ -68,6 +69,28 @@ test('only the latest password reset token is valid, once and for an hour', () =
   issue(3);
   shop.pass(3_600_000);
   expect(reset(3)).toBe('unknown-token');
+});
+
+test.each([
+  ['a new password', 'unknown-token', { passwordHash }],
+  ['a new email address', 'unknown-token', { email: 'new@example.org' }],
+  ['a new role', 'unknown-token', { role: 'admin' }],
+  ['a new name', 'user', { name: 'eve', displayName: 'Eve', email: 'ada@example.org', role: 'customer' }],
+  ['a refused change', 'user', { email: 'bob@example.org', passwordHash }],
+] as const)('after %s, a reset token gives %s, but always works under version 19', (_, reason, change) => {
+  const resetUnder = (version: number): string => {
+    const shop = new ShopStore(SINCE.resetRevocation - 1);
+    const userId = shop.register('ada');
+    shop.register('bob');
+    shop.do({ kind: 'issue-reset', userId, tokenHash: hash(1) });
+    shop.raise(version);
+    shop.do({ kind: 'update-user', userId, ...change });
+    return shop.reason({ kind: 'reset-password', tokenHash: hash(1), passwordHash });
+  };
+  expect([resetUnder(SINCE.resetRevocation - 1), resetUnder(SINCE.resetRevocation)]).toEqual([
+    'user',
+    reason,
+  ]);
 });
 
 test('a user has at most 100 sessions, and the oldest is closed first', () => {
