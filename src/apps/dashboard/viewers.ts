@@ -64,7 +64,9 @@ export class Viewers {
     }
     const access = accessIn(request.headers.authorization);
     if (access === undefined) throw new Refusal(401, 'Log in with the name and password of a cluster user.');
-    if (!this.#views.has(keyOf(access))) await this.#check(access);
+    // An open view verifies its credentials with each poll, and keeps its viewer logged in during an outage.
+    const open = this.#views.get(keyOf(access));
+    if (open === undefined || open.view.wasRefused) await this.#check(access);
     return access;
   }
 
@@ -108,6 +110,7 @@ export class Viewers {
       timer: undefined,
     };
     this.#views.set(key, open);
+    this.#checks.delete(key);
     void client.replaced.then(() => this.#drop(key, open));
     return open;
   }

@@ -1,6 +1,8 @@
 import type { Client } from '../../../client/client.ts';
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import { MetricsCollector } from '../../../service/metrics/metrics-collector.ts';
 import type { TrafficReport } from '../../../service/metrics/traffic-report.ts';
+import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
 import { followCollections } from './collections-source.ts';
 import { followConfiguration } from './configuration-source.ts';
 import { followInstances } from './instances-source.ts';
@@ -37,8 +39,16 @@ export const VIEW_SOURCES: ReadonlyMap<string, ViewSource> = new Map([
 /** Views that list the services. Other views receive no service rows. */
 export const VIEWS_OF_SERVICES: ReadonlySet<string> = new Set(['', 'services']);
 
-function readTraffic({ client, query }: SourceContext): Promise<TrafficReport> {
+async function readTraffic({ client, query, signal }: SourceContext): Promise<TrafficReport> {
+  const service = query.get('service') ?? '';
+  const call = { signal, consistency: 'stale', timeoutMs: DASHBOARD_LIMITS.answerMs } as const;
+  // Instances report to any internal caller, and a collector remembers them after the registry has refused it.
+  if ((await ifAllowed(client.registry.services(call)).catch(() => [])) === undefined) {
+    readers.get(client)?.close();
+    readers.delete(client);
+    return new MetricsCollector(client, { onlyNodes: true }).read(service);
+  }
   const reader = readers.get(client) ?? new MetricsCollector(client);
   readers.set(client, reader);
-  return reader.read(query.get('service') ?? '');
+  return reader.read(service);
 }

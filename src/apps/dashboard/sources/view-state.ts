@@ -24,12 +24,12 @@ export class ViewState {
       for await (const parts of source({ ...context, signal }))
         this.#apply({ ...parts, problem: '', isDenied: false });
     };
-    void watchWithRetry(signal, follow, (error) =>
-      this.#apply({
-        problem: truncateNote(rewordStored(errorMessage(error))),
-        isDenied: error instanceof StoreError && error.code === 'DENIED',
-      }),
-    );
+    void watchWithRetry(signal, follow, (error) => {
+      const isDenied = error instanceof StoreError && error.code === 'DENIED';
+      // The last data outlasts an outage, but no page may receive it after a refusal.
+      if (isDenied && this.parts['isDenied'] !== true) this.parts = {};
+      this.#apply({ problem: truncateNote(rewordStored(errorMessage(error))), isDenied });
+    });
   }
 
   /**

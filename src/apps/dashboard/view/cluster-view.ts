@@ -44,6 +44,8 @@ export class ClusterView {
   unserved: readonly UnservedRow[] = [];
   /** Undefined until the first poll of the nodes. */
   summary: Summary | undefined;
+  /** Whether the cluster has ever refused the viewer's credentials. */
+  wasRefused = false;
 
   /** @param guide - if omitted, the view does not check routes */
   constructor(client: Client, limits: DashboardLimits, guide?: GatewayGuide) {
@@ -133,6 +135,7 @@ export class ClusterView {
     if (signal.aborted) return;
     this.#state = state;
     this.#probe = probe;
+    this.wasRefused ||= this.#probe?.error instanceof StoreError && this.#probe.error.code === 'DENIED';
     this.#alerts =
       alerts === undefined
         ? []

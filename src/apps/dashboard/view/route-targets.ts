@@ -1,4 +1,5 @@
 import type { Client } from '../../../client/client.ts';
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
 import type { UnservedRow } from '../dashboard-update.ts';
@@ -16,9 +17,15 @@ export class RouteTargets {
     this.#guide = guide;
   }
 
-  /** Reads the configuration if it has changed. */
+  /** Reads the configuration if it has changed, and forgets it if the viewer may no longer read it. */
   async refresh(client: Client, call: ReadOptions): Promise<void> {
-    const [{ revision } = { revision: 0 }] = await client.gateway.history(call);
+    const history = await ifAllowed(client.gateway.history(call));
+    if (history === undefined) {
+      this.#revision = undefined;
+      this.#routes = [];
+      return;
+    }
+    const [{ revision } = { revision: 0 }] = history;
     if (revision === this.#revision) return;
     const live = await client.gateway.read(call);
     this.#revision = live?.revision ?? 0;
