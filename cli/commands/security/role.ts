@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { ListedRole, RolePermissions } from '../../../src/client/auth/auth-client.ts';
+import { parsePermissionText } from '../../../src/client/auth/permission-text.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import {
@@ -11,6 +12,7 @@ import {
 import { addLimitFlag, collect, type LimitFlag } from '../../input/parsers.ts';
 import { badUsage, notFound } from '../../output/failure.ts';
 import { note, printDone, printJson, printTable } from '../../output/output.ts';
+import { warnOfSecretReaders } from './secret-readers.ts';
 
 /** Adds `kvorum role`, the commands for RBAC roles: lists of permissions that can be granted to users. */
 export function addRoleCommand(program: Command): void {
@@ -34,7 +36,7 @@ A permission names a resource:
   kv:orders/          all keys with the prefix orders/; any name that ends
                       in / or * is a prefix
   kv:greeting         only this key
-  kv                  all keys
+  kv                  all keys, including the gateways' private keys
   registry:billing    a service
   collection:tickets  a collection; only an owner may drop it or an index
   lock:... queue:...  locks and queues, by name; reading a queue consumes it
@@ -73,6 +75,8 @@ function addAddRoleCommand(parent: Command): void {
     accepted(
       await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),
     );
+    const rights = [...read, ...own].map((text) => parsePermissionText('read', text));
+    await warnOfSecretReaders(work, [name], [{ name, rights, roles }]);
     if (flags.json === true) return printJson({ name, ...granted });
     note(`${replace === true ? 'replaced' : 'added'} the role ${name}`);
     if (replace !== true) note(`Next, grant it to a user: npx kvorum user grant NAME ${name}`);
@@ -102,8 +106,10 @@ function addListRolesCommand(parent: Command): void {
     'npx kvorum role list',
   ]).alias('ls');
   addLimitFlag(command);
-  onCluster(command, async ({ client, call }, flags: DataFlags & LimitFlag) => {
-    const roles = (await client.auth.roles(call)).slice(0, flags.limit);
+  onCluster(command, async (work, flags: DataFlags & LimitFlag) => {
+    const roles = (await work.client.auth.roles(work.call)).slice(0, flags.limit);
+    const names = roles.map(({ name }) => name);
+    await warnOfSecretReaders(work, names);
     if (flags.json === true) return roles.forEach((role) => printJson(role));
     printTable(
       ['ROLE', 'RIGHTS'],
