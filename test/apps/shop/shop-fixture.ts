@@ -126,7 +126,7 @@ export class TestShop implements AsyncDisposable {
   }
 }
 
-function cheapHash(password: string): PasswordHash {
+export function cheapHash(password: string): PasswordHash {
   const [cost, blockSize, parallelization] = [1_024, 1, 1];
   const salt = new Uint8Array(16);
   const hash = scryptSync(password, salt, 32, { N: cost, r: blockSize, p: parallelization });
