@@ -85,7 +85,7 @@ type World = Awaited<ReturnType<typeof setUp>>;
 async function fill({ seed, ask }: World): Promise<string> {
   await seed();
   await ask(`PUT /v1/event/fire/${MARKER}`);
-  return JSON.parse((await ask('PUT /v1/session/create', { Name: MARKER, Checks: [] })).text).ID;
+  return JSON.parse((await ask('PUT /v1/session/create', { Name: MARKER, Checks: [], TTL: '1h' })).text).ID;
 }
 
 async function contentsOf({ cluster, ask }: World): Promise<unknown> {

@@ -76,9 +76,17 @@ export interface NodeRoute {
 
 /** Returns a sample for each route, each kind of frame, and the connection of a peer. */
 export function nodeSamples(route: NodeRoute): readonly Sample[] {
-  const http = ROUTES.flatMap(({ path, methods }) =>
+  const isDirect = Object.keys(route.headers).length === 0;
+  // Only a named member gets relayed HTTP requests.
+  const routes = ROUTES.filter(
+    ({ path }) => isDirect || ('kvorum-member' in route.headers && !/peer|client$/.test(path)),
+  );
+  const http = routes.flatMap(({ path, methods }) =>
     methods
-      .filter((method) => ['GET', 'POST'].includes(method) || (method === 'HEAD' && !(path in SERVED_BY)))
+      .filter(
+        (method) =>
+          ['GET', 'POST'].includes(method) || (method === 'HEAD' && isDirect && !(path in SERVED_BY)),
+      )
       .map((method): Sample => ({
         name: `${method} ${path}`,
         ...PATHS[path],

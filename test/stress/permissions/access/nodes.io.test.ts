@@ -194,7 +194,10 @@ test('every sample serves a valid caller, and a watch ends with its access', asy
   await cluster.settle();
   await cluster.admin.kv.put('private', LATE_MARKER);
   await checkWaits();
-  const samples = nodeSamples(routes[1]!).filter(({ open, name }) => open === undefined && name !== 'peer');
+  const http = nodeSamples(routes[0]!).filter(({ name }) => name.includes('/'));
+  const samples = [...http, ...nodeSamples(routes[1]!)].filter(
+    ({ open, name }) => open === undefined && name !== 'peer',
+  );
   await expectServed(cellsOf(samples, callers.all.filter(isValid), 1));
 });
 
