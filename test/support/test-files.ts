@@ -96,6 +96,8 @@ export const DAILY: readonly string[] = [
   'test/stress/fuzz/fuzz.io.test.ts',
   'test/testing/simulation/wrong-clock.io.test.ts',
   'test/stress/nemesis/workloads/documents.io.test.ts',
+  'test/stress/permissions/access/dashboard.io.test.ts',
+  'test/stress/permissions/access/etcd-api.io.test.ts',
   'test/stress/permissions/entry-points/cli-entry-points.io.test.ts',
   'test/system/manual/tutorial.io.test.ts',
   'test/system/package/bundlers.test.ts',
