@@ -224,7 +224,7 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
 /** Whether a command can end no access, so that servers need not check their cached grants again. */
 function onlyGrants(command: AuthCommand): boolean {
   if (command.kind === 'add-token') return command.certificate !== true;
-  return command.kind === 'grant' || ('isNew' in command && command.isNew === true);
+  return command.kind === 'grant' || ('isNew' in command && command.isNew);
 }
 
 function recordChange(records: Records, { clusterVersion, revision }: At): void {
