@@ -3,7 +3,7 @@ import { allItems } from '../../../src/client/paged-items.ts';
 import type { Permission } from '../../../src/core/machine/framework/requests.ts';
 import { PAGE_MAX } from '../../../src/core/machine/store/auth/auth-limits.ts';
 import { AUTH_REQUESTS } from '../../../src/core/machine/store/auth/auth-requests.ts';
-import { type AuthRole, EVERYTHING } from '../../../src/core/machine/store/auth/auth-types.ts';
+import type { AuthRole } from '../../../src/core/machine/store/auth/auth-types.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { GATEWAY_SECRETS } from '../../../src/lib/base/gateway-store-keys.ts';
 import type { CliContext } from '../../connection/data-command.ts';
@@ -43,7 +43,7 @@ export async function warnOfSecretReaders(
 }
 
 function readsSecrets({ machine, may, from, to }: Permission): boolean {
-  if (may === 'write' || (machine !== 'kv' && machine !== EVERYTHING)) return false;
+  if (may === 'write' || (machine !== 'kv' && machine !== '*')) return false;
   return (
     from.startsWith(GATEWAY_SECRETS) || (from < GATEWAY_SECRETS && (to === undefined || to > GATEWAY_SECRETS))
   );

@@ -1,5 +1,8 @@
+import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { until } from '../../support/until.ts';
 import { ConsulFixture } from './consul-fixture.ts';
 
 test('an agent needs few permissions, and its callers do not inherit them', async () => {
@@ -33,4 +36,17 @@ test('an agent needs few permissions, and its callers do not inherit them', asyn
   for (const path of ['/v1/agent/members', '/v1/agent/checks'])
     expect(Object.keys((await agent.request(path)).body)).toEqual([]);
   expect(fixture.bugs).toEqual([]);
+});
+
+test('a service that becomes public reaches the copy on disk, without being requested', async () => {
+  const fixture = await ConsulFixture.guarded({});
+  onTestFinished(() => fixture.close());
+  const directory = temporaryDirectory();
+  await fixture.client.registry.register({ service: 'web', address: '127.0.0.1', port: 1 });
+  await fixture.agent({ directory });
+  const copy = () => readFile(`${directory}/catalog.json`, 'utf8').catch(() => undefined);
+  expect(await until('the first copy', copy)).not.toContain('"web"');
+  await fixture.client.auth.addRole('dns', { read: ['registry:web'] });
+  await fixture.client.auth.addUser('anonymous', { roles: ['dns'] });
+  await until('the public service', async () => (await copy())?.includes('"web"'));
 });

@@ -30,6 +30,7 @@ export const AUTH_CASES: readonly TurnCase[] = [
   auth.command('grant', '100,000 users', (copy) => ({ user: user(copy), role: 'role-100' })),
   auth.command('revoke', '100,000 users', (copy) => ({ user: user(copy), role: 'role-100' })),
   auth.command('end-certificates', '100,000 tokens', (copy) => ({ user: user(copy) })),
+  auth.query('revocations', '100,000 tokens', {}),
   auth.command('end-token', '100,000 tokens', async (copy, client) => {
     const { tokens } = await auth.ask<{ tokens: { id: number }[] }>(client, 'tokens');
     return { id: tokens[copy]?.id };

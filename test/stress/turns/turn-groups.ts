@@ -27,7 +27,7 @@ export const CONSTANT_REQUESTS: Readonly<Record<string, string>> = {
   'kv command': 'compare-and-set delete touch add',
   'kvorum-alerts command': 'unsilence',
   'kvorum-auth command': 'use-token',
-  'kvorum-auth query': 'mode read-user read-role certificates',
+  'kvorum-auth query': 'mode last-change read-user read-role certificates',
   'kvorum-backup command':
     'retain adopt unplan begin-log extend-log correct-log check-log end-log prune-log announce',
   'kvorum-collection command': 'publish',

@@ -14,7 +14,7 @@ const VERSION = 1;
 const SAVE_INTERVAL_MS = 1_000;
 /** Interval in ms at which an unchanged catalog is saved, since a refused agent learns of no revocation. */
 const REFRESH_MS = 50_000;
-/** Time in ms for which a denied service is not asked for again, since the nodes log denials. */
+/** Time in ms for which a denied service is not asked for again without a change, since the nodes log denials. */
 const DENIED_MS = 600_000;
 const NODE_CHECK_MS = 100;
 
@@ -34,6 +34,8 @@ export class CatalogCopy {
   readonly #file: string | undefined;
   /** Services that anonymous callers may not see, with the time of the denial. */
   readonly #denied = new Map<string, number>();
+  /** The last change of permissions that those denials reflect. */
+  #deniedRevision = 0;
   #isDiscarded = false;
   #hasFailed = false;
   /** Resolves when no write is in progress. */
@@ -107,9 +109,13 @@ export class CatalogCopy {
 
   async #publicServices(nowMs: number): Promise<readonly string[]> {
     const { catalog, callers } = this.#parts;
+    const { changedRevision } = callers;
+    const needsNode = changedRevision !== this.#deniedRevision;
+    if (needsNode) this.#denied.clear();
     for (const [name, sinceMs] of this.#denied) if (nowMs - sinceMs > DENIED_MS) this.#denied.delete(name);
     const asked = catalog.services.filter((name) => !this.#denied.has(name));
-    const visible = new Set(asked.length === 0 ? [] : await callers.visible(undefined, asked));
+    const visible = new Set(asked.length === 0 ? [] : await callers.visible(undefined, asked, { needsNode }));
+    this.#deniedRevision = changedRevision;
     for (const name of asked) if (!visible.has(name)) this.#denied.set(name, nowMs);
     return [...visible];
   }

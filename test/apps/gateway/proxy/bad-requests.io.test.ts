@@ -121,7 +121,8 @@ test("a request's body arrives even if Content-Length follows thousands of heade
     (server) => (server.maxHeadersCount = 0),
   );
   const gateway = await startGateway({ services: { a: [url] } });
-  const many = 'a:\r\n'.repeat(2_100);
+  // The gateway drops this header. So many others would get 431.
+  const many = 'X-Real-IP:\r\n'.repeat(2_100);
   const client = new PlainClient(gateway.url).send(
     `POST /a HTTP/1.1\r\nHost: a\r\nConnection: close\r\n${many}Content-Length: 4\r\n\r\ntext`,
   );

@@ -3,7 +3,7 @@
  * - `mode`: whether permissions are enforced.
  * - `secret`: random bytes with which nodes sign logins. No client can read them.
  * - `version`: cluster version whose built-in roles apply. Absent before version 12.
- * - `last-change`: revision of the last change that may have ended any access. Absent before version 20.
+ * - `last-change`: revision of the last change that may have ended access, or granted it to `anonymous`. Since version 20.
  * - `u<name>`: a user.
  * - `r<name>`: a role.
  * - `t<hash>`: a token, by its SHA-256 hash.

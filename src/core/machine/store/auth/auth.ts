@@ -224,7 +224,9 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
 /** Whether a command can end no access, so that servers need not check their cached grants again. */
 function onlyGrants(command: AuthCommand): boolean {
   if (command.kind === 'add-token') return command.certificate !== true;
-  return command.kind === 'grant' || ('isNew' in command && command.isNew);
+  // Agents save what anonymous callers may see, so they need those grants too.
+  if (command.kind === 'grant') return command.user !== ANONYMOUS;
+  return 'isNew' in command && command.isNew && command.name !== ANONYMOUS;
 }
 
 function recordChange(records: Records, { clusterVersion, revision }: At): void {
