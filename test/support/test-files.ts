@@ -118,6 +118,7 @@ export const DAILY: readonly string[] = [
   'test/system/releases/collections.long.test.ts',
   'test/system/releases/document-programs.long.test.ts',
   'test/system/releases/gateway-configurations.long.test.ts',
+  'test/system/releases/one-address.long.test.ts',
   'test/system/releases/side-by-side.long.test.ts',
   'test/system/releases/sql.long.test.ts',
   'test/system/releases/upgrade-with-rollback.long.test.ts',
