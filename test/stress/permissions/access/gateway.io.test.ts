@@ -25,7 +25,6 @@ import { requestSecurely } from '../../../node/test-authority.ts';
 import { captureWarnings } from '../../../support/capture-output.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
-import { readPage } from '../../../system/manual/pages.ts';
 import { bearer, type Caller, createServerToken } from './callers.ts';
 import { DisturbedCluster } from './disturbed-cluster.ts';
 import {
@@ -187,7 +186,9 @@ async function holdConnection(port: number, tls: object) {
 
 test('every built-in path of a gateway and of a service has a sample', () => {
   const sources = ['src/apps/gateway/gateway-server.ts', 'src/service/server/built-in-routes.ts'];
-  const found = new Set(sources.flatMap((path) => readPage(path).match(/\w+_PATH\b|(?<=')\/\w[^']*/g) ?? []));
+  const found = new Set(
+    sources.flatMap((path) => readFileSync(path, 'utf8').match(/\w+_PATH\b|(?<=')\/\w[^']*/g) ?? []),
+  );
   // The CA needs the challenges, the dashboard authorizes its actions, and the last is a pattern for the others.
   const others = ['ACME_PATH', 'ACTION_PATH', 'INTERNAL_PATH'];
   const known = [...BUILT_IN_PATHS, ...Object.keys(NAMED_PATHS), ...others];

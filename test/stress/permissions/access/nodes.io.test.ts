@@ -1,10 +1,10 @@
 /** A caller whom a node refused, or would have refused, before a disturbance sees and changes nothing during it. */
 
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { MemoryState } from '../../../node/memory-storages.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
 import { until } from '../../../support/until.ts';
-import { readPage } from '../../../system/manual/pages.ts';
 import { type Caller, createCallers, createServerToken } from './callers.ts';
 import { DisturbedCluster, OPERATOR_TOKEN } from './disturbed-cluster.ts';
 import {
@@ -141,7 +141,7 @@ function routesTo({ nodes, ca }: DisturbedCluster, id: number): readonly NodeRou
 test('every path of a node has a sample, and the manual names every exemption', () => {
   expect(Object.keys(PATHS).toSorted()).toEqual(ROUTES.map(({ path }) => path).toSorted());
   for (const words of Object.keys(EXEMPTIONS))
-    expect(readPage('src/docs/operations/security.md')).toContain(words);
+    expect(readFileSync('src/docs/operations/security.md', 'utf8')).toContain(words);
 });
 
 test.each(Object.keys(STATES))('a node that is %s admits no refused caller', async (name) => {
