@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CLUSTER_FILE, PROCESS_FILE } from '../src/client/target/project-cluster.ts';
 import type { NodeId } from '../src/lib/base/flavor.ts';
@@ -101,15 +101,17 @@ export class ClusterDirectory {
     return join(this.#nodePath(id), 'data');
   }
 
-  /**
-   * Returns the operator token, which grants all permissions, from the node's data directory; undefined if there is none.
-   */
-  operatorToken(id: NodeId): string | undefined {
-    try {
-      return readFileSync(join(this.dataPath(id), OPERATOR_FILE), 'utf8').trim();
-    } catch {
-      return undefined; // Authentication is not enabled yet.
-    }
+  /** Returns the newest operator token in these nodes' data directories; undefined if there is none. */
+  operatorToken(...ids: readonly NodeId[]): string | undefined {
+    const files = ids.flatMap((id) => {
+      const path = join(this.dataPath(id), OPERATOR_FILE);
+      try {
+        return { writtenMs: statSync(path).mtimeMs, token: readFileSync(path, 'utf8').trim() };
+      } catch {
+        return []; // Authentication is not enabled yet.
+      }
+    });
+    return files.toSorted((one, other) => other.writtenMs - one.writtenMs)[0]?.token;
   }
 
   logPath(id: NodeId): string {

@@ -81,9 +81,9 @@ export class ClusterNetwork {
 
   async #cutNode(id: NodeId, signal: AbortSignal | undefined): Promise<void> {
     await this.#readiness.waitUntilResponding(id, signal);
-    const { directory, ids, token } = this.#cluster;
+    const { directory, ids } = this.#cluster;
     const groups = directory.readPartition();
-    await postCut(this.#cluster.listenOf(id), cutFrom(id, groups ?? [ids], ids), token);
+    await postCut(this.#cluster.listenOf(id), cutFrom(id, groups ?? [ids], ids), this.#cluster.tokenOf(id));
     // This request may have arrived after that of a later command.
     if (!isDeepStrictEqual(groups, directory.readPartition())) await this.#cutNode(id, signal);
   }

@@ -13,7 +13,7 @@ export interface LocalNodes {
   readonly directory: ClusterDirectory;
   readonly ids: readonly NodeId[];
   readonly living: readonly NodeId[];
-  readonly token: string | undefined;
+  tokenOf(id: NodeId): string | undefined;
   processState(id: NodeId): ProcessState;
   listenOf(id: NodeId): string;
   requireLiving(id: NodeId): void;
@@ -64,7 +64,7 @@ export class ClusterReadiness {
     const what = `a response from node ${id}`;
     await waitUntil({ what, timeoutMs: RESPONSIVE_TIMEOUT_MS, signal, progress: () => this.loading }, () => {
       this.#cluster.requireLiving(id);
-      return fetchStatus(this.#cluster.listenOf(id), this.#cluster.token);
+      return fetchStatus(this.#cluster.listenOf(id), this.#cluster.tokenOf(id));
     });
   }
 }

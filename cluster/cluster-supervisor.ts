@@ -99,7 +99,7 @@ export class ClusterSupervisor {
         kind: 'started',
         id,
         title: supervised.title,
-        reason: 'it needs a token, since authentication is now enabled',
+        reason: 'it needs a token, since authentication is now enabled or has a new secret',
       });
       await waitUntilReady([part], signal).catch(() => undefined);
     }

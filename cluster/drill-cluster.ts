@@ -30,6 +30,7 @@ interface Started {
 /** A single-node, in-process cluster restored from a backup. Disposing of it deletes everything it wrote. */
 export class DrillCluster implements AsyncDisposable {
   readonly header: BackupHeader;
+  readonly authMode: RestoredBackup['authMode'];
   readonly counts: BackupCounts;
   readonly address: string;
   /** Path of the operator token, which grants all permissions. Undefined if permissions are not enforced. */
@@ -39,6 +40,7 @@ export class DrillCluster implements AsyncDisposable {
 
   private constructor({ folder, node, restored, counts }: Started) {
     this.header = restored.header;
+    this.authMode = restored.authMode;
     this.counts = counts;
     this.address = node.address;
     this.tokenFile = counts.hasAuth ? join(folder.path, OPERATOR_FILE) : undefined;

@@ -70,6 +70,14 @@ export async function isExplicitlyConfirmed(
   throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, 'nothing was changed', advice);
 }
 
+/** Like `isConfirmed`, but also says what will end if it asks nobody. */
+export async function announceAndConfirm(flags: ConfirmFlags, loss: ConfirmationPrompt): Promise<boolean> {
+  if (flags.json !== true) note('This ends:');
+  if (flags.dryRun === true || (flags.yes !== true && canAsk())) return isConfirmed(flags, () => loss);
+  if (flags.json !== true) for (const line of loss.gone) note(`  ${line}`);
+  return true;
+}
+
 /** Whether a user can answer a prompt. Both outputs may be redirected, as in `kvorum delete a 2>errors | cat`. */
 export function canAsk(): boolean {
   return context().stdin.isTTY;

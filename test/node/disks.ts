@@ -36,7 +36,7 @@ export class Disks implements AsyncDisposable {
 
   async start(
     id: number,
-    changes: Partial<NodeSettings> = {},
+    { protocol, ...changes }: Partial<NodeSettings> & { protocol?: number } = {},
     options: NodeOptions = {},
   ): Promise<RunningNode> {
     const members = this.addresses.map((address, at) => ({ id: at + 1, address }));
@@ -48,7 +48,10 @@ export class Disks implements AsyncDisposable {
       tickMs: 5,
       ...changes,
     };
-    const node = await startNode(nodeConfig(settings), options);
+    const node = await startNode(
+      { ...nodeConfig(settings), ...(protocol !== undefined && { protocol }) },
+      options,
+    );
     this.#running.add(node);
     return node;
   }

@@ -6,6 +6,7 @@ import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts
 import { CommandFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note, printJson } from '../../output/output.ts';
+import { describeRestoredAccess } from './restored-access.ts';
 
 const HELP = `Use this only if quorum is permanently lost. If a majority of the nodes can still start, start them; the
 cluster then continues without data loss. Choose the directory with the latest log entry: compare the
@@ -49,7 +50,7 @@ async function recover(directory: string, flags: ConfirmFlags): Promise<void> {
   note('Then add nodes with npx kvorum node --join, each with an empty directory.');
 }
 
-function describe({ identity, nextId, others, last, writtenMs }: Survivor): readonly string[] {
+function describe({ identity, nextId, others, last, writtenMs, authModes }: Survivor): readonly string[] {
   const { nodeId, clusterId } = identity;
   const names = others.map(({ id, address }) => `node ${id} (${address})`).join(', ');
   const written = writtenMs === undefined ? '' : `, written at ${formatTimestamp(writtenMs)}`;
@@ -60,14 +61,17 @@ function describe({ identity, nextId, others, last, writtenMs }: Survivor): read
       ? []
       : [`The cluster has removed this node. In the new cluster, its id would be ${nextId}.`]),
     'Later writes are missing, even if they were acknowledged. Its last writes may never have been acknowledged.',
+    ...describeRestoredAccess(...authModes),
+    'So is a later replacement of the secret or of the signing keys.',
     'The other members cannot rejoin the new cluster. Never start a majority of them again.',
   ];
 }
 
-function report({ identity, others, last, writtenMs }: Survivor): unknown {
+function report({ identity, others, last, writtenMs, authModes }: Survivor): unknown {
   const { nodeId, clusterId } = identity;
   const lastWrite = writtenMs === undefined ? undefined : new Date(writtenMs).toISOString();
-  return { node: nodeId, clusterId, others, lastIndex: last.index, lastTerm: last.term, lastWrite };
+  const authMode = new Set(authModes).size === 1 ? authModes[0] : 'unknown';
+  return { node: nodeId, clusterId, others, lastIndex: last.index, lastTerm: last.term, lastWrite, authMode };
 }
 
 function notAgreed(): CommandFailure {

@@ -188,14 +188,14 @@ function refuseLogin(): Promise<never> {
 }
 
 function certifiedUser(revocations: CertificateRevocations, { hasClientCertAuth }: NodeView): CertifiedUser {
-  return (socket) => {
-    const status = revocations.statusOf(socket);
-    if (status === undefined)
+  return (socket, token) => {
+    if (revocations.statusOf(socket) === undefined)
       throw new EtcdError(
         'unavailable',
         'no node has confirmed yet that the client certificate is not revoked',
       );
-    return hasClientCertAuth ? status.user : undefined;
+    // As in etcd, a token takes precedence over a certificate.
+    return hasClientCertAuth && token === '' ? revocations.bindUser(socket) : undefined;
   };
 }
 

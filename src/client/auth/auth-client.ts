@@ -1,7 +1,7 @@
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 import type { Permission, Verb } from '../../core/machine/framework/requests.ts';
-import { PAGE_MAX, TOKEN_LABEL_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
+import { PAGE_MAX, SECRET_BYTES, TOKEN_LABEL_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
 import { AUTH_REQUESTS } from '../../core/machine/store/auth/auth-requests.ts';
 import type {
   AuthCommand,
@@ -79,7 +79,6 @@ interface TokenFields {
 }
 
 const TOKEN_BYTES = 32;
-const SECRET_BYTES = 32;
 const INVITATION_MS = 3_600_000;
 /** Placeholder user name for join tokens created by `invite`. No such user needs to exist. */
 const NEW_NODE = 'new-node';
@@ -126,6 +125,11 @@ export class AuthClient {
     return this.#command('done', { kind: 'set-mode', mode, secret: randomBytes(SECRET_BYTES) }, options);
   }
 
+  /** Replaces the cluster's secret. All logins and the operator token end; passwords and API tokens stay valid. */
+  rotateSecret(options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    return this.#command('done', { kind: 'rotate-secret', secret: randomBytes(SECRET_BYTES) }, options);
+  }
+
   /** Lists all users, sorted by name. */
   users(options: ReadOptions = {}): Promise<readonly AuthUser[]> {
     const call = timeLeft(options);
@@ -149,7 +153,7 @@ export class AuthClient {
     return this.#putUser(name, change, { isNew: false }, options);
   }
 
-  /** Deletes a user and all of the user's tokens. */
+  /** Deletes a user and all of the user's tokens, and revokes the user's certificates. */
   deleteUser(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
     return this.#command('done', { kind: 'delete-user', name }, options);
   }

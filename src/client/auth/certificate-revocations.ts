@@ -56,6 +56,8 @@ export class CertificateRevocations {
   readonly #bySocket = new WeakMap<Socket, TrackedCertificate>();
   /** Connections whose first check is over, so that the server may have accepted requests on them. */
   readonly #admitted = new WeakSet<Socket>();
+  /** The user for whom each connection has made calls. */
+  readonly #users = new WeakMap<Socket, string>();
   #timer: NodeJS.Timeout | undefined;
   /** The check that ends last. */
   #lastCheck: Promise<void> = Promise.resolve();
@@ -121,6 +123,13 @@ export class CertificateRevocations {
     return this.#bySocket.get(socket)?.status;
   }
 
+  /** Returns the user of a connection's certificate, and closes the connection once that has another user, or none. */
+  bindUser(socket: Socket): string | undefined {
+    const user = this.statusOf(socket)?.user;
+    if (user !== undefined && !this.#users.has(socket)) this.#users.set(socket, user);
+    return user;
+  }
+
   close(): void {
     this.#closed.abort();
     clearInterval(this.#timer);
@@ -176,6 +185,7 @@ export class CertificateRevocations {
       shown.refusal = this.#refusalOf(tracked);
       // A connection that opened with a revoked certificate is left to the server, which can respond with the reason.
       if (shown.problem !== undefined && !wasRefused && this.#admitted.has(socket)) socket.destroy();
+      if (this.#users.has(socket) && this.#users.get(socket) !== tracked.status?.user) socket.destroy();
     }
   }
 

@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import type { Principal } from '../../core/machine/framework/requests.ts';
@@ -143,7 +144,9 @@ export class OperatorFile {
   async #write(token: string): Promise<void> {
     if (token !== this.#token) return;
     try {
-      await replaceFile(this.#path, `${token}\n`);
+      // An equal file keeps its modification time, by which a local cluster finds the newest token.
+      const text = `${token}\n`;
+      if ((await readFile(this.#path, 'utf8').catch(() => '')) !== text) await replaceFile(this.#path, text);
     } catch (error) {
       if (token === this.#token) this.#token = '';
       throw error;

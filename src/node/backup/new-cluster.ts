@@ -1,4 +1,7 @@
+import { randomBytes } from 'node:crypto';
 import { MEMBERS_KEY, VERSION_KEY } from '../../core/machine/framework/root-records.ts';
+import { SECRET_BYTES } from '../../core/machine/store/auth/auth-limits.ts';
+import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../core/raft/configuration-codec.ts';
 import { type Configuration, idForNewCluster } from '../../core/raft/configuration.ts';
 import { sizeOf } from '../../core/records/size-of.ts';
@@ -12,7 +15,10 @@ import { newClusterId } from '../disk/recover-directory.ts';
 import { generateIncarnation, type Identity } from '../storage/identity.ts';
 import type { BackupHeader, BackupRecord } from './backup-file.ts';
 
-const TRUSTS: ReadonlySet<string> = new Set(TRUST_STORE_KEYS.map((place) => `kv/${place}`));
+const TRUSTS: ReadonlySet<string> = new Set([
+  ...TRUST_STORE_KEYS.map((place) => `kv/${place}`),
+  'kvorum-auth/earlier-secrets',
+]);
 
 /**
  * Whether a restore omits this record, because it ties the old cluster to processes that may still be running. Omitting
@@ -20,6 +26,7 @@ const TRUSTS: ReadonlySet<string> = new Set(TRUST_STORE_KEYS.map((place) => `kv/
  * - Registry: instances register again with the cluster that they use.
  * - Sessions: no client can continue its session in another cluster.
  * - Gateway keys, by which services trust a gateway: gateways generate new keys, or bring their own.
+ * - Earlier secrets, which let a node look up the old cluster's members.
  */
 const isLeftOut = ({ key }: BackupRecord): boolean =>
   key.startsWith('registry/') || key.startsWith('sessions/') || TRUSTS.has(key);
@@ -29,6 +36,8 @@ const DEFAULT_NODE_ID: NodeId = 1;
 
 /** A new single-node cluster, restored from the records of a backup. */
 export class NewCluster {
+  /** The authentication mode in the records so far. */
+  authMode: AuthMode = 'off';
   readonly #incarnation: string = generateIncarnation();
   #nodeId: NodeId = DEFAULT_NODE_ID;
 
@@ -41,6 +50,10 @@ export class NewCluster {
     return part.flatMap((record) => {
       if (isLeftOut(record)) return [];
       if (record.key === VERSION_KEY) checkVersion(msgpackCodec.decode(record.encoded));
+      if (record.key === 'kvorum-auth/mode') this.authMode = msgpackCodec.decode(record.encoded) as AuthMode;
+      // With the same secret, this cluster's operator token and logins would be valid in the old one.
+      if (record.key === 'kvorum-auth/secret')
+        return [{ ...record, encoded: msgpackCodec.encode(randomBytes(SECRET_BYTES)) }];
       return [record.key === MEMBERS_KEY ? this.#withoutMembers(record) : record];
     });
   }

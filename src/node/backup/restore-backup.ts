@@ -1,5 +1,6 @@
 import { access, constants, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import { stampOf } from '../../core/records/stamp.ts';
 import type { StagedChange } from '../../core/replica/shared/output.ts';
 import { StoreError } from '../../lib/base/errors.ts';
@@ -21,6 +22,7 @@ import { TrialNode } from './trial-node.ts';
 /** The new cluster, and the backup from which it was restored. */
 export interface RestoredBackup extends NewClusterIdentity {
   readonly header: BackupHeader;
+  readonly authMode: AuthMode;
 }
 
 /**
@@ -141,5 +143,5 @@ async function fill(
   }
   const identity = cluster.identity(header);
   await writeIdentity(directory, identity);
-  return { header, clusterId: identity.clusterId, nodeId: identity.nodeId };
+  return { header, clusterId: identity.clusterId, nodeId: identity.nodeId, authMode: cluster.authMode };
 }

@@ -1,9 +1,12 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeLogged } from '../../core/machine/framework/logged-command.ts';
+import { authMode } from '../../core/machine/root/auth/authorize.ts';
+import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import { idForNewCluster, NO_CONFIGURATION } from '../../core/raft/configuration.ts';
 import type { Position } from '../../core/raft/entry.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
+import { requestedAuthModes } from '../../core/replica/apply/requested-auth-modes.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
@@ -32,6 +35,8 @@ export interface Survivor {
   readonly last: Position;
   /** When the last command in the log was written, in ms since the Unix epoch; undefined if the log holds none. */
   readonly writtenMs: number | undefined;
+  /** The authentication mode of the stored state, and then those that the later log requests. */
+  readonly authModes: readonly AuthMode[];
 }
 
 /** A new cluster, and its only node. */
@@ -107,14 +112,17 @@ async function readSurvivor(directory: string, identity: Identity): Promise<Surv
     const found = await state.open().catch((error: unknown) => replayable(contents, error));
     const restored = await restore(READ_ONLY_LOG, contents, found, NO_CONFIGURATION);
     requireCompleteLog(restored);
-    const { base, entries } = restored;
+    const { base, entries, tree, applied } = restored;
+    const last = entries.at(-1) ?? base;
+    const whole = { lastIndex: last.index, entryAt: (index: number) => entries[index - base.index - 1] };
     const command = entries.findLast(({ kind }) => kind === 'command');
     const latest = latestConfiguration(restored);
     return {
       identity,
       nextId: idForNewCluster(latest, identity.nodeId),
       others: [...latest.members.values()].filter(({ id }) => id !== identity.nodeId),
-      last: entries.at(-1) ?? base,
+      last,
+      authModes: [authMode(tree), ...requestedAuthModes(whole, applied.index, tree, msgpackCodec)],
       writtenMs: command && decodeLogged(msgpackCodec, command.data).wallMs,
     };
   } finally {

@@ -41,6 +41,7 @@ export const AUTH_COMMANDS: RequestGenerators<AuthCommand['kind']> = {
   'end-certificates': fixedRequest(administer, { user: 'user-2' }),
   // Only nodes send this.
   'use-token': fixedRequest((may) => may('own', '*', every), { hash, by: '0'.repeat(32) }),
+  'rotate-secret': fixedRequest(administer, { secret: new Uint8Array(32) }),
   'set-mode': fixedRequest(administer, { mode: 'off' }),
 };
 

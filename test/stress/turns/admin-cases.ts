@@ -37,6 +37,7 @@ export const AUTH_CASES: readonly TurnCase[] = [
   }),
   auth.command('delete-user', '100,000 tokens', (copy) => ({ name: user(copy) })),
   auth.command('delete-role', '100,000 users', (copy) => ({ name: `role-${copy}` })),
+  auth.command('rotate-secret', '100,000 users', { secret: new Uint8Array(32) }),
   auth.command('set-mode', '100,000 users', { mode: 'off' }),
 ];
 

@@ -10,6 +10,7 @@ import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { formatTime, note, print, printJson, printTable } from '../../../output/output.ts';
+import { describeRestoredAccess } from '../restored-access.ts';
 import {
   addPointFlags,
   FROM_CLUSTER_USAGE,
@@ -131,7 +132,7 @@ interface DrillResult {
 
 function printDrillResult(
   file: string,
-  { header, counts, address, tokenFile }: DrillCluster,
+  { header, counts, address, tokenFile, authMode }: DrillCluster,
   { keys, tookMs, json, stays }: DrillResult,
 ): void {
   const { collections, documents, services, users, products, orders } = counts;
@@ -140,7 +141,7 @@ function printDrillResult(
   const ageMs = Math.max(0, Date.now() - takenMs);
   const place = stays ? { endpoint: address, ...(tokenFile !== undefined && { tokenFile }) } : {};
   if (json) {
-    const found = { keys, collections, documents, services, users, products, orders };
+    const found = { keys, collections, documents, services, users, products, orders, authMode };
     printJson({ file, revision, taken, ageSeconds: Math.round(ageMs / 1_000), ...found, ...place });
     return;
   }
@@ -151,6 +152,7 @@ function printDrillResult(
   if (collections > 0)
     note(`It has ${plural(collections, 'collection')} with ${plural(documents, 'document')}.`);
   note(`${file} works: a new cluster started from it in ${formatTime(tookMs)}`);
+  for (const line of describeRestoredAccess(authMode)) note(line);
   if (!stays) return;
   const token = tokenFile === undefined ? '' : ` --token-file ${tokenFile}`;
   note('It runs until Ctrl-C, and is then deleted. Inspect it in another terminal:');

@@ -11,6 +11,7 @@ import {
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note, noteWarning, printJson } from '../../../output/output.ts';
+import { describeRestoredAccess } from '../restored-access.ts';
 import { addPointFlags, hasPoint, type PointFlags, RestoreSource } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 import { readLineage } from './lineage-flags.ts';
@@ -83,10 +84,11 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
     // A dry run reports no losses, because a full restore accepts only an empty directory.
     return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
   }
-  const { header, clusterId, nodeId } = await restoreBackup(source.bytes(), directory);
+  const { header, clusterId, nodeId, authMode } = await restoreBackup(source.bytes(), directory);
   await source.warnOfErasure(header);
-  if (json) return printJson({ clusterId, node: nodeId, revision: header.revision });
+  if (json) return printJson({ clusterId, node: nodeId, revision: header.revision, authMode });
   note(`restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`);
+  for (const line of describeRestoredAccess(authMode)) note(line);
   const flag = header.valuesOnDisk === true ? ' --values-on-disk' : '';
   note(
     `Start its first node, which is node ${nodeId}: npx kvorum node --dir ${directory} --address HOST:PORT${flag}`,

@@ -19,11 +19,11 @@ export interface Caller extends CallerCredentials, PooledCaller {
 export type ConnectCaller = (token: string | undefined, user?: string, currentToken?: () => string) => Client;
 
 /**
- * Returns the user that a connection's client certificate authenticates, if any.
+ * Returns the user that a connection's client certificate authenticates for a call, if any.
  *
  * @throws EtcdError if the certificate is not known to be valid
  */
-export type CertifiedUser = (socket: Socket) => string | undefined;
+export type CertifiedUser = (socket: Socket, token: string) => string | undefined;
 
 /** Pool of store clients that act with the callers' permissions. The nodes authorize each request by its token. */
 export class Callers {
@@ -47,9 +47,7 @@ export class Callers {
    * @throws EtcdError if the token is malformed or has expired, or too many tokens are in use
    */
   enter(token: string, socket?: Socket): Caller {
-    const certified = socket && this.#certifiedUser?.(socket);
-    // As in etcd, a token takes precedence over a certificate.
-    const user = token === '' ? certified : undefined;
+    const user = socket && this.#certifiedUser?.(socket, token);
     const caller = this.#pool.obtain(keyOf({ token, user }), () => this.#create({ token, user }));
     if (caller === undefined) throw new EtcdError('resource-exhausted', 'too many requests');
     if (!caller.login.use()) throw new EtcdError('unauthenticated', 'invalid auth token');

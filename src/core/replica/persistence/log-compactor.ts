@@ -41,6 +41,7 @@ export class LogCompactor {
   readonly #tree: () => RecordTree;
   readonly #retaining: readonly AnyBuiltInMachine[];
   #syncing = false;
+  #isSyncRequested = false;
   /** The log is compacted at least up to this index. */
   #compactedMin: Index = 0;
 
@@ -72,6 +73,11 @@ export class LogCompactor {
     this.compactAtLeast(1);
   }
 
+  /** Puts the state on stable storage as soon as possible. */
+  requestSync(): void {
+    this.#isSyncRequested = true;
+  }
+
   /** Removes the entries up to `index` as soon as the state that reflects them is on stable storage, whoever needs them. */
   compactAtLeast(index: Index): void {
     this.#compactedMin = Math.max(this.#compactedMin, index);
@@ -94,7 +100,7 @@ export class LogCompactor {
 
   /**
    * Whether to sync the state to stable storage now. True in five cases:
-   * - `compactAtLeast` waits for it.
+   * - `requestSync` or `compactAtLeast` waits for it.
    * - The log exceeds a limit, and compaction would make it clearly shorter.
    * - Disk space is not `ample`, and `changedBytes` has reached `STEP_BYTES`.
    * - Disk space is low, `SHORT_SYNC_TICKS` have passed, and an entry was applied since the last sync.
@@ -103,12 +109,13 @@ export class LogCompactor {
   startSync(applied: Index, { changedBytes, ages }: RecordTree): boolean {
     const isCollecting = ages.isCollecting && applied > this.#synced;
     const isStep = this.#diskSpace !== 'ample' && changedBytes >= STEP_BYTES;
-    const isAsked = this.#raft.firstIndex <= Math.min(applied, this.#compactedMin);
+    const isAsked = this.#isSyncRequested || this.#raft.firstIndex <= Math.min(applied, this.#compactedMin);
     const isDue =
       !this.#syncing &&
       (isAsked || isCollecting || this.#isShortSyncDue(applied) || this.#isTooLong(applied));
     if (!isStep && !isDue) return false;
     this.#syncing = true;
+    this.#isSyncRequested = false;
     this.#ticks = 0;
     return true;
   }

@@ -1,3 +1,5 @@
+import { getEarlierSecrets } from '../../machine/store/auth/auth-records.ts';
+import { AUTH } from '../../machine/store/auth/auth-requests.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { DiskReclaimer } from '../maintenance/disk-reclaimer.ts';
@@ -30,6 +32,7 @@ export class Persistence {
   readonly logCompactor: LogCompactor;
   readonly purger: Purger;
   readonly #parts: PersistenceDependencies;
+  #secretReplacedMs: number | undefined;
 
   constructor(parts: PersistenceDependencies, restored: Restored) {
     const { config, raft, root, snapshots, receiver, tree } = parts;
@@ -45,7 +48,13 @@ export class Persistence {
   tick(): void {
     this.stateWrites.tick();
     this.logCompactor.tick();
-    this.purger.tick(this.#parts.tree());
+    const tree = this.#parts.tree();
+    this.purger.tick(tree);
+    // After a crash, a node accepts the operator token of its stored state, so that must not be a replaced one.
+    const [earlier] = getEarlierSecrets(tree.space(AUTH));
+    if (earlier !== undefined && earlier.replacedWallMs !== this.#secretReplacedMs)
+      this.logCompactor.requestSync();
+    this.#secretReplacedMs = earlier?.replacedWallMs;
   }
 
   /**

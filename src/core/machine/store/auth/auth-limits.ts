@@ -20,6 +20,8 @@ export const TOKEN_TTL_MAX_MS = 315_360_000_000;
 export const TOKEN_HASH_BYTES = 32;
 /** Size in bytes of the secret with which nodes sign logins. */
 export const SECRET_BYTES = 32;
+/** Maximum number of replaced secrets with which a member that was down can still look up the others. */
+export const EARLIER_SECRETS_MAX = 32;
 /** Maximum number of items in one page. */
 export const PAGE_MAX = 1_000;
 

@@ -2,6 +2,7 @@
  * Records of the state machine `kvorum-auth`, by key:
  * - `mode`: whether permissions are enforced.
  * - `secret`: random bytes with which nodes sign logins. No client can read them.
+ * - `earlier-secrets`: those that `rotate-secret` has replaced, newest first.
  * - `version`: cluster version whose built-in roles apply. Absent before version 12.
  * - `last-change`: revision of the last change that may have ended access, or granted it to `anonymous`. Since version 20.
  * - `u<name>`: a user.
@@ -10,6 +11,7 @@
  * - `i<id>`: hash of the token with this id.
  * - `d<log time><hash>`: expiry index of tokens.
  * - `c<name>`: wall clock time, in ms since 1970, up to which the user's certificates are revoked. It outlives the user.
+ * - `x<hash>`: the same for a certificate subject whose mapping was deleted, until it is mapped again. Since version 20.
  *
  * Names are stored as UTF-8 bytes.
  */
@@ -56,6 +58,11 @@ export interface TokenRecord extends Omit<AuthToken, 'used'> {
   readonly usedBy?: string;
   /** Log time at which the token expires. */
   readonly deadlineMs?: number;
+}
+
+export interface EarlierSecret {
+  readonly secret: Uint8Array;
+  readonly replacedWallMs: number;
 }
 
 /** The built-in roles. They are not stored as records, so adding a permission requires a new cluster version. */
@@ -119,6 +126,7 @@ export function onlyKey(machine: string, may: Permission['may'], key: string): P
 export const userKey = (name: string): string => `u${textKey(name)}`;
 export const roleKey = (name: string): string => `r${textKey(name)}`;
 export const certificatesKey = (user: string): string => `c${textKey(user)}`;
+export const subjectKey = (hash: string): string => `x${hash}`;
 /** Returns the name in the key of a user or role. */
 export const nameIn = (key: string): string => displayText(key.slice(1));
 export const getUser = (records: ReadRecords, name: string): UserRecord | undefined =>
@@ -130,12 +138,16 @@ export const builtInRoles = (records: ReadRecords): ReadonlyMap<string, RoleReco
 export const getToken = (records: ReadRecords, hash: string): TokenRecord | undefined =>
   records.get(`t${hash}`);
 export const getSecret = (records: ReadRecords): Uint8Array | undefined => records.get('secret');
+export const getEarlierSecrets = (records: ReadRecords): readonly EarlierSecret[] =>
+  records.get('earlier-secrets') ?? [];
 
 /** Returns the user that a certificate authenticates, and whether `end-certificates` or a deletion has revoked it. */
 export function certificateStatus(records: ReadRecords, claims: CertificateClaims): CertificateStatus {
   const { subjectHash, commonName, madeMs } = claims;
   const hash = binaryText(subjectHash, 0, subjectHash.length);
   const mapping = hash === EMPTY_SUBJECT_HASH ? undefined : getToken(records, hash);
+  if (claims.user === undefined && isIssuedBefore(madeMs, records.get(subjectKey(hash))))
+    return { isRevoked: true };
   const user = claims.user ?? (mapping?.certificate === true ? mapping.user : commonName);
   if (user === undefined) return { isRevoked: false };
   return { user, isRevoked: isIssuedBefore(madeMs, records.get(certificatesKey(user))) };

@@ -93,6 +93,8 @@ export type AuthCommand =
       /** Incarnation of the new node. */
       readonly by: string;
     }
+  /** Replaces the secret, which ends all logins and the operator token. */
+  | { readonly kind: 'rotate-secret'; readonly secret: Uint8Array }
   | { readonly kind: 'set-mode'; readonly mode: AuthMode; readonly secret?: Uint8Array };
 
 export type AuthRefusal =

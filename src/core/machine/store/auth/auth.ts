@@ -12,7 +12,14 @@ import { queryAuth } from './auth-query.ts';
 import * as table from './auth-records.ts';
 import type { TokenRecord, UserRecord } from './auth-records.ts';
 import { AUTH, AUTH_REQUESTS } from './auth-requests.ts';
-import { ANONYMOUS, type AuthCommand, type AuthRefusal, type AuthResult, CLUSTER } from './auth-types.ts';
+import {
+  ANONYMOUS,
+  type AuthCommand,
+  type AuthRefusal,
+  type AuthResult,
+  CLUSTER,
+  EMPTY_SUBJECT_HASH,
+} from './auth-types.ts';
 
 type CommandOf<Kind extends AuthCommand['kind']> = Extract<AuthCommand, { readonly kind: Kind }>;
 
@@ -57,12 +64,14 @@ function applyAuth(records: Records, command: AuthCommand, at: At): Applied<Auth
     case 'add-token':
       return addToken(records, command, at);
     case 'end-token':
-      return endToken(records, command.id);
+      return endToken(records, command.id, at);
     case 'end-certificates':
       records.put(table.certificatesKey(command.user), at.wallMs);
       return done('user', command.user);
     case 'use-token':
       return useToken(records, command, at);
+    case 'rotate-secret':
+      return rotateSecret(records, command.secret, at);
     case 'set-mode':
       return setMode(records, command);
     default:
@@ -80,6 +89,14 @@ function setMode(records: Records, { mode, secret }: CommandOf<'set-mode'>): App
     return refuse('no-secret', 'nodes could not check any login: add `secret`, 32 random bytes');
   records.put('mode', mode);
   return done('mode', mode);
+}
+
+function rotateSecret(records: Records, next: Uint8Array, { wallMs }: At): Applied<AuthResult> {
+  const secret = table.getSecret(records);
+  const older = table.getEarlierSecrets(records).slice(0, limits.EARLIER_SECRETS_MAX - 1);
+  if (secret !== undefined) records.put('earlier-secrets', [{ secret, replacedWallMs: wallMs }, ...older]);
+  records.put('secret', next);
+  return done('secret', CLUSTER);
 }
 
 function putUser(
@@ -119,7 +136,7 @@ function deleteUser(records: Records, name: string, at: At): Applied<AuthResult>
   // Revokes the certificates, since a later user with this name may be a different person.
   if (at.clusterVersion >= SINCE.certificateRevocation) records.put(table.certificatesKey(name), at.wallMs);
   const tokens = [...table.tokensAfter(AppliedAt.space(at, AUTH), 0)];
-  for (const [hash, token] of tokens) if (token.user === name) table.removeToken(records, hash, token);
+  for (const [hash, token] of tokens) if (token.user === name) deleteToken(records, hash, token, at);
   return done('user', name);
 }
 
@@ -182,15 +199,33 @@ function addToken(
     ...(ttlMs !== undefined && { deadlineMs: at.timeMs + ttlMs, endsWallMs: at.wallMs + ttlMs }),
   };
   table.putToken(records, key, token);
+  if (certificate === true && at.clusterVersion >= SINCE.deletedCertificates)
+    records.delete(table.subjectKey(key));
   return { result: { kind: 'token', id: token.id }, events: [eventOf('token', String(token.id))] };
 }
 
-function endToken(records: Records, id: number): Applied<AuthResult> {
+function endToken(records: Records, id: number, at: At): Applied<AuthResult> {
   const [found] = table.tokensAfter(records, id - 1);
   const [hash, token] = found ?? [];
   if (hash === undefined || token?.id !== id) return refuse('unknown-token', `there is no token ${id}`);
-  table.removeToken(records, hash, token);
+  deleteToken(records, hash, token, at);
   return done('token', String(id));
+}
+
+/** Deletes a token or a mapping. Certificates that were refused because of their user stay refused. */
+function deleteToken(records: Records, hash: string, token: TokenRecord, at: At): void {
+  table.removeToken(records, hash, token);
+  if (
+    token.certificate !== true ||
+    hash === EMPTY_SUBJECT_HASH ||
+    at.clusterVersion < SINCE.deletedCertificates
+  )
+    return;
+  const isActive = table.getUser(records, token.user)?.active === true;
+  const revokedMs = isActive
+    ? records.get<number>(table.certificatesKey(token.user))
+    : Number.MAX_SAFE_INTEGER;
+  if (revokedMs !== undefined) records.put(table.subjectKey(hash), revokedMs);
 }
 
 /** Marks a join token as used. The token is kept until it expires, so that the node can retry after a lost response. */
@@ -215,7 +250,7 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
   return table.expiredTokens(records, at.timeMs, expireRecordsMax(at)).flatMap((hash) => {
     const token = table.getToken(records, hash);
     if (token === undefined) return [];
-    table.removeToken(records, hash, token);
+    deleteToken(records, hash, token, at);
     recordChange(records, at);
     return [eventOf('token', String(token.id))];
   });
