@@ -4,7 +4,7 @@ import type { ReadOptions } from '../client/options.ts';
 import { FirstSeenLimiter } from './first-seen-limiter.ts';
 
 /** Interval in ms after which the keys are reloaded, so that revoked keys are evicted. */
-const RENEWAL_MS = 60_000;
+export const RENEWAL_MS = 60_000;
 /** Timeout in ms for reloading the keys. A cached key remains usable while the store is unavailable. */
 const RENEWAL_TIMEOUT_MS = 1_000;
 /** Minimum interval in ms between reloads for an unknown key id. Only the first request with a new id may reload sooner. */

@@ -199,8 +199,12 @@ export interface HttpsRules {
 export interface RouteTable {
   /** Revision of the configuration in the store, or 0 for a configuration file. */
   readonly revision: number;
-  /** Finds the most specific matching route; undefined if none matches. */
-  find(request: RoutedRequest): GatewayRoute | undefined;
+  /**
+   * Finds the most specific matching route; undefined if none matches.
+   *
+   * @param isShop - whether a service is Kvorum's own shop, whose built-in routes override guarded ones. By default, it is.
+   */
+  find(request: RoutedRequest, isShop?: (service: string) => boolean): GatewayRoute | undefined;
   /**
    * Finds a route with other access rules that the service of `route` may take the request's path for, such as
    * `/admin/*` for `/ADMIN;x/users`. Absent if all routes of each service have the same rules.

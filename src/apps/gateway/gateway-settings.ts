@@ -36,7 +36,7 @@ export interface GatewaySettings {
   readonly errorPages?: Readonly<Record<string, string>>;
   /** Maintenance mode: whether all routes respond with 503, unless a route overrides it: false by default. */
   readonly maintenance?: boolean;
-  /** Whether the shop's built-in routes are enabled: true by default. */
+  /** Whether the shop's built-in routes are enabled: by default they are. With true, they override guarded routes for any service. */
   readonly shop?: boolean;
   /** Sample requests, each with the service that it must reach. `plan` and `apply` check them. */
   readonly samples?: readonly SampleSettings[];

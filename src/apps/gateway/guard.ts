@@ -17,6 +17,8 @@ export interface Admitted {
   readonly callerHeaders?: (method: string, url: string) => Readonly<Record<string, string>>;
   /** Lower-case names of the request headers that hold an API key. They are not forwarded. */
   readonly hidden?: readonly string[];
+  /** Calls `onRevoked` repeatedly once the caller's API key or session is revoked. Returns a function that stops this. */
+  readonly watch?: (onRevoked: () => void) => () => void;
   /** Records the response in the usage metrics of the route's API. Call it once, with the status that the client got. */
   readonly ended?: (status: number) => void;
 }
@@ -34,6 +36,8 @@ export type GuardDecision = Admitted | DirectResponse;
 
 /** Authenticates, authorizes and rate-limits requests. */
 export interface Guard {
+  /** What the gateway adds to its entry in the registry. */
+  readonly metadata?: Readonly<Record<string, string>>;
   /**
    * Decides whether a request may be forwarded. The result is synchronous if nothing has to be looked up.
    *

@@ -207,11 +207,11 @@ async function openHttpPort(
 
 /** Returns the registry metadata that names the gateway's diagnostic reports and the port that serves them. */
 function reportMetadataOf(
-  { metricsPort, limits }: GatewayOptions,
+  { metricsPort, limits, guard }: GatewayOptions,
   { expiryMetadata }: GatewayCertificates,
   metricsServer?: Server,
 ): Readonly<Record<string, string>> {
-  const common = { ...expiryMetadata, ...gatewayMetadata(limits?.responseMs) };
+  const common = { ...expiryMetadata, ...guard?.metadata, ...gatewayMetadata(limits?.responseMs) };
   if (metricsPort === undefined) return { ...common, ...selfReportMeta(REPORT_NAMES) };
   const own = metricsServer?.address() as AddressInfo | null | undefined;
   return { ...common, ...(own && selfReportMeta(REPORT_NAMES, own.port)) };

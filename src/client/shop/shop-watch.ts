@@ -12,6 +12,8 @@ export interface ShopWatchOptions {
   readonly onEvent: (event: MachineWatchEvent) => void;
   /** Called each time the watch starts. Earlier events may have been missed. */
   readonly onStart?: () => void;
+  /** Called each time the watch fails, or cannot start. */
+  readonly onError?: () => void;
 }
 
 /** Watches the shop records under a key prefix, and resubscribes after errors until it is closed. */
@@ -46,6 +48,7 @@ export class ShopWatch {
         await this.#follow();
       } catch {
         // The store is unavailable or events were missed, so the loop resubscribes.
+        this.#options.onError?.();
       }
       if (!this.#isClosed) await sleep(RETRY_DELAY_MS, undefined, { ref: false });
     }

@@ -53,12 +53,17 @@ export async function readDraftOffline(file: string): Promise<Draft> {
 
 /** Prints the changes on stdout, and warnings about them on stderr. */
 export function printPlan(plan: SettingsPlan): void {
-  const { shadowed, endless, open, ended, starredOrigins, warnings, withoutInstances } = plan;
+  const { shadowed, endless, open, builtIn, ended, starredOrigins, warnings, withoutInstances } = plan;
   printChanges(plan);
   for (const { route, by } of shadowed)
     note(`shadowed: ${route} loses requests to ${by}, which is more specific`);
   if (endless.length > 0) note(`redirect loop: ${formatNameList(endless)}`);
-  if (open.length > 0) note(`open without authentication: ${formatNameList(open)}`);
+  const configured = open.filter((name) => !builtIn.includes(name));
+  if (configured.length > 0) note(`open without authentication: ${formatNameList(configured)}`);
+  if (builtIn.length > 0)
+    note(
+      `open without authentication, built in for the shop: ${builtIn.join(', ')}; \`shop: false\` removes them`,
+    );
   if (ended.length > 0) note(`responds with 410, since its \`sunset\` has passed: ${formatNameList(ended)}`);
   if (starredOrigins.length > 0)
     note(

@@ -57,7 +57,7 @@ async function explain(work: CliContext, method: string, address: string, flags:
     const what = `no route matches ${method.toUpperCase()} ${address}, so the gateway responds with 404`;
     throw found.near === '' ? notFound(what, ADD_ROUTE) : notFound(`${what}; ${found.near}`);
   }
-  const { route, table, others, isEndless, rewritten } = found;
+  const { route, table, others, isEndless, needsShop, rewritten } = found;
   const [instances, gateways] = await Promise.all([
     instancesOf(work, route, table).catch((error: unknown) => {
       // With `--file`, tolerate an unavailable store: only the list of instances needs it.
@@ -69,6 +69,7 @@ async function explain(work: CliContext, method: string, address: string, flags:
   const rules = {
     ...describeRoute(route, responseTimeoutsOf(gateways)),
     ...(rewritten !== undefined && { rewritten }),
+    ...(needsShop && { only: "for Kvorum's own shop, since a configured route guards this path" }),
   };
   if (flags.json === true) {
     printJson({ route: route.name, rules, instances, others: others.map(({ name }) => name) });

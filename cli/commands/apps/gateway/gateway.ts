@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { addExportCommand } from './export.ts';
+import { addRotateKeysCommand } from './rotate-keys.ts';
 import { addSettingsCommands } from './settings-commands.ts';
 import { addGatewayStartCommand } from './start.ts';
 import { addGatewayTopCommand } from './top.ts';
@@ -11,4 +12,5 @@ export function addGatewayCommand(program: Command): void {
   addGatewayTopCommand(gateway);
   addSettingsCommands(gateway);
   addExportCommand(gateway);
+  addRotateKeysCommand(gateway);
 }

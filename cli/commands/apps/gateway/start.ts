@@ -144,6 +144,7 @@ async function start(flags: StartFlags): Promise<void> {
       const guard = createGuard({
         client,
         table: () => settings.table,
+        source: settings,
         keep: beside('keys'),
         onProblem: note,
       });
@@ -209,12 +210,15 @@ class GatewayEventReporter {
     clearInterval(this.#timer);
   }
 
-  #poll({ problem, isUnknown = false }: SettingsSource, failure: unknown): void {
+  #poll(
+    { problem, isUnknown = false, isDenied: areKeysRefused = false }: SettingsSource,
+    failure: unknown,
+  ): void {
     if (problem !== undefined && problem !== this.#problem)
       note(
         isUnknown
           ? `gateway: responding with 503, since it has no configuration. ${problem}`
-          : `gateway: keeping the current configuration, since the newest cannot be applied. ${problem}`,
+          : `gateway: keeping the current configuration${areKeysRefused ? ' without its API keys' : ''}, since the newest cannot be applied. ${problem}`,
       );
     this.#problem = problem;
     const store = failure === undefined ? 'available' : isDenied(failure) ? 'denied' : 'unavailable';

@@ -30,11 +30,17 @@ interface Credentials {
 export class CallerAuthenticator {
   readonly #sessions: ShopSessionCache;
   readonly #onProblem: (problem: string) => void;
+  readonly #areKeysUnknown: () => boolean;
   #settings: CallerSettings = {};
   #issuers: ReadonlyMap<string, AccessTokens> = new Map();
   #consumers: ConsumerKeys;
 
-  constructor(sessions: ShopSessionCache, onProblem: (problem: string) => void) {
+  constructor(
+    sessions: ShopSessionCache,
+    onProblem: (problem: string) => void,
+    areKeysUnknown: () => boolean,
+  ) {
+    this.#areKeysUnknown = areKeysUnknown;
     this.#sessions = sessions;
     this.#onProblem = onProblem;
     this.#consumers = new ConsumerKeys({}, process.env);
@@ -109,6 +115,11 @@ export class CallerAuthenticator {
     throw failure ?? new Problem(needed, reason ?? this.#reasonFor(credentials, methods), { headers });
   }
 
+  /** Whether the API key with this digest is known to be valid. */
+  hasKey(digest: Buffer): boolean {
+    return !this.#areKeysUnknown() && this.#consumers.findByDigest(digest) !== undefined;
+  }
+
   /** Returns the names of the headers that hold a consumer's API key. */
   keyHeaders(request: HttpRequest): readonly string[] {
     const { token, apiKey } = credentialsOf(request);
@@ -132,6 +143,8 @@ export class CallerAuthenticator {
     { token, apiKey }: Credentials,
     call: CallOptions,
   ): Promise<AuthenticatedCaller | string | undefined> {
+    if (method === 'key' && this.#areKeysUnknown())
+      throw new Problem('unavailable', 'API keys cannot be verified now');
     if (method === 'key') return this.#findConsumer(apiKey) ?? this.#findConsumer(token);
     if (token === undefined) return undefined;
     if (method === 'session') return this.#findUser(token, call);
@@ -143,12 +156,17 @@ export class CallerAuthenticator {
   }
 
   async #findUser(token: string, call: CallOptions): Promise<AuthenticatedCaller | undefined> {
+    const checkedMs = performance.now();
     const known = SESSION_TOKEN.test(token) ? await this.#sessions.find(token, call) : undefined;
     if (known === undefined) return undefined;
     const { user, session } = known;
     // Admins have all the permissions of staff.
     const roles = user.role === 'admin' ? ['admin', 'staff'] : [user.role ?? 'customer'];
-    return { identity: { kind: 'user', id: String(user.userId), roles, sessionId: session.sessionId } };
+    const { sessionId, expiresWallMs } = session;
+    return {
+      identity: { kind: 'user', id: String(user.userId), roles, sessionId },
+      credential: { kind: 'session', token, sessionId, expiresWallMs, checkedMs },
+    };
   }
 }
 

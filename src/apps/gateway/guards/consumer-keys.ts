@@ -31,14 +31,21 @@ export class ConsumerKeys {
     for (const [id, { key, roles = [] }] of Object.entries(consumers)) {
       const digest = digestOf(key, environment);
       if (typeof digest === 'string') problems.push(`consumer ${id} cannot authenticate: ${digest}`);
-      else this.#add({ digest, proof: { identity: { kind: 'consumer', id, roles } } });
+      else
+        this.#add({
+          digest,
+          proof: { identity: { kind: 'consumer', id, roles }, credential: { kind: 'key', digest } },
+        });
     }
     this.problems = problems;
   }
 
   /** Returns the owner of a key; undefined if the key is unknown. */
   find(key: string): AuthenticatedCaller | undefined {
-    const digest = hashOf(key);
+    return this.findByDigest(hashOf(key));
+  }
+
+  findByDigest(digest: Buffer): AuthenticatedCaller | undefined {
     const found = this.#keys.get(digest.readUInt16BE()) ?? [];
     return found.find((known) => timingSafeEqual(known.digest, digest))?.proof;
   }

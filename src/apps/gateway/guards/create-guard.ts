@@ -12,10 +12,12 @@ import type { ApiVersion, GatewayRoute, RouteGuards, RouteTable } from '../gatew
 import type { Admitted, Guard, GuardDecision } from '../guard.ts';
 import { SealedStickyCookies } from '../instances/sticky-cookies.ts';
 import { VERSION_HEADER } from '../routes/path-tree.ts';
+import type { SettingsSource } from '../settings-source.ts';
 import { isPastSunset, lifecycleHeaders, nameOfApi } from './api-lifecycle.ts';
 import type { AuthenticatedCaller } from './authenticated-caller.ts';
 import { CallerAuthenticator, type CallerSettings } from './caller-authenticator.ts';
 import { corsHeadersFor } from './cors.ts';
+import { CredentialRevocations } from './credential-revocations.ts';
 import { KeyRotator } from './key-rotator.ts';
 import { RateLimits } from './limits/rate-limits.ts';
 import { findFallbackToken } from './token-locations.ts';
@@ -26,6 +28,8 @@ export interface GuardOptions {
   readonly client: Client;
   /** Returns the issuers, consumers and `sharedKey` of the live configuration. A `RouteTable` satisfies this type. */
   readonly table: () => CallerSettings;
+  /** Says whether that configuration can be trusted. By default, it can. */
+  readonly source?: Pick<SettingsSource, 'isUnknown' | 'isDenied'>;
   /** File that persists the gateway's signing keys, so that it can start without the store. */
   readonly keep?: string;
   /** Called with each non-fatal problem in the configuration or the environment. */
@@ -60,30 +64,44 @@ const OPEN: Admitted = { kind: 'admitted', headers: {} };
 interface CheckResults {
   /** Headers for every response. */
   headers: Headers;
-  identity: GatewayCaller | undefined;
+  proof: AuthenticatedCaller | undefined;
 }
 
 class RouteGuard implements GatewayGuard {
   readonly #table: () => CallerSettings;
   readonly #sessions: ShopSessionCache;
   readonly #callers: CallerAuthenticator;
+  readonly #revocations: CredentialRevocations;
   readonly #limits: RateLimits;
   readonly #keys: KeyRotator;
   readonly #usage = new ApiUsage();
   readonly #hasRules = new WeakMap<GatewayRoute, boolean>();
   readonly stickyCookies: SealedStickyCookies;
 
-  constructor({ client, table, keep, onProblem = warn }: GuardOptions) {
+  constructor({ client, table, source, keep, onProblem = warn }: GuardOptions) {
     this.#table = table;
-    this.#sessions = new ShopSessionCache(client, SERVER_LIMITS.sessionsKnownMax);
-    this.#callers = new CallerAuthenticator(this.#sessions, onProblem);
+    this.#revocations = new CredentialRevocations(client, (digest) => {
+      this.prepare();
+      return this.#callers.hasKey(digest);
+    });
+    this.#sessions = new ShopSessionCache(client, SERVER_LIMITS.sessionsKnownMax, this.#revocations);
+    this.#callers = new CallerAuthenticator(this.#sessions, onProblem, () => source?.isDenied === true);
     this.#limits = new RateLimits(client);
-    this.#keys = new KeyRotator(client, { file: keep, isShared: () => table().sharedKey !== false });
+    this.#keys = new KeyRotator(client, {
+      file: keep,
+      isShared: () => (source?.isUnknown === true ? undefined : table().sharedKey !== false),
+    });
     this.stickyCookies = new SealedStickyCookies(this.#keys);
   }
 
   get metrics(): readonly Metric[] {
     return [this.#usage.metric];
+  }
+
+  /** Names the keys in use, for `gateway rotate-keys`. */
+  get metadata(): Headers {
+    const { private: own, shared = own } = this.#keys.signing;
+    return { signingKeys: `${own.id},${shared.id}` };
   }
 
   get problems(): readonly string[] {
@@ -108,6 +126,7 @@ class RouteGuard implements GatewayGuard {
 
   close(): void {
     this.#sessions.close();
+    this.#revocations.close();
     this.#limits.close();
     this.#keys.close();
   }
@@ -119,10 +138,10 @@ class RouteGuard implements GatewayGuard {
     { hasVersions }: { readonly hasVersions: boolean },
   ): Promise<GuardDecision> {
     const startMs = performance.now();
-    const findings: CheckResults = { headers: {}, identity: undefined };
+    const findings: CheckResults = { headers: {}, proof: undefined };
     const ended = (status: number): void => {
       if (route.api !== undefined)
-        this.#usage.note(route.api, findings.identity, status, performance.now() - startMs);
+        this.#usage.note(route.api, findings.proof?.identity, status, performance.now() - startMs);
     };
     try {
       const { headers, preflight } = corsHeadersFor(request, route.guards.origins);
@@ -136,13 +155,16 @@ class RouteGuard implements GatewayGuard {
         }),
       };
       const left = await this.#check(request, route, address, findings);
-      const { identity } = findings;
+      const { identity, credential } = findings.proof ?? {};
       if (identity !== undefined) await this.#keys.started;
       return {
         kind: 'admitted',
         headers: { ...findings.headers, ...left },
         ended,
         ...(identity !== undefined && { identity, callerHeaders: this.#sign(identity) }),
+        ...(credential !== undefined && {
+          watch: (onRevoked: () => void) => this.#revocations.watch(credential, onRevoked),
+        }),
         ...(route.hidesKeys === true && { hidden: this.#callers.keyHeaders(request) }),
       };
     } catch (error) {
@@ -181,7 +203,7 @@ class RouteGuard implements GatewayGuard {
         throw error;
       }
     }
-    findings.identity = proof?.identity;
+    findings.proof = proof;
     if (isOver) throw new Problem('api-ended', `${nameOfApi(api)} is past its sunset date`);
     checkPermissions(proof, guards);
     return this.#limits.take(route, proof?.identity, address);

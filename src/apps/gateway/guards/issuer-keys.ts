@@ -8,6 +8,7 @@ import {
   type JWSHeaderParameters,
   type LocalJWKSet,
 } from 'jose';
+import { sleep } from '../../../lib/process/retry.ts';
 import { loadTls } from '../../../lib/tls/load-tls.ts';
 import { readPemFile } from '../../../lib/tls/pem-file.ts';
 import { type FetchDispatcher, newConnections } from '../../../service/calls/instance-connections.ts';
@@ -18,6 +19,8 @@ import type { IssuerSettings } from '../gateway-settings.ts';
 
 /** Time in ms after which the keys are refreshed, so that revoked keys are dropped. */
 const RENEWAL_MS = 10 * 60_000;
+/** Maximum time in ms that requests wait for that refresh, before they use the last known keys. */
+const RENEWAL_WAIT_MS = 1_000;
 /** Cooldown in ms between key refreshes triggered by tokens with an unknown key. A key id not seen before skips it. */
 const COOLDOWN_MS = 5_000;
 
@@ -28,6 +31,7 @@ const COOLDOWN_MS = 5_000;
 export class IssuerKeys {
   readonly #settings: IssuerSettings;
   readonly #onProblem: (problem: string) => void;
+  readonly #waitMs: number;
   #keys: LocalJWKSet | undefined;
   /** When the keys were last requested, on the `performance.now()` clock. */
   #fetchedMs = -Infinity;
@@ -35,11 +39,17 @@ export class IssuerKeys {
   /** Last reported problem; empty if the keys have been read since. */
   #reportedProblem = '';
   #reading: Promise<void> | undefined;
+  #renewal: Promise<void> | undefined;
   /** Rate-limits the refreshes triggered by unknown key ids, and by signatures that match no known key. */
   readonly #unknown = new FirstSeenLimiter();
 
   /** @param onProblem - called once per distinct reason why the keys cannot be read */
-  constructor(settings: IssuerSettings, onProblem: (problem: string) => void) {
+  constructor(
+    settings: IssuerSettings,
+    onProblem: (problem: string) => void,
+    waitMs: number = RENEWAL_WAIT_MS,
+  ) {
+    this.#waitMs = waitMs;
     this.#settings = settings;
     this.#onProblem = onProblem;
   }
@@ -51,7 +61,9 @@ export class IssuerKeys {
    * @throws JWKSNoMatchingKey if the issuer has no such key
    */
   async find(header: JWSHeaderParameters, token: FlattenedJWSInput): Promise<CryptoKey> {
-    if (this.#keys !== undefined && performance.now() - this.#fetchedMs > RENEWAL_MS) void this.#read();
+    if (this.#keys !== undefined && performance.now() - this.#fetchedMs > RENEWAL_MS)
+      this.#renewal = Promise.race([this.#read(), sleep(this.#waitMs, { ref: false })]);
+    await this.#renewal;
     try {
       if (this.#keys !== undefined) return await this.#keys(header, token);
     } catch (error) {

@@ -66,6 +66,6 @@ export class KeyRing {
   }
 }
 
-function newKey(): SharedKey {
+export function newKey(): SharedKey {
   return { id: randomBytes(6).toString('base64url'), madeMs: Date.now(), secret: randomBytes(SECRET_BYTES) };
 }

@@ -9,12 +9,13 @@ import {
 import { sleep } from '../../../lib/process/retry.ts';
 import { publicKeyOf, type SigningKeys } from '../../../service/caller.ts';
 import { keysText, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
+import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import { writeCacheFile, readCacheFile } from '../cache-file.ts';
 import { KeyRing } from './key-ring.ts';
 
-const POLL_INTERVAL_MS = 30_000;
+export const POLL_INTERVAL_MS = 30_000;
 /** Time in ms after which every gateway has seen a new key. */
-const PROPAGATION_MS = 2 * POLL_INTERVAL_MS;
+export const PROPAGATION_MS: number = 2 * POLL_INTERVAL_MS;
 /** Interval between polls while the store is unavailable, in ms. */
 const RETRY_DELAY_MS = 1_000;
 const STORE_TIMEOUT_MS = 1_000;
@@ -29,8 +30,8 @@ const PRIVATE_LINE_PREFIX = 'private ';
 export interface KeyRotatorOptions {
   /** File that caches the signing keys, so that a gateway started without the store has keys that services accept. */
   readonly file?: string | undefined;
-  /** Returns whether the shared key is in use. Services of earlier releases need it to authenticate gateways. */
-  readonly isShared: () => boolean;
+  /** Returns whether the shared key is in use, which services of earlier releases need; undefined without a configuration. */
+  readonly isShared: () => boolean | undefined;
 }
 
 /** Creates and rotates the keys with which gateways authenticate to services. All gateways use the same keys. */
@@ -39,7 +40,11 @@ export class KeyRotator {
   readonly #options: KeyRotatorOptions;
   readonly #stop = new AbortController();
   readonly #private: KeyRing;
-  readonly #shared: KeyRing;
+  #shared: KeyRing;
+  /** The shared keys from before `sharedKey: false`. They still open cookies, but never return to the store. */
+  #formerShared: KeyRing | undefined;
+  /** Ends the wait for the next poll. */
+  #wake = new AbortController();
   /**
    * Resolves once the gateway has keys that services can verify, or after `STARTUP_WAIT_MS` if the store does not respond.
    */
@@ -51,6 +56,10 @@ export class KeyRotator {
     this.#private = new KeyRing(client, PRIVATE_KEYS_STORE_KEY, PROPAGATION_MS);
     this.#shared = new KeyRing(client, SHARED_SECRETS_STORE_KEY, PROPAGATION_MS);
     this.started = new Promise((resolve) => void this.#run(resolve));
+    const { signal } = this.#stop;
+    void watchWithRetry(signal, async () => {
+      for await (const _ of client.watch({ key: PRIVATE_KEYS_STORE_KEY, signal })) this.#wake.abort();
+    });
   }
 
   /** Keys that sign callers' identities. */
@@ -69,11 +78,12 @@ export class KeyRotator {
   }
 
   find(id: string): SharedKey | undefined {
-    return this.#shared.find(id) ?? this.#private.find(id);
+    return this.#shared.find(id) ?? this.#private.find(id) ?? this.#formerShared?.find(id);
   }
 
   close(): void {
     this.#stop.abort();
+    this.#wake.abort();
   }
 
   async #run(onStarted: () => void): Promise<void> {
@@ -83,10 +93,8 @@ export class KeyRotator {
     const hasPersistedKeys = this.#restore(typeof persisted === 'string' ? persisted : '');
     const endMs = performance.now() + STARTUP_WAIT_MS;
     while (!signal.aborted) {
-      const isDone = await this.#poll({ signal, timeoutMs: STORE_TIMEOUT_MS }).then(
-        () => true,
-        () => false,
-      );
+      this.#wake = new AbortController();
+      const isDone = await this.#poll({ signal, timeoutMs: STORE_TIMEOUT_MS }).catch(() => false);
       if (isDone || hasPersistedKeys || performance.now() >= endMs) onStarted();
       const text = `${keysText(this.#shared.all)}\n${keysText(this.#private.all).replaceAll(/^/gm, PRIVATE_LINE_PREFIX)}`;
       if (isDone && file !== undefined && text !== persisted) {
@@ -94,7 +102,7 @@ export class KeyRotator {
         // A full disk must not stop the gateway.
         await writeCacheFile(file, text).catch(() => undefined);
       }
-      await sleep(isDone ? POLL_INTERVAL_MS : RETRY_DELAY_MS, { signal, ref: false });
+      await sleep(isDone ? POLL_INTERVAL_MS : RETRY_DELAY_MS, { signal: this.#wake.signal, ref: false });
     }
     onStarted();
   }
@@ -109,11 +117,25 @@ export class KeyRotator {
     );
   }
 
-  async #poll(call: CallOptions): Promise<void> {
+  /** Returns whether the keys are complete. */
+  async #poll(call: CallOptions): Promise<boolean> {
     await this.#refreshAndPublish(call);
-    if (this.#options.isShared()) await this.#shared.refresh(call);
-    else if ((await this.#client.kv.get(SHARED_SECRETS_STORE_KEY, call)) !== undefined)
-      await this.#client.kv.delete(SHARED_SECRETS_STORE_KEY, call);
+    const isShared = this.#options.isShared();
+    if (isShared === true) {
+      this.#formerShared = undefined;
+      await this.#shared.refresh(call);
+    } else if (isShared === false) await this.#deleteShared(call);
+    return isShared !== undefined;
+  }
+
+  async #deleteShared(call: CallOptions): Promise<void> {
+    const { kv } = this.#client;
+    if (this.#formerShared === undefined) {
+      this.#formerShared = this.#shared;
+      this.#shared = new KeyRing(this.#client, SHARED_SECRETS_STORE_KEY, PROPAGATION_MS);
+    }
+    if ((await kv.get(SHARED_SECRETS_STORE_KEY, call)) !== undefined)
+      await kv.delete(SHARED_SECRETS_STORE_KEY, call);
   }
 
   /** Refreshes the private keys, and publishes their public keys for the services if the store has different ones. */

@@ -95,10 +95,11 @@ export class GatewayCertificates {
     return this.hosts.default !== undefined;
   }
 
-  /** Whether HTTPS works for a host. A host that is still waiting for its certificate is served over plain HTTP. */
-  isReadyFor(host: string): boolean {
-    const isOrdered = this.#settings.table.https?.acme?.hosts.includes(host) === true;
-    return this.hasAny && (!isOrdered || this.hosts.names(host));
+  /** Whether a host has HTTPS, or lacks only its files. One that awaits its ACME certificate is served over plain HTTP. */
+  expectsHttps(host: string): boolean {
+    if (this.#settings.table.https?.acme?.hosts.includes(host) === true)
+      return this.hasAny && this.hosts.names(host);
+    return this.hasAny || this.#missingCertificateProblem !== undefined;
   }
 
   /** Metrics with the certificates' validity periods, for alerting. */
@@ -134,9 +135,9 @@ export class GatewayCertificates {
 
   /** Problem text for the case that certificate files are configured but none is usable; otherwise undefined. */
   get #missingCertificateProblem(): string | undefined {
-    const { certificates = [] } = this.#settings.table.https ?? {};
+    const { certificates = [], redirects } = this.#settings.table.https ?? {};
     if (certificates.length === 0 || this.hasAny) return undefined;
-    return 'No configured certificate is usable: callers get plain HTTP, and HTTPS starts once the files are valid';
+    return `No configured certificate is usable: callers get ${redirects ? '503' : 'plain HTTP'}, and HTTPS starts once the files are valid`;
   }
 
   get problems(): readonly string[] {

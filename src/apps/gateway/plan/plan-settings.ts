@@ -29,8 +29,10 @@ export interface SettingsPlan {
   readonly shadowed: readonly { readonly route: string; readonly by: string }[];
   /** Routes that cause a redirect loop. */
   readonly endless: readonly string[];
-  /** Routes without authentication. The shop's routes are omitted, because they authenticate callers themselves. */
+  /** Routes without authentication at the gateway. */
   readonly open: readonly string[];
+  /** The shop's built-in routes, which are among the open ones. */
+  readonly builtIn: readonly string[];
   /** Routes past their `sunset` date, which respond with 410. */
   readonly ended: readonly string[];
   /** Origins in `cors` with a misplaced `*`. They never match, because a wildcard is valid only at the start of a host. */
@@ -64,13 +66,9 @@ export function planSettings(
 ): SettingsPlan {
   const table = compileSettings(draft, { revision: 0 });
   const own = table.routes.slice(0, (draft.routes ?? []).length);
+  const builtIn = table.routes.slice(own.length);
   // The shop's routes exist by default, so its services are only missed if there is a sign of a shop.
-  const hasShop =
-    draft.shop === true ||
-    table.routes
-      .slice(own.length)
-      .flatMap(servicesOf)
-      .some((name) => passing.includes(name));
+  const hasShop = draft.shop === true || builtIn.flatMap(servicesOf).some((name) => passing.includes(name));
   const services = new Set((hasShop ? table.routes : own).flatMap(servicesOf));
   return {
     changes: changesOf(live, draft),
@@ -79,7 +77,8 @@ export function planSettings(
     endless: own
       .filter((route, place) => isRedirectLoop(table, route, requestOf(draft.routes?.[place] ?? {})))
       .map(({ name }) => name),
-    open: own
+    builtIn: builtIn.map(({ name }) => name),
+    open: table.routes
       .filter(({ redirect, guards }) => redirect === undefined && guards.auth.length === 0)
       .filter(({ filters }) => filters?.addresses?.allow === undefined && filters?.forwardAuth === undefined)
       .map(({ name }) => name),

@@ -31,6 +31,15 @@ export class TrustedProxies {
     }
     return nearest;
   }
+
+  /** Whether the client's entry in a chain that ends with the peer is no address, so that `clientOf` returns a proxy. */
+  hidesClient(chain: string): boolean {
+    const client = chain
+      .split(',')
+      .map((entry) => addressIn(entry.trim()))
+      .findLast((each) => !this.has(each));
+    return client !== undefined && isIP(client) === 0;
+  }
 }
 
 /** Unwraps an IPv4-mapped IPv6 address. */

@@ -81,7 +81,7 @@ function findBypassed(
 }
 
 /** Returns a text that is equal for routes which admit the same clients, and empty for a public route. */
-function accessRulesOf({ name, guards: { auth, roles, scopes }, filters }: GatewayRoute): string {
+export function accessRulesOf({ name, guards: { auth, roles, scopes }, filters }: GatewayRoute): string {
   const { forwardAuth, addresses } = filters ?? {};
   if (auth.length === 0 && forwardAuth === undefined && addresses === undefined) return '';
   // Address rules are not compared, so a route that has some differs from every other.
@@ -89,7 +89,7 @@ function accessRulesOf({ name, guards: { auth, roles, scopes }, filters }: Gatew
 }
 
 /** Returns what all spellings of a normalized path have in common. The root becomes the empty string. */
-function loosePath(path: string): string {
+export function loosePath(path: string): string {
   if (!HAS_OTHER_SPELLING.test(path)) return path;
   return path
     .replaceAll(/(?:;|%3B)[^/]*/g, '')

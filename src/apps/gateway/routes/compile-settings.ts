@@ -8,11 +8,12 @@ import {
   isCredential,
   isListed,
 } from '../filters/header-rules.ts';
-import type { GatewayRoute, GatewayService, HttpsRules, RouteTable } from '../gateway-route.ts';
+import type { GatewayService, HttpsRules, RouteTable } from '../gateway-route.ts';
 import type { GatewaySettings, HttpsSettings, RouteSettings, ServiceSettings } from '../gateway-settings.ts';
 import { settingsWarnings } from '../settings/checking/settings-warnings.ts';
 import { compileBypassCheck } from './bypass-check.ts';
 import { compileRoute, nameOf } from './compile-route.ts';
+import { compileGuardPrecedence } from './guard-precedence.ts';
 import type { IndexedRoute } from './path-tree.ts';
 import { RouteIndex } from './route-index.ts';
 import { routeMatch } from './route-match.ts';
@@ -78,9 +79,11 @@ export function* compileSteps(
   for (const [name, headers] of authHeadersByService(routes.values(), serviceOf))
     services.set(name, { ...serviceOf(name), authHeaders: [...headers].toSorted() });
   const findBypassed = yield* compileBypassCheck(routes.values());
+  const configured = [...routes.values()];
+  const builtIn = configured.splice(settings.routes?.length ?? 0);
   const table: RouteTable = {
     revision,
-    find: (request): GatewayRoute | undefined => index.find(request),
+    find: yield* compileGuardPrecedence(index, configured, settings.shop === true ? [] : builtIn),
     ...(findBypassed !== undefined && { findBypassed }),
     routes: Array.from(routes.values(), ({ route }) => route),
     findWarnings: () => settingsWarnings(settings, table),

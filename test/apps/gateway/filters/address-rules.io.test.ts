@@ -31,6 +31,9 @@ test('behind a trusted proxy, the forwarded client address decides whether a req
     });
     const ask = async (path: string, from: string): Promise<number> =>
       (await fetch(`${url}${path}`, { headers: { 'x-forwarded-for': from } })).status;
+    for (const unreadable of ['unknown', '8.8.4.4, unix:', 'unknown, 127.0.0.1', ''])
+      expect(await ask('/outer', unreadable)).toBe(trustedProxies.length > 0 ? 403 : 200);
+    expect([await ask('/outer', 'unknown, 127.0.0.9'), (await fetch(`${url}/outer`)).status]).toEqual([200, 200]);
     return [await ask('/inner', '8.8.8.8'), await ask('/inner', '8.8.4.4'), await ask('/outer', '9.9.9.9')];
   };
   expect(await statuses(['127.0.0.1'])).toEqual([200, 403, 403]);
@@ -47,5 +50,5 @@ test('address rules are validated, and a route with an allowlist does not count 
     { to: 'a', allow: '10.0.0.1' },
     { path: '/b', to: 'b', deny: '10.0.0.1' },
   ];
-  expect(planSettings({}, { routes }, []).open).toEqual(['/b']);
+  expect(planSettings({}, { routes, shop: false }, []).open).toEqual(['/b']);
 });

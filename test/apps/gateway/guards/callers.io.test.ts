@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { SignJWT, UnsecuredJWT } from 'jose';
 import { expect, test, afterAll, vi } from 'vitest';
+import { IssuerKeys } from '../../../../src/apps/gateway/guards/issuer-keys.ts';
+import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
 import { issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
 import { CA } from '../../../lib/tls/certificate-files.ts';
 import { StoppedClock } from '../../../support/stopped-clock.ts';
@@ -270,4 +272,20 @@ test('a caller also needs the roles and scopes of the route', async () => {
   ]);
   gate.route = { ...gate.route, guards: { ...gate.route.guards, auth: [] } };
   expect((await gate.ask()).status).toBe(401);
+});
+
+test('a withdrawn key admits nobody after an idle day, and a known one survives an outage of its issuer', async () => {
+  const issuer = await TestIssuer.start();
+  await issuer.addKey('withdrawn');
+  using clock = StoppedClock.ofServers();
+  const keys = new IssuerKeys(issuer.settings, () => undefined, DAY_MS);
+  const has = (kid: string) =>
+    keys.find({ alg: 'ES256', kid }, { payload: '', signature: '' }).then(Boolean, () => false);
+  expect(await has('withdrawn')).toBe(true);
+  await issuer.startAgain();
+  clock.advance(DAY_MS);
+  expect(await Promise.all(['withdrawn', 'withdrawn'].map(has))).toEqual([false, false]);
+  issuer.isUnavailable = true;
+  clock.advance(DAY_MS);
+  expect(await has('first')).toBe(true);
 });

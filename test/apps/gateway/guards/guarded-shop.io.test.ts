@@ -194,3 +194,15 @@ test('the gateway shows one API page, unless a route uses the same path', async 
     'Gateway API reference',
   ]);
 });
+
+test("the built-in routes override a guarded route only while all instances are Kvorum's shop", async () => {
+  const { client } = await setUp(1);
+  const url = await startShop(client, {
+    routes: [{ path: '/v1/*', to: 'products', use: 'known' }],
+    policies: { known: { auth: 'key' } },
+  });
+  const status = async () => (await fetch(`${url}/v1/products`)).status;
+  await expect.poll(status).toBe(200);
+  await startService({ service: 'products', store: client }, (_, response) => response.end());
+  await expect.poll(status).toBe(401);
+});

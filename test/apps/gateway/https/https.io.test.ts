@@ -131,6 +131,18 @@ test('a gateway whose only certificate is missing reports that its callers get p
   expect(await report()).not.toContain('certificate');
 });
 
+test('a gateway without its certificate files responds with 503 where it would redirect', async () => {
+  const folder = temporaryDirectory();
+  const certificates = [{ cert: `${folder}/late.pem`, key: `${folder}/late-key.pem` }];
+  const { url } = await startWithSettings({ ...(await routesToEcho()), https: { certificates } }, {});
+  const status = async (path: string) => (await fetch(url + path, { redirect: 'manual' })).status;
+  expect(await Promise.all(['/', '/readyz', '/.well-known/acme-challenge/a'].map(status))).toEqual([
+    503, 200, 200,
+  ]);
+  writeCertificate(folder, 'late', { hosts: [HOST] });
+  await expect.poll(() => status('/')).toBe(308);
+});
+
 test('a certificate stays in use while its configured replacement is missing', async () => {
   const folder = temporaryDirectory();
   const document = await routesToEcho();

@@ -108,3 +108,20 @@ test('a gateway is not ready until it knows its configuration, which may be that
   rmSync(keep);
   expect(await isUnknown()).toBe(false);
 });
+
+test('a gateway that rejects the only configuration uses its cached one, but never the default routes', async () => {
+  const running = await followSettings(client, { keep, startMs: TIMEOUT_MS });
+  await until(WAIT, () => readCachedSettings(keep));
+  await client.gateway.apply({ rotues: [] }, { base: 0 });
+  await until(WAIT, async () => (await readCachedSettings(keep)) === undefined);
+  const started = await followSettings(client, { startMs: TIMEOUT_MS });
+  writeFileSync(`${keep}.other`, JSON.stringify({ revision: 7, document: '{}' }));
+  const cached = await followSettings(client, { keep: `${keep}.other`, startMs: TIMEOUT_MS });
+  const all = [running, started, cached];
+  expect(all.map(({ isUnknown }) => isUnknown)).toEqual([true, true, false]);
+  for (const { problem } of all) expect(problem).toContain('rotues');
+  await client.gateway.apply({}, { base: 1 });
+  await until(WAIT, () => all.every(({ table, isUnknown }) => table.revision === 2 && !isUnknown));
+  for (const file of [keep, `${keep}.other`]) await until(WAIT, async () => (await readCachedSettings(file))?.revision === 2);
+  for (const each of all) each.close();
+});

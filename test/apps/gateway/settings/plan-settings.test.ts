@@ -4,6 +4,7 @@ import { explainAddress } from '../../../../src/apps/gateway/plan/explain-addres
 import { matchingRoutes } from '../../../../src/apps/gateway/plan/explain-request.ts';
 import { planSettings } from '../../../../src/apps/gateway/plan/plan-settings.ts';
 import { sampleRequest } from '../../../../src/apps/gateway/plan/sample-request.ts';
+import { SHOP_ROUTES } from '../../../../src/apps/gateway/routes/shop-route-settings.ts';
 
 const LIVE: GatewaySettings = {
   routes: [
@@ -36,6 +37,7 @@ test('a plan lists the changes, and warns about suspicious configuration', () =>
       { request: 'GET /b/1%2F2', reaches: 'b' },
     ],
   };
+  const builtIn = SHOP_ROUTES.map(({ path }) => path);
   expect(planSettings(LIVE, draft, ['a', 'b', 'users', 'orders'])).toEqual({
     changes: [
       { change: 'changed', route: '/b/*', detail: 'rateLimit: 20/s per user → 100/m per user' },
@@ -48,7 +50,8 @@ test('a plan lists the changes, and warns about suspicious configuration', () =>
     fields: [{ change: 'added', field: 'services.f.urls', detail: 'http://127.0.0.1:1' }],
     shadowed: [{ route: '/e/*', by: 'GET /e/*' }],
     endless: [],
-    open: ['/a/*', 'GET /e/*', '/e/*'],
+    open: ['/a/*', 'GET /e/*', '/e/*', ...builtIn],
+    builtIn,
     ended: ['/e/*'],
     starredOrigins: ['https://shop-*.example.com'],
     variables: [],
@@ -148,6 +151,7 @@ test('a plan warns of what cannot do what it says, with the right spelling', () 
     expect.stringMatching(/^always empty: ..header.Remote-User.. in c of the route \/a/),
     expect.stringContaining('not a wildcard: x-*-id'),
     expect.stringContaining('not a wildcard: x-*;'),
+    'forwardAuth trusts any application that registers as auth; set services.auth.urls',
   ]);
 });
 

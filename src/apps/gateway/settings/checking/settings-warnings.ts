@@ -47,8 +47,15 @@ export function settingsWarnings(settings: GatewaySettings, table: RouteTable): 
     ...literalVariables(settings).map(({ variable, advice }) => `sent literally: ${variable}; ${advice}`),
     ...emptyVariables(table),
     ...sectionsOf(settings).flatMap(literalWildcards),
+    ...table.routes.flatMap((route) => unpinnedForwardAuth(route, table)),
   ];
   return [...new Set(warnings)];
+}
+
+function unpinnedForwardAuth({ filters }: GatewayRoute, table: RouteTable): readonly string[] {
+  const name = filters?.forwardAuth?.service;
+  if (name === undefined || table.serviceOf(name).urls.length > 0) return [];
+  return [`forwardAuth trusts any application that registers as ${name}; set services.${name}.urls`];
 }
 
 /** Returns the variables that are unknown, or in a field that has none. */

@@ -1,0 +1,75 @@
+import type { Client } from '../../../client/client.ts';
+import type { CallOptions } from '../../../client/options.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
+import {
+  PRIVATE_KEYS_STORE_KEY,
+  PUBLIC_KEYS_STORE_KEY,
+  SHARED_SECRETS_STORE_KEY,
+} from '../../../lib/base/gateway-store-keys.ts';
+import { poll, sleep } from '../../../lib/process/retry.ts';
+import { publicKeyOf } from '../../../service/caller.ts';
+import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
+import { keysText, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
+import { newKey } from './key-ring.ts';
+import { POLL_INTERVAL_MS, PROPAGATION_MS } from './key-rotator.ts';
+
+/** Maximum wait for the gateways, in ms. Those before release 0.21 confirm nothing, but switch at their next poll. */
+const SWITCH_MS = POLL_INTERVAL_MS + 5_000;
+const LOOKUP_INTERVAL_MS = 200;
+/** Time in ms for requests with an old signature to reach their services. */
+const IN_FLIGHT_MS = 2_000;
+
+/**
+ * Adds new signing keys, waits until the gateways use them, and removes the old ones. After an interruption, the old
+ * ones are still valid.
+ *
+ * @param isShared - whether the configuration uses a shared key, which gateways would refill if it is missing
+ * @returns the gateways that have not confirmed the switch
+ */
+export async function replaceSigningKeys(
+  client: Client,
+  { isShared }: { readonly isShared: boolean },
+  call: CallOptions,
+): Promise<readonly ServiceInstance[]> {
+  const old = new Set<string>();
+  const update = (change: (keys: readonly SharedKey[]) => readonly SharedKey[]): Promise<void> =>
+    client.transact(async (tx) => {
+      const own = change(readKeys((await tx.get(PRIVATE_KEYS_STORE_KEY))?.text()));
+      tx.put(PRIVATE_KEYS_STORE_KEY, keysText(own));
+      tx.put(PUBLIC_KEYS_STORE_KEY, keysText(own.map(publicKeyOf)));
+      const shared = await tx.get(SHARED_SECRETS_STORE_KEY);
+      if (isShared || shared !== undefined)
+        tx.put(SHARED_SECRETS_STORE_KEY, keysText(change(readKeys(shared?.text()))));
+    }, call);
+  await update((keys) => {
+    for (const { id } of keys) old.add(id);
+    return [usableKey(), ...keys];
+  });
+  const unconfirmed = await waitForGateways(client, old, call);
+  await sleep(IN_FLIGHT_MS, { signal: call.signal });
+  await update((keys) => {
+    const later = keys.filter(({ id }) => !old.has(id));
+    return later.length > 0 ? later : [usableKey()];
+  });
+  return unconfirmed;
+}
+
+/** Returns a key that is backdated, so that gateways sign with it at once, even with a slow clock. */
+function usableKey(): SharedKey {
+  return { ...newKey(), madeMs: Date.now() - 10 * PROPAGATION_MS };
+}
+
+function waitForGateways(
+  client: Client,
+  old: ReadonlySet<string>,
+  call: CallOptions,
+): Promise<readonly ServiceInstance[]> {
+  const endMs = performance.now() + SWITCH_MS;
+  return poll({ delayMs: LOOKUP_INTERVAL_MS, signal: call.signal }, async () => {
+    const gateways = await client.registry.lookup(GATEWAY_NAME, { ...call, passingOnly: true });
+    const behind = gateways.filter(
+      ({ meta }) => meta['signingKeys']?.split(',').some((id) => old.has(id)) ?? true,
+    );
+    return behind.length === 0 || performance.now() >= endMs ? behind : undefined;
+  });
+}
