@@ -98,6 +98,8 @@ export const DAILY: readonly string[] = [
   'test/stress/nemesis/workloads/documents.io.test.ts',
   'test/stress/permissions/access/dashboard.io.test.ts',
   'test/stress/permissions/access/etcd-api.io.test.ts',
+  'test/stress/permissions/access/leaks.io.test.ts',
+  'test/stress/permissions/access/revocations.io.test.ts',
   'test/stress/permissions/entry-points/cli-entry-points.io.test.ts',
   'test/system/manual/tutorial.io.test.ts',
   'test/system/package/bundlers.test.ts',

@@ -23,6 +23,8 @@ const LOSSES: readonly (readonly [line: string, gone: string])[] = [
   ['user disable ann', '  ann, with the roles clerk\n  token '],
   ['user delete bob', '  bob, without a role\n'],
   ['auth disable', 'the protection of the whole cluster'],
+  ['auth rotate-secret', 'all logins'],
+  ['gateway rotate-keys', 'sticky sessions'],
 ];
 
 /** Seeds the cluster, and returns the id of a token. */

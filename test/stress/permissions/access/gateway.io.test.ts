@@ -1,16 +1,12 @@
 /** A caller whom a gateway or a service refused, or would have refused, before a disturbance sees nothing during it. */
 
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { PAGE_PATH } from '../../../../src/apps/gateway/built-in-page.ts';
-import { createGuard } from '../../../../src/apps/gateway/guards/create-guard.ts';
-import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { BUILT_IN_AUTH_METHODS } from '../../../../src/apps/gateway/settings/checking/name-errors.ts';
-import { followSettings } from '../../../../src/apps/gateway/settings/follow-settings.ts';
 import { holderFingerprint } from '../../../../src/lib/base/certificate-revocation.ts';
 import { SINCE } from '../../../../src/lib/base/version.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
@@ -27,6 +23,7 @@ import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { bearer, type Caller, createServerToken } from './callers.ts';
 import { DisturbedCluster } from './disturbed-cluster.ts';
+import { consumersOf, keyOf, startGuardedGateway } from './guarded-gateway.ts';
 import {
   cellsOf,
   expectRefused,
@@ -54,7 +51,6 @@ const CANARIES = ['first', 'second'];
 const FOREIGN_CA = foreignAuthority('Company');
 
 const application: RequestListener = (_, response) => response.end(MARKER);
-const keyOf = (name: string): string => name.padEnd(40, '-');
 
 /** Creates each kind of credential for each user. Returns them, and a function that ends those of the former users. */
 async function createCredentials({ admin, authority }: DisturbedCluster) {
@@ -105,12 +101,7 @@ async function setUp(protocol?: number) {
         shop: false,
         routes: METHODS.map((use) => ({ path: `/${use}`, to: 'app', use })),
         policies: Object.fromEntries(METHODS.map((auth) => [auth, { auth }])),
-        consumers: Object.fromEntries(
-          consumers.map((name) => [
-            name,
-            { key: `sha256:${createHash('sha256').update(keyOf(name)).digest('hex')}` },
-          ]),
-        ),
+        consumers: consumersOf(consumers),
         services: { app: { urls } },
         https: { clientCa },
       },
@@ -118,31 +109,13 @@ async function setUp(protocol?: number) {
     );
   await configure([...FORMER, 'valid'], 0);
   const [folder, notes] = [temporaryDirectory(), [] as string[]];
-  const start = async (startMs = 60_000) => {
-    const client = clientOf([cluster.nodes.address(1)], cluster.serverOptions(token));
-    const settings = await followSettings(client, {
-      keep: `${folder}/settings`,
-      keepInstances: `${folder}/instances`,
+  const start = (startMs = 60_000) =>
+    startGuardedGateway(clientOf([cluster.nodes.address(1)], cluster.serverOptions(token)), {
+      folder,
       startMs,
-    });
-    const guard = createGuard({ client, table: () => settings.table, keep: `${folder}/keys` });
-    const gateway = await serveGateway({
-      client,
-      settings,
-      guard,
-      host: '127.0.0.1',
-      port: 0,
-      signals: false,
-      limits: { noticeMs: 0 },
       certificate: { cert, key },
-      keepRevocations: `${folder}/revocations`,
       onCertificateFault: (note) => void notes.push(note),
     });
-    onTestFinished(async () => {
-      for (const each of [guard, settings, client, gateway]) await each.close();
-    });
-    return { port: Number(new URL(gateway.url).port), settings };
-  };
   return {
     ...credentials,
     cluster,
@@ -251,7 +224,8 @@ test.each(orderedStates(STATES))(
         await cluster.admin.auth.updateUser('server', { active: false });
         for (const log of [world.notes, warnings])
           await until('the log line', () => log.join().includes('may not check'));
-        await expectRefused(ownRoutes(callers.filter(({ certificate }) => certificate !== undefined)));
+        await until('the denial', () => gateway.settings.isDenied);
+        await expectRefused(ownRoutes(callers));
       } else await expectServed(ownRoutes(valid));
       await expectRefused([...ownRoutes(refused), ...cellsOf(samples(), refused, 2)]);
       await cluster.heal();

@@ -204,6 +204,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'gateway.watch': ({ gateway }) => gateway.watch(),
   'auth.mode': 'each user may know whether rights count',
   'auth.enforcedPermissions': 'each user may know their own permissions',
+  'auth.rotateSecret': ({ auth }) => auth.rotateSecret(),
   'auth.setMode': ({ auth }) => auth.setMode('off'),
   'auth.users': ({ auth }) => auth.users(),
   'auth.user': ({ auth }) => auth.user('root'),
