@@ -1,5 +1,5 @@
 import { Queue } from '../../lib/base/queue.ts';
-import { type Call, isForAnyNode, isRenewal } from './call.ts';
+import { type Call, isForAnyNode, isLive, isRenewal } from './call.ts';
 
 /** Sends or fails the first calls of a queue. Returns false if they must wait. */
 type Send = (queue: Queue<Call>, first: Call, nowMs: number) => boolean;
@@ -46,6 +46,10 @@ export class CallQueues {
       const calls = returned.filter((call) => this.of(call) === queue);
       if (calls.length > 0) queue.pushFront(calls);
     }
+  }
+
+  dropCompleted(): void {
+    for (const queue of this.all) queue.filter(isLive);
   }
 
   /** Gives the next queue its turn. Returns false if none can send. */

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { closedError } from '../../client/calls/call-outcome.ts';
 import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
 import { checkCallOptions, checkRequestOptions, READ_OPTIONS } from '../../client/calls/option-names.ts';
@@ -211,7 +212,7 @@ export class MemoryChannel implements ClusterChannel {
 
   #interrupt({ signal }: CallOptions): Promise<never> {
     const outcome = 'not-applied';
-    if (this.#isClosed) return rejectLater(new StoreError('CLOSED', 'the client is closed', { outcome }));
+    if (this.#isClosed) return rejectLater(closedError());
     return rejectLater(new StoreError('ABORTED', 'the call was aborted', { outcome, cause: signal?.reason }));
   }
 
