@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { MultiMap } from '../../lib/base/multi-map.ts';
 
 /** Marks a renewal that must not overtake queued calls. Symbols are not encoded, so no node sees it. */
 export const IN_ORDER: unique symbol = Symbol('in order');
@@ -8,10 +9,10 @@ export const IN_ORDER: unique symbol = Symbol('in order');
  * have the same effect as it has. Without that exception, periodic renewals could follow each other for ever.
  */
 export class RenewalOrder<Subject> {
-  readonly #pending = new Map<Subject, Set<{ readonly effect: unknown }>>();
+  readonly #pending = new MultiMap<Subject, { readonly effect: unknown }>();
 
   mustFollow(subject: Subject, effect: unknown): boolean {
-    for (const earlier of this.#pending.get(subject) ?? [])
+    for (const earlier of this.#pending.get(subject))
       if (!isDeepStrictEqual(earlier.effect, effect)) return true;
     return false;
   }
@@ -19,13 +20,11 @@ export class RenewalOrder<Subject> {
   /** Records a command until it completes. */
   async track<T>(subject: Subject, effect: unknown, command: Promise<T>): Promise<T> {
     const entry = { effect };
-    const entries = this.#pending.get(subject) ?? new Set();
-    this.#pending.set(subject, entries.add(entry));
+    this.#pending.add(subject, entry);
     try {
       return await command;
     } finally {
-      entries.delete(entry);
-      if (entries.size === 0) this.#pending.delete(subject);
+      this.#pending.delete(subject, entry);
     }
   }
 }

@@ -1,5 +1,6 @@
 import { KEEP_ALIVES_MAX } from '../../core/machine/store/keys/lease-requests.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
+import { MultiMap } from '../../lib/base/multi-map.ts';
 import { clearTimeout, performance, setTimeout } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import type { CallOptions } from '../options.ts';
@@ -20,6 +21,7 @@ type Renew = (leases: readonly Lease[], options: CallOptions) => Promise<readonl
 /** Keeps a client's leases alive. One command renews all due leases, and only one round is in flight at a time. */
 export class LeaseRenewer {
   readonly #leases = new Set<Lease>();
+  readonly #byId = new MultiMap<bigint, Lease>();
   readonly #renew: Renew;
   readonly #backoff = new Backoff(BACKOFF_MIN_MS, BACKOFF_MAX_MS);
   #timer: NodeJS.Timeout | undefined;
@@ -36,17 +38,19 @@ export class LeaseRenewer {
     const { signal } = lease;
     if (signal.aborted) return;
     this.#leases.add(lease);
+    this.#byId.add(lease.id, lease);
     signal.addEventListener('abort', () => this.#remove(lease), { once: true });
     if (!this.#isRenewing) this.#wakeAt(dueMs(lease, RENEWAL_SHARE));
   }
 
   /** Marks all leases, or only the lease with this id, as lost: aborts their signals and stops renewing them. */
   end(reason: string, id?: bigint): void {
-    for (const lease of this.#leases) if (id === undefined || lease.id === id) lease.end(reason);
+    for (const lease of id === undefined ? this.#leases : this.#byId.get(id)) lease.end(reason);
   }
 
   #remove(lease: Lease): void {
     this.#leases.delete(lease);
+    this.#byId.delete(lease.id, lease);
     if (this.#leases.size > 0) return;
     clearTimeout(this.#timer);
     this.#nextMs = Infinity;

@@ -7,7 +7,7 @@ import {
   LIST_MAX,
 } from '../../core/machine/store/keys/lease-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { setImmediate } from '../../lib/process/node-globals.ts';
+import { performance, setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
 import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
 import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
@@ -19,7 +19,7 @@ import { allItems } from '../paged-items.ts';
 import { fromLeaseId, type LeaseId, toLeaseId } from './lease-id.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import { Lease, type LeaseTime } from './lease.ts';
-import { obtainLease } from './obtain-lease.ts';
+import { type ObtainedLease, obtainLease } from './obtain-lease.ts';
 
 export interface GrantOptions extends CallOptions {
   /** Lease TTL in ms: the lease expires this long after its last renewal. From 1 ms to 285 years. */
@@ -85,11 +85,8 @@ export class LeasesClient {
     const left = timeLeft(options, this.#channel.timeoutMs);
     const wanted = id === undefined ? {} : { id: toLeaseId(id) };
     const obtained = await obtainLease(ttlMs, {
-      grant: async () => {
-        const result = await this.#sendTracked(wanted.id, { kind: 'grant', ttlMs, ...wanted }, left());
-        if (result.kind === 'refused') throw refusal(result.reason, id);
-        return fromLeaseId(expectKind(result, 'granted').id);
-      },
+      grant: () =>
+        this.#order.track(wanted.id, 'grant', this.#grant({ kind: 'grant', ttlMs, ...wanted }, id, left())),
       renew: async (own) => (await this.#keepAlive([own], left()))[0] !== 0,
     });
     const lease = new Lease(obtained.id, ttlMs, obtained.sentMs, {
@@ -142,6 +139,19 @@ export class LeasesClient {
       return expectKind((await this.#machine.query(query, call())).result, 'list');
     });
     return found.map(({ id, ...rest }) => ({ id: fromLeaseId(id), ...rest }));
+  }
+
+  async #grant(command: LeaseCommand, id: LeaseId | undefined, options: CallOptions): Promise<ObtainedLease> {
+    const startMs = performance.now();
+    const reply = await this.#channel.command(
+      LEASE_REQUESTS.name,
+      () => command,
+      options,
+      (whole) => whole,
+    );
+    const result = reply.result as LeaseResult;
+    if (result.kind === 'refused') throw refusal(result.reason, id);
+    return { id: fromLeaseId(expectKind(result, 'granted').id), sentMs: reply.firstSentMs ?? startMs };
   }
 
   #releaseProcess(id: LeaseId): void {

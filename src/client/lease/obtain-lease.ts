@@ -6,14 +6,14 @@ import { CLOCK_DRIFT_SHARE } from './lease.ts';
 
 /** The requests of one call of `grant`, which share its deadline. */
 interface GrantRequests {
-  grant(): Promise<LeaseId>;
+  grant(): Promise<ObtainedLease>;
   /** Resolves to whether the lease still exists. */
   renew(id: LeaseId): Promise<boolean>;
 }
 
-interface ObtainedLease {
+export interface ObtainedLease {
   readonly id: LeaseId;
-  /** When the last acknowledged request was made. The TTL counts from here, since its first attempt may have applied. */
+  /** Start of the TTL: no later than the first attempt of the last acknowledged request, since that may have applied. */
   readonly sentMs: number;
 }
 
@@ -22,11 +22,7 @@ const RENEWALS_MAX = 3;
 
 /** Grants a lease. If its renewal is already due on arrival, as after an outage, renews it, or replaces it if it has expired. */
 export async function obtainLease(ttlMs: number, requests: GrantRequests): Promise<ObtainedLease> {
-  const grant = async (): Promise<ObtainedLease> => ({
-    sentMs: performance.now(),
-    id: await requests.grant(),
-  });
-  let lease = await grant();
+  let lease = await requests.grant();
   const elapsedShare = (): number => (performance.now() - lease.sentMs) / ttlMs;
   for (let renewals = 0; renewals < RENEWALS_MAX && elapsedShare() > RENEWAL_SHARE; renewals++) {
     const renewed = { id: lease.id, sentMs: performance.now() };
@@ -39,7 +35,7 @@ export async function obtainLease(ttlMs: number, requests: GrantRequests): Promi
       const message = `the lease was granted, but not renewed in time: ${error.message}`;
       throw new StoreError(error.code, message, { outcome: 'unknown', cause: error });
     }
-    lease = exists ? renewed : await grant();
+    lease = exists ? renewed : await requests.grant();
   }
   return lease;
 }

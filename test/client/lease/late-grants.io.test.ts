@@ -77,3 +77,18 @@ test('tryLock takes a new lease if the first one ends while its session opens', 
   });
   expect((await client.locks.mutex('m').tryLock({ ttlMs: 100 }))?.signal.aborted).toBe(false);
 });
+
+test('a TTL counts from the first attempt of the grant, not from its wait in the queue or its retry', async () => {
+  using clock = StoppedClock.ofClients();
+  const { cluster, client } = await setUp(1, { inFlightMax: 1 });
+  const startMs = clock.nowMs;
+  onFirst(cluster, {
+    put: () => clock.advance(500),
+    grant: () => {
+      clock.advance(100);
+      return 'cut-after';
+    },
+  });
+  const [, lease] = await Promise.all([client.kv.put('key', ''), client.leases.grant({ ttlMs: 60_000 })]);
+  expect(lease.renewedMs - startMs).toBe(500);
+});

@@ -63,3 +63,16 @@ test('a lost lease stays lost, even if an in-flight renewal succeeds', async () 
   expect(renewals).toBe(1);
   next.end('the test is over');
 });
+
+test('a revocation ends every lease with its id, and visits no other', () => {
+  using clock = StoppedClock.ofClients();
+  const renewer = new LeaseRenewer(() => Promise.resolve([]));
+  const leases = [1n, 2n, 2n].map((id) => new Lease(id, TTL_MS, clock.nowMs, HOST));
+  for (const lease of leases) renewer.add(lease);
+  let visits = 0;
+  Object.defineProperty(leases[0], 'id', { get: () => BigInt(++visits > 0) });
+  renewer.end('it was revoked', 2n);
+  expect(visits).toBe(0);
+  expect(leases.map(({ signal }) => signal.aborted)).toEqual([false, true, true]);
+  renewer.end('the test is over');
+});
