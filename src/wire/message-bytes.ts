@@ -49,8 +49,9 @@ export function encodeRows(
   codec: MsgpackCodec,
   rows: readonly FrameFields[],
   allocate: BufferAllocator = allocateBuffer,
+  check?: (decodedRows: unknown) => void,
 ): Uint8Array<ArrayBuffer> {
-  const message = codec.encodeAfterHeader(MESSAGE_HEADER_BYTES, rows, allocate);
+  const message = codec.encodeAfterHeader(MESSAGE_HEADER_BYTES, rows, allocate, check);
   return seal(message, crc32(message.subarray(MESSAGE_HEADER_BYTES)));
 }
 

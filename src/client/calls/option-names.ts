@@ -4,6 +4,7 @@
  * channel's: with `pickOptions`, or by destructuring.
  */
 
+import { inspect } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
 import { nearestWord } from '../../lib/config/nearest-word.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
@@ -39,6 +40,14 @@ export interface OptionSpec<Options> {
  */
 export function checkOptionNames<Options extends object>(options: Options, spec: OptionSpec<Options>): void {
   for (const name in options) if (isUnknown(options, name, spec.known)) warn(name, spec.call, spec.known);
+}
+
+/** Warns once about a value that is accepted, although it is none of an option's choices. */
+export function checkChoice(name: string, value: unknown, choices: readonly unknown[]): void {
+  if (value === undefined || value === null || choices.includes(value)) return;
+  warnOnce(`the option ${name} has no value ${inspect(value)}: use one of ${choices.join(', ')}`, {
+    code: 'KVORUM_UNKNOWN_OPTION',
+  });
 }
 
 /** Like `checkOptionNames`, for the options that reach a channel. The warning names the request. */

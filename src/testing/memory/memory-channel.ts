@@ -2,7 +2,12 @@ import { setImmediate } from 'node:timers/promises';
 import { closedError } from '../../client/calls/call-outcome.ts';
 import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
-import { checkCallOptions, checkRequestOptions, READ_OPTIONS } from '../../client/calls/option-names.ts';
+import {
+  checkCallOptions,
+  checkChoice,
+  checkRequestOptions,
+  READ_OPTIONS,
+} from '../../client/calls/option-names.ts';
 import { ProcessKeepAlive, NO_KEEP_ALIVE } from '../../client/calls/process-keep-alive.ts';
 import { isFenced, sendFenced } from '../../client/calls/send-fenced.ts';
 import { traceStoreCall } from '../../client/calls/trace-store-call.ts';
@@ -27,6 +32,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import { rejectLater } from '../../lib/process/retry.ts';
 import type { MembersFrame } from '../../wire/admin-frames.ts';
+import { CONSISTENCIES } from '../../wire/client-codec.ts';
 import type { RequestId } from '../../wire/client-frames.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
 import type { MemoryTime } from './memory-clock.ts';
@@ -60,6 +66,7 @@ export class MemoryChannel implements ClusterChannel {
     machineTimeMs: number = REPLICA_LIMITS.machineTimeMs,
     { checksDeterminism = false }: { readonly checksDeterminism?: boolean | undefined } = {},
   ) {
+    checkChoice('time', time, ['real', 'virtual']);
     let requests = 0;
     this.#time = time;
     this.cluster = new MemoryCluster({
@@ -109,6 +116,7 @@ export class MemoryChannel implements ClusterChannel {
   ): Promise<T> {
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     checkRequestOptions(options, READ_OPTIONS, machine, make);
+    checkChoice('consistency', options.consistency, CONSISTENCIES);
     const { consistency, maxStaleMs } = resolveReadOptions(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
       const body = wellFormed(this.cluster.root.parseQuery(machine, copyViaCodec(tracedMake())));
@@ -131,6 +139,7 @@ export class MemoryChannel implements ClusterChannel {
 
   async adminQuery<T>(_: AdminRequest, options: ReadOptions, shape: (reply: Reply) => T): Promise<T> {
     if (this.#isInterrupted(options)) return this.#interrupt(options);
+    checkChoice('consistency', options.consistency, CONSISTENCIES);
     const member = { id: 1, address: MEMORY_ADDRESS, incarnation: 'memory', role: 'voter' } as const;
     const result: MembersFrame = {
       kind: 'members',

@@ -1,0 +1,136 @@
+/** A child process on the virtual platform. It calls each method of the client with one wrong argument or option at a time. */
+
+import assert from 'node:assert/strict';
+import { inspect } from 'node:util';
+import fc from 'fast-check';
+import { READ_OPTIONS, WATCH_OPTIONS, WRITE_OPTIONS } from '../../../src/client/calls/option-names.ts';
+import { type Client, connect } from '../../../src/client/client.ts';
+import { isObject } from '../../../src/lib/base/is-object.ts';
+import { CLIENT_ENTRY_POINTS, PARTS } from '../../stress/permissions/entry-points/client-entry-points.ts';
+import { VirtualCluster } from '../../support/virtual/virtual-cluster.ts';
+import { completesWithin } from '../../support/virtual/virtual-process.ts';
+import { World } from '../../support/virtual/world.ts';
+
+type Methods = Record<string, (...parameters: unknown[]) => unknown>;
+
+/** An argument, or one of its fields. */
+interface Slot {
+  readonly position: number;
+  readonly field?: string;
+}
+
+/** Methods pass these on without reading them. */
+const CHANNEL_OPTIONS = Object.keys({ ...READ_OPTIONS, ...WRITE_OPTIONS, ...WATCH_OPTIONS });
+/** A call may wait for ever, as for a lock. */
+const WAIT_MS = 20;
+
+const circular: unknown[] = [];
+circular.push(circular);
+const wrongValues: fc.Arbitrary<unknown> = fc.oneof(
+  fc.constantFrom(NaN, -1, 1.5, Infinity, 2 ** 53, '17', 'x'.repeat(400), null, true),
+  fc.constantFrom<unknown>(
+    1n,
+    Symbol('wrong'),
+    () => 1,
+    circular,
+    Object.create(null),
+    JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`),
+  ),
+  fc.anything({ maxDepth: 1, withDate: true, withMap: true, withSet: true, withTypedArray: true }),
+);
+
+const { seed, values } = JSON.parse(process.argv[2]!) as { readonly seed: number; readonly values: number };
+const report = { calls: 0, failures: [] as string[] };
+for (const entry of Object.keys(CLIENT_ENTRY_POINTS).filter((name) => name !== 'close')) {
+  await checkMethod(entry, entry);
+  // The name in `queue(name)` is only sent by a later call.
+  if (entry.includes('()')) await checkMethod(entry, entry.slice(0, entry.indexOf('()')));
+}
+console.info(JSON.stringify(report));
+
+/** Calls an entry point with wrong values for one of the methods that it uses. */
+async function checkMethod(entry: string, method: string): Promise<void> {
+  const world = new World({ seed, latencyMs: 0.2 });
+  const cluster = new VirtualCluster(world, 1);
+  let label = entry;
+  const main = async (): Promise<void> => {
+    const events: string[] = [];
+    const client = connect(cluster.endpoints, {
+      onConnection: ({ kind }) => events.push(kind),
+      resolve: () => Promise.resolve([]),
+    });
+    await client.kv.put('other', '');
+    for (const slot of await findSlots(client, entry, method)) {
+      for (const value of fc.sample(wrongValues, { seed: seed + report.calls, numRuns: values })) {
+        label = `${entry} with ${inspect(value)} at ${inspect(slot)} of ${method}`;
+        report.calls++;
+        await call(client, entry, method, (parameters) => {
+          const { position, field } = slot;
+          parameters[position] =
+            field === undefined ? value : { ...(parameters[position] as object), [field]: value };
+        });
+        await client.kv.get('other');
+        assert(!events.includes('disconnected'), 'the connection was lost');
+      }
+    }
+    await client.kv.put('other', '');
+  };
+  await world.run(main).catch((error: unknown) => report.failures.push(`${label}: ${inspect(error)}`));
+}
+
+/** Returns a method's arguments, including one more for its options, and the fields that it reads from them. */
+async function findSlots(client: Client, entry: string, method: string): Promise<readonly Slot[]> {
+  const fields: Set<string>[] = [];
+  await call(client, entry, method, (parameters) => {
+    if (method === entry) parameters.push({});
+    for (const [position, parameter] of parameters.entries()) {
+      const isPlain = method === entry && isObject(parameter) && parameter.constructor === Object;
+      const read = new Set(isPlain ? CHANNEL_OPTIONS : []);
+      fields.push(read);
+      if (!isPlain) continue;
+      parameters[position] = new Proxy(parameter, {
+        get: (target, name) => {
+          if (typeof name === 'string') read.add(name);
+          return Reflect.get(target, name);
+        },
+      });
+    }
+  });
+  return fields.flatMap((read, position) => [
+    { position },
+    ...Array.from(read, (field) => ({ position, field })),
+  ]);
+}
+
+/** Calls an entry point, whatever its result. `change` edits the arguments with which it calls `method`. */
+async function call(
+  client: Client,
+  entry: string,
+  method: string,
+  change: (parameters: unknown[]) => void,
+): Promise<void> {
+  const { part, name } = resolveMethod(client, method);
+  const prototype = Object.getPrototypeOf(part) as Methods;
+  const original = prototype[name]!;
+  prototype[name] = function (this: unknown, ...parameters) {
+    prototype[name] = original;
+    change(parameters);
+    return original.apply(this, parameters);
+  };
+  const run = async (): Promise<void> => {
+    const example = CLIENT_ENTRY_POINTS[entry];
+    const result = await (typeof example === 'function' ? example(client) : part[name]!());
+    if (isObject(result) && Symbol.asyncIterator in result)
+      await (result as unknown as AsyncIterable<unknown>)[Symbol.asyncIterator]().next();
+  };
+  await completesWithin(
+    WAIT_MS,
+    run().catch(() => undefined),
+  );
+}
+
+function resolveMethod(client: Client, method: string): { readonly part: Methods; readonly name: string } {
+  const path = method.split('.');
+  const name = path.pop()!;
+  return { part: PARTS[path.join('.')]!(client) as Methods, name };
+}
