@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { binaryText } from '../bytes.ts';
 import { type AdminRequest, type Call, LazyBody, type QueryPayload } from './call.ts';
 
@@ -22,10 +23,10 @@ export function nameOfCall({ kind, machine, body }: Pick<Call, 'kind' | 'machine
     case 'stale-admin-query':
       return (body as AdminRequest).kind;
     case 'session-command':
-      return nameOfRequest(machine, body instanceof LazyBody ? { kind: 'put', key: body.key } : body);
+      return nameOfRequest(textOf(machine), body instanceof LazyBody ? { kind: 'put', key: body.key } : body);
     case 'query':
     case 'stale-query':
-      return nameOfRequest(machine, (body as QueryPayload).body);
+      return nameOfRequest(textOf(machine), (body as QueryPayload).body);
     default:
       return ''; // The client's internal calls have no name.
   }
@@ -33,7 +34,7 @@ export function nameOfCall({ kind, machine, body }: Pick<Call, 'kind' | 'machine
 
 /** Describes the keys of a watch for an error message. */
 export function nameOfWatch(machine: string, key: string): string {
-  return machine === 'kv' ? `watch ${quoted(key)}` : `watch ${machine} ${quoted(key)}`;
+  return machine === 'kv' ? `watch ${quoted(key)}` : `watch ${textOf(machine)} ${quoted(key)}`;
 }
 
 function nameOfRequest(machine: string, request: unknown): string {
@@ -46,6 +47,11 @@ function nameOfRequest(machine: string, request: unknown): string {
 }
 
 function quoted(key: unknown): string {
-  const text = binaryText(String(key));
+  const text = binaryText(textOf(key));
   return JSON.stringify(text.length > CHARACTERS_MAX ? `${text.slice(0, CHARACTERS_MAX)}…` : text);
+}
+
+/** An invalid call needs a name too, and `String` throws for some objects. */
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : inspect(value);
 }

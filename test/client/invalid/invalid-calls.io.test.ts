@@ -3,9 +3,7 @@ import { type Client, connect } from '../../../src/client/client.ts';
 import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
-import { cases } from '../../support/cases.ts';
 import { until } from '../../support/until.ts';
-import { runVirtually } from '../../support/virtual/run-virtually.ts';
 import { setUp } from '../fixture.ts';
 
 const BAD_REQUEST = { code: 'BAD_REQUEST', outcome: 'not-applied' };
@@ -17,6 +15,10 @@ test.each<[string, (client: Client) => Promise<unknown>]>([
   ['an unknown consistency', ({ kv }) => kv.get('a', { consistency: 'serializable' as never })],
   ['a body that is too deep only once encoded', (client) => client.machine('kv').command(nestedSets(40))],
   ['a name that is too long only once encoded', (client) => client.machine('\ud800'.repeat(30)).query({})],
+  [
+    'a name that is a symbol',
+    (client) => client.machine(Symbol('kv') as never as string).query({ kind: 'get' }),
+  ],
 ])('%s fails alone', async (_, call) => {
   const { cluster, client } = await setUp(1, { inFlightMax: 1, pingIntervalMs: 600_000 });
   await client.kv.put('a', '');
@@ -69,13 +71,3 @@ test.each(['a cluster', 'memory'])(
     ]);
   },
 );
-
-test('beside a wrong value for any method or option, a call succeeds on the same connection', async () => {
-  const request = { seed: Number(process.env['SEED']), values: cases(3) };
-  const report = await runVirtually<{ calls: number; failures: string[] }>(
-    'client/invalid/pass-wrong-values.js',
-    request,
-  );
-  expect(report.failures).toEqual([]);
-  expect(report.calls).toBeGreaterThan(2_000);
-});

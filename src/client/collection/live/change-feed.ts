@@ -68,7 +68,9 @@ export function changeFeed(
   async function* read(signal: AbortSignal): AsyncGenerator<ChangeBatch, void, undefined> {
     const call = { timeoutMs: Infinity, signal };
     // This checks the names, and makes the cluster's id known.
-    await Promise.all(names.map((collection) => sendQuery(channel, { kind: 'describe', collection }, call)));
+    await Promise.all(
+      Array.from(names.values(), (collection) => sendQuery(channel, { kind: 'describe', collection }, call)),
+    );
     const { clusterId = '' } = channel;
     const first = afterRevision === undefined ? [await readAll(channel, names, call)] : [];
     let after = first[0]?.revision ?? afterRevision ?? 0;

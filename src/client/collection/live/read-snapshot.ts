@@ -44,7 +44,7 @@ export async function readSnapshot(
   held?: HeldSnapshot,
 ): Promise<number> {
   const described = await Promise.all(
-    names.map((collection) => sendQuery(channel, { kind: 'describe', collection }, call)),
+    Array.from(names.values(), (collection) => sendQuery(channel, { kind: 'describe', collection }, call)),
   );
   const revisions = described.map(({ revision }) => revision);
   const now = Math.min(...revisions);

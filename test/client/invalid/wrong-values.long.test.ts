@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { cases } from '../../support/cases.ts';
+import { runVirtually } from '../../support/virtual/run-virtually.ts';
+
+test('beside a wrong value for any method or option, a call succeeds on the same connection', async () => {
+  const request = { seed: Number(process.env['SEED']), values: cases(3) };
+  const report = await runVirtually<{ calls: number; failures: string[] }>(
+    'client/invalid/pass-wrong-values.js',
+    request,
+  );
+  expect(report.failures).toEqual([]);
+  expect(report.calls).toBeGreaterThan(2_000);
+});
