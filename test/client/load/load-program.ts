@@ -32,6 +32,8 @@ export interface LoadProgram {
   readonly refusedUntilMs?: number;
   /** Duration of each log write. */
   readonly syncMs?: number;
+  /** A period in which each log write takes `syncMs`. Unlike a pause, it keeps the leader and the connection. */
+  readonly stall?: { readonly atMs: number; readonly forMs: number; readonly syncMs: number };
   /** When the application releases its lock and ends its job; by default after all parts. */
   readonly releaseAtMs?: number;
 }

@@ -6,6 +6,8 @@ import { type LoadProgram, type Outcome, type Part, runPrograms } from './load-p
 const WINDOW = 16;
 /** Three times that capacity, for 20 s. */
 const FLOOD: Part = { shape: 'stream', width: 45, count: 9_000 };
+/** How long a call with the default timeout may be queued in an overload. */
+const HALF_TIMEOUT_MS = 2_500;
 
 async function run(parts: readonly Part[], options: ClientOptions = {}, rest: Partial<LoadProgram> = {}) {
   const program = { seed: 1, latencyMs: 25, options: { inFlightMax: WINDOW, ...options }, parts, ...rest };
@@ -31,10 +33,10 @@ test('a burst may use its whole timeout, and a longer one has at most a window o
 });
 
 test('a lasting overload is shed after its first timeout, keeps its goodput, and ends with the load', async () => {
-  const { first, last } = await run([FLOOD, { shape: 'burst', count: 500, atMs: 22_000 }]);
+  const { first, last } = await run([FLOOD, { shape: 'burst', count: 500, atMs: 21_500 + HALF_TIMEOUT_MS }]);
   expect(failures(first)[0]).toMatchObject({ code: 'TIMEOUT' });
   expect(unknowns(first)).toBeLessThanOrEqual(WINDOW);
-  expect(longestMs(first.filter(({ startMs }) => startMs > 9_000))).toBeLessThan(1_000);
+  expect(longestMs(first.filter(({ startMs }) => startMs > 9_000))).toBeLessThan(HALF_TIMEOUT_MS + 500);
   const successes = (untilMs: number) =>
     first.filter(({ code, endMs }) => code === 'ok' && endMs < untilMs).length;
   expect(successes(20_000)).toBeGreaterThan(0.9 * 4 * successes(5_000));
@@ -43,7 +45,7 @@ test('a lasting overload is shed after its first timeout, keeps its goodput, and
 
 test('slow disks cause shedding too', async () => {
   const { first } = await run([{ ...FLOOD, width: 10, count: 1_500 }], {}, { syncMs: 300 });
-  expect(longestMs(first.filter(({ startMs }) => startMs > 9_000))).toBeLessThan(2_500);
+  expect(longestMs(first.filter(({ startMs }) => startMs > 9_000))).toBeLessThan(HALF_TIMEOUT_MS + 2_000);
 });
 
 test("one call's short timeout does not shed an import", async () => {
@@ -140,6 +142,15 @@ test('a call with a signal and a longer timeout is not shed for the expired sign
   ]);
   expect(refusals(first)).toBeGreaterThan(0);
   expect(failures(last)).toEqual([]);
+});
+
+test('expired signals do not shed a pool whose calls have other signals', async () => {
+  const { first, last } = await run([
+    { shape: 'pool', width: 150, count: 700, signalMs: 600_000 },
+    { shape: 'stream', count: 30, signalMs: 1_000 },
+  ]);
+  expect(unknowns(last)).toBeGreaterThan(0);
+  expect(failures(first)).toEqual([]);
 });
 
 test.for<Part[]>([

@@ -60,3 +60,27 @@ test.for(groups)(
     }
   },
 );
+
+const anyPool = fc.record({
+  seed: fc.nat(),
+  width: fc.integer({ min: 24, max: 40 }),
+  call: fc.constantFrom('put', 'fenced put'),
+  deadline: fc.constantFrom('timeoutMs', 'signalMs'),
+  atMs: fc.nat(1_000),
+});
+
+test.for(fc.sample(anyPool, cases(3)))(
+  'a pool whose calls need less than half their timeout succeeds again after a stall (%j)',
+  async ({ seed, width, call, deadline, atMs }) => {
+    // Four calls complete in at most 150 ms.
+    const timeoutMs = 2 * 150 * Math.ceil(width / 4);
+    const stall = { atMs, forMs: 2 * timeoutMs, syncMs: 500 };
+    const parts = [{ shape: 'pool', count: 20 * width, width, call, [deadline]: timeoutMs }] as const;
+    const [result] = await runPrograms([{ seed, latencyMs: 25, options: { inFlightMax: 4 }, parts, stall }]);
+    const outcomes = result!.outcomes.flat();
+    expect(failuresOf(result!)).toContain(deadline === 'timeoutMs' ? 'TIMEOUT' : 'ABORTED');
+    const later = outcomes.filter(({ startMs }) => startMs > atMs + stall.forMs + timeoutMs);
+    expect(later.length).toBeGreaterThan(width);
+    expect(failuresOf({ ...result!, outcomes: [later] })).toEqual([]);
+  },
+);

@@ -127,7 +127,7 @@ async function startJob(
 }
 
 function injectFaults(program: LoadProgram, { nodes, leader }: VirtualCluster): void {
-  const { pauses = [], syncMs = 1, refusedUntilMs } = program;
+  const { pauses = [], syncMs = 1, refusedUntilMs, stall } = program;
   const { clock, network } = World.current;
   const processes = {
     application: [VirtualProcess.current],
@@ -135,6 +135,11 @@ function injectFaults(program: LoadProgram, { nodes, leader }: VirtualCluster): 
     followers: nodes.filter((node) => node !== leader).map((node) => node.process),
   };
   for (const node of nodes) node.syncMs = syncMs;
+  if (stall !== undefined)
+    for (const node of nodes) {
+      clock.schedule(stall.atMs, () => (node.syncMs = stall.syncMs));
+      clock.schedule(stall.atMs + stall.forMs, () => (node.syncMs = syncMs));
+    }
   if (refusedUntilMs !== undefined)
     for (const { host } of processes.followers)
       clock.schedule(refusedUntilMs, network.cut(VirtualProcess.current.host, host, 'reset'));
