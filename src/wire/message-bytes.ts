@@ -49,7 +49,7 @@ export function encodeRows(
   codec: MsgpackCodec,
   rows: readonly FrameFields[],
   allocate: BufferAllocator = allocateBuffer,
-  check?: (decodedRows: unknown) => void,
+  check?: (decodedRows: unknown, bytes: number) => void,
 ): Uint8Array<ArrayBuffer> {
   const message = codec.encodeAfterHeader(MESSAGE_HEADER_BYTES, rows, allocate, check);
   return seal(message, crc32(message.subarray(MESSAGE_HEADER_BYTES)));
