@@ -99,6 +99,8 @@ test('a client whose lease expired while it waited for a lock requests the lock 
   const held = await other.locks.mutex('m').lock({ ttlMs: 600_000 });
   const waiting = client.locks.mutex('m').lock({ ttlMs: 100 });
   await until('the request', () => sent(cluster, 'acquire') === 2);
+  // The client must have read its token, since a stopped clock lets no lost lease be revoked.
+  await client.kv.get('m');
   cluster.leader = undefined;
   const frames = cluster.seen.length;
   clock.advance(100);
