@@ -17,7 +17,7 @@ test.each<[string, (client: Client) => Promise<unknown>]>([
   ['a name that is too long only once encoded', (client) => client.machine('\ud800'.repeat(30)).query({})],
   [
     'a name that is a symbol',
-    (client) => client.machine(Symbol('kv') as never as string).query({ kind: 'get' }),
+    (client) => client.machine(Symbol('kv') as unknown as string).query({ kind: 'get' }),
   ],
 ])('%s fails alone', async (_, call) => {
   const { cluster, client } = await setUp(1, { inFlightMax: 1, pingIntervalMs: 600_000 });

@@ -5,10 +5,10 @@ import { clientSettings } from '../../../src/client/options.ts';
 import { Queue } from '../../../src/lib/base/queue.ts';
 
 const BUSY = { hasLeader: true, isIdle: false };
+const ignore = () => undefined;
 
 function putAt(startMs: number, bytes = 1) {
   const body = { kind: 'put', key: 'key', value: new Uint8Array(bytes) };
-  const ignore = () => undefined;
   return newCall('session-command', 'kv', body, { startMs, timeoutMs: 5_000 }, ignore, ignore);
 }
 
