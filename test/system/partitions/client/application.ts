@@ -6,6 +6,7 @@ import type { CaseContext } from './case-context.ts';
 import type { Checker, Problem } from './checker.ts';
 import type { Deadline } from './plan.ts';
 import type { Property } from './properties.ts';
+import { RequestTap } from './request-tap.ts';
 import type { StoreState } from './store-state.ts';
 import { CLOSE_MS, LAST_TIMER_MS, RECOVERY_MS, TIMER_SLACK_MS, WORKER_CLOSE_MS } from './time-bounds.ts';
 
@@ -45,6 +46,7 @@ export class Application {
   readonly context: CaseContext;
   readonly checker: Checker;
   readonly client: Client;
+  readonly requests: RequestTap = new RequestTap();
   /** The revision of each acknowledged put, by the id of its call. */
   readonly puts: Map<number, number> = new Map();
   /** The kinds of reads that it has made, each of which may have its own connection. */
@@ -140,9 +142,25 @@ export class Application {
     const limitMs = CLOSE_MS + (this.hasWorker ? WORKER_CLOSE_MS : 0);
     if (!(await completesWithin(limitMs, this.client.close())))
       return this.checker.check('close', `${this.process.host} took over ${limitMs} ms`);
+    this.#callClosedClient();
     await idle(LAST_TIMER_MS);
     const left = [...this.#pending, ...Array.from(this.process.handles, (handle) => handle.describe())];
     this.checker.check('close', left.length > 0 && `${this.process.host} left ${left.join(', ')}`);
+  }
+
+  #callClosedClient(): void {
+    const { client } = this;
+    const calls: Record<string, () => Promise<unknown>> = {
+      put: () => client.kv.put('closed', ''),
+      'follower read': () => client.kv.get('closed', { from: 'any' }),
+      watch: () => client.watch({ key: 'closed' }).next(),
+      lock: () => client.locks.mutex('closed').lock(),
+      status: () => client.status(client.endpoints[0]!),
+    };
+    for (const [name, send] of Object.entries(calls))
+      void this.call(`${name} after close()`, {}, send).then(({ label, outcome }) =>
+        this.checker.check('close', outcome !== 'not-applied' && `${label} has the outcome ${outcome}`, 0),
+      );
   }
 
   #optionsFor({ timeoutMs = Infinity, bySignal = false }: Deadline): CallOptions {

@@ -14,6 +14,8 @@ const OPERATIONS: ReadonlySet<string> = new Set([
   'compact',
   'transfer',
   'burst',
+  'abort',
+  'refuse-retry',
 ]);
 
 const request = JSON.parse(process.argv[2]!) as ClientRequest;
@@ -68,7 +70,8 @@ async function checkPlan(plan: Plan): Promise<void> {
   add(report.faults, 'membership changes', memberChanges);
   for (const { topology } of plan.apps)
     if (topology !== undefined) add(report.faults, `${topology.front}, members ${topology.members}`, 1);
-  for (const { act } of plan.steps) {
+  for (const { act, atRequest } of plan.steps) {
+    if (atRequest !== undefined) add(report.faults, 'faults tied to a request', 1);
     if (act.kind === 'cut') add(report.faults, `cut ${act.sides}`, 1);
     else if ('forMs' in act || OPERATIONS.has(act.kind)) add(report.faults, act.kind, 1);
   }

@@ -43,6 +43,11 @@ const PARAMETERS: { [Kind in ActionKind]: Generators<Omit<Action<Kind>, 'kind'>>
   increment: {},
   read: { key, options: oneOf(...FRESH_READS, STALE_READ) },
   burst: { calls: oneOf(3, 3, 8, 8, 20, 100), gapMs: oneOf(0, 0, 1, 200) },
+  abort: {
+    calls: oneOf(5, 20),
+    afterMs: oneOf(0, 0, 3, 300),
+    signals: oneOf('one', 'one each', 'one, shared with a watch'),
+  },
   watch: {
     start: oneOf('next change', 'next change', 'revision', 'state'),
     thenPuts: oneOf(true, true, false),
@@ -94,6 +99,8 @@ export const lostResponses: fc.Arbitrary<Fault> = cuts('client | cluster').map((
   how: 'drop',
   direction: 'in',
 }));
+
+export const resets: fc.Arbitrary<Fault> = cuts('client | cluster').map((cut) => ({ ...cut, how: 'reset' }));
 
 export const restarts: fc.Arbitrary<Fault> = fc.oneof(
   fc.record({ kind: oneOf('restart-node'), node, how: shutdown }),

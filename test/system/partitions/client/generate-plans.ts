@@ -8,10 +8,12 @@ import {
   minorityFaults,
   nodeFaults,
   operations,
+  resets,
   restarts,
   timed,
 } from './generate-acts.ts';
 import type { Action, ActionKind, AppSettings, Plan, Step } from './plan.ts';
+import { TTL_MS_MAX } from './time-bounds.ts';
 import { TOPOLOGIES } from './topology.ts';
 
 type Steps = fc.Arbitrary<readonly Step[]>;
@@ -34,7 +36,7 @@ const SESSION_OUTAGE_MS = 65_000;
 /** What one application does, and what others do that affects it. */
 const THEMES: readonly Readonly<Record<'own' | 'others', readonly ActionKind[]>>[] = [
   {
-    own: ['put', 'burst', 'burst', 'increment', 'txn', 'transact', 'read'],
+    own: ['put', 'burst', 'burst', 'abort', 'increment', 'txn', 'transact', 'read'],
     others: ['put', 'transact', 'read'],
   },
   {
@@ -68,6 +70,10 @@ const casts: fc.Arbitrary<Cast> = fc
     others: actions(themes.flatMap(({ others }) => others)),
   }));
 
+/** A lock that changes hands during a fault, and whose lease outlasts that fault. */
+const briefLock = oneOf<Action>({ kind: 'lock', method: 'lock', ttlMs: TTL_MS_MAX, holdMs: 500 });
+const handovers: fc.Arbitrary<Cast> = casts.map((cast) => ({ ...cast, own: briefLock, others: briefLock }));
+
 const rounds: Steps = casts.chain((cast) =>
   fc.oneof(
     { weight: 30, arbitrary: faultInFlight(cast) },
@@ -87,6 +93,8 @@ export function plans(nodes: number): fc.Arbitrary<Plan> {
     apps: fc.array(appSettings, { minLength: APPS, maxLength: APPS }),
     // A later fault could end the long one early.
     steps: sequence(
+      repeat(0, 1, handovers.chain(lostResponse)),
+      repeat(1, 3, casts.chain(lostResponse)),
       repeat(2, 5, rounds),
       fc.oneof({ weight: 19, arbitrary: sequence() }, casts.chain(sessionExpiry)),
     ),
@@ -102,6 +110,31 @@ function faultInFlight({ app, other, own, others }: Cast): Steps {
     repeat(0, 1, step(app, oneOf({ kind: 'reload-proxies' }), [0, 2])),
     step(app, timed(fc.oneof(nodeFaults, clientFaults), 20, 500, 3_000), [0, 1, 2, 4, 7, 30]),
     repeat(1, 3, step(app, own, [0, 1, 300])),
+  );
+}
+
+/** The response to one request of an action is lost or late, and more happens before its retry has completed. */
+function lostResponse({ app, other, own, others }: Cast): Steps {
+  const fault = fc.record({
+    afterMs: fc.constant(300),
+    atRequest: oneOf(1, 1, 2, 3, 4),
+    app: fc.constant(app),
+    act: timed(lostResponses, 700, 3_500, 3_500),
+  });
+  const secondEvent = fc.oneof(
+    sequence(
+      step(other, others, [50, 500]),
+      repeat(0, 1, step(other, oneOf({ kind: 'compact' }), [100, 1_000])),
+    ),
+    step(app, fc.record({ kind: oneOf('refuse-retry'), retryAfterMs: oneOf(20, 3_000) }), [0]),
+    step(app, timed(fc.oneof(nodeFaults, resets, resets), 20, 500), [50, 500]),
+  );
+  return sequence(
+    step(other, others, [2_000]),
+    step(app, own, [100]),
+    repeat(0, 2, step(app, own, [0])),
+    fc.tuple(fault),
+    repeat(2, 4, secondEvent),
   );
 }
 

@@ -28,6 +28,8 @@ export interface AppSettings extends Pick<
 export interface Step {
   /** Time since the previous step. Steps do not wait for each other. */
   readonly afterMs: number;
+  /** Ties the step to a request: it runs earlier, as soon as its application has sent this many different kinds of requests. */
+  readonly atRequest?: number;
   /** Index of the application that acts, or that a fault is aimed at. */
   readonly app: number;
   readonly act: Action | Operation | TimedFault;
@@ -40,6 +42,7 @@ export type Operation =
   | { readonly kind: 'restart-app' }
   | { readonly kind: 'reload-proxies' }
   | { readonly kind: 'compact' }
+  | { readonly kind: 'refuse-retry'; readonly retryAfterMs: number }
   | { readonly kind: 'transfer' | 'demote' | 'replace'; readonly node: number };
 
 /** The deadline of each call of an action. Without `timeoutMs`, there is none. */
@@ -58,6 +61,7 @@ interface ActionParameters {
   increment: object;
   read: { key: number; options: ReadOptions };
   burst: { calls: number; gapMs: number };
+  abort: { calls: number; afterMs: number; signals: 'one' | 'one each' | 'one, shared with a watch' };
   watch: { start: 'next change' | 'revision' | 'state'; thenPuts: boolean; readerDelayMs: number };
   'watch-then-read': { options: ReadOptions };
   mirror: object;

@@ -46,7 +46,7 @@ export async function runPlan(plan: Plan): Promise<CaseResult> {
     monitorLeases(context);
     await runner.start();
     for (const step of plan.steps) {
-      await idle(step.afterMs);
+      await runner.untilDue(step);
       if (checker.violation !== undefined) return;
       const line = describeStep(step, cluster);
       schedule.push(line);

@@ -38,6 +38,11 @@ export class StepRunner {
     }
   }
 
+  untilDue({ afterMs, atRequest, app }: Step): Promise<void> {
+    if (atRequest === undefined) return idle(afterMs);
+    return Promise.race([idle(afterMs), this.apps[app]!.requests.untilKinds(atRequest)]);
+  }
+
   async run({ app, act }: Step): Promise<void> {
     const { cluster, operator } = this.#context;
     if ('forMs' in act || 'node' in act) this.#context.isDisturbed = true;
@@ -47,6 +52,9 @@ export class StepRunner {
         return this.#restartApp(app);
       case 'reload-proxies':
         return this.#proxies.forEach((proxy) => proxy?.reload());
+      case 'refuse-retry':
+        this.apps[app]!.requests.refusalMs = act.retryAfterMs;
+        return;
       case 'compact':
         return void operator.compact();
       case 'transfer':

@@ -95,6 +95,31 @@ export async function burst(app: Application, action: Action<'burst'>): Promise<
   }
 }
 
+/** Starts many puts, and aborts them in one turn. Those that have not been sent by then must never be. */
+export async function abort(app: Application, { calls, afterMs, signals }: Action<'abort'>): Promise<void> {
+  const shared = new AbortController();
+  if (signals === 'one, shared with a watch') app.client.watch({ key: 'aborted', signal: shared.signal });
+  const puts = Array.from({ length: calls }, () => ({
+    value: `aborted #${app.context.nextId()}.`,
+    controller: signals === 'one each' ? new AbortController() : shared,
+  }));
+  for (const { value, controller } of puts)
+    void app
+      .call('put', { mayFailWith: ['ABORTED'] }, (options) =>
+        app.client.kv.put('aborted', value, { ...options, signal: controller.signal }),
+      )
+      .then((call) =>
+        app.expectEffects(call, ({ history }) => history.filter((change) => change.value === value).length),
+      );
+  await idle(afterMs);
+  const unsent = puts.filter(({ value }) => !app.requests.hasSent(value));
+  for (const { controller } of puts) controller.abort();
+  app.checker.atEnd(() => {
+    for (const { value } of unsent)
+      app.checker.check('outcomes', app.requests.hasSent(value) && `"${value}" was sent after its abort`);
+  });
+}
+
 function keyOf(key: number): string {
   return `${SHARED}${key % KEYS}`;
 }

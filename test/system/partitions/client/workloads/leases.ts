@@ -1,3 +1,4 @@
+import type { StoreError } from '../../../../../src/lib/base/errors.ts';
 import type { Application } from '../application.ts';
 import { type CaseContext, isActive } from '../case-context.ts';
 import type { Action } from '../plan.ts';
@@ -26,7 +27,11 @@ export async function holdLease(app: Application, action: Action<'lease'>): Prom
   });
   context.leases.set(key, { signal, process });
   await app.call('attach', { ...action, mayFailWith: ['LEASE_GONE'] }, (options) =>
-    client.kv.put(key, '', { lease, ...options }),
+    client.kv.put(key, '', { lease, ...options }).catch((error: StoreError) => {
+      const isUnnoticed = error.code === 'LEASE_GONE' && !lease.signal.aborted;
+      checker.check('leases', isUnnoticed && `the lease of ${label} expired before its signal aborted`);
+      throw error;
+    }),
   );
 }
 

@@ -1,7 +1,7 @@
 import type { Application } from '../application.ts';
 import type { Action, ActionKind } from '../plan.ts';
 import { sendJob } from './jobs.ts';
-import { burst, deleteKey, increment, put, read, transact, txn } from './keys.ts';
+import { abort, burst, deleteKey, increment, put, read, transact, txn } from './keys.ts';
 import { holdLease } from './leases.ts';
 import { holdLock, observe } from './locks.ts';
 import { order } from './orders.ts';
@@ -16,6 +16,7 @@ const WORKLOADS: { [Kind in ActionKind]: (app: Application, action: Action<Kind>
   increment,
   read,
   burst,
+  abort,
   watch,
   'watch-then-read': watchThenRead,
   mirror,
