@@ -219,6 +219,8 @@ export class RegistryClient {
     options: CallOptions,
     onResult: (result: RegistryResult) => void = () => undefined,
   ): Promise<{ readonly result: RegistryResult; readonly revision: Revision }> {
+    // If this throws, no call must be left whose rejection nobody handles.
+    const subject = `${command.service}/${command.id}`;
     const sent = this.#channel.command(
       MACHINE,
       () => command,
@@ -230,7 +232,7 @@ export class RegistryClient {
       },
     );
     if (command.kind === 'heartbeat' && !(IN_ORDER in command)) return sent;
-    return this.#order.track(`${command.service}/${command.id}`, command, sent);
+    return this.#order.track(subject, command, sent);
   }
 
   #query(query: RegistryQueryRequest, options: ReadOptions): Promise<RegistryQueryResult> {

@@ -21,6 +21,8 @@ interface Slot {
 
 /** Methods pass these on without reading them. */
 const CHANNEL_OPTIONS = Object.keys({ ...READ_OPTIONS, ...WRITE_OPTIONS, ...WATCH_OPTIONS });
+/** No call can follow `close`. `requestNode` is internal, and passes its arguments to `node:http`. */
+const OMITTED: ReadonlySet<string> = new Set(['close', 'requestNode']);
 /** A call may wait for ever, as for a lock. */
 const WAIT_MS = 20;
 
@@ -41,7 +43,7 @@ const wrongValues: fc.Arbitrary<unknown> = fc.oneof(
 
 const { seed, values } = JSON.parse(process.argv[2]!) as { readonly seed: number; readonly values: number };
 const report = { calls: 0, failures: [] as string[] };
-for (const entry of Object.keys(CLIENT_ENTRY_POINTS).filter((name) => name !== 'close')) {
+for (const entry of Object.keys(CLIENT_ENTRY_POINTS).filter((name) => !OMITTED.has(name))) {
   await checkMethod(entry, entry);
   // The name in `queue(name)` is only sent by a later call.
   if (entry.includes('()')) await checkMethod(entry, entry.slice(0, entry.indexOf('()')));
