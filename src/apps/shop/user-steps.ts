@@ -3,6 +3,7 @@
 import type { CallOptions } from '../../client/options.ts';
 import type { UserChange } from '../../client/shop/shop-users.ts';
 import type { User } from '../../core/machine/features/shop/shop-types.ts';
+import { currentContext } from '../../service/request-context.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
 import { conditionOf, type MatchHeaders, etagHeader } from './etags.ts';
@@ -24,6 +25,21 @@ export async function findUser(
   const user = await client.shop.users.get(userId, call);
   if (user === undefined) throw unknownUser(userId);
   return user;
+}
+
+/** Whether this is the user's password. A wrong one is reported like a failed login. */
+export async function hasPassword(
+  { client, passwords, onLoginFailed }: ShopDependencies,
+  { userId, name }: User,
+  password: string,
+  { signal, timeoutMs }: Required<CallOptions>,
+): Promise<boolean> {
+  const found = await passwords.run(signal, () =>
+    client.shop.users.login(name, password, { signal, timeoutMs }),
+  );
+  if (found?.userId === userId) return true;
+  onLoginFailed(name, currentContext().headers['x-request-id']);
+  return false;
 }
 
 /** Updates a user. If the password changes, the update first waits for a slot in `PasswordHashQueue`. */

@@ -222,3 +222,15 @@ test('a change with a stale ETag is rejected', async () => {
   expect(await remove(headers.get('etag'))).toMatchObject({ status: 412 });
   expect(await remove(now.get('etag'))).toMatchObject({ status: 204 });
 });
+
+test('a repeated registration shows the account only with its password', async () => {
+  const headers = { 'idempotency-key': 'signup' };
+  const register = (password: string): Promise<Reply> =>
+    shop.request('POST /v1/users', {
+      body: { name: 'twice', email: 'twice@example.org', password },
+      headers,
+    });
+  const { body } = await register('mine');
+  expect(await register('guessed')).toMatchObject({ status: 422, body: { code: 'key-reused' } });
+  expect(await register('mine')).toMatchObject({ status: 201, body });
+});

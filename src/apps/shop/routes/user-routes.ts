@@ -14,7 +14,7 @@ import {
   STRICT,
 } from '../field-schemas.ts';
 import { expectAccepted, idempotencyOptions, type ShopDependencies } from '../shop-dependencies.ts';
-import { changeUser, deleteUser, findUser, unknownUser, userResponse } from '../user-steps.ts';
+import { changeUser, deleteUser, findUser, hasPassword, unknownUser, userResponse } from '../user-steps.ts';
 import { USER, userBody } from './user-schema.ts';
 
 const NEW_USER = Type.Object(
@@ -54,6 +54,10 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
         const { user } = expectAccepted(
           await passwords.run(call.signal, () => users.register(body, options)),
         );
+        // Anonymous callers share their idempotency keys, and the state machine cannot compare salted hashes.
+        const key = options.idempotencyKey;
+        if (key !== undefined && !(await hasPassword(shop, user, body.password, call)))
+          throw new Problem('key-reused', `the idempotency key ${key} was used for another command`);
         return userResponse(user, 201);
       },
     }),
