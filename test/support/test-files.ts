@@ -29,6 +29,7 @@ export const DAILY: readonly string[] = [
   'test/apps/dashboard/sql.io.test.ts',
   'test/apps/etcd/logins.io.test.ts',
   'test/apps/gateway/settings/follow-settings-file.io.test.ts',
+  'test/apps/shop/webhooks.io.test.ts',
   'test/bench/against.io.test.ts',
   'test/cli/commands/apps/collection/collection.io.test.ts',
   'test/cli/commands/apps/collection/import.io.test.ts',

@@ -97,7 +97,10 @@ export class ShopOrders {
     return this.#shop.command('order', { kind: 'change-address', orderId, address }, options);
   }
 
-  /** Manually marks an order as paid. Rejected if it is already paid, unless the payment reference is the same. */
+  /**
+   * Manually marks an order as paid. Rejected if it is already paid, unless the payment reference is the same. An expired
+   * order is revived if its user, products and stock still exist, and rejected as `already-cancelled` otherwise.
+   */
   pay(
     orderId: number,
     options: ShopCallOptions & { readonly paymentReference?: string } = {},

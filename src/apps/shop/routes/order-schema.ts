@@ -30,6 +30,7 @@ const refund = Type.Object(
   {
     id: ID,
     amount: MONEY,
+    reference: Type.Optional(Type.String()),
     reason: Type.Optional(Type.String()),
     state: Type.Enum(['pending', 'done', 'failed']),
     recordedAt: TIME,
@@ -133,12 +134,13 @@ function paymentBody(
 }
 
 function refundBody(
-  { refundId, amountMinor, reason, state, recordedWallMs }: Refund,
+  { refundId, amountMinor, reference, reason, state, recordedWallMs }: Refund,
   currency: string,
 ): Static<typeof refund> {
   return {
     id: refundId,
     amount: { amountMinor, currency },
+    ...(reference !== undefined && { reference }),
     ...(reason !== undefined && { reason }),
     state,
     recordedAt: timeOf(recordedWallMs),

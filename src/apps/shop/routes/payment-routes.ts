@@ -20,7 +20,7 @@ const PAYMENT = Type.Object(
     reference: Type.String({
       maxLength: PAYMENT_REFERENCE_LENGTH_MAX,
       pattern: '^[\\x21-\\x7e]+$',
-      description: "the provider's reference for the payment: ASCII characters without spaces",
+      description: "the provider's reference for the payment or refund: ASCII characters without spaces",
     }),
     amount: MONEY,
     state: Type.Enum(['authorised', 'captured', 'voided'], {
@@ -34,6 +34,7 @@ const REFUND = Type.Object(
   {
     amount: MONEY,
     reason: Type.Optional(Type.String({ minLength: 1, maxLength: REASON_LENGTH_MAX })),
+    reference: Type.Optional(PAYMENT.properties.reference),
     restock: Type.Optional(LINES),
     pending: Type.Optional(
       Type.Boolean({ description: 'Whether the provider has not confirmed the refund yet' }),
@@ -105,13 +106,15 @@ export function refundRoutes(shop: ShopDependencies): readonly Route[] {
       ...common,
       method: 'POST',
       path: '/v1/orders/{id}/refunds',
-      summary: 'Record a refund; items of a confirmed order can be restocked',
+      summary: 'Record a refund, once per reference; items of a confirmed order can be restocked',
       body: REFUND,
       problems: [
         'key-missing',
         'unknown-order',
         'order-archived',
         'refund-limit',
+        'payment-taken',
+        'payment-state',
         'order-limit',
         'key-reused',
         'changed',

@@ -117,7 +117,7 @@ function Payments({ order, money }: { readonly order: Order; readonly money: Mon
     ...payments.map((payment) => ({ ...payment, name: `${payment.provider} ${payment.reference}` })),
     ...refunds.map((refund) => ({
       ...refund,
-      name: `refund ${refund.refundId} ${refund.reason ?? ''}`,
+      name: `refund ${refund.reference ?? refund.refundId} ${refund.reason ?? ''}`,
       amountMinor: -refund.amountMinor,
     })),
   ];

@@ -5,7 +5,7 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { Applied, At } from '../../framework/machine.ts';
-import { withPaymentStatus } from './money.ts';
+import { withPaymentDeadline, withPaymentStatus, withTimeout } from './money.ts';
 import { applyOrderChange, type OrderChange, unchanged } from './order-change.ts';
 import {
   checkedLines,
@@ -49,7 +49,7 @@ export function openCart(
   return applyOrderChange(
     records,
     'cart-opened',
-    { before: undefined, after: withIdleTimeout(cart, at) },
+    { before: undefined, after: withTimeout(cart, CART_MS, at) },
     at,
   );
 }
@@ -70,7 +70,7 @@ export function setLine(
   const lines =
     wanted.quantity === 0 ? before.filter((line) => line !== old) : putLine(records, before, wanted);
   if (isRefused(lines)) return lines;
-  const after = withIdleTimeout(withLines(cart, lines), at);
+  const after = withTimeout(withLines(cart, lines), CART_MS, at);
   return applyOrderChange(records, 'cart-changed', { before: cart, after }, at);
 }
 
@@ -86,19 +86,22 @@ export function checkout(
   at: At,
 ): Applied<ShopResult> {
   const wanted = linesOf(order).map(({ productId, quantity }) => ({ productId, quantity }));
-  const today = buildOrderLines(records, wanted, at);
-  if (isRefused(today)) return today;
   const isNew = order.state === 'cart';
+  const isChecked = isNew || at.clusterVersion < SINCE.moneyReports;
+  const today = isChecked ? buildOrderLines(records, wanted, at) : linesOf(order);
+  if (isRefused(today)) return today;
   const lines = isNew || at.clusterVersion < SINCE.heldPrices ? today : linesOf(order);
   const detailed = withLines(withDetails(order, details), lines);
   const isKept = keepsReservation(order, details, at);
-  const priced = isKept ? detailed : withReservationTimeout(detailed, details, at);
+  const priced = isKept ? detailed : withTimeout(detailed, details.reserveMs ?? RESERVE_MS, at);
   const refusal = refusalOf(priced, details);
   if (refusal !== undefined) return refusal;
   const stock = isNew ? reserve(records, lines, at) : [];
   if (isRefused(stock)) return stock;
   const createdWallMs = isNew ? at.wallMs : order.createdWallMs;
-  const after = withPaymentStatus({ ...priced, state: 'created', createdWallMs }, at);
+  const placed = withPaymentStatus({ ...priced, state: 'created', createdWallMs }, at);
+  // `reserveMs` also shortens a reservation that payments have extended.
+  const after = isNew || details.reserveMs === undefined ? withPaymentDeadline(placed, at) : placed;
   const kind = isNew ? 'order-created' : 'order-updated';
   return applyOrderChange(
     records,
@@ -110,12 +113,12 @@ export function checkout(
 
 /** Creates an order directly, without a cart. */
 export function placeOrder(records: Records, command: CommandOf<'place-order'>, at: At): Applied<ShopResult> {
-  const { userId, lines: wanted } = command;
+  const { userId, lines: wanted, reserveMs = RESERVE_MS } = command;
   if (readUser(records, userId) === undefined) return unknownUser(userId);
   const lines = buildOrderLines(records, wanted, at);
   if (isRefused(lines)) return lines;
   const order = withLines(withDetails(newOrder(userId, 'created', lines, at), command), lines);
-  return refusalOf(order, command) ?? created(records, withReservationTimeout(order, command, at), lines, at);
+  return refusalOf(order, command) ?? created(records, withTimeout(order, reserveMs, at), lines, at);
 }
 
 /** Creates an order for one product. Its stock stays reserved until the order is paid or cancelled. */
@@ -182,14 +185,6 @@ function keepsReservation(
 ): boolean {
   if (at.clusterVersion < SINCE.keptReservations) return false;
   return state === 'created' && reserveMs === undefined && deadlineMs > at.timeMs + RESERVE_MS;
-}
-
-function withReservationTimeout(order: Order, { reserveMs = RESERVE_MS }: CheckoutDetails, at: At): Order {
-  return { ...order, deadlineMs: at.timeMs + reserveMs, expiresWallMs: at.wallMs + reserveMs };
-}
-
-function withIdleTimeout(cart: Order, at: At): Order {
-  return { ...cart, deadlineMs: at.timeMs + CART_MS, expiresWallMs: at.wallMs + CART_MS };
 }
 
 /** Builds the order lines for the requested quantities, merged into one line per product. */

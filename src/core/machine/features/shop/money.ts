@@ -1,7 +1,8 @@
 /** Amounts that are still owed for an order, or due to be refunded. */
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { At } from '../../framework/machine.ts';
-import type { Order, Payment } from './shop-types.ts';
+import { RESERVE_MS, RESERVE_MS_MAX } from './shop-limits.ts';
+import type { Order, Payment, Refund } from './shop-types.ts';
 
 /** Provider name for payments recorded by the `pay-order` command. Their references need not be unique. */
 export const MANUAL_PROVIDER = 'manual';
@@ -28,10 +29,15 @@ export function paymentsOf({
 /** Returns the amount that was captured and not refunded. */
 export function heldMinor(order: Order): number {
   const { refunds = [] } = order;
-  let held = 0;
-  for (const { state, amountMinor } of paymentsOf(order)) if (state === 'captured') held += amountMinor;
-  for (const { state, amountMinor } of refunds) if (state !== 'failed') held -= amountMinor;
-  return held;
+  return sumMinor(paymentsOf(order), 'captured') - sumMinor(refunds, 'done') - sumMinor(refunds, 'pending');
+}
+
+/** Returns the sum of the payments or refunds that are in a state. */
+export function sumMinor<Item extends Payment | Refund>(
+  items: readonly Item[],
+  state: Item['state'],
+): number {
+  return items.reduce((sum, each) => (each.state === state ? sum + each.amountMinor : sum), 0);
 }
 
 /**
@@ -72,8 +78,30 @@ export function withPaymentStatus(order: Order, { wallMs, clusterVersion }: At):
   });
 }
 
+/** Extends an existing reservation for as long as the captured and authorised amounts cover the total. */
+export function withPaymentDeadline(order: Order, at: At): Order {
+  const { state, deadlineMs, previousDeadlineMs } = order;
+  if (at.clusterVersion < SINCE.moneyReports || state !== 'created' || deadlineMs === undefined) return order;
+  const isCovered = heldMinor(order) + sumMinor(paymentsOf(order), 'authorised') >= order.totalMinor;
+  if (isCovered && previousDeadlineMs === undefined)
+    return { ...withTimeout(order, RESERVE_MS_MAX, at), previousDeadlineMs: deadlineMs };
+  if (!isCovered && previousDeadlineMs !== undefined)
+    return withTimeout(order, Math.max(previousDeadlineMs - at.timeMs, RESERVE_MS), at);
+  return order;
+}
+
+/** Returns the order or cart with a new deadline, which replaces any extension. */
+export function withTimeout({ previousDeadlineMs: _, ...order }: Order, timeoutMs: number, at: At): Order {
+  return { ...order, deadlineMs: at.timeMs + timeoutMs, expiresWallMs: at.wallMs + timeoutMs };
+}
+
 /** Returns the order without its reservation deadline. */
-export function withoutDeadline({ deadlineMs: _, expiresWallMs: __, ...order }: Order): Order {
+export function withoutDeadline({
+  deadlineMs: _,
+  expiresWallMs: __,
+  previousDeadlineMs: ___,
+  ...order
+}: Order): Order {
   return order;
 }
 

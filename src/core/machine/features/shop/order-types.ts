@@ -42,6 +42,10 @@ export interface Refund {
   readonly refundId: number;
   readonly amountMinor: number;
   readonly reason?: string;
+  /** Reference that the provider gave the refund. It is unique within the order. */
+  readonly reference?: string;
+  /** Set on a refund with a reference once one of its reports has returned items to the stock. */
+  readonly restocked?: true;
   /** State of the refund. The amount of a `pending` refund already counts as refunded; that of a `failed` one does not. */
   readonly state: 'pending' | 'done' | 'failed';
   /** Part of the refund that reduces the amount owed for the order, such as the price of returned items. */
@@ -89,6 +93,8 @@ export interface Order {
   readonly deadlineMs?: number;
   /** Approximate wall-clock time of `deadlineMs`, in ms since 1970. Informational only. */
   readonly expiresWallMs?: number;
+  /** The previous `deadlineMs`, while payments that cover the total extend the reservation. */
+  readonly previousDeadlineMs?: number;
   readonly cancelledBy?: 'customer' | 'staff' | 'expiry';
   readonly payments?: readonly Payment[];
   readonly refunds?: readonly Refund[];
@@ -142,6 +148,8 @@ export interface NewOrderOfLines extends CheckoutDetails {
 export interface NewRefund {
   readonly amountMinor: number;
   readonly reason?: string;
+  /** The provider's reference. Reports with one reference count once, in any order, and so do their `reason` and `restock`. */
+  readonly reference?: string;
   /** Items of a confirmed order that are returned to the stock. */
   readonly restock?: readonly WantedLine[];
   /** Whether the provider has yet to confirm the refund. Report the outcome later with `settleRefund`. */

@@ -8,7 +8,7 @@ import { withRefundDue, withoutDeadline } from './money.ts';
 import { applyOrderChange, orderEvent, unchanged } from './order-change.ts';
 import { release, sell } from './order-lines.ts';
 import { linesOf, readOrder, removeOrder } from './order-records.ts';
-import { payOrder, recordPayment, refundOrder, settleRefund } from './payments.ts';
+import { canRevive, payOrder, recordPayment, refundOrder, settleRefund } from './payments.ts';
 import { refuse } from './refusal.ts';
 import type { Order, OrderCommand, OrderState, ShopRefusal, ShopResult } from './shop-types.ts';
 import { readUser } from './users.ts';
@@ -101,6 +101,8 @@ function applyTransition(
   at: At,
 ): Applied<ShopResult> {
   if (isDuplicatePayment(order, command, at)) return unchanged(order);
+  const mayRevive = command.kind === 'pay-order' && at.clusterVersion >= SINCE.moneyReports;
+  if (mayRevive && canRevive(records, order, at)) return payOrder(records, order, command, at);
   const reason = transitionRefusal(order.state, command.kind);
   if (reason !== undefined) return refuse(reason, `order ${order.orderId} is ${order.state}`);
   switch (command.kind) {

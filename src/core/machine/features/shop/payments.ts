@@ -3,10 +3,12 @@
  * `py/<provider>/<reference>` stores the id of the order to which a payment belongs.
  */
 
+import { assert } from '../../../../lib/base/assert.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At } from '../../framework/machine.ts';
 import {
+  withPaymentDeadline,
   withPaymentStatus,
   heldMinor,
   MANUAL_PROVIDER,
@@ -19,9 +21,18 @@ import { applyOrderChange, type OrderChange, unchanged } from './order-change.ts
 import { findLine, reserve, restockLines } from './order-lines.ts';
 import { linesOf } from './order-records.ts';
 import { readProduct } from './products.ts';
-import { isRefused, refuse } from './refusal.ts';
+import { isRefused, refuse, type Refused } from './refusal.ts';
 import { ORDER_PAYMENTS_MAX } from './shop-limits.ts';
-import type { FirstOrderCommand, Order, OrderCommand, OrderLine, Payment, ShopResult } from './shop-types.ts';
+import type {
+  FirstOrderCommand,
+  Order,
+  OrderCommand,
+  OrderLine,
+  Payment,
+  Refund,
+  ShopResult,
+} from './shop-types.ts';
+import { readUser } from './users.ts';
 
 type CommandOf<Kind> = Extract<OrderCommand, { readonly kind: Kind }>;
 
@@ -55,7 +66,10 @@ export function recordPayment(
     return refuse('order-limit', `the payments of an order come to at most ${Number.MAX_SAFE_INTEGER}`);
   const payment: Payment = { provider, reference, amountMinor, state, recordedWallMs: at.wallMs };
   records.put(key, order.orderId);
-  return applyPayment(records, order, { ...order, payments: [...others, payment] }, at);
+  const recorded: Order = { ...order, payments: [...others, payment] };
+  const revives = heldMinor(recorded) >= owedMinor(reopened(order)) && canRevive(records, order, at);
+  const after = withPaymentStatus(revives ? reopened(recorded) : recorded, at);
+  return applyMoneyChange(records, { before: order, after }, at);
 }
 
 /** Manually marks an order as paid. Repeating the command with the same reference changes nothing. */
@@ -66,50 +80,73 @@ export function payOrder(
   at: At,
 ): Applied<ShopResult> {
   const reference = paymentReference === undefined ? {} : { paymentReference };
-  const paid: Order = { ...order, state: 'paid', ...reference, paidWallMs: at.wallMs };
+  const paid: Order = { ...reopened(order), state: 'paid', ...reference, paidWallMs: at.wallMs };
   if (at.clusterVersion < SINCE.payments)
     return applyOrderChange(records, 'order-paid', { before: order, after: paid }, at);
   const payment: Payment = {
     provider: MANUAL_PROVIDER,
     reference: paymentReference ?? '',
-    amountMinor: Math.max(0, owedMinor(order) - heldMinor(order)),
+    amountMinor: Math.max(0, owedMinor(paid) - heldMinor(order)),
     state: 'captured',
     recordedWallMs: at.wallMs,
   };
   const after = withoutDeadline({ ...paid, payments: [...(order.payments ?? []), payment] });
-  return applyOrderChange(records, 'order-paid', { before: order, after: withRefundDue(after) }, at);
+  return applyMoneyChange(records, { before: order, after }, at);
 }
 
-/** Records a refund. Its amount first settles `refundDueMinor`; any remainder reduces the amount owed for the order. */
+/** Records a report of a refund. A duplicate or outdated report with a reference changes nothing. */
 export function refundOrder(
   records: Records,
   order: Order,
-  { amountMinor, reason, restock = [], pending = false }: CommandOf<'refund-order'>,
+  report: CommandOf<'refund-order'>,
   at: At,
 ): Applied<ShopResult> {
+  const { refunds = [] } = order;
+  const { reference, restock = [] } = report;
+  const known = refunds.find((each) => reference !== undefined && each.reference === reference);
+  const refund = known === undefined ? newRefund(order, report, at) : updatedRefund(known, report, at);
+  if (isRefused(refund)) return refund;
+  const back = returnedLines(order, refund.restocked === true ? [] : restock);
+  if (isRefused(back)) return back;
+  if (refund === known && back.length === 0) return unchanged(order);
+  const lines = linesOf(order).map((line) => {
+    const quantity = back.find(({ productId }) => productId === line.productId)?.quantity;
+    return quantity === undefined ? line : { ...line, returned: (line.returned ?? 0) + quantity };
+  });
+  const stored: Refund = reference !== undefined && back.length > 0 ? { ...refund, restocked: true } : refund;
+  const after = { ...order, lines, refunds: refunds.toSpliced(refund.refundId - 1, 1, stored) };
+  return applyMoneyChange(records, { before: order, after, stock: restockLines(records, back, at) }, at);
+}
+
+/** A refund's amount first settles `refundDueMinor`; any remainder reduces the amount owed for the order. */
+function newRefund(order: Order, report: CommandOf<'refund-order'>, at: At): Refund | Refused {
+  const { amountMinor, reason, reference, pending = false } = report;
   const { refunds = [], refundDueMinor = 0 } = order;
   const held = heldMinor(order);
   if (amountMinor > held) return refuse('refund-limit', `order ${order.orderId} holds only ${held}`);
   if (refunds.length >= ORDER_PAYMENTS_MAX)
     return refuse('order-limit', `an order has at most ${ORDER_PAYMENTS_MAX} refunds`);
-  const back = returnedLines(order, restock);
-  if (isRefused(back)) return back;
-  const refund = {
+  return {
     refundId: refunds.length + 1,
     amountMinor,
     ...(reason !== undefined && { reason }),
+    ...(reference !== undefined && { reference }),
     state: pending ? 'pending' : 'done',
     // A refund on an unpaid order waives nothing: the customer still owes the full total.
     waivedMinor: order.state === 'created' ? 0 : Math.max(0, amountMinor - refundDueMinor),
     recordedWallMs: at.wallMs,
-  } as const;
-  const lines = linesOf(order).map((line) => {
-    const quantity = back.find(({ productId }) => productId === line.productId)?.quantity;
-    return quantity === undefined ? line : { ...line, returned: (line.returned ?? 0) + quantity };
-  });
-  const after = withRefundDue({ ...order, lines, refunds: [...refunds, refund] });
-  const change: OrderChange = { before: order, after, stock: restockLines(records, back, at) };
-  return applyOrderChange(records, 'order-updated', change, at);
+  };
+}
+
+/** Returns `known` itself if the report adds nothing to it. */
+function updatedRefund(known: Refund, report: CommandOf<'refund-order'>, at: At): Refund | Refused {
+  const { amountMinor, reason, reference, pending = false } = report;
+  if (amountMinor !== known.amountMinor)
+    return refuse('payment-taken', `refund ${reference} was recorded with ${known.amountMinor}`);
+  const refund = known.reason === undefined && reason !== undefined ? { ...known, reason } : known;
+  if (pending || known.state === 'done') return refund;
+  if (known.state === 'failed') return refuse('payment-state', `refund ${reference} is failed`);
+  return { ...refund, state: 'done', recordedWallMs: at.wallMs };
 }
 
 /** Records the outcome of a pending refund. */
@@ -129,9 +166,7 @@ export function settleRefund(
   const settledRefunds = refunds.with(refundId - 1, { ...refund, state, recordedWallMs: at.wallMs });
   // A failed refund leaves its amount with the shop, so the order may now be fully paid.
   const after = withPaymentStatus({ ...order, refunds: settledRefunds }, at);
-  const isPaid = order.state === 'created' && after.state === 'paid';
-  const change: OrderChange = { before: order, after };
-  return applyOrderChange(records, isPaid ? 'order-paid' : 'order-updated', change, at);
+  return applyMoneyChange(records, { before: order, after }, at);
 }
 
 /** Removes the records that assign payment references to an order. */
@@ -145,35 +180,37 @@ function paymentKey({ provider, reference }: Pick<Payment, 'provider' | 'referen
   return `py/${provider}/${reference}`;
 }
 
-/** Stores an order with a new payment, and marks the order as paid if its payments now cover the total. */
-function applyPayment(records: Records, before: Order, after: Order, at: At): Applied<ShopResult> {
-  const isExpired = before.state === 'cancelled' && before.cancelledBy === 'expiry';
-  const paid = withPaymentStatus(isExpired ? revived(after) : after, at);
-  const notReinstated: OrderChange = { before, after: withRefundDue(after) };
-  if (paid.state !== 'paid' || before.state === 'paid')
-    return applyOrderChange(records, 'order-updated', notReinstated, at);
-  if (!isExpired) return applyOrderChange(records, 'order-paid', { before, after: paid }, at);
-  // The payment arrived after the reservation expired. The order is reinstated if its stock is still available.
-  const stock = canReserve(records, paid) ? reserve(records, linesOf(paid), at) : undefined;
-  if (stock === undefined || isRefused(stock))
-    return applyOrderChange(records, 'order-updated', notReinstated, at);
-  return applyOrderChange(records, 'order-paid', { before, after: paid, stock }, at);
+/** Stores an order after any report of money, with its deadline and refund due. A revived order reserves its stock again. */
+function applyMoneyChange(
+  records: Records,
+  { before, after: reported, stock: returned = [] }: OrderChange,
+  at: At,
+): Applied<ShopResult> {
+  const after = withRefundDue(withPaymentDeadline(reported, at));
+  const isPaid = after.state === 'paid' && before?.state !== 'paid';
+  const stock = isPaid && before?.state === 'cancelled' ? reserve(records, linesOf(after), at) : returned;
+  assert(!isRefused(stock), 'the stock of a revived order is available');
+  return applyOrderChange(records, isPaid ? 'order-paid' : 'order-updated', { before, after, stock }, at);
 }
 
-function revived(order: Order): Order {
-  const { cancelledBy: _, closedWallMs: __, ...rest } = order;
-  return { ...rest, state: 'created' };
+function reopened({ cancelledBy: _, closedWallMs: __, ...order }: Order): Order {
+  return { ...order, state: 'created' };
 }
 
-function canReserve(records: Records, order: Order): boolean {
-  return linesOf(order).every(({ productId }) => readProduct(records, productId) !== undefined);
+/** Whether an order has expired, and its user, its products and their stock still exist. The products may be inactive. */
+export function canRevive(records: Records, order: Order, at: At): boolean {
+  if (order.cancelledBy !== 'expiry') return false;
+  if (at.clusterVersion >= SINCE.moneyReports && readUser(records, order.userId) === undefined) return false;
+  return linesOf(order).every(
+    ({ productId, quantity }) => (readProduct(records, productId)?.stock ?? 0) >= quantity,
+  );
 }
 
 /** Returns the lines for the returned items, or rejects the command if more units are returned than remain on the order. */
 function returnedLines(
   order: Order,
   restock: NonNullable<CommandOf<'refund-order'>['restock']>,
-): readonly OrderLine[] | ReturnType<typeof refuse> {
+): readonly OrderLine[] | Refused {
   if (restock.length > 0 && order.state !== 'confirmed')
     return refuse(
       'refund-limit',

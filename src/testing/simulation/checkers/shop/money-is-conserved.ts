@@ -72,6 +72,8 @@ function checkMoney(step: ShopStep, before: Order | undefined, after: Order): vo
   claimAt(due >= 0 && due <= retained, step, () => `${what()}: more is due than the shop holds`);
   claimAt(retained - due <= price, step, () => `${what()}: the shop keeps money that nothing was sold for`);
   claimAt(due <= Math.max(0, captured - price), step, () => `${what()}: money is due that pays the order`);
+  const references = (after.refunds ?? []).flatMap(({ reference }) => reference ?? []);
+  claimAt(new Set(references).size === references.length, step, () => `${what()}: a refund counts twice`);
   const isNewlyPaid = PAID.includes(after.state) && !PAID.includes(before?.state);
   claimAt(!isNewlyPaid || retained >= price, step, () => `${what()}: it is not paid`);
   const isNew = before === undefined || before.state === 'cart';

@@ -97,7 +97,12 @@ function checkPrice(step: ShopStep, { orderId, lines, totalMinor, ...order }: Or
     ...(lines && { lines }),
   })) {
     const product = step.shop.products.get(productId);
-    claimAt(product?.active !== false, step, () => `it sold product ${productId}, which is off sale`);
+    const isHeld = held?.has(productId) === true && step.version >= SINCE.moneyReports;
+    claimAt(
+      isHeld || product?.active !== false,
+      step,
+      () => `it sold product ${productId}, which is off sale`,
+    );
     total += (held?.get(productId) ?? product?.priceMinor ?? 0) * quantity;
   }
   claimAt(total === totalMinor, step, () => `order ${orderId} costs ${totalMinor}, by the books ${total}`);

@@ -1,4 +1,5 @@
 import type { Order, OrderState, ShopCommand } from '../../../../core/machine/features/shop/shop-types.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { type Change, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**
@@ -58,6 +59,8 @@ function checkStep(step: ShopStep, { before, after }: Change<Order>): void {
   if (after === undefined || hasExpired) return;
   claimAt(command !== undefined && REACHES[command.kind]?.includes(after.state) === true, step, what);
   claimAt(from !== 'cancelled' || before?.cancelledBy === 'expiry', step, what);
+  if (from === 'cancelled' && step.version >= SINCE.moneyReports)
+    claimAt(step.shop.users.has(after.userId) && command?.kind !== 'settle-refund', step, what);
 }
 
 /** Returns the entry's command, if it was accepted and concerns this order. */

@@ -1,17 +1,22 @@
+import type { Order } from '../../../../core/machine/features/shop/shop-types.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 const RESERVE_MS = 900_000;
+const EXTENDED_MS = 30 * 86_400_000;
+const REPORTS: readonly string[] = ['record-payment', 'refund-order', 'settle-refund'];
 /**
  * If a log entry changes at least this many records, some due reservations may expire only in a later entry.
  * The shop stops an expiry pass at an estimated 256 changes.
  */
 const ROUND_CHANGES = 200;
 
-/** Rule: a reservation expires exactly at the log time that was set at checkout, neither earlier nor later. */
+/** Rule: a reservation expires exactly at the log time that its checkout and its payments have set, neither earlier nor later. */
 export class ReservationsExpire implements ShopRule {
   /** Log time at which each reservation expires, by order. */
   readonly #expiries = new Map<number, number>();
+  /** The previous expiry of each reservation that payments extend. */
+  readonly #previous = new Map<number, number>();
 
   check(step: ShopStep): void {
     const { timeMs, version, changes } = step;
@@ -31,17 +36,43 @@ export class ReservationsExpire implements ShopRule {
       claimAt(endMs > step.timeMs, step, () => `order ${orderId} holds its pieces beyond its time`);
   }
 
-  #reserve({ asked, first, timeMs, version, orders }: ShopStep): void {
+  #reserve(step: ShopStep): void {
+    const { asked, first, timeMs, version, orders } = step;
     if (asked === undefined || first !== undefined) return;
     const { command, result } = asked;
     if (result.kind !== 'order' || result.order.state !== 'created') return;
-    if (command.kind !== 'checkout' && command.kind !== 'place-order') return;
     const { orderId } = result.order;
     const wasReserved = orders.some(
       ({ before }) => before?.orderId === orderId && before.state === 'created',
     );
+    if (wasReserved && REPORTS.includes(command.kind)) this.#followPayments(step, result.order);
+    if (command.kind !== 'checkout' && command.kind !== 'place-order') return;
     const isKept = wasReserved && command.reserveMs === undefined && version >= SINCE.keptReservations;
     const earliestMs = isKept ? (this.#expiries.get(orderId) ?? Infinity) : 0;
-    this.#expiries.set(orderId, Math.max(earliestMs, timeMs + (command.reserveMs ?? RESERVE_MS)));
+    const wantedMs = timeMs + (command.reserveMs ?? RESERVE_MS);
+    if (wantedMs >= earliestMs) {
+      this.#expiries.set(orderId, wantedMs);
+      this.#previous.delete(orderId);
+    }
+    if (isKept || !wasReserved) this.#followPayments(step, result.order);
+  }
+
+  #followPayments(
+    step: ShopStep,
+    { orderId, totalMinor, deadlineMs, payments = [], refunds = [] }: Order,
+  ): void {
+    const [endMs, previousMs] = [this.#expiries.get(orderId), this.#previous.get(orderId)];
+    if (step.version < SINCE.moneyReports || endMs === undefined) return;
+    let missing = totalMinor;
+    for (const { state, amountMinor } of payments) if (state !== 'voided') missing -= amountMinor;
+    for (const { state, amountMinor } of refunds) if (state !== 'failed') missing += amountMinor;
+    if (missing <= 0 && previousMs === undefined) {
+      this.#previous.set(orderId, endMs);
+      this.#expiries.set(orderId, step.timeMs + EXTENDED_MS);
+    } else if (missing > 0 && previousMs !== undefined) {
+      this.#previous.delete(orderId);
+      this.#expiries.set(orderId, Math.max(previousMs, step.timeMs + RESERVE_MS));
+    }
+    claimAt(deadlineMs === this.#expiries.get(orderId), step, () => `order ${orderId} has a wrong deadline`);
   }
 }

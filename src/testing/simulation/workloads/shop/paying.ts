@@ -60,7 +60,7 @@ export function repeatReport(channel: ShopChannel, random: Random, submit: Submi
   channel.send(random, submit, { ...report, ...change });
 }
 
-/** Refunds an order. Some refunds are asynchronous, and some restock units. */
+/** Refunds an order. Some refunds are asynchronous, some restock units, and some repeat a reference. */
 export function refund(channel: ShopChannel, random: Random, submit: Submit, order: Order): void {
   const { orderId, totalMinor, refundDueMinor = totalMinor, lines = [] } = order;
   const pending = random.chance(0.5);
@@ -73,7 +73,8 @@ export function refund(channel: ShopChannel, random: Random, submit: Submit, ord
     Math.ceil(refundDueMinor / 3),
     totalMinor,
   ]);
-  const command = { kind: 'refund-order', orderId, amountMinor, pending, ...back } as const;
+  const named = orderId % 2 === 0 ? { reference: `re${amountMinor}` } : {};
+  const command = { kind: 'refund-order', orderId, amountMinor, pending, ...back, ...named } as const;
   channel.send(random, submit, command, (result) => {
     if (result.kind === 'order' && pending) settleRefund(channel, random, submit, result.order);
   });

@@ -1,13 +1,20 @@
 import { expect, test } from 'vitest';
+import { SHOP_REQUESTS } from '../../../../../src/core/machine/features/shop/shop-requests.ts';
 import type { Order, PaymentState } from '../../../../../src/core/machine/features/shop/shop-types.ts';
-import { PROTOCOL_2, PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
+import { versionNeeded } from '../../../../../src/core/machine/framework/requests.ts';
+import {
+  PROTOCOL_2,
+  PROTOCOL_6,
+  PROTOCOL_19,
+  PROTOCOL_VERSION,
+} from '../../../../../src/lib/base/version.ts';
 import { ShopStore } from './shop-store.ts';
 
 const HOUR_MS = 3_600_000;
 
 /** Creates a shop with 3 mugs at 100 each, and an order for two of them. */
-function prepare(): { shop: ShopStore; orderId: number; userId: number } {
-  const shop = new ShopStore();
+function prepare(version: number = PROTOCOL_6): { shop: ShopStore; orderId: number; userId: number } {
+  const shop = new ShopStore(version);
   const userId = shop.register('ada');
   shop.add('mug', 3);
   const { orderId } = shop.order({ kind: 'place-order', userId, lines: [{ sku: 'mug', quantity: 2 }] });
@@ -191,4 +198,105 @@ test('the address of an order can be corrected until the order is confirmed', ()
   expect(shop.order({ kind: 'change-address', orderId, address })).toMatchObject({ state: 'paid', address });
   shop.order({ kind: 'confirm-order', orderId });
   expect(shop.reason({ kind: 'change-address', orderId, address: {} })).toBe('already-confirmed');
+});
+
+const LONGEST_HOURS = 720;
+
+function hoursLeft(shop: ShopStore, { deadlineMs = Infinity }: Order): number {
+  return (deadlineMs - shop.timeMs) / HOUR_MS;
+}
+
+test.each([
+  [1, 2],
+  [5, 0.25],
+])('an authorisation that is voided after %d of 3 reserved hours leaves %d', (hours, left) => {
+  const { shop, orderId } = prepare(PROTOCOL_VERSION);
+  shop.order({ kind: 'checkout', orderId, reserveMs: 3 * HOUR_MS });
+  expect(hoursLeft(shop, pay(shop, orderId, 'a', 150, 'authorised'))).toBeCloseTo(3);
+  expect(hoursLeft(shop, pay(shop, orderId, 'b', 50))).toBeCloseTo(LONGEST_HOURS);
+  shop.pass(hours * HOUR_MS);
+  expect(hoursLeft(shop, pay(shop, orderId, 'a', 150, 'voided'))).toBeCloseTo(left);
+  shop.pass(left * HOUR_MS);
+  expect(shop.readOrder(orderId)).toMatchObject({ state: 'cancelled', refundDueMinor: 50 });
+});
+
+test('the deadline follows checkouts and refunds that change whether the total is covered', () => {
+  const { shop, userId } = prepare(PROTOCOL_VERSION);
+  const { orderId } = shop.order({ kind: 'open-cart', userId, lines: [{ sku: 'mug', quantity: 1 }] });
+  pay(shop, orderId, 'a', 90, 'authorised');
+  pay(shop, orderId, 'b', 10);
+  for (const [command, hours] of [
+    [{ kind: 'checkout' }, LONGEST_HOURS],
+    [{ kind: 'refund-order', amountMinor: 1, pending: true }, 0.25],
+    [{ kind: 'settle-refund', refundId: 1, succeeded: false }, LONGEST_HOURS],
+    [{ kind: 'checkout', shippingMinor: 1 }, 0.25],
+    [{ kind: 'checkout', shippingMinor: 0 }, LONGEST_HOURS],
+    [{ kind: 'checkout', reserveMs: HOUR_MS }, 1],
+  ] as const)
+    expect(hoursLeft(shop, shop.order({ ...command, orderId }))).toBeCloseTo(hours);
+});
+
+test('an order without a deadline gets none from its payments', () => {
+  const { shop, userId } = prepare(PROTOCOL_VERSION);
+  const { productId } = shop.product('mug');
+  const { orderId } = shop.order({ kind: 'create-order', userId, productId, quantity: 1 });
+  for (const state of ['authorised', 'voided'] as const)
+    expect(pay(shop, orderId, 'a', 100, state).deadlineMs).toBeUndefined();
+});
+
+test('an order of an inactive product can be extended, and paid manually after it has expired', () => {
+  const { shop, orderId } = prepare(PROTOCOL_VERSION);
+  shop.do({ kind: 'update-product', productId: shop.product('mug').productId, active: false });
+  expect(shop.reason({ kind: 'checkout', orderId })).toBe('order');
+  shop.pass(HOUR_MS);
+  const paid = shop.order({ kind: 'pay-order', orderId });
+  expect(paid).toMatchObject({ state: 'paid', payments: [{ amountMinor: 200 }] });
+  expect(paid).not.toHaveProperty('cancelledBy');
+  expect(shop.quantities('mug')).toEqual([1, 2, 0]);
+});
+
+test.each(['user', 'product', 'stock'] as const)('no payment revives an order without its %s', (lost) => {
+  const { shop, orderId, userId } = prepare(PROTOCOL_VERSION);
+  const { productId } = shop.product('mug');
+  shop.pass(HOUR_MS);
+  const losses = {
+    user: { kind: 'delete-user', userId },
+    product: { kind: 'delete-product', productId },
+    stock: { kind: 'update-product', productId, restock: -2 },
+  } as const;
+  shop.do(losses[lost]);
+  const before = shop.readOrder(orderId);
+  expect(shop.reason({ kind: 'pay-order', orderId })).toBe('already-cancelled');
+  expect(shop.readOrder(orderId)).toEqual(before);
+  expect(pay(shop, orderId, 'a', 200)).toMatchObject({ state: 'cancelled', refundDueMinor: 200 });
+});
+
+test('the reports of one refund count and restock once, and must agree', () => {
+  const { shop, orderId } = prepare(PROTOCOL_VERSION);
+  pay(shop, orderId, 'a', 200);
+  shop.order({ kind: 'confirm-order', orderId });
+  const report = { kind: 'refund-order', orderId, amountMinor: 100, reference: 'r' } as const;
+  const returned = { ...report, pending: true, reason: 'too big', restock: [{ sku: 'mug', quantity: 1 }] };
+  shop.order(report);
+  const order = shop.order(returned);
+  expect(order.refunds).toMatchObject([{ state: 'done', reason: 'too big' }]);
+  expect([shop.order(returned), shop.order(report)]).toEqual([order, order]);
+  expect(shop.quantities('mug')).toEqual([2, 0, 1]);
+  expect(shop.reason({ ...report, amountMinor: 99 })).toBe('payment-taken');
+  shop.order({ ...report, reference: 's', pending: true });
+  shop.order({ kind: 'settle-refund', orderId, refundId: 2, succeeded: false });
+  expect(shop.reason({ ...report, reference: 's' })).toBe('payment-state');
+  expect(versionNeeded(SHOP_REQUESTS, report)).toBeGreaterThan(PROTOCOL_19);
+  expect(versionNeeded(SHOP_REQUESTS, { ...report, reference: undefined })).toBe(PROTOCOL_6);
+});
+
+test('a log of cluster version 19 keeps its results', () => {
+  const { shop, orderId, userId } = prepare(PROTOCOL_19);
+  pay(shop, orderId, 'a', 200, 'authorised');
+  shop.do({ kind: 'update-product', productId: shop.product('mug').productId, active: false });
+  expect(shop.reason({ kind: 'checkout', orderId })).toBe('not-on-sale');
+  shop.pass(HOUR_MS);
+  expect(shop.reason({ kind: 'pay-order', orderId })).toBe('already-cancelled');
+  shop.do({ kind: 'delete-user', userId });
+  expect(pay(shop, orderId, 'a', 200).state).toBe('paid');
 });
