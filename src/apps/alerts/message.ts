@@ -30,9 +30,10 @@ export function messageOf(alert: Alert, cluster: string, uniqueId: string = clus
   const clusterId = alert.hasShortId === true ? cluster : uniqueId;
   const { id, name, subject, severity, text, sinceWallMs, endWallMs } = alert;
   const state = endWallMs === undefined ? 'begin' : 'end';
+  const repeat = state === 'begin' && alert.repeats !== undefined ? `-${alert.repeats}` : '';
   const next = nextStep(alert);
   return {
-    id: `${clusterId}-${id}-${state}`,
+    id: `${clusterId}-${id}-${state}${repeat}`,
     cluster,
     clusterId,
     state,
@@ -45,6 +46,11 @@ export function messageOf(alert: Alert, cluster: string, uniqueId: string = clus
     ...(endWallMs !== undefined && { until: new Date(Math.max(sinceWallMs, endWallMs)).toISOString() }),
     ...(next !== undefined && { next }),
   };
+}
+
+/** Returns the part of the id that all messages of one alert share. */
+export function threadOf({ id }: Message): string {
+  return id.replace(/-(?:begin(?:-\d+)?|end)$/, '');
 }
 
 /** Returns the one-line title of a message. */

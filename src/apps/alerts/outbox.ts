@@ -5,7 +5,7 @@ import { eitherSignal } from '../../lib/process/either-signal.ts';
 import { sleep } from '../../lib/process/retry.ts';
 import type { AlertLimits } from './alert-limits.ts';
 import { DeliveryRefusedError, type AlertChannel } from './channels/alert-channel.ts';
-import type { Message } from './message.ts';
+import { type Message, threadOf } from './message.ts';
 
 const INITIAL_BACKOFF_MS = 1_000;
 const RETRY_AFTER_MS_MAX = 600_000;
@@ -104,9 +104,9 @@ export class Outbox {
   }
 
   /** Moves all messages of an alert to the back of the queue, so that its resolution never overtakes its firing. */
-  #moveToBack({ id }: Message): void {
-    const alert = id.replace(/(?:begin|end)$/, '');
-    for (const message of [...this.#waiting.values()].filter((each) => each.id.startsWith(alert))) {
+  #moveToBack(failed: Message): void {
+    const alert = threadOf(failed);
+    for (const message of [...this.#waiting.values()].filter((each) => threadOf(each) === alert)) {
       this.#waiting.delete(message.id);
       this.#waiting.set(message.id, message);
     }

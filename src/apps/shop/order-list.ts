@@ -1,7 +1,7 @@
+import { isUnsupported } from '../../client/is-unsupported.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { OrderPage, ShopOrders } from '../../client/shop/shop-orders.ts';
 import type { Order, OrderFilter } from '../../core/machine/features/shop/shop-types.ts';
-import { StoreError } from '../../lib/base/errors.ts';
 
 export interface OrderListPage {
   readonly orders: readonly Order[];
@@ -35,8 +35,7 @@ export async function listOrders(
   try {
     found = await orders.find(filter, options);
   } catch (error) {
-    const isOldNode = error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED';
-    if (!isOldNode || userId === undefined || newest) throw error;
+    if (!isUnsupported(error) || userId === undefined || newest) throw error;
     found = await scanUserOrders(orders, userId, filter, { limit, after: orderId }, call);
   }
   const { next } = found;

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { webhook } from '../../../src/apps/alerts/channels/webhook.ts';
-import type { Message } from '../../../src/apps/alerts/message.ts';
+import { type Message, threadOf } from '../../../src/apps/alerts/message.ts';
 import { runAlerts } from '../../../src/apps/alerts/run-alerts.ts';
 import { dismissAlert } from '../../../src/client/alerts/dismiss-alert.ts';
 import { connect } from '../../../src/client/client.ts';
@@ -219,4 +219,43 @@ test('a message has the ID of the cluster, although the first endpoint has no st
   stopping.abort();
   await running;
   expect(message.clusterId).toBe(`test~${number.toString(16).padStart(8, '0')}`);
+});
+
+test('the stock alert follows the sold-out products, and notifies of each further one', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1), { timeoutMs: TIMEOUT_MS });
+  await using hook = await WebhookReceiver.open();
+  const { products } = client.shop;
+  const add = (name: string) => products.add({ sku: name, name, priceMinor: 1, stock: 0 });
+  const restock = async (sku: string) =>
+    products.update((await products.find(sku))!.productId, { restock: 1 });
+  const messages = () =>
+    hook.received.map(({ message }) => message).filter(({ name }) => name === 'out-of-stock');
+  const untilTold = (names: string) =>
+    until(names, async () =>
+      (await client.alerts.list()).alerts.some(
+        ({ text, told }) => text === `Out of stock: ${names}.` && told === 'begin',
+      ),
+    );
+  for (const name of 'ABCD') await add(name);
+  const stopping = new AbortController();
+  const running = runAlerts(
+    { client, channels: [webhook(hook.url, undefined)], limits: QUICK },
+    stopping.signal,
+  );
+  await untilTold('D, C, B and 1 more');
+  await add('E');
+  await untilTold('E, D, C and 2 more');
+  for (const name of 'ABCE') await restock(name);
+  await untilTold('D');
+  await restock('D');
+  await hook.message('end out-of-stock');
+  stopping.abort();
+  await running;
+  const thread = threadOf(messages()[0]!);
+  expect(messages().map(({ id, text }) => [id, text])).toEqual([
+    [`${thread}-begin`, 'Out of stock: D, C, B and 1 more.'],
+    [`${thread}-begin-1`, 'Out of stock: E, D, C and 2 more.'],
+    [`${thread}-end`, 'Out of stock: D.'],
+  ]);
 });

@@ -1,5 +1,5 @@
 import { createTransport } from 'nodemailer';
-import { textOf, titleOf } from '../message.ts';
+import { textOf, threadOf, titleOf } from '../message.ts';
 import type { AlertChannel } from './alert-channel.ts';
 
 export interface EmailOptions {
@@ -18,8 +18,8 @@ export function email({ server, from, to, sendMs }: EmailOptions): AlertChannel 
     name: `email ${to.join(', ')}`,
     send: async (message, signal) => {
       const { id, cluster } = message;
-      const thread = `<${id.replace(/-(?:begin|end)$/, '')}@kvorum>`;
-      const isBegin = message.state === 'begin';
+      const thread = `<${threadOf(message)}@kvorum>`;
+      const isFirst = id.endsWith('-begin');
       await transport.sendMail({
         from,
         to: [...to],
@@ -27,8 +27,8 @@ export function email({ server, from, to, sendMs }: EmailOptions): AlertChannel 
         subject: `[${cluster.slice(0, 8)}] ${titleOf(message)}`,
         text: textOf(message),
         // Mail clients deduplicate an email that is resent with the same id.
-        messageId: isBegin ? thread : `<${id}@kvorum>`,
-        ...(!isBegin && { inReplyTo: thread, references: thread }),
+        messageId: isFirst ? thread : `<${id}@kvorum>`,
+        ...(!isFirst && { inReplyTo: thread, references: thread }),
       });
     },
   };

@@ -36,7 +36,7 @@ export interface ConditionRecord extends Condition {
   /** Number of times that the condition recurred before its alert resolved. */
   readonly returns: number;
   /** The condition's alert. Absent until the condition has persisted long enough. */
-  readonly alert?: Pick<Alert, 'id' | 'told' | 'hasShortId'>;
+  readonly alert?: Pick<Alert, 'id' | 'told' | 'repeats' | 'hasShortId'>;
 }
 
 export const conditionsIn = (records: ReadRecords): readonly ConditionRecord[] => listed(records, 'c');

@@ -1,3 +1,4 @@
+import { isObject } from '../../../../lib/base/is-object.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { withDefault, field, line, pageLimit } from '../../framework/field.ts';
 import { part, type Requests } from '../../framework/requests.ts';
@@ -45,6 +46,8 @@ export interface Condition {
    * absent for at least as long.
    */
   readonly waitMs: number;
+  /** Raise this number to notify again of an open alert, as when the problem has spread. Needs cluster version 20. */
+  readonly sequence?: number | undefined;
 }
 
 /** All problems that one process currently sees. It replaces the previous report from the same source. */
@@ -85,7 +88,7 @@ export type AlertsQuery =
   /** `after`: only events with a higher id. */
   | { readonly kind: 'events'; readonly after: number; readonly limit: number };
 
-export interface Alert extends Omit<Condition, 'waitMs'> {
+export interface Alert extends Omit<Condition, 'waitMs' | 'sequence'> {
   /** Unique id, included in every notification about the alert. */
   readonly id: number;
   /** Wall clock time at which the condition was first reported. */
@@ -97,12 +100,14 @@ export interface Alert extends Omit<Condition, 'waitMs'> {
    * the start notification. Absent before the first notification.
    */
   readonly told?: 'partly' | 'begin' | 'end';
+  /** How often a higher `sequence` has caused another notification. Absent if it never has. */
+  readonly repeats?: number;
   /** Set if the alert started before cluster version 12, when notification ids did not include the cluster number. */
   readonly hasShortId?: true;
 }
 
 /** A condition that has not yet persisted long enough to become an alert. */
-export interface PendingAlert extends Omit<Condition, 'waitMs'> {
+export interface PendingAlert extends Omit<Condition, 'waitMs' | 'sequence'> {
   /** Wall clock time at which the condition was first reported. */
   readonly sinceWallMs: number;
   /** Wall clock time at which the condition becomes an alert if it persists. */
@@ -150,7 +155,8 @@ const name = field.text({ min: 1, max: 64, pattern: /^[a-z][a-z0-9-]*$/, rule })
 /** An empty name matches all names. */
 const anyName = field.text({ max: 64, pattern: /^(?:[a-z][a-z0-9-]*)?$/, rule });
 const severity = field.oneOf('critical', 'warning');
-const condition = field.object({ name, subject, severity, text, waitMs: field.integer(WAIT_MS) });
+const sequence = field.optional(field.integer({ min: 0 }));
+const condition = field.object({ name, subject, severity, text, waitMs: field.integer(WAIT_MS), sequence });
 
 /** Alerts describe the state of the nodes, so permission to read the status is enough to read alerts. */
 export const ALERT_REQUESTS: Requests<AlertsCommand, AlertsResult, AlertsQuery, AlertList | EventList> = {
@@ -181,6 +187,10 @@ export const ALERT_REQUESTS: Requests<AlertsCommand, AlertsResult, AlertsQuery, 
     note: { fields: { name, subject, reason: text }, needs: part('write', 'alerts') },
   },
   laterTexts: [{ kind: 'told', field: 'state', pattern: /^partly$/, since: SINCE.partialAlertDelivery }],
+  nestedSince: ({ conditions }: { readonly conditions?: unknown }) =>
+    [conditions].flat().some((each) => isObject(each) && each['sequence'] !== undefined)
+      ? SINCE.alertUpdates
+      : SINCE.alerts,
   queries: {
     list: { needs: part('read', 'status') },
     events: {

@@ -1,4 +1,5 @@
 import { backoffMs } from '../../../../lib/base/backoff-ms.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import type { At } from '../../framework/machine.ts';
 import {
@@ -64,16 +65,27 @@ function readReported(records: Records, { timeMs }: At): ReadonlyMap<string, Con
 }
 
 function onConditionPresent(records: Records, record: ConditionRecord, condition: Condition, at: At): void {
-  const { goneMs, ...rest } = record;
-  // Once an alert is open, its text is frozen, so that changing measurements in the text do not cause constant writes.
-  const { name, subject, severity, text, waitMs } = record.alert === undefined ? condition : record;
+  const { goneMs, ...rest } = withSequence(record, condition);
+  const isOpen = record.alert !== undefined;
+  const { name, subject, severity, waitMs } = isOpen ? record : condition;
+  const { text } = isOpen && at.clusterVersion < SINCE.alertUpdates ? record : condition;
   const next = { ...rest, name, subject, severity, text, waitMs };
   const isBack = goneMs !== undefined;
-  if (record.alert === undefined && at.timeMs >= changeMs(next)) {
+  if (!isOpen && at.timeMs >= changeMs(next)) {
     const id = addEvent(records, { name: 'alert-began', subject: titleOf(next), reason: text }, at.wallMs);
     records.put(conditionKey(next), { ...next, alert: { id } });
   } else if (isBack) records.put(conditionKey(next), { ...next, returns: next.returns + 1 });
-  else if (next.text !== record.text || record.sinceMs === at.timeMs) records.put(conditionKey(next), next);
+  else if (text !== record.text || next.sequence !== record.sequence || record.sinceMs === at.timeMs)
+    records.put(conditionKey(next), next);
+}
+
+/** Keeps the highest `sequence`. When it rises, the notification of an open alert is due again. */
+function withSequence(record: ConditionRecord, { sequence = 0 }: Condition): ConditionRecord {
+  const { alert, sequence: known = 0 } = record;
+  if (sequence <= known) return record;
+  if (alert === undefined) return { ...record, sequence };
+  const { told, repeats = 0 } = alert;
+  return { ...record, sequence, alert: { ...alert, repeats: repeats + 1, ...(told && { told: 'partly' }) } };
 }
 
 function onConditionAbsent(records: Records, record: ConditionRecord, at: At): void {

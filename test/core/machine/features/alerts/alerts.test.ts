@@ -4,7 +4,7 @@ import type {
   AlertList,
   EventList,
 } from '../../../../../src/core/machine/features/alerts/alerts-requests.ts';
-import { PROTOCOL_11 } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_11, PROTOCOL_19, PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
 import { Store } from '../../store.ts';
 
@@ -154,4 +154,15 @@ test('only the last thousand events are retained', () => {
   expect(ask({})).toHaveLength(1_000);
   expect(ask({ limit: 2 })).toEqual([1_009, 1_010]);
   expect(ask({ after: 1_005, limit: 2 })).toEqual([1_006, 1_007]);
+});
+
+test.each([
+  [PROTOCOL_19, 'first'],
+  [PROTOCOL_VERSION, 'last'],
+])('at cluster version %d, an open alert has the %s text', (version, expected) => {
+  const alerts = new Alerts();
+  alerts.store = new Store(builtInMachines());
+  alerts.store.tick({ raiseTo: version });
+  for (const text of ['first', 'last']) alerts.report(['jobs-failed'], { text, waitMs: 0 });
+  expect(alerts.list).toMatchObject([{ text: expected }]);
 });
