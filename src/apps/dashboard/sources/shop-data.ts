@@ -12,10 +12,13 @@ export interface OrderRow extends Pick<Order, 'refunded'> {
   readonly lines: string;
 }
 
-/** An order whose payments or refunds need manual attention. */
+/** An unsettled amount of an order. */
 export interface StuckOrder extends OrderRow {
   /** Why the order is stuck, as a phrase without a final period. */
   readonly reason: string;
+  readonly amountMinor: number;
+  /** Position among the unsettled amounts of the order. */
+  readonly position: number;
 }
 
 export interface LowProduct {
@@ -67,6 +70,8 @@ export interface ShopData extends FoundUsers {
   /** The newest orders, of the selected user or state if there is one. */
   readonly orders: readonly OrderRow[];
   readonly stuck: readonly StuckOrder[];
+  /** Whether `stuck` may be incomplete. */
+  readonly hasMoreStuck: boolean;
   /** Active products with low stock, lowest first. */
   readonly low: readonly LowProduct[];
   /** The first products, in the order of their IDs. */

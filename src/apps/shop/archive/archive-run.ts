@@ -8,7 +8,7 @@ import { hostname } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import type { Client } from '../../../client/client.ts';
 import type { CallOptions } from '../../../client/options.ts';
-import { isSettled } from '../../../core/machine/features/shop/archive/archive-requests.ts';
+import { isSettled } from '../../../core/machine/features/shop/money.ts';
 import { ARCHIVE_ORDERS_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
 import type { ArchiveFile, Order, OrderPosition } from '../../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';

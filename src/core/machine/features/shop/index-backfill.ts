@@ -14,6 +14,7 @@ import { indexOrder, ordersById } from './order-records.ts';
 import { indexProduct, productsById } from './products.ts';
 import { takeBatch } from './take-batch.ts';
 
+export const UNSETTLED_ORDERS = 'w';
 export const ORDERS_BY_STATE = 'x';
 export const ORDERS_BY_TIME = 'y';
 export const PRODUCTS_BY_SALE = 'z';
@@ -30,6 +31,7 @@ const INDEXES: ReadonlyMap<string, SecondaryIndex> = new Map<string, SecondaryIn
   [ORDERS_BY_STATE, { since: SINCE.orderSearch, name: 'ol', add: addOrders('state') }],
   [ORDERS_BY_TIME, { since: SINCE.shopListings, name: 'ot', add: addOrders('time') }],
   [PRODUCTS_BY_SALE, { since: SINCE.shopListings, name: 'pl', add: addProducts }],
+  [UNSETTLED_ORDERS, { since: SINCE.unsettledOrders, name: 'ol', add: addOrders('money') }],
 ]);
 
 /** Starts the backfill of the indexes that are new in this cluster version. */
@@ -64,7 +66,7 @@ function indexOf(letter: string): SecondaryIndex {
   return present(INDEXES.get(letter), 'a deadline is of a known kind');
 }
 
-function addOrders(by: 'state' | 'time'): SecondaryIndex['add'] {
+function addOrders(by: Parameters<typeof indexOrder>[2]): SecondaryIndex['add'] {
   return (records, after) =>
     takeBatch(ordersById(records, { after })).map((order) => {
       indexOrder(records, order, by);

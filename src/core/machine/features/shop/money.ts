@@ -4,6 +4,8 @@ import type { At } from '../../framework/machine.ts';
 import { RESERVE_MS, RESERVE_MS_MAX } from './shop-limits.ts';
 import type { Order, Payment, Refund } from './shop-types.ts';
 
+type Unsettled = readonly [kind: 'due' | 'pending' | 'authorised' | 'unpaid', amountMinor: number];
+
 /** Provider name for payments recorded by the `pay-order` command. Their references need not be unique. */
 export const MANUAL_PROVIDER = 'manual';
 
@@ -51,6 +53,27 @@ export function owedMinor({ state, totalMinor, refunds = [] }: Order): number {
   return owed;
 }
 
+/** Returns the amounts that still await a refund, its outcome, a capture, or the rest of a payment. */
+export function unsettledAmounts(order: Order): readonly Unsettled[] {
+  const { state, totalMinor, refundDueMinor, payments = [], refunds = [] } = order;
+  const amounts: Unsettled[] = refundDueMinor === undefined ? [] : [['due', refundDueMinor]];
+  for (const each of [...refunds, ...payments])
+    if (each.state === 'pending' || each.state === 'authorised') amounts.push([each.state, each.amountMinor]);
+  const covered = coveredMinor(order);
+  if (state === 'created' && covered > 0 && covered < totalMinor)
+    amounts.push(['unpaid', totalMinor - covered]);
+  return amounts;
+}
+
+/** Whether an order may be archived: it is closed, no refund is due or pending, and no payment awaits its capture. */
+export function isSettled(order: Order): boolean {
+  return (order.state === 'confirmed' || order.state === 'cancelled') && unsettledAmounts(order).length === 0;
+}
+
+function coveredMinor(order: Order): number {
+  return heldMinor(order) + sumMinor(paymentsOf(order), 'authorised');
+}
+
 /** Returns the order with `refundDueMinor` updated. The field is absent if no refund is due. */
 export function withRefundDue(order: Order): Order {
   const { refundDueMinor: _, ...rest } = order;
@@ -82,7 +105,7 @@ export function withPaymentStatus(order: Order, { wallMs, clusterVersion }: At):
 export function withPaymentDeadline(order: Order, at: At): Order {
   const { state, deadlineMs, previousDeadlineMs } = order;
   if (at.clusterVersion < SINCE.moneyReports || state !== 'created' || deadlineMs === undefined) return order;
-  const isCovered = heldMinor(order) + sumMinor(paymentsOf(order), 'authorised') >= order.totalMinor;
+  const isCovered = coveredMinor(order) >= order.totalMinor;
   if (isCovered && previousDeadlineMs === undefined)
     return { ...withTimeout(order, RESERVE_MS_MAX, at), previousDeadlineMs: deadlineMs };
   if (!isCovered && previousDeadlineMs !== undefined)

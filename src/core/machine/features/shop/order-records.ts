@@ -3,7 +3,8 @@
  * - `o/<id>` stores an order or a cart.
  * - `ou/<user>/<id>` indexes orders by user.
  * - `ol/<list>/<index>/<id>` indexes orders by state, from cluster version 6 on. `list` is the state; an order with a
- *   refund due is also listed under `due`. `index` is the order's `stateIndex`.
+ *   refund due is also listed under `due`, and from version 20, one with unsettled money under `unsettled`.
+ *   `index` is the order's `stateIndex`.
  * - `ot/…` indexes orders by creation time: see `order-time-index.ts`.
  */
 
@@ -13,6 +14,7 @@ import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At } from '../../framework/machine.ts';
 import { addDeadline, removeDeadline } from './deadlines.ts';
+import { unsettledAmounts } from './money.ts';
 import { idsByTime, type TimedSelection, timeKeys } from './order-time-index.ts';
 import type { Order, OrderLine, OrderPosition, OrderState } from './shop-types.ts';
 
@@ -54,9 +56,10 @@ export function removeOrder(records: Records, order: Order): void {
   records.delete(orderKey(order.orderId));
 }
 
-/** Backfills the state index or the time index with an order that was stored under an earlier cluster version. */
-export function indexOrder(records: Records, order: Order, by: 'state' | 'time'): void {
-  for (const key of by === 'state' ? stateKeys(order) : timeKeys(order)) records.put(key, 1);
+/** Backfills an index with an order that was stored under an earlier cluster version. */
+export function indexOrder(records: Records, order: Order, by: 'state' | 'time' | 'money'): void {
+  const keysOf = { state: stateKeys, time: timeKeys, money: moneyKeys }[by];
+  for (const key of keysOf(order)) records.put(key, 1);
 }
 
 /** Options of `ordersById`, which lists the orders and carts of one user or of all users. */
@@ -90,10 +93,10 @@ export function* ordersByTime(records: ReadRecords, selection: TimedSelection): 
   }
 }
 
-/** Yields the orders in one state, or those with a refund due (`due`), starting after the pagination cursor. */
+/** Yields the orders in one list of the state index, starting after the pagination cursor. */
 export function* ordersIn(
   records: ReadRecords,
-  list: OrderState | 'due',
+  list: OrderState | 'due' | 'unsettled',
   { index, orderId }: OrderPosition,
 ): Generator<Order> {
   const from = `ol/${list}/${orderedKey(index)}/${orderedKey(orderId + 1)}`;
@@ -115,7 +118,7 @@ function updateIndexes(
   { clusterVersion }: Pick<At, 'clusterVersion'> = { clusterVersion: SINCE.shopListings },
 ): void {
   const keys = after === undefined ? [] : indexKeys(after, clusterVersion);
-  const old = before === undefined ? [] : indexKeys(before, SINCE.shopListings);
+  const old = before === undefined ? [] : indexKeys(before, SINCE.unsettledOrders);
   for (const key of old) if (!keys.includes(key)) records.delete(key);
   for (const key of keys) if (!old.includes(key)) records.put(key, 1);
   const { deadlineMs: oldMs, orderId = 0 } = before ?? {};
@@ -125,7 +128,16 @@ function updateIndexes(
 }
 
 function indexKeys(order: Order, clusterVersion: number): readonly string[] {
-  return clusterVersion < SINCE.shopListings ? stateKeys(order) : [...stateKeys(order), ...timeKeys(order)];
+  return [
+    ...stateKeys(order),
+    ...(clusterVersion < SINCE.shopListings ? [] : timeKeys(order)),
+    ...(clusterVersion < SINCE.unsettledOrders ? [] : moneyKeys(order)),
+  ];
+}
+
+function moneyKeys(order: Order): readonly string[] {
+  if (unsettledAmounts(order).length === 0) return [];
+  return [`ol/unsettled/${orderedKey(0)}/${orderedKey(order.orderId)}`];
 }
 
 function stateKeys({ orderId, state, stateIndex = orderId, refundDueMinor }: Order): readonly string[] {

@@ -209,4 +209,6 @@ export interface OrderFilter {
   readonly untilWallMs?: number;
   /** True selects only orders with a refund due; false selects only orders without one. */
   readonly refundDue?: boolean;
+  /** True selects the orders and carts with a due or pending refund, an authorisation or a partial payment, sorted by id. */
+  readonly unsettled?: boolean;
 }

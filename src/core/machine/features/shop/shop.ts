@@ -29,7 +29,7 @@ export const shop: MachineOf<typeof SHOP_REQUESTS> = defineBuiltInMachine(SHOP_R
   hideExpired: hideExpiredSession,
   spacesFor: ({ kind }) => [
     SHOP_REQUESTS.name,
-    ...(kind === 'read-order' ? ['root'] : []),
+    ...(kind === 'read-order' || kind === 'find-orders' ? ['root'] : []),
     ...(kind === 'read-restore' ? [BACKUPS] : []),
   ],
   expire: expireShop,

@@ -213,3 +213,15 @@ test('the commands set the currency, show where to ship and what is owed, and re
   expect(stdout.trimEnd().split('\n')).toHaveLength(2);
   expect(stderr).toMatch(/street +Elm Road 1\n[^]*a refund of 5\.50 USD is due/);
 });
+
+test("an import's preview names the reserved units", async () => {
+  const { endpoints } = (await setUp(1)).cluster;
+  const shop = (line: string, input = '') => run(['shop', ...line.split(' ')], { endpoints, input });
+  await shop('user add ada ada@example.org', 'secret');
+  await shop('product add Mug --price 1 --stock 5 --sku mug');
+  await shop('order place ada mug:3');
+  const count = 'sku,stock\nmug,5\n';
+  expect((await shop('product import - --dry-run', count)).stdout).toContain('5 (plus 3 reserved');
+  const { stdout } = await shop('product import - --dry-run --json', count);
+  expect(JSON.parse(stdout).products).toMatchObject([{ restock: 3, reserved: 3 }]);
+});

@@ -300,3 +300,19 @@ test('a log of cluster version 19 keeps its results', () => {
   shop.do({ kind: 'delete-user', userId });
   expect(pay(shop, orderId, 'a', 200).state).toBe('paid');
 });
+
+test('unsettled orders are found before, during and after the backfill of their index', () => {
+  const { shop, orderId, userId } = prepare(PROTOCOL_19);
+  const found = (): readonly number[] =>
+    shop.find('orders', { kind: 'find-orders', unsettled: true }).orders.map((order) => order.orderId);
+  const cart = shop.order({ kind: 'open-cart', userId, lines: [] }).orderId;
+  pay(shop, orderId, 'a', 200, 'authorised');
+  expect(found()).toEqual([orderId]);
+  shop.raise(PROTOCOL_VERSION);
+  expect(found()).toEqual([orderId]);
+  shop.pass(1);
+  pay(shop, cart, 'b', 1);
+  expect(found()).toEqual([orderId, cart]);
+  pay(shop, orderId, 'a', 200);
+  expect(found()).toEqual([cart]);
+});

@@ -6,12 +6,13 @@
 
 import type { ReadRecords, Records } from '../../../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../../../framework/machine.ts';
+import { isSettled } from '../money.ts';
 import { readOrder, removeOrder } from '../order-records.ts';
 import { removePaymentReferences } from '../payments.ts';
 import { isRefused, refuse, type Refused } from '../refusal.ts';
 import type { Order, ShopResult } from '../shop-types.ts';
 import { addArchiveFile, findArchiveFile, rangeOf, readArchiveSummary } from './archive-records.ts';
-import { archivedMessage, isInRange, isSettled } from './archive-requests.ts';
+import { archivedMessage, isInRange } from './archive-requests.ts';
 import type { ArchiveCommand, OrderVersion } from './archive-types.ts';
 
 /** Records the file and deletes its orders. The stock counters stay as they are, because closed orders reserve nothing. */
