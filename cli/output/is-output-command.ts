@@ -21,6 +21,7 @@ const OUTPUT_COMMANDS: ReadonlySet<string> = new Set([
   'queue list',
   'service list',
   'service watch',
+  'shop order export',
   'shop order list',
   'shop product export',
   'shop product list',

@@ -166,6 +166,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'shop order cancel': ['1'],
   'shop order refund': ['1', '1'],
   'shop order show': ['1'],
+  'shop order export': [],
   'shop order list': [],
   'consul start': SERVER,
   'consul import': ['keys.json'],
