@@ -87,7 +87,7 @@ function describe(route: ApiRoute, subject: Subject, all: readonly Subject[]): R
     parameters: Object.fromEntries(
       Array.from(path.matchAll(/\{(\w+)\}/g), ([, name]) => [name, Type.String()]),
     ),
-    ...(body && { body: fill(body) }),
+    ...(body && { body: fill(withRequiredPayloads(body, subject)) }),
     responseHeaders: {
       ...route.responseHeaders,
       ...(route.headers?.['prefer'] && {
@@ -100,6 +100,23 @@ function describe(route: ApiRoute, subject: Subject, all: readonly Subject[]): R
     answers: { ...answers, ...fill(answers) },
     problems: ['token-needed', 'origin-not-allowed', ...problems],
   };
+}
+
+/** A payload may be left out only if its definition accepts nothing or an empty object. */
+function withRequiredPayloads(body: TSchema, { shapes }: Subject): TSchema {
+  if (!Type.IsObject(body)) return body;
+  const needed = Object.entries(body.properties).flatMap(([name, schema]) => {
+    const shape = shapes[Reflect.get(schema, PAYLOAD_KEYWORD) as Payload] ?? ANY;
+    const mayBeEmpty = shape.some(
+      ({ kind, fields = {} }) => kind === 'object' && !Object.values(fields).some(isRequired),
+    );
+    return isRequired(shape) && !mayBeEmpty ? [name] : [];
+  });
+  return needed.length === 0 ? body : { ...body, required: [...(body.required ?? []), ...needed] };
+}
+
+function isRequired(shape: Shape): boolean {
+  return !has(shape, 'absent') && !isAny(shape);
 }
 
 function payloadSchema({ names, shapes }: Subject, name: Payload): TSchema {
@@ -133,7 +150,7 @@ function kindSchema({ kind, fields = {}, items }: ShapeVariant): TSchema {
       return {
         type: kind,
         properties: Object.fromEntries(entries.map(([name, shape]) => [name, toJsonSchema(shape)])),
-        required: entries.filter(([, shape]) => !has(shape, 'absent') && !isAny(shape)).map(([name]) => name),
+        required: entries.filter(([, shape]) => isRequired(shape)).map(([name]) => name),
         ...(items && { additionalProperties: toJsonSchema(items) }),
       };
     }

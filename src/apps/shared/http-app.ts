@@ -4,7 +4,7 @@ import createRouter from 'find-my-way';
 import type { CallOptions } from '../../client/options.ts';
 import { nameRoute } from '../../service/name-route.ts';
 import { currentContext } from '../../service/request-context.ts';
-import { InputValidator } from './input-validator.ts';
+import { InputValidator, withFieldErrors } from './input-validator.ts';
 import { isOverflowConnection } from './limit-connections.ts';
 import { Problem, problemOf } from './problem.ts';
 import { readBody } from './read-body.ts';
@@ -63,7 +63,7 @@ export class HttpApp {
     } catch (error) {
       // A client that has disconnected gets no response.
       if (left.signal.aborted || response.destroyed) return;
-      const problem = problemOf(error, { changes });
+      const problem = withFieldErrors(problemOf(error, { changes }), request);
       if (problem.code === 'internal') this.#options.onBug(problem.cause ?? error, requestId);
       if (response.headersSent) response.destroy();
       else sendProblem(response, problem, requestId);

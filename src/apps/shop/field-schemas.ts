@@ -8,7 +8,10 @@ import {
   type TOptional,
   type TSchema,
   type TString,
+  type TUnsafe,
 } from 'typebox';
+import type { WantedLine } from '../../core/machine/features/shop/order-types.ts';
+import { RAW_EMAIL_PATTERN } from '../../core/machine/features/shop/shop-fields.ts';
 import {
   DISPLAY_NAME_LENGTH_MAX,
   EMAIL_LENGTH_MAX,
@@ -43,9 +46,15 @@ export const DISPLAY_NAME: TString = Type.String({
 });
 export const EMAIL: TString = Type.String({
   maxLength: EMAIL_LENGTH_MAX,
-  pattern: '^\\s*[^\\s@]+@[^\\s@]+\\s*$',
+  pattern: RAW_EMAIL_PATTERN.source,
   description: 'an address such as ada@example.org; surrounding spaces are ignored',
   examples: ['ada@example.org'],
+});
+export const LOGIN_NAME: TString = Type.String({
+  minLength: 1,
+  maxLength: EMAIL_LENGTH_MAX,
+  description: 'Name or email address',
+  examples: ['ada'],
 });
 export const PASSWORD: TString = Type.String({ minLength: 1, maxLength: PASSWORD_LENGTH_MAX });
 
@@ -58,12 +67,17 @@ export const SKU: TString = Type.String({
 export const QUANTITY: TInteger = Type.Integer({ minimum: 1, maximum: QUANTITY_MAX });
 
 /** Order lines: quantities of products, each identified by its SKU or its id. */
-export const LINES: TArray<
-  TObject<{ sku: TOptional<TString>; productId: TOptional<TInteger>; quantity: TInteger }>
-> = Type.Array(
-  Type.Object(
-    { sku: Type.Optional(SKU), productId: Type.Optional(ID), quantity: QUANTITY },
-    { ...STRICT, description: 'Names the product by either sku or productId' },
+export const LINES: TArray<TUnsafe<WantedLine>> = Type.Array(
+  Type.Unsafe<WantedLine>(
+    Type.Object(
+      { sku: Type.Optional(SKU), productId: Type.Optional(ID), quantity: QUANTITY },
+      {
+        ...STRICT,
+        minProperties: 2,
+        maxProperties: 2,
+        description: 'a quantity with either sku or productId',
+      },
+    ),
   ),
   { maxItems: ORDER_LINES_MAX },
 );
@@ -116,7 +130,7 @@ export function pageOf(item: TSchema): TSchema {
   return Type.Object({ items: Type.Array(item), next: Type.Optional(next) }, STRICT);
 }
 
-const KEY: TString = Type.String({
+export const KEY: TString = Type.String({
   minLength: 1,
   maxLength: IDEMPOTENCY_KEY_LENGTH_MAX,
   pattern: '^[\\x20-\\x7e]+$',

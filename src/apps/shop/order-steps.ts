@@ -4,8 +4,7 @@ import { CALL_OPTIONS, pickOptions } from '../../client/calls/option-names.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { ShopCallOptions, ShopReply } from '../../client/shop/shop-channel.ts';
 import { archivedMessage, isInRange } from '../../core/machine/features/shop/archive/archive-requests.ts';
-import type { Order, WantedLine } from '../../core/machine/features/shop/shop-types.ts';
-import { invalidBodyField } from '../shared/input-validator.ts';
+import type { Order } from '../../core/machine/features/shop/shop-types.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
 import type { Caller } from './callers.ts';
@@ -78,20 +77,4 @@ export async function isGone(
   const { result, index } = await client.machine('shop').query(query, pickOptions(call, CALL_OPTIONS));
   const { order, idOffset = 0 } = result as { readonly order?: Order; readonly idOffset?: number };
   return order === undefined && orderId <= index + idOffset;
-}
-
-/** An order line in a request, which identifies the product by SKU or by id. */
-interface LineFields {
-  readonly sku?: string;
-  readonly productId?: number;
-  readonly quantity: number;
-}
-
-/** @throws Problem `invalid` unless each line has exactly one of `sku` and `productId` */
-export function parseOrderLines(lines: readonly LineFields[], pointer: string): readonly WantedLine[] {
-  return lines.map(({ sku, productId, quantity }, at) => {
-    if (sku !== undefined && productId === undefined) return { sku, quantity };
-    if (productId !== undefined && sku === undefined) return { productId, quantity };
-    throw invalidBodyField(`${pointer}/${at}`, 'must name its product by either sku or productId');
-  });
 }

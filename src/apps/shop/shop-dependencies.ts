@@ -54,9 +54,3 @@ export function idempotencyOptions(
 ): Pick<ShopCallOptions, 'idempotencyKey' | 'caller'> {
   return idempotencyKey === undefined ? {} : { idempotencyKey, caller: keyOwner };
 }
-
-/** @throws Problem `key-missing` if a request that moves money has no idempotency key */
-export function requireIdempotencyKey(headers: { readonly 'idempotency-key'?: string | undefined }): void {
-  if (headers['idempotency-key'] === undefined)
-    throw new Problem('key-missing', 'a request that moves money must have the header Idempotency-Key');
-}

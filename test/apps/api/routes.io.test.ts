@@ -378,3 +378,15 @@ test('definitions are found in a default export, and must have distinct names', 
   expect(new Definitions({ default: { jobs: [APP.rare] }, rare: APP.rare }).all('job')).toEqual([APP.rare]);
   expect(() => new Definitions([APP.rare, defineJob('rare')])).toThrow('two definitions');
 });
+
+test.each([
+  ['/v1/jobs/double', ['input']],
+  ['/v1/jobs/rare', undefined],
+  ['/v1/workflows/approval', ['input']],
+  ['/v1/workflows/approval/runs/{id}/signals/decided', ['data']],
+])('the document says that %s requires %j', async (path, fields) => {
+  const { paths } = JSON.parse(await (await fetch(`${api.server.url}/openapi.json`)).text());
+  const { required, content } = paths[path].post.requestBody;
+  expect(content['application/json'].schema.required).toEqual(fields);
+  expect(required).toBe((await statusOf(`POST ${path.replace('{id}', 'a')}`)) === 400);
+});

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { PROBLEMS } from '../../../src/apps/shared/problem-codes.ts';
 import { serveShop } from '../../../src/apps/shop/serve-shop.ts';
 import { undocumentedFields } from '../shared/undocumented-fields.ts';
-import { TestShop } from './shop-fixture.ts';
+import { SERVICE_KEY, TestShop } from './shop-fixture.ts';
 
 let shop: TestShop;
 
@@ -109,4 +109,40 @@ test('the document declares int64 for each integer that is not limited to 32 bit
     return schema;
   });
   expect([...formats].toSorted()).toEqual(['large int64', 'small undefined']);
+});
+
+test('the document says which routes require an idempotency key, a body or no token', () => {
+  const needsKey = {
+    post: {
+      parameters: expect.arrayContaining([
+        expect.objectContaining({ name: 'idempotency-key', required: true }),
+      ]),
+    },
+  };
+  expect(shop.document.document.paths).toMatchObject({
+    '/v1/orders/{id}/payments': needsKey,
+    '/v1/orders/{id}/refunds': needsKey,
+    '/v1/users/me': { patch: { requestBody: { required: true } } },
+    '/v1/sessions': { post: { security: [] } },
+  });
+});
+
+const ADA = { name: 'ada', email: 'ada@example.org', password: 'p' };
+
+test.each<[string, string, unknown?]>([
+  ['body /displayName', 'POST /v1/users', { ...ADA, displayName: '' }],
+  ['body /email', 'POST /v1/users', { ...ADA, email: 'a\u200b@example.org' }],
+  ['body ', 'POST /v1/users', { ...ADA, displayName: '🙂'.repeat(51) }],
+  ['query /name', `GET /v1/users?name=${'a'.repeat(255)}`],
+  ['query ', 'GET /v1/products?after=1.5'],
+  ['body /userId', 'POST /v1/orders', { userId: 2 ** 53 }],
+  ['body /lines/0', 'POST /v1/orders', { lines: [{ quantity: 1 }] }],
+  ['body /lines/0', 'POST /v1/orders', { lines: [{ sku: 'a', productId: 1, quantity: 1 }] }],
+  ['body /address', 'PATCH /v1/orders/1', { address: { '': 'a' } }],
+  ['path /product', 'PUT /v1/orders/1/lines/%C3%A4', { quantity: 1 }],
+])('an invalid request has the error "%s"', async (expected, what, body) => {
+  const { errors } = (await shop.request(what, { token: SERVICE_KEY, body })).body;
+  expect(errors.map((each: Record<string, string>) => `${each['in']} ${each['pointer']}`)).toContain(
+    expected,
+  );
 });

@@ -12,11 +12,12 @@ import { Problem } from '../../shared/problem.ts';
 import { type Route, route } from '../../shared/route.ts';
 import type { Caller } from '../callers.ts';
 import { CHANGE_HEADERS, ID, KEY_HEADER, LINES, MONEY, PRICE, STRICT } from '../field-schemas.ts';
-import { changeOrder, findOrder, orderResponse, parseOrderLines } from '../order-steps.ts';
+import { changeOrder, findOrder, orderResponse } from '../order-steps.ts';
 import { expectAccepted, idempotencyOptions, type ShopDependencies } from '../shop-dependencies.ts';
 import { ORDER } from './order-schema.ts';
 
 const ADDRESS = Type.Record(Type.String(), Type.String({ maxLength: ADDRESS_TEXT_LENGTH_MAX }), {
+  propertyNames: { minLength: 1, maxLength: ADDRESS_TEXT_LENGTH_MAX },
   maxProperties: ADDRESS_FIELDS_MAX,
   description: 'Strings such as street and city; the shop only stores them',
 });
@@ -38,7 +39,7 @@ const DETAILS_OBJECT = Type.Object(DETAILS, STRICT);
 const NEW_ORDER = Type.Object(
   {
     lines: Type.Optional(LINES),
-    userId: Type.Optional(Type.Integer({ minimum: 1, description: 'Lets staff order for another user' })),
+    userId: Type.Optional(Type.Integer({ ...ID, description: 'Lets staff order for another user' })),
     ...DETAILS,
   },
   { ...STRICT, examples: [{ lines: [{ sku: 'mug-1', quantity: 1 }] }] },
@@ -57,24 +58,29 @@ export function checkoutRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Open a cart, or order immediately; as text/plain, the response is only the id',
       gate: gates.known,
       headers: KEY_HEADER,
-      query: { checkout: Type.Optional(Type.Boolean({ description: 'Whether to check out immediately' })) },
+      query: {
+        checkout: Type.Optional(
+          Type.Boolean({
+            description: 'Whether to check out immediately; otherwise the body has only lines and userId',
+          }),
+        ),
+      },
       body: NEW_ORDER,
       answers: { 201: ORDER },
       problems: [...PROBLEMS, 'unknown-user', 'order-limit', 'key-reused'],
       handle: async ({ body: { lines = [], userId, ...fields }, query, headers, caller, call }) => {
         const owner = ownerOf(caller, userId);
         const options = { ...call, ...idempotencyOptions(headers, caller) };
-        const wanted = parseOrderLines(lines, '/lines');
         const [early] = query.checkout === true ? [] : Object.keys(fields);
         if (early !== undefined)
           throw invalidBodyField(`/${early}`, 'is for the checkout: add ?checkout=true');
         const reply =
           query.checkout === true
             ? orders.place(
-                { userId: owner, lines: wanted, ...(await detailsOf(shop, fields, caller, call)) },
+                { userId: owner, lines, ...(await detailsOf(shop, fields, caller, call)) },
                 options,
               )
-            : orders.openCart(owner, wanted, options);
+            : orders.openCart(owner, lines, options);
         return orderResponse(shop, expectAccepted(await reply).order, call, 201);
       },
     }),

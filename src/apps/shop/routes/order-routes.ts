@@ -1,5 +1,5 @@
 import { Type } from 'typebox';
-import { QUANTITY_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
+import { QUANTITY_MAX, SKU_LENGTH_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
 import type { OrderFilter, WantedLine } from '../../../core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { invalidFieldsProblem } from '../../shared/input-validator.ts';
@@ -15,6 +15,12 @@ import { parseRangeEndMs, parseRangeStartMs, TIME } from '../time-range.ts';
 import { ORDER, orderBody } from './order-schema.ts';
 
 const NO_ORDER = ['unknown-order', 'order-archived'] as const;
+
+/** An id may have whitespace around it, such as the line break of a plain-text response. */
+const PRODUCT = Type.String({
+  pattern: `^\\s*[ -~]{1,${SKU_LENGTH_MAX}}\\s*$`,
+  description: 'a SKU of ASCII characters, or an id with ?by=productId',
+});
 
 const QUERY = {
   ...PAGE,
@@ -87,7 +93,7 @@ export function cartRoutes(shop: ShopDependencies): readonly Route[] {
     gate: gates.known,
     headers: MATCH_HEADERS,
     answers: { 200: ORDER },
-    parameters: { id: ID, product: Type.String({ minLength: 1, description: 'SKU' }) },
+    parameters: { id: ID, product: PRODUCT },
     query: {
       by: Type.Optional(
         Type.Enum(['sku', 'productId'], { description: 'What the path names: `sku` by default' }),

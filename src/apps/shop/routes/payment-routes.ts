@@ -5,9 +5,9 @@ import {
   REASON_LENGTH_MAX,
 } from '../../../core/machine/features/shop/shop-limits.ts';
 import { type Route, route } from '../../shared/route.ts';
-import { CHANGE_HEADERS, ID, LINES, MATCH_HEADERS, MONEY, STRICT } from '../field-schemas.ts';
-import { changeOrder, parseOrderLines } from '../order-steps.ts';
-import { requireIdempotencyKey, type ShopDependencies } from '../shop-dependencies.ts';
+import { CHANGE_HEADERS, ID, KEY, LINES, MATCH_HEADERS, MONEY, STRICT } from '../field-schemas.ts';
+import { changeOrder } from '../order-steps.ts';
+import type { ShopDependencies } from '../shop-dependencies.ts';
 import { ORDER } from './order-schema.ts';
 
 const PAYMENT = Type.Object(
@@ -43,6 +43,7 @@ const REFUND = Type.Object(
   STRICT,
 );
 
+const MONEY_HEADERS = { ...CHANGE_HEADERS, 'idempotency-key': KEY };
 const STEP = { answers: { 200: ORDER }, parameters: { id: ID }, headers: CHANGE_HEADERS };
 
 /** Routes for payments. The shop calls no payment provider: staff and applications record what a provider reported. */
@@ -56,6 +57,7 @@ export function paymentRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'POST',
       path: '/v1/orders/{id}/payments',
       summary: 'Record a payment; an order is paid once its total is captured',
+      headers: MONEY_HEADERS,
       body: PAYMENT,
       problems: [
         'key-missing',
@@ -68,7 +70,6 @@ export function paymentRoutes(shop: ShopDependencies): readonly Route[] {
         'changed',
       ],
       handle: async ({ path, body: { amount, ...payment }, ...request }) => {
-        requireIdempotencyKey(request.headers);
         return changeOrder(shop, path.id, request, async (options) => {
           const amountMinor = await currency.toMinorUnits(amount, '/amount', request.call);
           return orders.recordPayment(path.id, { ...payment, amountMinor }, options);
@@ -107,6 +108,7 @@ export function refundRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'POST',
       path: '/v1/orders/{id}/refunds',
       summary: 'Record a refund, once per reference; items of a confirmed order can be restocked',
+      headers: MONEY_HEADERS,
       body: REFUND,
       problems: [
         'key-missing',
@@ -120,11 +122,9 @@ export function refundRoutes(shop: ShopDependencies): readonly Route[] {
         'changed',
       ],
       handle: async ({ path, body: { amount, restock = [], ...refund }, ...request }) => {
-        requireIdempotencyKey(request.headers);
         return changeOrder(shop, path.id, request, async (options) => {
           const amountMinor = await currency.toMinorUnits(amount, '/amount', request.call);
-          const lines = parseOrderLines(restock, '/restock');
-          return orders.refund(path.id, { ...refund, amountMinor, restock: lines }, options);
+          return orders.refund(path.id, { ...refund, amountMinor, restock }, options);
         });
       },
     }),

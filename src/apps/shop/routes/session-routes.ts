@@ -6,19 +6,14 @@ import { currentContext } from '../../../service/request-context.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';
 import type { LoggedInCaller } from '../callers.ts';
-import { ID, KEY_HEADER, pageOf, PASSWORD, STRICT, TIME } from '../field-schemas.ts';
+import { ID, KEY_HEADER, LOGIN_NAME, pageOf, PASSWORD, STRICT, TIME } from '../field-schemas.ts';
 import { expectAccepted, type ShopDependencies } from '../shop-dependencies.ts';
 import { findUser } from '../user-steps.ts';
 import { SESSION, sessionBody, USER, userBody } from './user-schema.ts';
 
 const LOGIN = Type.Object(
   {
-    name: Type.String({
-      minLength: 1,
-      maxLength: 254,
-      description: 'Name or email address',
-      examples: ['ada'],
-    }),
+    name: LOGIN_NAME,
     password: PASSWORD,
     label: Type.Optional(
       Type.String({

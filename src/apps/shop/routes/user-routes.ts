@@ -7,6 +7,7 @@ import {
   EMAIL,
   ID,
   KEY_HEADER,
+  LOGIN_NAME,
   MATCH_HEADERS,
   pageOf,
   PASSWORD,
@@ -18,7 +19,12 @@ import { changeUser, deleteUser, findUser, hasPassword, unknownUser, userRespons
 import { USER, userBody } from './user-schema.ts';
 
 const NEW_USER = Type.Object(
-  { name: USER_NAME, email: EMAIL, password: PASSWORD, displayName: Type.Optional(DISPLAY_NAME) },
+  {
+    name: USER_NAME,
+    email: EMAIL,
+    password: PASSWORD,
+    displayName: Type.Optional(Type.String({ ...DISPLAY_NAME, minLength: 1 })),
+  },
   STRICT,
 );
 
@@ -113,7 +119,7 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       path: '/v1/users',
       summary: 'Find a user by name or email address',
       gate: gates.staff,
-      query: { name: Type.String({ minLength: 1, description: 'Name or email address' }) },
+      query: { name: LOGIN_NAME },
       answers: { 200: pageOf(USER) },
       handle: async ({ query, call }) => {
         const user = await client.shop.users.find(query.name, call);

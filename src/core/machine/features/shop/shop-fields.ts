@@ -66,7 +66,7 @@ export const loginName: Field<string> = {
 const FORBIDDEN_CHARACTERS = String.raw`\x00-\x20\x40\x7f-\xa0\u2000-\u200f\u2028-\u202f\u2060-\u206f\u3000\ufeff`;
 
 /** An email address as a user enters it, with letters of any script before and after the `@`. */
-const RAW_EMAIL_PATTERN: RegExp = new RegExp(
+export const RAW_EMAIL_PATTERN: RegExp = new RegExp(
   `^\\s*[^${FORBIDDEN_CHARACTERS}]+@[^${FORBIDDEN_CHARACTERS}]+\\s*$`,
 );
 /** A normalized email address as the shop stores it, with an ASCII domain. */
