@@ -17,16 +17,17 @@ import {
   EMAIL_LENGTH_MAX,
   IDEMPOTENCY_KEY_LENGTH_MAX,
   ORDER_LINES_MAX,
+  PASSWORD_LENGTH_MAX,
   PRICE_MINOR_MAX,
   QUANTITY_MAX,
   SKU_LENGTH_MAX,
   TOTAL_MINOR_MAX,
   USER_NAME_LENGTH_MAX,
 } from '../../core/machine/features/shop/shop-limits.ts';
+import type { PasswordPolicy } from './shop-dependencies.ts';
 
 const PAGE_DEFAULT = 20;
 const PAGE_MAX = 100;
-const PASSWORD_LENGTH_MAX = 1_024;
 
 /** Schema option that rejects unknown fields. */
 export const STRICT: { readonly additionalProperties: false } = { additionalProperties: false };
@@ -57,6 +58,11 @@ export const LOGIN_NAME: TString = Type.String({
   examples: ['ada'],
 });
 export const PASSWORD: TString = Type.String({ minLength: 1, maxLength: PASSWORD_LENGTH_MAX });
+
+/** Returns the schema of a new password. */
+export function newPassword({ minPasswordLength = 1 }: PasswordPolicy = {}): TString {
+  return Type.String({ ...PASSWORD, minLength: minPasswordLength });
+}
 
 export const SKU: TString = Type.String({
   minLength: 1,

@@ -7,8 +7,17 @@ import type { Caller, Gates } from './callers.ts';
 import type { PasswordHashQueue } from './password-hash-queue.ts';
 import type { ShopCurrency } from './shop-currency.ts';
 
+/** Optional rules for passwords. */
+export interface PasswordPolicy {
+  /** Minimum length of a new password. */
+  readonly minPasswordLength?: number;
+  /** Whether users need their current password to change their own password or email address. */
+  readonly requireCurrentPassword?: boolean;
+}
+
 /** Dependencies shared by all shop routes. */
 export interface ShopDependencies {
+  readonly policy?: PasswordPolicy;
   readonly client: Client;
   readonly gates: Gates;
   readonly sessions: ShopSessionCache;

@@ -4,11 +4,18 @@ import type { CallOptions } from '../../client/options.ts';
 import type { UserChange } from '../../client/shop/shop-users.ts';
 import type { User } from '../../core/machine/features/shop/shop-types.ts';
 import { currentContext } from '../../service/request-context.ts';
+import { invalidBodyField } from '../shared/input-validator.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
 import { conditionOf, type MatchHeaders, etagHeader } from './etags.ts';
 import { userBody } from './routes/user-schema.ts';
 import { expectAccepted, type ShopDependencies } from './shop-dependencies.ts';
+
+interface UserRequest {
+  readonly headers: MatchHeaders;
+  readonly caller: { readonly user: User };
+  readonly call: Required<CallOptions>;
+}
 
 /** Builds the response for a user. */
 export function userResponse(user: User, status = 200): RouteResponse {
@@ -46,11 +53,16 @@ export async function hasPassword(
 export async function changeUser(
   shop: ShopDependencies,
   userId: number,
-  change: UserChange,
-  headers: MatchHeaders,
-  call: Required<CallOptions>,
+  { currentPassword, ...change }: UserChange & { readonly currentPassword?: string },
+  { headers, caller: { user }, call }: UserRequest,
 ): Promise<RouteResponse> {
-  const { client, passwords, sessions } = shop;
+  const { client, passwords, sessions, policy } = shop;
+  const changesLogin = change.password !== undefined || (change.email ?? user.email) !== user.email;
+  const needsPassword = policy?.requireCurrentPassword === true && userId === user.userId && changesLogin;
+  if (needsPassword && currentPassword === undefined)
+    throw invalidBodyField('/currentPassword', 'is missing');
+  if (currentPassword !== undefined && !(await hasPassword(shop, user, currentPassword, call)))
+    throw invalidBodyField('/currentPassword', 'is wrong');
   const condition = await conditionOf(headers, () => findUser(shop, userId, call));
   const update = async () => client.shop.users.update(userId, change, { ...call, ...condition });
   const reply = await (change.password === undefined ? update() : passwords.run(call.signal, update));

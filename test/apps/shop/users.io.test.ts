@@ -234,3 +234,31 @@ test('a repeated registration shows the account only with its password', async (
   expect(await register('guessed')).toMatchObject({ status: 422, body: { code: 'key-reused' } });
   expect(await register('mine')).toMatchObject({ status: 201, body });
 });
+
+test('a password policy covers every route that sets a password or an own address, but no login', async () => {
+  await using strict = await TestShop.start({
+    policy: { minPasswordLength: 20, requireCurrentPassword: true },
+  });
+  const { id, token } = await strict.user('ada', 'admin');
+  const other = await strict.user('bob');
+  const send = async (what: string, body: object): Promise<string | number> => {
+    const reply = await strict.request(what, { token, body });
+    return reply.body.detail ?? reply.status;
+  };
+  const [email, password] = ['new@example.org', 'p'.repeat(20)];
+  for (const [what, fields] of Object.entries({
+    'POST /v1/users': { name: 'new', email },
+    'POST /v1/password-resets': { token },
+    'PATCH /v1/users/me': {},
+    [`PATCH /v1/users/${other.id}`]: {},
+  }))
+    expect(await send(what, { ...fields, password: password.slice(1) })).toContain('at least 20');
+  for (const what of ['PATCH /v1/users/me', `PATCH /v1/users/${id}`])
+    for (const change of [{ email }, { password }]) {
+      expect(await send(what, change)).toBe('currentPassword is missing');
+      expect(await send(what, { ...change, currentPassword: 'guess' })).toBe('currentPassword is wrong');
+    }
+  expect(await send('PATCH /v1/users/me', { displayName: 'Ada', email: 'ada@example.org' })).toBe(200);
+  expect(await send(`PATCH /v1/users/${other.id}`, { email })).toBe(200);
+  expect(await send('PATCH /v1/users/me', { password, currentPassword: 'password of ada' })).toBe(200);
+});

@@ -1,5 +1,7 @@
-import { Argument, type Command } from 'commander';
+import { Argument, type Command, InvalidArgumentError } from 'commander';
+import type { PasswordPolicy } from '../../../../src/apps/shop/shop-dependencies.ts';
 import { SHOP_SERVICES, type ShopServiceName } from '../../../../src/apps/shop/shop-services.ts';
+import { PASSWORD_LENGTH_MAX } from '../../../../src/core/machine/features/shop/shop-limits.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import {
@@ -10,6 +12,8 @@ import {
 } from '../../../connection/http-server-flags.ts';
 import { context } from '../../../context.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
+import { dropFalseVariable } from '../../../input/drop-false-variable.ts';
+import { parseWhole } from '../../../input/parsers.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 
 /** Adds `kvorum shop serve`, which serves the shop over HTTP until it receives a stop signal. */
@@ -19,11 +23,24 @@ export function addServeCommand(parent: Command): void {
     'KVORUM_SHOP_KEY=$(openssl rand -hex 32) npx kvorum shop serve products orders',
   ])
     .addArgument(new Argument('[services...]', 'services to run (default: all)').choices(SHOP_SERVICES))
+    .option('--min-password-length <count>', 'minimum length of new passwords', parseLength)
+    .option('--require-current-password', 'users need their password to change it or their email address')
     .action(serve);
   bindEnvironmentVariables(addHttpServerFlags(command, 0), 'KVORUM_SHOP_');
+  for (const option of command.options)
+    if (option.long === '--require-current-password') dropFalseVariable(command, option);
 }
 
-async function serve(names: readonly ShopServiceName[], flags: DataFlags & HttpServerFlags): Promise<void> {
+function parseLength(text: string): number {
+  const length = parseWhole(text);
+  if (length >= 1 && length <= PASSWORD_LENGTH_MAX) return length;
+  throw new InvalidArgumentError(`It must be from 1 to ${PASSWORD_LENGTH_MAX}.`);
+}
+
+async function serve(
+  names: readonly ShopServiceName[],
+  flags: DataFlags & HttpServerFlags & PasswordPolicy,
+): Promise<void> {
   // Imported lazily, so that the other shop commands start faster.
   const { serveShop } = await import('../../../../src/apps/shop/serve-shop.ts');
   note(`shop: release ${readRelease()}`);
@@ -33,6 +50,7 @@ async function serve(names: readonly ShopServiceName[], flags: DataFlags & HttpS
       client,
       services: SHOP_SERVICES.filter((name) => names.length === 0 || names.includes(name)),
       ...httpServerOptions(flags),
+      policy: flags,
       serviceKey: context().env['KVORUM_SHOP_KEY'],
       onLoginFailed: (name, requestId) =>
         note(`login of ${JSON.stringify(name)} failed: request ${requestId}`),

@@ -6,7 +6,7 @@ import { currentContext } from '../../../service/request-context.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';
 import type { LoggedInCaller } from '../callers.ts';
-import { ID, KEY_HEADER, LOGIN_NAME, pageOf, PASSWORD, STRICT, TIME } from '../field-schemas.ts';
+import { ID, KEY_HEADER, LOGIN_NAME, newPassword, pageOf, PASSWORD, STRICT, TIME } from '../field-schemas.ts';
 import { expectAccepted, type ShopDependencies } from '../shop-dependencies.ts';
 import { findUser } from '../user-steps.ts';
 import { SESSION, sessionBody, USER, userBody } from './user-schema.ts';
@@ -128,7 +128,10 @@ export function passwordResetRoutes(shop: ShopDependencies): readonly Route[] {
       path: '/v1/password-resets',
       summary: 'Set a new password with a token; this revokes all sessions of the user',
       gate: gates.visitor,
-      body: Type.Object({ token: Type.String({ minLength: 1, maxLength: 100 }), password: PASSWORD }, STRICT),
+      body: Type.Object(
+        { token: Type.String({ minLength: 1, maxLength: 100 }), password: newPassword(shop.policy) },
+        STRICT,
+      ),
       answers: { 204: undefined },
       problems: ['unknown-token', 'too-many-logins'],
       handle: async ({ body, call }) => {

@@ -9,6 +9,7 @@ import {
   KEY_HEADER,
   LOGIN_NAME,
   MATCH_HEADERS,
+  newPassword,
   pageOf,
   PASSWORD,
   USER_NAME,
@@ -18,28 +19,36 @@ import { expectAccepted, idempotencyOptions, type ShopDependencies } from '../sh
 import { changeUser, deleteUser, findUser, hasPassword, unknownUser, userResponse } from '../user-steps.ts';
 import { USER, userBody } from './user-schema.ts';
 
-const NEW_USER = Type.Object(
-  {
-    name: USER_NAME,
-    email: EMAIL,
-    password: PASSWORD,
-    displayName: Type.Optional(Type.String({ ...DISPLAY_NAME, minLength: 1 })),
-  },
-  STRICT,
-);
+const newUserSchema = ({ policy }: ShopDependencies) =>
+  Type.Object(
+    {
+      name: USER_NAME,
+      email: EMAIL,
+      password: newPassword(policy),
+      displayName: Type.Optional(Type.String({ ...DISPLAY_NAME, minLength: 1 })),
+    },
+    STRICT,
+  );
 
-const CHANGE = Type.Object(
-  {
-    name: Type.Optional(USER_NAME),
-    email: Type.Optional(EMAIL),
-    password: Type.Optional(PASSWORD),
-    displayName: Type.Optional(DISPLAY_NAME),
-    role: Type.Optional(
-      Type.Enum(['customer', 'staff', 'admin'], { description: 'Only admins change roles' }),
-    ),
-  },
-  { ...STRICT, minProperties: 1, examples: [{ displayName: 'Ada' }] },
-);
+const CURRENT_PASSWORD = Type.String({
+  ...PASSWORD,
+  description: 'Your password. A shop may require it to change your own password or email address',
+});
+
+const changeSchema = ({ policy }: ShopDependencies) =>
+  Type.Object(
+    {
+      name: Type.Optional(USER_NAME),
+      email: Type.Optional(EMAIL),
+      password: Type.Optional(newPassword(policy)),
+      currentPassword: Type.Optional(CURRENT_PASSWORD),
+      displayName: Type.Optional(DISPLAY_NAME),
+      role: Type.Optional(
+        Type.Enum(['customer', 'staff', 'admin'], { description: 'Only admins change roles' }),
+      ),
+    },
+    { ...STRICT, minProperties: 1, examples: [{ displayName: 'Ada' }] },
+  );
 
 /** Routes for registering, and for a logged-in user's own account. */
 export function accountRoutes(shop: ShopDependencies): readonly Route[] {
@@ -52,7 +61,7 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Register a user',
       gate: gates.visitor,
       headers: KEY_HEADER,
-      body: NEW_USER,
+      body: newUserSchema(shop),
       answers: { 201: USER },
       problems: ['name-taken', 'email-taken', 'too-many-logins', 'key-reused'],
       handle: async ({ body, headers, caller, call }) => {
@@ -86,14 +95,14 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Update your account; a new password revokes your other sessions',
       gate: gates.person,
       headers: MATCH_HEADERS,
-      body: CHANGE,
+      body: changeSchema(shop),
       answers: { 200: USER },
       problems: ['name-taken', 'email-taken', 'changed', 'too-many-logins'],
       handle: async ({ body, headers, caller, call }) => {
         if (body.role !== undefined && !caller.isAdmin)
           throw new Problem('not-allowed', 'only admins change roles');
         const change = { ...body, keepSessionId: caller.sessionId };
-        return changeUser(shop, caller.user.userId, change, headers, call);
+        return changeUser(shop, caller.user.userId, change, { headers, caller, call });
       },
     }),
     route({
@@ -148,10 +157,10 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.admin,
       parameters,
       headers: MATCH_HEADERS,
-      body: CHANGE,
+      body: changeSchema(shop),
       answers: { 200: USER },
       problems: ['unknown-user', 'name-taken', 'email-taken', 'changed', 'too-many-logins'],
-      handle: ({ path, body, headers, call }) => changeUser(shop, path.id, body, headers, call),
+      handle: ({ path, body, ...request }) => changeUser(shop, path.id, body, request),
     }),
     route({
       method: 'DELETE',

@@ -8,6 +8,8 @@ export const USER_NAME_LENGTH_MAX = 64;
 export const DISPLAY_NAME_LENGTH_MAX = 100;
 /** Longest email address. */
 export const EMAIL_LENGTH_MAX = 254;
+/** Longest password that the REST API accepts. */
+export const PASSWORD_LENGTH_MAX = 1_024;
 /** Longest name of a product. */
 export const PRODUCT_NAME_LENGTH_MAX = 200;
 /** Longest SKU. */
