@@ -1,10 +1,10 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { CallOptions } from '../../client/options.ts';
-import type { ShopSessionCache } from '../../client/shop/shop-session-cache.ts';
+import type { CachedSession, ShopSessionCache } from '../../client/shop/shop-session-cache.ts';
 import type { User } from '../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { CALLER_HEADER, callerOf } from '../../service/caller.ts';
+import { CALLER_HEADER, callerOf, type GatewayCaller, SIGNATURE_HEADER } from '../../service/caller.ts';
 import { Problem } from '../shared/problem.ts';
 import type { Gate } from '../shared/route.ts';
 
@@ -65,25 +65,17 @@ export function createGates(sessions: ShopSessionCache, serviceKey: string | und
 
   const find = async (request: IncomingMessage, call: CallOptions): Promise<Caller> => {
     const { authorization } = request.headers;
-    const program = await consumerOf(request);
-    if (program !== undefined) return program;
-    if (authorization === undefined) return ANYONE;
+    const signed = request.headers[CALLER_HEADER] === undefined ? undefined : await callerOf(request);
+    // Other token issuers are ignored, since their roles may mean something else.
+    if (signed?.kind === 'consumer') return consumerOf(signed);
+    if (authorization === undefined) {
+      // A gateway removes the token of `tokenIn`. Only its private key counts, since any service may have the shared one.
+      if (signed?.kind !== 'user' || request.headers[SIGNATURE_HEADER] === undefined) return ANYONE;
+      return userOf(await sessions.findVerified(Number(signed.id), signed.sessionId ?? 0, call));
+    }
     const token = /^bearer +(\S+)$/i.exec(authorization)?.[1] ?? '';
     if (keyHash !== undefined && timingSafeEqual(digest(token), keyHash)) return SERVICE_CALLER;
-    const known = TOKEN.test(token) ? await sessions.find(token, call) : undefined;
-    if (known === undefined)
-      throw new Problem('login-needed', 'the token is incomplete, or its session has expired or was revoked');
-    const { user, session } = known;
-    const { role, userId } = user;
-    const isAdmin = role === 'admin';
-    return {
-      isStaff: isAdmin || role === 'staff',
-      isAdmin,
-      keyOwner: userId,
-      name: user.name,
-      user,
-      sessionId: session.sessionId,
-    };
+    return userOf(TOKEN.test(token) ? await sessions.find(token, call) : undefined);
   };
 
   const findKnown = async (request: IncomingMessage, call: CallOptions): Promise<Caller> => {
@@ -121,13 +113,17 @@ function nameOf({ name }: Caller): string | undefined {
   return name;
 }
 
-/** Returns the caller if a gateway has verified its API key (a consumer). The shop verifies user sessions itself. */
-async function consumerOf(request: IncomingMessage): Promise<Caller | undefined> {
-  if (request.headers[CALLER_HEADER] === undefined) return undefined;
-  const caller = await callerOf(request);
-  // Accepts only consumers, whose roles the gateway defines. Roles from other token issuers may mean something else.
-  if (caller?.kind !== 'consumer') return undefined;
-  const { id, roles } = caller;
+function userOf(known: CachedSession | undefined): LoggedInCaller {
+  if (known === undefined)
+    throw new Problem('login-needed', 'the token is incomplete, or its session has expired or was revoked');
+  const { user, session } = known;
+  const isAdmin = user.role === 'admin';
+  const isStaff = isAdmin || user.role === 'staff';
+  return { isStaff, isAdmin, keyOwner: user.userId, name: user.name, user, sessionId: session.sessionId };
+}
+
+/** Returns the caller whose API key a gateway has verified. */
+function consumerOf({ id, roles }: GatewayCaller): Caller {
   const isStaff = roles.includes('staff') || roles.includes('admin');
   const number = digest(id).readUIntBE(0, 6);
   return { isStaff, isAdmin: false, keyOwner: CONSUMER_IDS_START + number, name: id };

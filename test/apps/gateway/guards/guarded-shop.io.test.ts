@@ -206,3 +206,32 @@ test("the built-in routes override a guarded route only while all instances are 
   await startService({ service: 'products', store: client }, (_, response) => response.end());
   await expect.poll(status).toBe(401);
 });
+
+test("the shop accepts a token of `tokenIn` only by the private key's signature, until its logout", async () => {
+  const { client } = await setUp(1);
+  const echo = await startInstance(({ headers }, response) => response.end(JSON.stringify(headers)));
+  const url = await startShop(client, {
+    routes: [
+      { path: '/v1/events', to: 'orders', use: 'page' },
+      { path: '/echo/*', to: 'echo', strip: true, use: 'page' },
+    ],
+    policies: { page: { auth: 'session', tokenIn: 'query:t' } },
+    services: { echo: { urls: [echo] } },
+  });
+  const { users } = client.shop;
+  await users.register({ name: 'ada', email: 'ada@example.org', password: 'p' });
+  const { token, session } = (await users.startSession({ name: 'ada', password: 'p' }))!;
+  const seen = JSON.parse(await (await fetch(`${url}/echo/v1/events?t=${token}`)).text());
+  const shared = { 'x-kvorum-caller': seen['x-kvorum-caller'] };
+  const signed = { ...shared, 'x-kvorum-caller-signature': seen['x-kvorum-caller-signature'] };
+  const [shop] = await client.registry.lookup('orders');
+  const direct = (headers: Record<string, string>) =>
+    fetch(`http://127.0.0.1:${shop!.port}/v1/events`, { headers });
+  const streams = [await fetch(`${url}/v1/events?t=${token}`), await direct(signed)];
+  expect(streams.map(({ status }) => status)).toEqual([200, 200]);
+  for (const headers of [shared, { ...shared, 'x-kvorum-caller-signature': '' }])
+    expect((await direct(headers)).status).toBe(401);
+  await users.endSession(session.userId, session.sessionId);
+  await Promise.allSettled(streams.map((stream) => stream.text()));
+  expect((await direct(signed)).status).toBe(401);
+});
