@@ -111,6 +111,7 @@ export const DAILY: readonly string[] = [
   'test/system/package/start-pages.test.ts',
   'test/system/partitions/client/replay.io.test.ts',
   'test/system/peers/dashboard/data-user.test.ts',
+  'test/system/peers/dashboard/main-path.test.ts',
   'test/system/peers/dashboard/picture.test.ts',
   'test/system/peers/dashboard/play.test.ts',
   'test/system/peers/dashboard/tasks.test.ts',

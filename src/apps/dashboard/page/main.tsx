@@ -5,6 +5,7 @@ import { SECOND_MS } from '../../../lib/base/time-units.ts';
 import { subscribeToUpdates } from '../../shared/page/subscribe-to-updates.ts';
 import type { DashboardUpdate } from '../dashboard-update.ts';
 import { App } from './app.tsx';
+import { keepFocus } from './keep-focus.ts';
 import { LiveState } from './live-state.ts';
 import { followLocation, serverQueryOf, readLocation } from './page-location.ts';
 
@@ -47,6 +48,7 @@ followLocation((next) => {
   if (isOther) resubscribe();
   draw();
 });
+keepFocus();
 setInterval(() => {
   state.count(performance.now());
   if (!document.hidden) draw();

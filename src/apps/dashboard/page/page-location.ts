@@ -6,6 +6,9 @@
 /** Parameters of the filter. The page applies them itself, unless it lists documents or runs. */
 const FILTER_PARAMETERS = ['q', 'only'];
 
+/** Parameters that select what a draft belongs to. An element with the attribute `data-draft` has unsaved changes. */
+const DRAFT_PARAMETERS = ['view', 'collection', 'key'];
+
 export type PageLocation = URLSearchParams;
 
 export function readLocation(): PageLocation {
@@ -32,19 +35,36 @@ export function isCurrent({ query }: { readonly query?: string }, place: PageLoc
   return `?${query}` === serverQueryOf(place);
 }
 
-/** Navigates to a URL. It adds a browser history entry, unless `replaces` is set. */
-export function goTo(address: string, { replaces = false }: { readonly replaces?: boolean } = {}): void {
+/**
+ * Navigates to a URL. Unless `replaces` is set, it adds a browser history entry, and scrolls to the top, where each
+ * view shows what was selected.
+ */
+export function goTo(
+  address: string,
+  { replaces = false, scrolls = !replaces }: { readonly replaces?: boolean; readonly scrolls?: boolean } = {},
+): void {
+  if (!mayLeave(readLocation(), new URLSearchParams(address))) return;
   history[replaces ? 'replaceState' : 'pushState'](
     undefined,
     '',
     address === '?' ? location.pathname : address,
   );
+  if (scrolls) scrollTo(0, 0);
   dispatchEvent(new PopStateEvent('popstate'));
 }
 
 /** Calls back whenever the page's URL changes, and intercepts links within the page. */
 export function followLocation(onPlace: (place: PageLocation) => void): void {
-  addEventListener('popstate', () => onPlace(readLocation()));
+  let place = readLocation();
+  addEventListener('popstate', ({ isTrusted }) => {
+    // Back and Forward cannot be cancelled, only undone.
+    if (isTrusted && !mayLeave(place, readLocation())) history.pushState(undefined, '', `?${place}`);
+    place = readLocation();
+    onPlace(place);
+  });
+  addEventListener('beforeunload', (event) => {
+    if (hasDraft()) event.preventDefault();
+  });
   document.addEventListener('click', (event) => {
     const link = event.target instanceof Element ? event.target.closest('a') : undefined;
     const address = link?.getAttribute('href') ?? '';
@@ -52,6 +72,16 @@ export function followLocation(onPlace: (place: PageLocation) => void): void {
       event.button === 0 && !event.ctrlKey && !event.metaKey && !event.shiftKey && !event.altKey;
     if (!isPlain || !address.startsWith('?')) return;
     event.preventDefault();
-    goTo(address);
+    // The content of a tab is right below it.
+    goTo(address, { scrolls: link?.closest('main nav') === null });
   });
+}
+
+function mayLeave(from: PageLocation, to: PageLocation): boolean {
+  const keepsDraft = DRAFT_PARAMETERS.every((name) => from.get(name) === to.get(name));
+  return keepsDraft || !hasDraft() || confirm('Discard your unsaved changes?');
+}
+
+function hasDraft(): boolean {
+  return document.querySelector('[data-draft=true]') !== null;
 }

@@ -1,44 +1,17 @@
 import { createHash } from 'node:crypto';
-import { PassThrough, type Writable } from 'node:stream';
-import { expect, onTestFinished, test } from 'vitest';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
-import { createGuard } from '../../../../src/apps/gateway/guards/create-guard.ts';
-import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
-import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
-import { serveShop } from '../../../../src/apps/shop/serve-shop.ts';
-import type { Client } from '../../../../src/client/client.ts';
+import { PassThrough } from 'node:stream';
+import { expect, test } from 'vitest';
 import { callerOf } from '../../../../src/service/join.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { startService } from '../../../service/fixture.ts';
 import { until } from '../../../support/until.ts';
 import { PlainClient, startInstance } from '../proxy/gateway-fixture.ts';
 import { bearer } from './guard-fixture.ts';
+import { startShop } from './start-shop.ts';
 
 const KEY = 'a-key-of-thirty-two-characters-or-more';
 const OTHER_KEY = `${KEY}-2`;
 const UPGRADE = 'Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n';
-
-/** Starts a shop behind a gateway with this configuration. Returns the gateway's URL. */
-async function startShop(client: Client, settings: GatewaySettings, log?: Writable): Promise<string> {
-  const shop = await serveShop({ client, signals: false, noticeMs: 1 });
-  onTestFinished(() => shop.close());
-  const table = compileSettings(settings, { revision: 1 });
-  const guard = createGuard({ client, table: () => table });
-  const gateway = await serveGateway({
-    client,
-    guard,
-    stickyCookies: guard.stickyCookies,
-    settings: { table, onChange: () => () => undefined, problem: undefined, close: () => undefined },
-    signals: false,
-    limits: { noticeMs: 1 },
-    log,
-  });
-  onTestFinished(async () => {
-    await gateway.close();
-    guard.close();
-  });
-  return gateway.url;
-}
 
 function hashOf(key: string): string {
   return `sha256:${createHash('sha256').update(key).digest('hex')}`;

@@ -51,6 +51,10 @@ export class Browser implements AsyncDisposable {
   readonly messages: string[] = [];
   /** URLs that the page has requested. */
   readonly requests: string[] = [];
+  /** Number of dialogs that the page has opened. */
+  dialogs = 0;
+  /** Whether the user accepts them. */
+  accepts = true;
   readonly #tasks: BrowserTask[] = [];
   #onRecorded: () => void = () => undefined;
 
@@ -145,6 +149,10 @@ export class Browser implements AsyncDisposable {
     if (id !== undefined) {
       this.#waiting.get(id)?.(answer);
       this.#waiting.delete(id);
+    }
+    if (method === 'Page.javascriptDialogOpening') {
+      this.dialogs++;
+      void this.send('Page.handleJavaScriptDialog', { accept: this.accepts });
     }
     if (method === 'Runtime.consoleAPICalled') this.messages.push(JSON.stringify(params.args));
     if (method === 'Runtime.exceptionThrown') this.messages.push(JSON.stringify(params.exceptionDetails));

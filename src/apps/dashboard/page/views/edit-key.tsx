@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { diffLines } from '../../../../lib/text/diff-lines.ts';
 import { UNEDITABLE_CHARACTERS } from '../../document-field.ts';
 import type { ShownEntry } from '../../sources/keys-data.ts';
@@ -23,6 +23,8 @@ interface Draft {
 export function EditKey({ name, entry }: EditKeyProps): JSX.Element {
   const [draft, setDraft] = useState<Draft>();
   const [text, setText] = useState('');
+  const area = useRef<HTMLTextAreaElement>(null);
+  useLayoutEffect(() => area.current?.focus(), [draft]);
   const { form, shown, isCut } = entry === false ? { form: 'text', shown: '', isCut: false } : entry.value;
   if (draft === undefined) {
     const isEditable =
@@ -50,10 +52,11 @@ export function EditKey({ name, entry }: EditKeyProps): JSX.Element {
   }
   const { before, ifRevision, keepTtl } = draft;
   return (
-    <div>
+    <div data-draft={text !== before}>
       <label>
         New value
         <textarea
+          ref={area}
           rows={8}
           value={text}
           spellcheck={false}

@@ -63,7 +63,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
   const hasError = set.some(({ name }) => issuesOf(name).some(({ isError }) => isError));
   const force = draft?.force === true;
   return (
-    <section class="card" aria-label="Document">
+    <section class="card" aria-label="Document" data-draft={set.length + unset.length > 0}>
       <h2>{String(base.key)}</h2>
       {!exists && <p>This document does not exist.</p>}
       {base.version !== document.version && (

@@ -1,0 +1,30 @@
+import type { Writable } from 'node:stream';
+import { onTestFinished } from 'vitest';
+import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
+import { createGuard } from '../../../../src/apps/gateway/guards/create-guard.ts';
+import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
+import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
+import { serveShop } from '../../../../src/apps/shop/serve-shop.ts';
+import type { Client } from '../../../../src/client/client.ts';
+
+/** Starts a shop behind a gateway with this configuration. Returns the gateway's URL. */
+export async function startShop(client: Client, settings: GatewaySettings, log?: Writable): Promise<string> {
+  const shop = await serveShop({ client, signals: false, noticeMs: 1 });
+  onTestFinished(() => shop.close());
+  const table = compileSettings(settings, { revision: 1 });
+  const guard = createGuard({ client, table: () => table });
+  const gateway = await serveGateway({
+    client,
+    guard,
+    stickyCookies: guard.stickyCookies,
+    settings: { table, onChange: () => () => undefined, problem: undefined, close: () => undefined },
+    signals: false,
+    limits: { noticeMs: 1 },
+    log,
+  });
+  onTestFinished(async () => {
+    await gateway.close();
+    guard.close();
+  });
+  return gateway.url;
+}
