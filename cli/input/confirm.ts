@@ -70,7 +70,7 @@ export async function isExplicitlyConfirmed(
   throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, 'nothing was changed', advice);
 }
 
-/** Like `isConfirmed`, but also says what will end if it asks nobody. */
+/** Like `isConfirmed`, but also prints what will end if it does not prompt. */
 export async function announceAndConfirm(flags: ConfirmFlags, loss: ConfirmationPrompt): Promise<boolean> {
   if (flags.json !== true) note('This ends:');
   if (flags.dryRun === true || (flags.yes !== true && canAsk())) return isConfirmed(flags, () => loss);

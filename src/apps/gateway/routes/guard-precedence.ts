@@ -25,10 +25,7 @@ export function* compileGuardPrecedence(
       .filter(
         ({ route }) => route.targets.some((each) => each.service === service) && accessRulesOf(route) !== '',
       )
-      .map(({ route, match }) => ({
-        route,
-        match: { ...match, ...ANY_CALLER, path: loosePath(match.path) },
-      }));
+      .map(widenToResources);
     if (guarded.length > 0) contested.set(own, { service, guarded: yield* indexOf(guarded) });
   }
   if (contested.size === 0) return (request) => all.find(request);
@@ -46,6 +43,13 @@ export function* compileGuardPrecedence(
     };
     return rival.guarded.find(resource) === undefined ? route : withoutBuiltIn.find(request);
   };
+}
+
+/** Returns a route that matches all that this one guards in its service. If it changes the path, that may be any. */
+function widenToResources({ route, match }: IndexedRoute): IndexedRoute {
+  const changesPath = route.strip !== '' || route.rewrites !== undefined;
+  const paths = changesPath ? { path: '', isPrefix: true } : { path: loosePath(match.path) };
+  return { route, match: { ...match, ...ANY_CALLER, ...paths } };
 }
 
 function* indexOf(routes: readonly IndexedRoute[]): Slices<RouteIndex> {

@@ -33,7 +33,9 @@ test('behind a trusted proxy, the forwarded client address decides whether a req
       (await fetch(`${url}${path}`, { headers: { 'x-forwarded-for': from } })).status;
     for (const unreadable of ['unknown', '8.8.4.4, unix:', 'unknown, 127.0.0.1', ''])
       expect(await ask('/outer', unreadable)).toBe(trustedProxies.length > 0 ? 403 : 200);
-    expect([await ask('/outer', 'unknown, 127.0.0.9'), (await fetch(`${url}/outer`)).status]).toEqual([200, 200]);
+    expect([await ask('/outer', 'unknown, 127.0.0.9'), (await fetch(`${url}/outer`)).status]).toEqual([
+      200, 200,
+    ]);
     return [await ask('/inner', '8.8.8.8'), await ask('/inner', '8.8.4.4'), await ask('/outer', '9.9.9.9')];
   };
   expect(await statuses(['127.0.0.1'])).toEqual([200, 403, 403]);

@@ -122,6 +122,7 @@ test('a gateway that rejects the only configuration uses its cached one, but nev
   for (const { problem } of all) expect(problem).toContain('rotues');
   await client.gateway.apply({}, { base: 1 });
   await until(WAIT, () => all.every(({ table, isUnknown }) => table.revision === 2 && !isUnknown));
-  for (const file of [keep, `${keep}.other`]) await until(WAIT, async () => (await readCachedSettings(file))?.revision === 2);
+  for (const file of [keep, `${keep}.other`])
+    await until(WAIT, async () => (await readCachedSettings(file))?.revision === 2);
   for (const each of all) each.close();
 });

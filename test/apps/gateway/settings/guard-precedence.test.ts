@@ -43,6 +43,15 @@ test('a built-in route is ignored exactly where a configured one guards the same
   );
 });
 
+test.each([{ strip: true }, { rewrite: '/v1/orders/*' }])(
+  'a guarded route with %j also guards the built-in paths',
+  (change) => {
+    const settings = { routes: [{ path: '/api/*', to: 'orders', allow: '10.0.0.1', ...change }] };
+    const table = compileSettings(settings, { revision: 1 });
+    for (const request of fc.sample(requests, 10)) expect(table.find(request, () => false)).toBeUndefined();
+  },
+);
+
 test('a plan lists the built-in routes as open, and warns of forward authentication without urls', () => {
   const settings = { routes: [{ to: 'web', forwardAuth: { to: 'sso' } }] };
   expect(planSettings({}, settings, [])).toMatchObject({

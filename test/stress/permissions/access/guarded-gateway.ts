@@ -8,9 +8,9 @@ import type { Client } from '../../../../src/client/client.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 export const keyOf = (name: string): string => name.padEnd(40, '-');
+const digestOf = (name: string) => createHash('sha256').update(keyOf(name)).digest('hex');
 
 export function consumersOf(names: readonly string[]): Record<string, { key: string }> {
-  const digestOf = (name: string) => createHash('sha256').update(keyOf(name)).digest('hex');
   return Object.fromEntries(names.map((name) => [name, { key: `sha256:${digestOf(name)}` }]));
 }
 

@@ -67,12 +67,15 @@ function opens(address: string, tokens: readonly string[]): Promise<boolean[]> {
   return Promise.all(tokens.map(async (token) => (await ask(token).finish()).isSuccess));
 }
 
+const identify = async (url: string, headers: object) =>
+  (await new OpenRequest(url, 'GET /', { headers: { ...headers } }).finish()).text;
+
 async function secretIn(file: string): Promise<Uint8Array> {
-  let secret;
+  let secret = new Uint8Array();
   for await (const part of (await readBackup(createReadStream(file).pipe(createGunzip()))).records())
     for (const { key, encoded } of part)
       if (key === 'kvorum-auth/secret') secret = Uint8Array.from(msgpackCodec.decode(encoded) as Uint8Array);
-  return secret!;
+  return secret;
 }
 
 /** Returns the headers with which a reader of the keys poses as a caller: with the private key, and with the shared one. */
@@ -140,8 +143,6 @@ test("after the manual's steps, a leaked backup opens nothing, and no entitled c
     { base: 0 },
   );
   const gateway = await startGuardedGateway(clientOf(addresses, { ...LOGIN, ...QUIET }));
-  const identify = async (url: string, headers: object) =>
-    (await new OpenRequest(url, 'GET /', { headers: { ...headers } }).finish()).text;
   const forge = await forgeIdentities(admin);
   const forgedIds = () => Promise.all(forge().map((headers) => identify(urlOf(service), headers)));
   const secret = await secretIn(`${disks.path}/monday.backup`);
