@@ -114,8 +114,9 @@ export function withPaymentDeadline(order: Order, at: At): Order {
 }
 
 /** Returns the order or cart with a new deadline, which replaces any extension. */
-export function withTimeout({ previousDeadlineMs: _, ...order }: Order, timeoutMs: number, at: At): Order {
-  return { ...order, deadlineMs: at.timeMs + timeoutMs, expiresWallMs: at.wallMs + timeoutMs };
+export function withTimeout(order: Order, timeoutMs: number, at: At): Order {
+  const plain = order.previousDeadlineMs === undefined ? order : withoutDeadline(order);
+  return { ...plain, deadlineMs: at.timeMs + timeoutMs, expiresWallMs: at.wallMs + timeoutMs };
 }
 
 /** Returns the order without its reservation deadline. */
