@@ -2,7 +2,7 @@ import { text } from 'node:stream/consumers';
 import { StoreError } from '../../lib/base/errors.ts';
 import { wallMs } from '../../lib/process/node-globals.ts';
 import type { Credentials } from './credentials.ts';
-import { expectOk, requestNode, type OpenSocket } from './request-node.ts';
+import { expectOk, type NodeRequest, requestNode, type OpenSocket } from './request-node.ts';
 
 /** The login that a node issues for a user name and password. */
 export interface LoggedIn {
@@ -31,6 +31,7 @@ export interface RenewalRequest {
 const RENEW_SHARE = 0.2;
 /** Time in ms for which the client does not resend a rejected password, because nodes throttle failed logins. */
 const REFUSAL_CACHE_MS = 10_000;
+/** Minimum time in ms for which a login waits, since the node hashes the password. */
 const LOGIN_TIMEOUT_MS = 10_000;
 
 /**
@@ -43,9 +44,9 @@ export async function logIn(
   endpoint: string,
   open: OpenSocket,
   { client, ...request }: LoginRequest | RenewalRequest,
-  authorization?: string,
+  { authorization, timeoutMs = 0 }: Pick<NodeRequest, 'authorization'> & { readonly timeoutMs?: number } = {},
 ): Promise<LoggedIn> {
-  const signal = AbortSignal.timeout(LOGIN_TIMEOUT_MS);
+  const signal = AbortSignal.timeout(Math.max(timeoutMs, LOGIN_TIMEOUT_MS));
   const body = JSON.stringify(request);
   const path = client === undefined ? '/login' : `/login?client=${encodeURIComponent(client)}`;
   const answer = await requestNode(endpoint, open, { method: 'POST', path, body, signal, authorization });

@@ -1,7 +1,10 @@
 /** A cluster whose users and roles are managed from the command line, and its callers with and without a login. */
 
+import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { setUp } from '../../../client/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
@@ -72,6 +75,23 @@ test('a cluster gets an administrator, and an application that can do only what 
   const { id } = JSON.parse((await kvorum('token list --json')).stdout) as { readonly id: number };
   expect(await kvorum(`token revoke ${id}`)).toMatchObject({ status: 0 });
   expect(await kvorum('get jobs/1', worker)).toMatchObject({ status: 5 });
+});
+
+test('a login waits for a slow node as long as --timeout says', async () => {
+  const { cluster, kvorum } = await open();
+  const input = 'open sesame\n';
+  await kvorum('auth enable --admin ann', { endpoints: [cluster.address(1)], input });
+  const { hostname: host, port } = new URL(`http://${cluster.address(1)}`);
+  // The first connection is delayed for longer than a login waits by default.
+  const delaysMs = [10_500];
+  const proxy = createServer((near) => {
+    const forward = (): void => pipeline(near, connect({ host, port: Number(port) }), near, () => undefined);
+    setTimeout(forward, delaysMs.pop());
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void proxy.close());
+  await once(proxy, 'listening');
+  const endpoints = [`127.0.0.1:${(proxy.address() as AddressInfo).port}`];
+  expect(await kvorum('login ann --timeout 1m', { endpoints, input })).toMatchObject({ status: 0 });
 });
 
 test('auth cannot be enabled while unauthenticated nodes may join, unless the operator accepts this', async () => {
