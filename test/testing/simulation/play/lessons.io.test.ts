@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { present } from '../../../../src/lib/base/assert.ts';
+import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { stepText } from '../../../../src/testing/simulation/play/lessons/lesson.ts';
 import { LESSONS } from '../../../../src/testing/simulation/play/lessons/lessons.ts';
 import { viewOf } from '../../../../src/testing/simulation/play/play-view.ts';
@@ -7,7 +9,52 @@ import { readRun } from '../../../../src/testing/simulation/play/saved-run.ts';
 
 const SENTENCE_WORDS_MAX = 25;
 
-test.each(LESSONS)('the lesson $name has the outcome that it declares', ({ setup, steps, end }) => {
+/** Facts that hold after the last step. */
+interface LessonEnd {
+  /** The expected leader; undefined if the lesson does not depend on it. */
+  readonly leader?: NodeId;
+  /** Expected results of all calls, in order; undefined for a call that is still pending. */
+  readonly answers: readonly (string | undefined)[];
+  /** The guarantee that is violated; undefined if all guarantees hold. */
+  readonly broken?: string;
+}
+
+const ENDS: Readonly<Record<string, LessonEnd>> = {
+  election: { leader: 2, answers: [] },
+  majority: { leader: 1, answers: ['stored, revision 2', 'stored, revision 3'] },
+  split: {
+    answers: ['stored, revision 2', 'refused, without effect: TIMEOUT', 'stored, revision 3', 'blue'],
+  },
+  'stale-leader': {
+    leader: 3,
+    answers: [
+      'stored, revision 2',
+      'no answer in time: it may have taken effect, or may still do so',
+      'stored, revision 3',
+    ],
+  },
+  'one-way': { leader: 2, answers: [] },
+  'fresh-read': { answers: ['stored, revision 2', 'stored, revision 3', 'blue'] },
+  retry: {
+    leader: 2,
+    answers: ['stored, revision 2', 'red (revision 2), blue (revision 3)', 'stored, revision 3'],
+  },
+  'paused-lock': {
+    leader: 1,
+    answers: ['held, token 2', 'held, token 3', 'refused: the lock is no longer held', 'stored, revision 5'],
+  },
+  'power-cut': { answers: ['stored, revision 2', 'red'] },
+  disks: {
+    leader: 1,
+    answers: ['stored, revision 2', 'stored, revision 3', undefined],
+    broken: 'durable before the answer',
+  },
+  'lost-disk': { answers: ['stored, revision 2', 'done', 'done', 'red'] },
+  grow: { leader: 1, answers: ['stored, revision 2', 'done', 'done', 'stored, revision 3'] },
+};
+
+test.each(LESSONS)('the lesson $name has its expected outcome', ({ name, setup, steps }) => {
+  const end = present(ENDS[name], 'the expected outcome of the lesson');
   const run = new PlayedRun(setup);
   for (const { text, actions, seconds } of steps) {
     for (const action of actions) run.do(action);

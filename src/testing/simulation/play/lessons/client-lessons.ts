@@ -31,7 +31,6 @@ export const CLIENT_LESSONS: readonly Lesson[] = [
         seconds: 3,
       },
     ],
-    end: { answers: ['stored, revision 2', 'stored, revision 3', 'blue'] },
   },
   {
     name: 'retry',
@@ -64,10 +63,6 @@ export const CLIENT_LESSONS: readonly Lesson[] = [
         seconds: 4,
       },
     ],
-    end: {
-      leader: 2,
-      answers: ['stored, revision 2', 'red (revision 2), blue (revision 3)', 'stored, revision 3'],
-    },
   },
   {
     name: 'paused-lock',
@@ -93,14 +88,5 @@ export const CLIENT_LESSONS: readonly Lesson[] = [
         seconds: 2,
       },
     ],
-    end: {
-      leader: 1,
-      answers: [
-        'held, token 2',
-        'held, token 3',
-        'refused: the lock is no longer held',
-        'stored, revision 5',
-      ],
-    },
   },
 ];

@@ -24,7 +24,6 @@ export const DISK_LESSONS: readonly Lesson[] = [
         seconds: 2,
       },
     ],
-    end: { answers: ['stored, revision 2', 'red'] },
   },
   {
     name: 'disks',
@@ -50,11 +49,6 @@ export const DISK_LESSONS: readonly Lesson[] = [
         seconds: 2,
       },
     ],
-    end: {
-      leader: 1,
-      answers: ['stored, revision 2', 'stored, revision 3', undefined],
-      broken: 'durable before the answer',
-    },
   },
   {
     name: 'lost-disk',
@@ -86,7 +80,6 @@ export const DISK_LESSONS: readonly Lesson[] = [
         seconds: 2,
       },
     ],
-    end: { answers: ['stored, revision 2', 'done', 'done', 'red'] },
   },
   {
     name: 'grow',
@@ -111,6 +104,5 @@ export const DISK_LESSONS: readonly Lesson[] = [
         seconds: 3,
       },
     ],
-    end: { leader: 1, answers: ['stored, revision 2', 'done', 'done', 'stored, revision 3'] },
   },
 ];

@@ -33,7 +33,6 @@ export const LEADER_LESSONS: readonly Lesson[] = [
         seconds: 2,
       },
     ],
-    end: { leader: 2, answers: [] },
   },
   {
     name: 'majority',
@@ -57,7 +56,6 @@ export const LEADER_LESSONS: readonly Lesson[] = [
         seconds: 6,
       },
     ],
-    end: { leader: 1, answers: ['stored, revision 2', 'stored, revision 3'] },
   },
   {
     name: 'split',
@@ -91,9 +89,6 @@ export const LEADER_LESSONS: readonly Lesson[] = [
         seconds: 2,
       },
     ],
-    end: {
-      answers: ['stored, revision 2', 'refused, without effect: TIMEOUT', 'stored, revision 3', 'blue'],
-    },
   },
   {
     name: 'stale-leader',
@@ -127,14 +122,6 @@ export const LEADER_LESSONS: readonly Lesson[] = [
         seconds: 3,
       },
     ],
-    end: {
-      leader: 3,
-      answers: [
-        'stored, revision 2',
-        'no answer in time: it may have taken effect, or may still do so',
-        'stored, revision 3',
-      ],
-    },
   },
   {
     name: 'one-way',
@@ -158,6 +145,5 @@ export const LEADER_LESSONS: readonly Lesson[] = [
         seconds: 3,
       },
     ],
-    end: { leader: 2, answers: [] },
   },
 ];

@@ -1,4 +1,3 @@
-import type { NodeId } from '../../../../lib/base/flavor.ts';
 import type { NodeView } from '../play-view.ts';
 import type { PlaySetup } from '../saved-run.ts';
 
@@ -9,7 +8,6 @@ export interface Lesson {
   readonly title: string;
   readonly setup: PlaySetup;
   readonly steps: readonly LessonStep[];
-  readonly end: LessonEnd;
 }
 
 export interface LessonStep {
@@ -19,16 +17,6 @@ export interface LessonStep {
   readonly actions: readonly string[];
   /** Virtual time that passes after the actions. */
   readonly seconds: number;
-}
-
-/** Facts that hold after the last step. */
-export interface LessonEnd {
-  /** The expected leader; undefined if the lesson does not depend on it. */
-  readonly leader?: NodeId;
-  /** Expected results of all calls, in order; undefined for a call that is still pending. */
-  readonly answers: readonly (string | undefined)[];
-  /** The guarantee that is violated; undefined if all guarantees hold. */
-  readonly broken?: string;
 }
 
 /** Setup of a three-node cluster. Node 1 is the first leader here and in `FIVE`. */
