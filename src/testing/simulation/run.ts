@@ -37,6 +37,7 @@ import { drawSwarm, FAULT_KINDS, type FaultKind, type Swarm } from './faults/swa
 import { settle } from './monitors/liveness.ts';
 import { ProgressChecker } from './monitors/progress.ts';
 import type { SimulatedNode } from './nodes/simulated-node.ts';
+import { repeatUntilCalm } from './repeat-until-calm.ts';
 import { Timeline } from './reports/timeline.ts';
 import type { Subject } from './subject.ts';
 import { Violation } from './violation.ts';
@@ -311,27 +312,17 @@ function driveFaults(world: World, random: SeededRandom): void {
 }
 
 function driveClients(world: World, { workloads }: Subject, random: SeededRandom): void {
-  const everyUs = 1e6 / world.swarm.clients.operationsPerSecond;
-  const next = (): void => {
-    world.events.after(random.integer(0, 2 * everyUs), () => {
-      if (world.calmed) return;
-      const client = random.pick(world.clients);
-      if (!client.overloaded) random.pick(workloads).next(random, (call, done) => client.submit(call, done));
-      next();
-    });
-  };
-  if (workloads.length > 0) next();
+  if (workloads.length === 0) return;
+  const drawDelayUs = (): number => random.integer(0, 2 * (1e6 / world.swarm.clients.operationsPerSecond));
+  repeatUntilCalm(world, drawDelayUs, () => {
+    const client = random.pick(world.clients);
+    if (!client.overloaded) random.pick(workloads).next(random, (call, done) => client.submit(call, done));
+  });
 }
 
 function driveChecks(world: World, subject: Subject): void {
-  const next = (): void => {
-    world.events.after(COMPARE_EVERY_MS * 1000, () => {
-      if (world.calmed) return;
-      checkInvariants(world, world.safety.compareReplicas(), subject);
-      next();
-    });
-  };
-  next();
+  const compare = (): void => checkInvariants(world, world.safety.compareReplicas(), subject);
+  repeatUntilCalm(world, () => COMPARE_EVERY_MS * 1000, compare);
 }
 
 function checkInvariants(world: World, nodes: readonly SimulatedNode[], { invariants }: Subject): void {

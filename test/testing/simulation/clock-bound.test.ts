@@ -7,7 +7,7 @@ const LEASE_MS = 100;
 
 function setUp(): { clocks: readonly NodeClock[]; bound: ClockBound } {
   const clocks = [1, 2, 3].map(() => new NodeClock(0, 0));
-  return { clocks, bound: new ClockBound(clocks, DRIFT_MAX, LEASE_MS) };
+  return { clocks, bound: new ClockBound(() => clocks, DRIFT_MAX, LEASE_MS) };
 }
 
 test('the simulation detects when clocks drift further than leases allow', () => {

@@ -1,3 +1,5 @@
+import { present } from '../../../lib/base/assert.ts';
+import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { groupBy } from '../../../lib/base/group-by.ts';
 import type { History, HistoryOperation, RegisterValue } from './history.ts';
 
@@ -160,9 +162,7 @@ class Search {
   }
 
   #at(operation: number): HistoryOperation {
-    const found = this.#operations[operation];
-    if (found === undefined) throw new RangeError('no such operation');
-    return found;
+    return present(this.#operations[operation], 'a point belongs to an operation');
   }
 
   /**
@@ -195,12 +195,8 @@ class Search {
   }
 
   #remember(state: RegisterValue): boolean {
-    const same = this.#visited.get(this.#hash);
+    const same = getOrInsert(this.#visited, this.#hash, () => []);
     const bits = this.#linearized;
-    if (same === undefined) {
-      this.#visited.set(this.#hash, [{ bits: bits.slice(), state }]);
-      return true;
-    }
     for (const each of same) {
       if (each.state === state && each.bits.every((word, at) => word === bits[at])) return false;
     }

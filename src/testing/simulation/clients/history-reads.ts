@@ -1,6 +1,8 @@
 import type { KvQuery } from '../../../core/machine/store/keys/kv-types.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
+import { repeatUntilCalm } from '../repeat-until-calm.ts';
 import { drawKey } from '../workloads/awkward-text.ts';
+import { drawRange } from '../workloads/kv-workload.ts';
 import { drawReadKind } from '../workloads/workload.ts';
 import type { World } from '../world.ts';
 
@@ -11,23 +13,19 @@ const COMPACT_SHARE = 0.05;
 
 /** Makes clients read keys at earlier revisions (MVCC), and occasionally compact the history. */
 export function driveHistoryReads(world: World, random: SeededRandom): void {
-  const next = (): void => {
-    world.events.after(random.integer(1, 2 * INTERVAL_MS) * 1000, () => {
-      if (world.calmed) return;
-      const client = random.pick(world.clients);
-      const { revision } = world.safety.reference;
-      const wanted = Math.max(1, revision + 2 - random.integer(0, REVISIONS_BACK));
-      if (random.chance(COMPACT_SHARE)) {
-        const body = { kind: 'compact', revision: Math.max(1, revision - random.integer(0, REVISIONS_BACK)) };
-        client.submit({ kind: 'command', machine: 'kvorum-past', body });
-      } else {
-        const body = drawHistoryQuery(random, wanted, world.swarm.clients.keys);
-        client.submit({ kind: 'query', machine: 'kv', body, ...drawReadKind(random) });
-      }
-      next();
-    });
-  };
-  next();
+  const drawDelayUs = (): number => random.integer(1, 2 * INTERVAL_MS) * 1000;
+  repeatUntilCalm(world, drawDelayUs, () => {
+    const client = random.pick(world.clients);
+    const { revision } = world.safety.reference;
+    const wanted = Math.max(1, revision + 2 - random.integer(0, REVISIONS_BACK));
+    if (random.chance(COMPACT_SHARE)) {
+      const body = { kind: 'compact', revision: Math.max(1, revision - random.integer(0, REVISIONS_BACK)) };
+      client.submit({ kind: 'command', machine: 'kvorum-past', body });
+    } else {
+      const body = drawHistoryQuery(random, wanted, world.swarm.clients.keys);
+      client.submit({ kind: 'query', machine: 'kv', body, ...drawReadKind(random) });
+    }
+  });
 }
 
 function drawHistoryQuery(random: SeededRandom, revision: number, keys: number): KvQuery {
@@ -35,14 +33,5 @@ function drawHistoryQuery(random: SeededRandom, revision: number, keys: number):
   const choice = random.integer(1, 4);
   if (choice === 1) return { kind: 'get', key, revision };
   if (choice === 2) return { kind: 'changes', key, before: revision, limit: random.integer(1, 20) };
-  return {
-    kind: 'range',
-    from: 'k',
-    to: 'l',
-    limit: 100,
-    reverse: random.chance(0.2),
-    keysOnly: random.chance(0.2),
-    countOnly: random.chance(0.1),
-    revision,
-  };
+  return { ...drawRange(random, 0.1), revision };
 }

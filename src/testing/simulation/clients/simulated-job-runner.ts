@@ -12,7 +12,7 @@ import type { NodeId, Revision } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { Schedule } from '../../../lib/calendar/schedule.ts';
 import type { SimulatedAnswer } from '../calls.ts';
-import { JOBS, WORKED } from '../workloads/queue-workload.ts';
+import { acknowledgeWithEffect, JOBS, WORKED } from '../workloads/queue-workload.ts';
 import type { World } from '../world.ts';
 import type { WatchReader } from './watcher.ts';
 
@@ -153,13 +153,8 @@ export class SimulatedJobRunner implements WatchReader {
     if (choice === 3) this.#submit({ kind: 'extend', ...place, finishMs: FINISH_MS, progress: '1 of 2' });
     const tookMs = choice === 4 ? 2 * FINISH_MS : this.#random.integer(0, FINISH_MS / 2);
     this.#later(tookMs, () => {
-      const success = [
-        { kind: 'put', key: WORKED + String(id), value: new Uint8Array() },
-        { kind: 'command', machine: 'kvorum-queue', body: { kind: 'acknowledge', ...place } },
-      ];
-      const body = { kind: 'txn', compare: [], success, failure: [] };
       const client = this.#random.pick(this.#world.clients);
-      client.submit({ kind: 'command', machine: 'kvorum-txn', body }, ({ kind }) => {
+      client.submit(acknowledgeWithEffect(WORKED, place), ({ kind }) => {
         if (kind === 'refused') fail(false);
       });
     });

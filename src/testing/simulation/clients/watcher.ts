@@ -17,11 +17,18 @@ export interface WatcherDependencies {
   readonly endpoints: readonly NodeId[];
   /** Sends the input to a node. Returns false if the node is down. */
   tell(node: NodeId, input: Input): boolean;
-  newWatchId(watcher: Watcher): WatchId;
-  /** Returns the newest revision that any node may have compacted out of its history by now. */
-  compactedRevision(): Revision;
+  readonly requests: { newWatchId(watcher: Watcher): WatchId };
+  /** `compactedRevision` is the newest revision that any node may have compacted out of its history by now. */
+  readonly safety: { readonly reference: { readonly compactedRevision: Revision } };
   /** Whether the faults have stopped. Watchers do not pause after that. */
-  calmed(): boolean;
+  readonly calmed: boolean;
+}
+
+/** The user of a watch that needs a permission. */
+export interface WatchGuard {
+  readonly by: Principal;
+  /** Checks all that a node sends, also to an earlier connection. The watcher ignores it if this returns false. */
+  admits(node: NodeId, output: WatchOutput): boolean;
 }
 
 /** Maximum duration of a connection, after which the client reconnects to another node. */
@@ -43,7 +50,8 @@ export class Watcher implements WatchReader {
   readonly #selection: WatchTarget;
   readonly #dependencies: WatcherDependencies;
   readonly #random: SeededRandom;
-  readonly #by: Principal | undefined;
+  readonly #guard: WatchGuard | undefined;
+  readonly #nodes = new Map<WatchId, NodeId>();
   #seen: StoreEvent[] = [];
   #watch: WatchId | undefined;
   #node: NodeId = 0;
@@ -54,15 +62,15 @@ export class Watcher implements WatchReader {
   /** Events received before each restart of the watch. The watch restarts when its next revision has been compacted. */
   readonly #ended: WatchRecord[] = [];
 
-  /** @param by - the watching user; undefined for an internal watch of the node, which needs no permission */
+  /** @param guard - undefined for an internal watch of the node, which needs no permission */
   constructor(
     name: string,
     selection: WatchTarget,
     around: WatcherDependencies,
     random: SeededRandom,
-    by?: Principal,
+    guard?: WatchGuard,
   ) {
-    this.#by = by;
+    this.#guard = guard;
     this.name = name;
     this.#selection = selection;
     this.#dependencies = around;
@@ -74,7 +82,8 @@ export class Watcher implements WatchReader {
     const { events, endpoints, marks } = this.#dependencies;
     this.#unwatch();
     this.#node = this.#random.pick(endpoints);
-    this.#watch = this.#dependencies.newWatchId(this);
+    this.#watch = this.#dependencies.requests.newWatchId(this);
+    this.#nodes.set(this.#watch, this.#node);
     const connection = ++this.#connections;
     const resumes = this.#fromRevision !== undefined;
     const fromRevision = resumes ? this.#receivedRevision + 1 : undefined;
@@ -83,7 +92,7 @@ export class Watcher implements WatchReader {
       watch: this.#watch,
       selection: this.#selection,
       fromRevision,
-      ...(this.#by !== undefined && { by: this.#by }),
+      ...(this.#guard !== undefined && { by: this.#guard.by }),
     };
     const connected = this.#dependencies.tell(this.#node, input);
     if (connected && resumes) marks.count('watch resumed');
@@ -93,7 +102,7 @@ export class Watcher implements WatchReader {
     events.after(lastsMs * 1000, () => {
       if (connection === this.#connections) this.connect();
     });
-    if (connected && this.#random.chance(0.2) && !this.#dependencies.calmed())
+    if (connected && this.#random.chance(0.2) && !this.#dependencies.calmed)
       this.#pauseForAWhile(this.#watch);
   }
 
@@ -108,6 +117,7 @@ export class Watcher implements WatchReader {
   }
 
   take(watch: WatchId, output: WatchOutput): void {
+    if (this.#guard?.admits(this.#nodes.get(watch) ?? 0, output) === false) return;
     if (watch !== this.#watch) return;
     switch (output.kind) {
       case 'started': {
@@ -141,7 +151,7 @@ export class Watcher implements WatchReader {
 
   /** Restarts the watch after a node reported its next revision as compacted, and verifies that report. */
   #restart(message: string): void {
-    const compacted = this.#dependencies.compactedRevision();
+    const compacted = this.#dependencies.safety.reference.compactedRevision;
     claim(this.#receivedRevision + 1 <= compacted, 'watch', () => `${this.name}: ${message}, but it is not`);
     this.#dependencies.marks.count('history compacted under a watch');
     this.#ended.push(this.#record(this.#receivedRevision));

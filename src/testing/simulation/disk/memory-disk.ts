@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { FileSystem, OpenFile } from '../../../node/storage/log/file-system.ts';
 
@@ -65,14 +66,12 @@ export class MemoryDisk implements FileSystem {
   /** Returns a copy of the disk, so that a test can crash the copy and continue with this one. */
   copy(options: MemoryDiskOptions = {}): MemoryDisk {
     const copies = new Map<Inode, Inode>();
-    const copied = (inode: Inode): Inode => {
-      const known = copies.get(inode);
-      if (known !== undefined) return known;
-      const { current, durable, dirty } = inode;
-      const fresh = { current: current.slice(), durable: durable.slice(), dirty: new Set(dirty) };
-      copies.set(inode, fresh);
-      return fresh;
-    };
+    const copied = (inode: Inode): Inode =>
+      getOrInsert(copies, inode, () => ({
+        current: inode.current.slice(),
+        durable: inode.durable.slice(),
+        dirty: new Set(inode.dirty),
+      }));
     const disk = new MemoryDisk(options);
     for (const path of this.#directories) disk.#directories.add(path);
     for (const [path, inode] of this.#names) disk.#names.set(path, copied(inode));

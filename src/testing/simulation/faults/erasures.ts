@@ -1,6 +1,7 @@
 import { readPendingErasure, readPurgeIndex } from '../../../core/machine/store/history/erasure-records.ts';
 import { MVCC } from '../../../core/machine/store/history/mvcc-requests.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
+import { repeatUntilCalm } from '../repeat-until-calm.ts';
 import { claim } from '../violation.ts';
 import type { World } from '../world.ts';
 
@@ -11,14 +12,10 @@ const COMMAND_INTERVAL_MS = 100;
 
 /** Makes clients request erasures, which compact the history and every node's log, and rewrite every node's state. */
 export function driveErasures(world: World, random: SeededRandom): void {
-  const next = (): void => {
-    world.events.after(random.integer(1, 2 * INTERVAL_MS) * 1000, () => {
-      if (world.calmed) return;
-      random.pick(world.clients).submit({ kind: 'command', machine: MVCC, body: { kind: 'erase' } });
-      next();
-    });
-  };
-  next();
+  const drawDelayUs = (): number => random.integer(1, 2 * INTERVAL_MS) * 1000;
+  repeatUntilCalm(world, drawDelayUs, () => {
+    random.pick(world.clients).submit({ kind: 'command', machine: MVCC, body: { kind: 'erase' } });
+  });
 }
 
 /**

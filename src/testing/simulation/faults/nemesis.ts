@@ -1,11 +1,10 @@
 import { type Configuration, isJoint } from '../../../core/raft/configuration.ts';
-import { unreachable } from '../../../lib/base/assert.ts';
+import { present, unreachable } from '../../../lib/base/assert.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { Requests } from '../clients/requests.ts';
 import type { SimulatedClient } from '../clients/simulated-client.ts';
 import type { WatchReader } from '../clients/watcher.ts';
-import type { EventQueue } from '../event-queue.ts';
 import type { SimulatedNetwork } from '../nodes/simulated-network.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import type { FaultAction, Target } from './actions.ts';
@@ -14,22 +13,20 @@ import { MemberNemesis, type MemberNemesisDependencies } from './member-nemesis.
 
 export interface NemesisDependencies extends MemberNemesisDependencies {
   readonly requests: Pick<Requests, 'administering'>;
-  readonly events: EventQueue;
+
   readonly network: SimulatedNetwork;
   readonly nodes: readonly SimulatedNode[];
   readonly clients: readonly SimulatedClient[];
   readonly readers: readonly WatchReader[];
-  readonly calmed: boolean;
+
   drift(node: SimulatedNode, rate: number): void;
   retire(node: SimulatedNode): void;
   /** Every configuration that may be in force: the last committed one, and those of the running nodes. */
   configurations(): readonly Configuration[];
 }
 
-type Degradation = Extract<
-  FaultAction,
-  { readonly kind: 'pause' | 'stall' | 'slow-disk' | 'slow-cpu' | 'full-disk' | 'drift' }
->;
+type Fault<Kind extends FaultAction['kind']> = Extract<FaultAction, { readonly kind: Kind }>;
+type Degradation = Fault<'pause' | 'stall' | 'slow-disk' | 'slow-cpu' | 'full-disk' | 'drift'>;
 
 const POLL_INTERVAL_MS = 10;
 
@@ -52,7 +49,7 @@ export class Nemesis {
     switch (action.kind) {
       case 'crash':
       case 'lose-state': {
-        const loss = { losesState: action.kind === 'lose-state', keepsWrites: false };
+        const loss = { losesState: action.kind === 'lose-state' };
         return this.#crash(this.#resolveTarget(action.target), action.downMs, loss);
       }
       case 'crash-loop':
@@ -96,20 +93,13 @@ export class Nemesis {
   }
 
   #partition(
-    action: Extract<
-      FaultAction,
-      { readonly kind: 'partition' | 'isolate' | 'half-dead' | 'dying-leader' | 'swizzle' | 'depose' }
-    >,
+    action: Fault<'partition' | 'isolate' | 'half-dead' | 'dying-leader' | 'swizzle' | 'depose'>,
   ): void {
-    const ids = this.#dependencies.nodes.map(({ id }) => id);
     switch (action.kind) {
       case 'partition':
         return this.#cut(action.links, action.lastsMs);
       case 'isolate':
-        return this.#cut(
-          linksOf(ids, this.#resolveTarget(action.target).id, action.direction),
-          action.lastsMs,
-        );
+        return this.#cut(this.#linksOf(this.#resolveTarget(action.target), action.direction), action.lastsMs);
       case 'half-dead': {
         const leader = this.#resolveTarget('leader').id;
         return this.#cut(linksBetween(leader, this.#resolveTarget(action.other).id), action.lastsMs);
@@ -123,23 +113,17 @@ export class Nemesis {
     }
   }
 
-  #loseLinks({
-    other,
-    afterMs,
-    downMs,
-    lastsMs,
-  }: Extract<FaultAction, { readonly kind: 'dying-leader' }>): void {
+  #loseLinks({ other, afterMs, downMs, lastsMs }: Fault<'dying-leader'>): void {
     const { nodes, events } = this.#dependencies;
     const leader = this.#resolveTarget('leader');
     const first = this.#resolveTarget(other);
     this.#cut(linksBetween(leader.id, first.id), lastsMs);
     events.after(afterMs * 1000, () => {
       if (this.#dependencies.calmed) return;
-      const ids = nodes.map(({ id }) => id);
-      this.#cut(linksOf(ids, leader.id, 'both'), lastsMs - afterMs);
+      this.#cut(this.#linksOf(leader, 'both'), lastsMs - afterMs);
       for (const node of nodes) {
         if (downMs === undefined || node === leader || node === first) continue;
-        this.#crash(node, downMs, { losesState: false, keepsWrites: false });
+        this.#crash(node, downMs);
       }
     });
   }
@@ -148,14 +132,10 @@ export class Nemesis {
    * Isolates `times` leaders in a row. Each old leader is reconnected only after the next one is isolated, so it learns
    * of the new term from the other nodes.
    */
-  #depose(action: Extract<FaultAction, { readonly kind: 'depose' }>, times: number): void {
-    const { leader, nodes, network, events } = this.#dependencies;
+  #depose(action: Fault<'depose'>, times: number): void {
+    const { leader, network, events } = this.#dependencies;
     if (leader === undefined || times === 0) return;
-    const links = linksOf(
-      nodes.map(({ id }) => id),
-      leader.id,
-      'both',
-    );
+    const links = this.#linksOf(leader, 'both');
     for (const [from, to] of links) network.cut(from, to);
     if (action.stallsDisk) leader.stallDisk(action.lastsMs);
     const untilUs = events.nowUs + action.lastsMs * 1000;
@@ -183,13 +163,16 @@ export class Nemesis {
     }
   }
 
+  #linksOf(node: SimulatedNode, direction: Fault<'isolate'>['direction']): readonly NodeLink[] {
+    const ids = this.#dependencies.nodes.map(({ id }) => id);
+    return linksOf(ids, node.id, direction);
+  }
+
   #resolveTarget(target: Target): SimulatedNode {
     const { leader, nodes } = this.#dependencies;
-    const [first] = nodes;
+
     const aimed = target === 'leader' ? leader : nodes[Math.min(target, nodes.length) - 1];
-    const found = aimed ?? first;
-    if (found === undefined) throw new RangeError('a cluster has a node');
-    return found;
+    return present(aimed ?? nodes[0], 'a cluster has a node');
   }
 
   /** Restarts all nodes in turn. A leader transfers leadership first, as in a graceful shutdown. */
@@ -200,19 +183,18 @@ export class Nemesis {
         if (this.#dependencies.calmed || !node.up) return;
         if (node === this.#dependencies.leader) this.#members.transfer(node, undefined, { isForced: true });
         events.after((stepMs / 2) * 1000, () => {
-          if (!this.#dependencies.calmed)
-            this.#crash(node, downMs, { losesState: false, keepsWrites: false });
+          if (!this.#dependencies.calmed) this.#crash(node, downMs);
         });
       });
     }
   }
 
-  #rot(node: SimulatedNode, { downMs, endsAll }: FaultAction & { readonly kind: 'rot' }): void {
+  #rot(node: SimulatedNode, { downMs, endsAll }: Fault<'rot'>): void {
     if (!node.up) return;
     // Crashes the processes without losing writes. After a power failure, the corruption might be mistaken for a torn
     // write at the end of the log.
     for (const each of endsAll ? this.#dependencies.nodes.filter(({ up }) => up) : [node])
-      this.#crash(each, downMs, { losesState: false, keepsWrites: true });
+      this.#crash(each, downMs, { keepsWrites: true });
     if (!this.#mayLose(node) || !node.disk.rot()) return;
     this.#damaged.add(node.id);
     this.#dependencies.marks.count('part of a log spoiled');
@@ -244,15 +226,12 @@ export class Nemesis {
     return new Set([...gone, ...this.#stateless, ...this.#damaged]);
   }
 
-  #crashLoop(
-    node: SimulatedNode,
-    { upMs, downMs, lastsMs }: Extract<FaultAction, { readonly kind: 'crash-loop' }>,
-  ): void {
+  #crashLoop(node: SimulatedNode, { upMs, downMs, lastsMs }: Fault<'crash-loop'>): void {
     const { events } = this.#dependencies;
     const untilUs = events.nowUs + lastsMs * 1000;
     const again = (): void => {
       if (this.#dependencies.calmed || node.gone || events.nowUs > untilUs) return;
-      this.#crash(node, downMs, { losesState: false, keepsWrites: false });
+      this.#crash(node, downMs);
       events.after((downMs + upMs) * 1000, again);
     };
     again();
@@ -266,10 +245,7 @@ export class Nemesis {
 
   #cutPower(downMs: number): void {
     for (const node of this.#dependencies.nodes) {
-      this.#crash(node, downMs * (1 + this.#random.integer(0, 10) / 10), {
-        losesState: false,
-        keepsWrites: false,
-      });
+      this.#crash(node, downMs * (1 + this.#random.integer(0, 10) / 10));
     }
   }
 
@@ -281,11 +257,7 @@ export class Nemesis {
       if (up && !network.isCut(peer.id, id)) network.reset(id, peer.id, () => peer.up);
   }
 
-  #crash(
-    node: SimulatedNode,
-    downMs: number,
-    { losesState, keepsWrites }: { readonly losesState: boolean; readonly keepsWrites: boolean },
-  ): void {
+  #crash(node: SimulatedNode, downMs: number, { losesState = false, keepsWrites = false } = {}): void {
     const { marks, readers, events } = this.#dependencies;
     const raft = node.replica?.inspect();
     if (raft === undefined) return;

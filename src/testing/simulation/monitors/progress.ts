@@ -3,6 +3,7 @@ import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SimulatedCall } from '../calls.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import { isQuorum } from '../properties/property.ts';
+import { repeatUntilCalm } from '../repeat-until-calm.ts';
 import { claim } from '../violation.ts';
 import type { World } from '../world.ts';
 
@@ -42,15 +43,11 @@ export class ProgressChecker {
   start(): void {
     const { dropChance, largeDropChance, tailChance, corruptChance } = this.#world.swarm.network;
     if (dropChance > DROP_MAX || largeDropChance > 0 || tailChance > 0 || corruptChance > DROP_MAX) return;
-    this.#schedule();
-  }
-
-  #schedule(): void {
-    this.#world.events.after(this.#timeoutMs * 1000, () => {
-      if (this.#world.calmed) return;
-      this.#check();
-      this.#schedule();
-    });
+    repeatUntilCalm(
+      this.#world,
+      () => this.#timeoutMs * 1000,
+      () => this.#check(),
+    );
   }
 
   #check(): void {
@@ -88,15 +85,9 @@ export class ProgressChecker {
   /** Finds a quorum of healthy, connected nodes, made up of all healthy nodes or all but one. Empty if there is none. */
   #findQuorum(): readonly NodeId[] {
     const healthy = this.#world.nodes.filter((node) => this.#isHealthy(node));
-    for (let left = healthy.length; left > 0; left--) {
-      for (const leftOut of healthy.length === left ? [undefined] : healthy) {
-        const some = healthy.filter((node) => node !== leftOut);
-        if (this.#isConnected(some)) return some.map(({ id }) => id);
-      }
-      // Does not try subsets that leave out more than one node; the progress check does not need them.
-      if (left < healthy.length) break;
-    }
-    return [];
+    // Does not try subsets that leave out more than one node; the progress check does not need them.
+    const candidates = [healthy, ...healthy.map((leftOut) => healthy.filter((node) => node !== leftOut))];
+    return candidates.find((some) => this.#isConnected(some))?.map(({ id }) => id) ?? [];
   }
 
   /** Whether these nodes are healthy, connected, and a quorum of every configuration that may be in force. */

@@ -1,5 +1,6 @@
 import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
+import { partitionPoint } from '../../../lib/base/partition-point.ts';
 import type { SimulatedCall, CallRecord } from '../calls.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Swarm } from '../faults/swarm.ts';
@@ -24,13 +25,8 @@ export class ReadGuarantees {
     this.#swarm = swarm;
     this.#events = events;
     this.#marks = marks;
-    const clocks = nodes.map(({ clock }) => clock);
+    const clocks = (): readonly NodeClock[] => nodes.map(({ clock }) => clock);
     this.#clockBound = new ClockBound(clocks, swarm.clockDriftMax, swarm.electionTicksMin * swarm.tickMs);
-  }
-
-  /** Adds the clock of a new node. */
-  clockAdded(clock: NodeClock): void {
-    this.#clockBound.added(clock);
   }
 
   /** Whether clock drift has been within the limit that leader leases assume, for at least the last lease duration. */
@@ -80,28 +76,23 @@ export class ReadGuarantees {
  * been exceeded, leases guarantee nothing until all leases acquired in that period have expired.
  */
 export class ClockBound {
-  readonly #clocks: NodeClock[];
+  readonly #clocks: () => readonly NodeClock[];
   readonly #driftMax: number;
   readonly #leaseUs: number;
   #isBeyond = false;
   #beyondUntilUs = 0;
 
   /** @param leaseMs duration of the longest lease, measured by its node's clock */
-  constructor(clocks: readonly NodeClock[], driftMax: number, leaseMs: number) {
-    this.#clocks = [...clocks];
+  constructor(clocks: () => readonly NodeClock[], driftMax: number, leaseMs: number) {
+    this.#clocks = clocks;
     this.#driftMax = driftMax;
     this.#leaseUs = leaseMs * 1000;
-  }
-
-  /** Adds the clock of a new node. A new clock has no drift. */
-  added(clock: NodeClock): void {
-    this.#clocks.push(clock);
   }
 
   /** Records that the rate of a clock has changed. */
   changed(nowUs: number): void {
     if (this.#driftMax === 0) return;
-    const rates = this.#clocks.map(({ rate }) => rate);
+    const rates = this.#clocks().map(({ rate }) => rate);
     const slowest = Math.min(...rates);
     if (this.#isBeyond) this.#beyondUntilUs = nowUs + this.#leaseUs / slowest;
     this.#isBeyond = slowest < Math.max(...rates) * (1 - this.#driftMax) * (1 - ROUNDING);
@@ -154,13 +145,7 @@ export class Staleness {
   }
 
   #acknowledgedBefore(atUs: number): Index {
-    let from = 0;
-    let to = this.#acknowledgements.length;
-    while (from < to) {
-      const middle = (from + to) >>> 1;
-      if ((this.#acknowledgements[middle]?.atUs ?? 0) < atUs) from = middle + 1;
-      else to = middle;
-    }
-    return this.#acknowledgements[from - 1]?.index ?? 0;
+    const count = partitionPoint(this.#acknowledgements, (each) => each.atUs < atUs);
+    return this.#acknowledgements[count - 1]?.index ?? 0;
   }
 }

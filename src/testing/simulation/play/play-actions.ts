@@ -2,6 +2,7 @@ import type { AnyMachine } from '../../../core/machine/framework/machine.ts';
 import type { KvQueryResult } from '../../../core/machine/store/keys/kv-types.ts';
 import type { ConfigurationChange } from '../../../core/raft/configuration.ts';
 import type { CallerId, Input } from '../../../core/replica/shared/input.ts';
+import { parseJsonOr } from '../../../lib/base/parse-json.ts';
 import { linksWhere, type NodeLink } from '../faults/links.ts';
 import { FAULT_KINDS, type FaultKind } from '../faults/swarm.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
@@ -269,12 +270,8 @@ function machineOf({ subject }: Stage, name: string | undefined): AnyMachine {
 }
 
 function parsedBy(parse: AnyMachine['parseCommand'], json: string): unknown {
-  let value: unknown;
-  try {
-    value = JSON.parse(json);
-  } catch {
-    return refuse(`${JSON.stringify(json)} is not valid JSON`);
-  }
+  const value = parseJsonOr<unknown>(json, undefined);
+  if (value === undefined) return refuse(`${JSON.stringify(json)} is not valid JSON`);
   const parsed = parse(value);
   return parsed.kind === 'parsed' ? parsed.value : refuse(parsed.message);
 }

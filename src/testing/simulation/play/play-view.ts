@@ -6,6 +6,7 @@ import { displayText } from '../../../lib/base/binary-string.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
+import { glyphOf } from '../reports/timeline.ts';
 import type { Failure } from '../run.ts';
 import type { Flight } from './flights.ts';
 import type { ManualCall } from './manual-calls.ts';
@@ -131,7 +132,7 @@ function nodeView(node: SimulatedNode, isMember: boolean): NodeView {
   const shown = entries.slice(-ENTRIES_MAX);
   return {
     id,
-    state: stateOf(node),
+    state: node.gone ? 'gone' : glyphOf(node),
     term: raft?.term ?? disk.hardState.term,
     votedFor: raft === undefined ? disk.hardState.vote : raft.vote,
     isMember,
@@ -147,14 +148,6 @@ function diskOf({ lies, diskSpace, isDiskSlow }: SimulatedNode): NodeView['disk'
   if (lies) return 'lies';
   if (diskSpace !== 'ample') return 'full';
   return isDiskSlow ? 'slow' : 'well';
-}
-
-function stateOf({ gone, paused, replica }: SimulatedNode): NodeView['state'] {
-  if (gone) return 'gone';
-  if (replica === undefined) return 'down';
-  if (paused) return 'paused';
-  const { role } = replica.inspect();
-  return role === 'pre-candidate' ? 'candidate' : role;
 }
 
 function describeEntry({ kind, data }: Pick<Entry, 'kind' | 'data'>): string {

@@ -1,4 +1,5 @@
 import type { NodeId, Term } from '../../../lib/base/flavor.ts';
+import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { claim } from '../violation.ts';
 import { isQuorum, keyInTerm, type Property, type TurnView } from './property.ts';
 
@@ -26,9 +27,6 @@ export class ElectedByMajority implements Property {
   }
 
   #votersOf(candidate: NodeId, term: Term): Set<NodeId> {
-    const key = keyInTerm(candidate, term);
-    let voters = this.#voters.get(key);
-    if (voters === undefined) this.#voters.set(key, (voters = new Set<NodeId>()));
-    return voters;
+    return getOrInsert(this.#voters, keyInTerm(candidate, term), () => new Set());
   }
 }

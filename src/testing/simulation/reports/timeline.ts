@@ -49,7 +49,8 @@ export class Timeline {
   }
 }
 
-function glyphOf(node: SimulatedNode): Glyph {
+/** Returns how a node is shown: by its role, unless it is down or paused. */
+export function glyphOf(node: SimulatedNode): Glyph {
   if (node.replica === undefined) return 'down';
   if (node.paused) return 'paused';
   const { role } = node.replica.inspect();

@@ -1,6 +1,6 @@
 import { BATCH_FIELD_BYTES_MAX } from '../../../core/machine/framework/limits.ts';
 import { type BatchWrite, packBatch } from '../../../core/machine/root/batch/batch-requests.ts';
-import type { KvQuery } from '../../../core/machine/store/keys/kv-types.ts';
+import type { KvQuery, KvRange } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { SimulatedAnswer } from '../calls.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
@@ -51,15 +51,7 @@ export class KvWorkload implements Workload {
   }
 
   #read(random: Random, submit: Submit, key: string): void {
-    const range: KvQuery = {
-      kind: 'range',
-      from: 'k',
-      to: 'l',
-      limit: 100,
-      reverse: random.chance(0.2),
-      keysOnly: random.chance(0.2),
-      countOnly: random.chance(0.2),
-    };
+    const range = drawRange(random, 0.2);
     const body: KvQuery = random.chance(0.2) ? range : { kind: 'get', key };
     submit({ kind: 'query', machine: 'kv', body, ...drawReadKind(random) });
   }
@@ -130,4 +122,17 @@ export class KvWorkload implements Workload {
     if (random.chance(0.5)) expected.fill(0, 0, 1);
     return expected;
   }
+}
+
+/** Draws a query of all keys that `drawKey` returns. */
+export function drawRange(random: Random, countOnlyChance: number): KvRange {
+  return {
+    kind: 'range',
+    from: 'k',
+    to: 'l',
+    limit: 100,
+    reverse: random.chance(0.2),
+    keysOnly: random.chance(0.2),
+    countOnly: random.chance(countOnlyChance),
+  };
 }

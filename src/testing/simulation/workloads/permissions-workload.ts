@@ -6,7 +6,7 @@ import { checkPermissionsHistory, SECRETS } from '../checkers/permissions-histor
 import { userOf } from '../clients/simulated-client.ts';
 import { awkwardKey } from './awkward-text.ts';
 import { PASSWORD_HASH } from './shop/login-traffic.ts';
-import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';
+import { drawReadKind, type FinishedRun, type Submit, txnCall, type Workload } from './workload.ts';
 
 const KEYS: readonly string[] = [awkwardKey(SECRETS.from, 1), awkwardKey(SECRETS.from, 2)];
 const value = new Uint8Array(1);
@@ -61,8 +61,7 @@ export class PermissionsWorkload implements Workload {
       { kind: 'set-mode', mode: 'on' },
     ];
     const success = commands.map((body) => ({ kind: 'command', machine: 'kvorum-auth', body }));
-    const body = { kind: 'txn', compare: [], success, failure: [] };
-    submit({ kind: 'command', machine: 'kvorum-txn', body }, (answer) => {
+    submit(txnCall(success), (answer) => {
       if (answer.kind === 'ok') this.#isSetUp = true;
     });
   }
@@ -106,6 +105,5 @@ function write(random: Random, submit: Submit): void {
   const body = { kind: 'put', key: random.pick(KEYS), value, ...(random.chance(0.3) && { previous: true }) };
   if (random.chance(0.7)) return submit({ kind: 'command', machine: 'kv', body });
   const inner = { kind: 'txn', compare: [], success: [], failure: [body] };
-  const txn = { kind: 'txn', compare: [], success: [inner], failure: [] };
-  submit({ kind: 'command', machine: 'kvorum-txn', body: txn });
+  submit(txnCall([inner]));
 }

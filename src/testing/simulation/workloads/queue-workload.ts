@@ -1,16 +1,18 @@
 import type {
   QueueCommand,
   QueueKeyLimit,
+  QueueReceipt,
   QueueResult,
   ReceivedMessage,
 } from '../../../core/machine/features/queue/queue-types.ts';
 import { fromKvRow, type KvRow } from '../../../core/machine/store/keys/kv-records.ts';
 import type { Random } from '../../../lib/base/random.ts';
+import type { SimulatedCall } from '../calls.ts';
 import { checkQueueHistory } from '../checkers/queue-history.ts';
 import { machineRecords } from '../machine-records.ts';
 import { claim } from '../violation.ts';
 import { awkwardBytes, awkwardKey } from './awkward-text.ts';
-import type { FinishedRun, Submit, Workload } from './workload.ts';
+import { type FinishedRun, type Submit, txnCall, type Workload } from './workload.ts';
 
 const QUEUE = awkwardKey('q', 2);
 /**
@@ -77,16 +79,7 @@ export class QueueWorkload implements Workload {
     if (choice === 1) return;
     if (choice === 2) return send(submit, { kind: 'give-back', ...place, delayMs: random.integer(0, 500) });
     if (choice === 3) send(submit, { kind: 'extend', ...place, finishMs: 1_000 });
-    const work = {
-      kind: 'txn',
-      compare: [],
-      success: [
-        { kind: 'put', key: DONE + String(id), value: new Uint8Array() },
-        { kind: 'command', machine: 'kvorum-queue', body: { kind: 'acknowledge', ...place } },
-      ],
-      failure: [],
-    };
-    submit({ kind: 'command', machine: 'kvorum-txn', body: work });
+    submit(acknowledgeWithEffect(DONE, place));
   }
 }
 
@@ -114,11 +107,7 @@ function sendRanked(random: Random, submit: Submit): void {
     };
     return { kind: 'command', machine: 'kvorum-queue', body };
   });
-  submit({
-    kind: 'command',
-    machine: 'kvorum-txn',
-    body: { kind: 'txn', compare: [], success, failure: [] },
-  });
+  submit(txnCall(success));
 }
 
 /** Sends a job, or pauses the queue for a while. */
@@ -138,6 +127,14 @@ function sendJob(random: Random, submit: Submit): void {
     delayMs: random.chance(0.3) ? random.integer(1, 2_000) : Number(random.chance(0.85)),
     ...(random.chance(0.2) && { group: 'g' }),
   });
+}
+
+/** A transaction that acknowledges a message, and writes its effect: a key of the prefix and the message's id. */
+export function acknowledgeWithEffect(prefix: string, held: QueueReceipt): SimulatedCall {
+  return txnCall([
+    { kind: 'put', key: prefix + String(held.id), value: new Uint8Array() },
+    { kind: 'command', machine: 'kvorum-queue', body: { kind: 'acknowledge', ...held } },
+  ]);
 }
 
 function send(submit: Submit, body: QueueCommand): void {

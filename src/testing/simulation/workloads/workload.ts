@@ -36,3 +36,8 @@ export function drawReadKind(random: Random): ReadKind {
   if (choice === 8) return { consistency: 'stale' };
   return { consistency: 'stale', maxStaleMs: random.pick([0, 20, 200, 1000, 5000]) };
 }
+
+/** A transaction that runs these operations without a comparison. */
+export function txnCall(success: readonly object[]): SimulatedCall {
+  return { kind: 'command', machine: 'kvorum-txn', body: { kind: 'txn', compare: [], success, failure: [] } };
+}

@@ -14,9 +14,9 @@ function sentInputKinds(seed: number, isCalm: boolean): readonly Input['kind'][]
     marks: new CoverageMarks(),
     endpoints: [1],
     tell: (_: number, input: Input): boolean => inputs.push(input.kind) > 0,
-    newWatchId: () => inputs.length + 1,
-    compactedRevision: () => 0,
-    calmed: () => isCalm,
+    requests: { newWatchId: () => inputs.length + 1 },
+    safety: { reference: { compactedRevision: 0 } },
+    calmed: isCalm,
   };
   const selection = { machine: 'kv', key: '', prefix: true };
   new Watcher('watch', selection, around, new SeededRandom(seed)).connect();

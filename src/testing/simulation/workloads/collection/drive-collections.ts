@@ -9,6 +9,7 @@ import { checkIndexRecords } from '../../checkers/collection/index-records.ts';
 import { Watcher } from '../../clients/watcher.ts';
 import { drawFault } from '../../faults/actions.ts';
 import { machineRecords } from '../../machine-records.ts';
+import { repeatUntilCalm } from '../../repeat-until-calm.ts';
 import type { Subject } from '../../subject.ts';
 import type { World } from '../../world.ts';
 import { CollectionWorkload } from './collection-workload.ts';
@@ -54,11 +55,10 @@ export function withCollections(subject: Subject): Subject {
 
 /** Sends each call through another client, so that the calls of one operation race. */
 function driveClients(world: World, workload: CollectionWorkload, random: SeededRandom): void {
-  world.events.after(random.integer(0, 2 * OPERATION_EVERY_MS) * 1_000, () => {
-    if (world.calmed) return;
+  const drawDelayUs = (): number => random.integer(0, 2 * OPERATION_EVERY_MS) * 1_000;
+  repeatUntilCalm(world, drawDelayUs, () => {
     if (!world.clients.some(({ overloaded }) => overloaded))
       workload.next(random, (call, done) => random.pick(world.clients).submit(call, done));
-    driveClients(world, workload, random);
   });
 }
 
@@ -76,23 +76,11 @@ function injectFault(world: World, random: SeededRandom): void {
 }
 
 function driveLiveQuery(world: World, random: SeededRandom): void {
-  const { events, marks, endpoints, safety } = world;
+  const { marks, safety } = world;
   const { collection, index, from, to } = OPEN_TICKETS.span;
   const start = `${collection}#${index.name}#`;
-  const watcher = new Watcher(
-    'live query',
-    { machine: COLLECTIONS, key: start + from, to: start + to, prefix: false },
-    {
-      events,
-      marks,
-      endpoints,
-      tell: (node, input) => world.tell(node, input),
-      newWatchId: (reader) => world.requests.newWatchId(reader),
-      compactedRevision: () => safety.reference.compactedRevision,
-      calmed: () => world.calmed,
-    },
-    random,
-  );
+  const selection = { machine: COLLECTIONS, key: start + from, to: start + to, prefix: false };
+  const watcher = new Watcher('live query', selection, world, random);
   let reached = 0;
   // The chore only notes the revision up to which all events must have arrived when the run ends.
   const stop = (): void => void (reached = safety.reference.revision);
