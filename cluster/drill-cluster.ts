@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { type Client, connect } from '../src/client/client.ts';
 import { StoreError } from '../src/lib/base/errors.ts';
+import { tryOr } from '../src/lib/base/try-or.ts';
 import { OPERATOR_FILE } from '../src/node/auth/login-tokens.ts';
 import { BackupCounts } from '../src/node/backup/backup-counts.ts';
 import type { BackupHeader } from '../src/node/backup/backup-file.ts';
@@ -20,13 +22,6 @@ const START_TIMEOUT_MS = 60_000;
 /** Highest number that the client's `count` can return. */
 const COUNT_MAX = 1_000_000;
 
-interface Started {
-  readonly folder: TemporaryFolder;
-  readonly node: RunningNode;
-  readonly restored: RestoredBackup;
-  readonly counts: BackupCounts;
-}
-
 /** A single-node, in-process cluster restored from a backup. Disposing of it deletes everything it wrote. */
 export class DrillCluster implements AsyncDisposable {
   readonly header: BackupHeader;
@@ -38,7 +33,12 @@ export class DrillCluster implements AsyncDisposable {
   readonly #folder: TemporaryFolder;
   readonly #node: RunningNode;
 
-  private constructor({ folder, node, restored, counts }: Started) {
+  private constructor(
+    folder: TemporaryFolder,
+    node: RunningNode,
+    restored: RestoredBackup,
+    counts: BackupCounts,
+  ) {
     this.header = restored.header;
     this.authMode = restored.authMode;
     this.counts = counts;
@@ -69,7 +69,7 @@ export class DrillCluster implements AsyncDisposable {
       const node = await startNode(
         nodeConfig({ id, clusterId, directory: folder.path, address, machines, valuesOnDisk }),
       );
-      return new DrillCluster({ folder, node, restored, counts });
+      return new DrillCluster(folder, node, restored, counts);
     } catch (error) {
       folder[Symbol.dispose]();
       throw error;
@@ -103,13 +103,9 @@ export class DrillCluster implements AsyncDisposable {
     const { tokenFile } = this;
     if (tokenFile === undefined) return connect(this.address, { tls: false });
     // Retries until the token file exists. The node writes that file once it has loaded the permissions.
-    return waitUntil({ what: 'the operator token', timeoutMs: START_TIMEOUT_MS }, () => {
-      try {
-        return connect(this.address, { tls: false, tokenFile });
-      } catch {
-        return undefined;
-      }
-    });
+    return waitUntil({ what: 'the operator token', timeoutMs: START_TIMEOUT_MS }, () =>
+      tryOr(() => connect(this.address, { tls: false, tokenFile }), undefined),
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -120,11 +116,8 @@ export class DrillCluster implements AsyncDisposable {
 
 /** Lets the operating system choose an ephemeral port, which cannot clash with the ports usually configured for nodes. */
 async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ host: HOST, port: 0, exclusive: true }, resolve);
-  });
+  const server = createServer().listen({ host: HOST, port: 0, exclusive: true });
+  await once(server, 'listening');
   const address = server.address();
   await new Promise((resolve) => server.close(resolve));
   if (typeof address !== 'object' || address === null)

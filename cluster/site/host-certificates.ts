@@ -76,7 +76,7 @@ export async function renewCertificates(
     ...users.map((name) => [userFile(folder, name), { identity: { kind: 'user', name } }] as const),
   ];
   for (const [path, request] of wanted) {
-    if (await isCertificateCurrent(path, { authority, request, nowMs })) continue;
+    if (await isCertificateCurrent(path, authority, request, nowMs)) continue;
     const { cert, key } = issueCertificate(authority, request);
     await replaceFile(path, `${cert}${key}`);
   }
@@ -103,15 +103,9 @@ export async function readAuthority(ca: string, caKey: string): Promise<Authorit
 
 async function isCertificateCurrent(
   path: string,
-  {
-    authority,
-    request,
-    nowMs,
-  }: {
-    readonly authority: Authority;
-    readonly request: CertificateRequest;
-    readonly nowMs: number;
-  },
+  authority: Authority,
+  request: CertificateRequest,
+  nowMs: number,
 ): Promise<boolean> {
   try {
     const certificate = new X509Certificate(await readFile(path));
