@@ -9,6 +9,7 @@ import { type CertificateFiles, HostCertificates } from '../../lib/tls/host-cert
 import { acceptTls } from '../../lib/tls/tls-port.ts';
 import { type HostPort, isWildcardAddress } from '../../service/registry/reachable-address.ts';
 import { openServer, type ServeOptions } from '../shared/open-server.ts';
+import type { RunningServer } from '../shared/running-server.ts';
 import { SERVER_LIMITS } from '../shared/server-limits.ts';
 import { DASHBOARD_LIMITS } from './dashboard-limits.ts';
 import { Dashboard, type DashboardOptions } from './dashboard.ts';
@@ -22,12 +23,7 @@ export interface DashboardServerOptions extends DashboardOptions, ServeOptions {
 }
 
 /** A running dashboard. */
-export interface DashboardServer {
-  /** Address for a browser, such as `http://127.0.0.1:7490/`. */
-  readonly url: string;
-  readonly closed: Promise<void>;
-  close(): Promise<void>;
-}
+export type DashboardServer = RunningServer;
 
 /**
  * Serves the dashboard on its own port.

@@ -16,6 +16,7 @@ import { exitWhenReplaced } from '../../service/store-replaced.ts';
 import type { HttpRequest, HttpResponse } from '../shared/http-exchange.ts';
 import { attachHttpProtocols } from '../shared/http-port.ts';
 import { openServer, type ServeOptions } from '../shared/open-server.ts';
+import type { RunningServer } from '../shared/running-server.ts';
 import { SERVER_LIMITS } from '../shared/server-limits.ts';
 import { ALL_CALLS } from './calls/all-calls.ts';
 import type { EtcdCall, ServedNode } from './calls/etcd-call.ts';
@@ -61,14 +62,6 @@ export interface EtcdOptions extends ServeOptions {
   readonly onBug?: (error: unknown) => void;
 }
 
-/** A running etcd-compatible server. */
-export interface EtcdServer {
-  /** Address for clients, such as `http://127.0.0.1:2379`. */
-  readonly url: string;
-  readonly closed: Promise<void>;
-  close(): Promise<void>;
-}
-
 /** Time in ms for which idle HTTP/1.1 connections stay open. */
 const KEEP_ALIVE_MS = 600_000;
 /** The response that Go servers send to a plain HTTP request on a TLS port. */
@@ -93,7 +86,7 @@ const HTTP2_OVERRIDES: Partial<Http2Limits> = {
  *
  * @throws StoreError PORT_IN_USE, CONFIG_INVALID
  */
-export async function serveEtcd(options: EtcdOptions): Promise<EtcdServer> {
+export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
   const { client, host = '127.0.0.1', port = 0, calls = ALL_CALLS, signals = true } = options;
   const { onWait, onNote = () => undefined, onBug = () => undefined } = options;
   const limits = { ...ETCD_LIMITS, ...options.limits };

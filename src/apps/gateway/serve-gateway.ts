@@ -14,6 +14,7 @@ import { exitWhenReplaced } from '../../service/store-replaced.ts';
 import type { Tracer } from '../../service/tracing/tracer.ts';
 import { type HttpPortOptions, attachHttpProtocols } from '../shared/http-port.ts';
 import { openAnotherPort, openServer, type ServeOptions } from '../shared/open-server.ts';
+import type { RunningServer } from '../shared/running-server.ts';
 import { SERVER_LIMITS, type ServerLimits } from '../shared/server-limits.ts';
 import type { BuiltInPage } from './built-in-page.ts';
 import { GatewayDocs } from './docs/gateway-docs.ts';
@@ -58,11 +59,7 @@ export interface GatewayOptions extends CertificateOptions, ServeOptions {
 }
 
 /** A running gateway. */
-export interface Gateway {
-  /** Address at which the gateway listens, such as `http://127.0.0.1:8080`. */
-  readonly url: string;
-  /** Settles when the gateway has closed. */
-  readonly closed: Promise<void>;
+export interface Gateway extends RunningServer {
   /** Returns why the store is unavailable, or refuses the gateway's registration; otherwise undefined. */
   storeProblem(): unknown;
   /** Shuts the gateway down gracefully, without failing a request. The configuration source and the client stay open. */

@@ -6,7 +6,8 @@ import { type PlaySetup, readRun, RUN_MS_MAX } from '../../testing/simulation/pl
 import type { Failure } from '../../testing/simulation/run.ts';
 import { type Frame, scenarioFrames, isScenario } from '../../testing/simulation/scenario/scenario-frames.ts';
 import type { Subject } from '../../testing/simulation/subject.ts';
-import type { PlayResult, PlayUpdate, PlayCommand } from './play-protocol.ts';
+import type { CommandResult } from '../shared/post-command.ts';
+import type { PlayUpdate, PlayCommand } from './play-protocol.ts';
 import { Story } from './story.ts';
 
 export interface InteractiveRunOptions {
@@ -87,7 +88,7 @@ export class InteractiveRun {
   }
 
   /** Executes a command. Invalid input never throws: the result describes the error. */
-  execute(order: PlayCommand): PlayResult {
+  execute(order: PlayCommand): CommandResult {
     this.#hasUpdate = true;
     try {
       return { isDone: true, text: this.#execute(order) };

@@ -1,8 +1,9 @@
 import type { Worker } from 'node:worker_threads';
 import { writeRun } from '../../testing/simulation/play/run-text.ts';
 import type { PlaySetup, SavedRun } from '../../testing/simulation/play/saved-run.ts';
+import type { CommandResult } from '../shared/post-command.ts';
 import type { PlayLimits } from './play-limits.ts';
-import type { PlayResult, PlayUpdate, PlayCommand } from './play-protocol.ts';
+import type { PlayUpdate, PlayCommand } from './play-protocol.ts';
 import { RunThread, type ThreadResponse, ThreadEnded, type ThreadRequest } from './run-thread.ts';
 
 export interface PageRunOptions {
@@ -52,7 +53,7 @@ export class PageRun {
     return notice === undefined ? update : { ...update, notice };
   }
 
-  async execute(order: PlayCommand): Promise<PlayResult> {
+  async execute(order: PlayCommand): Promise<CommandResult> {
     if (['do', 'open', 'judge'].includes(order.kind)) this.#pending = [...this.#pending, order];
     const { said } = (await this.#request({ kind: 'obey', order })) ?? {};
     if (said?.isDone === false) this.#pending = this.#pending.filter((each) => each !== order);

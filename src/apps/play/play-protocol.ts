@@ -59,9 +59,3 @@ export type PlayCommand =
   | { readonly kind: 'judge' }
   /** Opens a saved run or a scenario from `text`. A run opens at its end, or plays from its start if `plays` is set. */
   | { readonly kind: 'open'; readonly text: string; readonly plays?: boolean };
-
-export interface PlayResult {
-  readonly isDone: boolean;
-  /** A message for the user; empty if the page already shows the result. */
-  readonly text: string;
-}

@@ -1,5 +1,6 @@
 import type { Worker } from 'node:worker_threads';
-import type { PlayResult, PlayUpdate, PlayCommand } from './play-protocol.ts';
+import type { CommandResult } from '../shared/post-command.ts';
+import type { PlayUpdate, PlayCommand } from './play-protocol.ts';
 
 /** A request to a run's worker thread. The thread responds to requests in order. */
 export type ThreadRequest =
@@ -11,7 +12,7 @@ export interface ThreadReply {
   /** Whether the thread has finished loading. Sent once. */
   readonly isReady?: true;
   /** Response to the oldest pending request. */
-  readonly answer?: { readonly news?: PlayUpdate | undefined; readonly said?: PlayResult };
+  readonly answer?: { readonly news?: PlayUpdate | undefined; readonly said?: CommandResult };
 }
 
 export type ThreadResponse = NonNullable<ThreadReply['answer']>;

@@ -18,6 +18,7 @@ import { PAGE_HEADERS, sendFailure, sendFile, sendText } from '../shared/page-re
 import { Problem } from '../shared/problem.ts';
 import { readBody } from '../shared/read-body.ts';
 import { Refusal } from '../shared/refusal.ts';
+import type { RunningServer } from '../shared/running-server.ts';
 import { SERVER_LIMITS } from '../shared/server-limits.ts';
 import { OpenRuns } from './open-runs.ts';
 import type { PageRunOptions } from './page-run.ts';
@@ -31,13 +32,6 @@ export interface PlayServerOptions extends Omit<PageRunOptions, 'limits'> {
   /** Whether a signal shuts down the server and then exits the process. */
   readonly signals: boolean;
   readonly onBug: (error: unknown) => void;
-}
-
-export interface PlayServer {
-  /** URL for a browser on this host. */
-  readonly url: string;
-  readonly closed: Promise<void>;
-  close(): Promise<void>;
 }
 
 /** Format of a page's id, which the page sends to reattach to its run. */
@@ -76,7 +70,7 @@ const COMMAND_SCHEMA = Compile(
  *
  * @throws StoreError PORT_IN_USE, CONFIG_INVALID
  */
-export async function servePlay(options: PlayServerOptions): Promise<PlayServer> {
+export async function servePlay(options: PlayServerOptions): Promise<RunningServer> {
   const { port, signals } = options;
   const site = new PlaySite(options);
   const server = await openServer((request, response) => site.handle(request, response), {

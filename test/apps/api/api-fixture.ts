@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
 import { z } from 'zod';
 import { Definitions } from '../../../src/apps/api/definitions.ts';
-import { type ApiServer, type ApiServerOptions, serveApi } from '../../../src/apps/api/serve-api.ts';
+import { type ApiServerOptions, serveApi } from '../../../src/apps/api/serve-api.ts';
 import type { OpenApi } from '../../../src/apps/shared/openapi.ts';
+import type { RunningServer } from '../../../src/apps/shared/running-server.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
@@ -55,7 +56,7 @@ export const APP: Readonly<Record<Name, any>> = {
 export const ITEMS = '/v1/collections/items/documents';
 
 export interface TestApi extends AsyncDisposable {
-  readonly server: ApiServer;
+  readonly server: RunningServer;
   /** The server's own client. */
   readonly client: Client;
   /** Sends a request such as `GET /v1/keys`. A text is sent as it is, and any other body as typed JSON. */

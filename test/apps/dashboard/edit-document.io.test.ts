@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
-import type { ActionResult, DashboardAction } from '../../../src/apps/dashboard/actions/action.ts';
+import type { DashboardAction } from '../../../src/apps/dashboard/actions/action.ts';
 import { checkField, type DocumentField } from '../../../src/apps/dashboard/document-field.ts';
 import type { CollectionsData, ShownDocument } from '../../../src/apps/dashboard/sources/collections-data.ts';
 import { followCollections } from '../../../src/apps/dashboard/sources/collections-source.ts';
+import type { CommandResult } from '../../../src/apps/shared/post-command.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
@@ -66,8 +67,8 @@ async function shown(id: string, stored: object): Promise<ShownDocument> {
   return document as ShownDocument;
 }
 
-async function perform(url: string, act: DashboardAction): Promise<ActionResult> {
-  return JSON.parse((await send(url, act))[1]) as ActionResult;
+async function perform(url: string, act: DashboardAction): Promise<CommandResult> {
+  return JSON.parse((await send(url, act))[1]) as CommandResult;
 }
 
 function edit(

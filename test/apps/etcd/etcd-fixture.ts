@@ -1,5 +1,6 @@
 import { onTestFinished } from 'vitest';
-import { type EtcdOptions, type EtcdServer, serveEtcd } from '../../../src/apps/etcd/serve-etcd.ts';
+import { type EtcdOptions, serveEtcd } from '../../../src/apps/etcd/serve-etcd.ts';
+import type { RunningServer } from '../../../src/apps/shared/running-server.ts';
 import { memoryStore, type MemoryStore } from '../../../src/testing/memory/memory-store.ts';
 
 /** A response of the JSON gateway. */
@@ -11,12 +12,12 @@ export interface JsonReply {
 
 /** An etcd-compatible server with an in-memory store. It is closed at the end of the test. */
 export class EtcdFixture {
-  readonly server: EtcdServer;
+  readonly server: RunningServer;
   readonly store: MemoryStore;
   /** Unexpected errors that the server reported as bugs. */
   readonly bugs: unknown[];
 
-  private constructor(server: EtcdServer, store: MemoryStore, bugs: unknown[]) {
+  private constructor(server: RunningServer, store: MemoryStore, bugs: unknown[]) {
     this.server = server;
     this.store = store;
     this.bugs = bugs;

@@ -1,14 +1,16 @@
 import { onTestFinished } from 'vitest';
 import { startThread } from '../../../cli/commands/learning/play/play.ts';
-import type { PlayResult, PlayUpdate, PlayCommand } from '../../../src/apps/play/play-protocol.ts';
-import { type PlayServer, type PlayServerOptions, servePlay } from '../../../src/apps/play/serve-play.ts';
+import type { PlayUpdate, PlayCommand } from '../../../src/apps/play/play-protocol.ts';
+import { type PlayServerOptions, servePlay } from '../../../src/apps/play/serve-play.ts';
+import type { CommandResult } from '../../../src/apps/shared/post-command.ts';
+import type { RunningServer } from '../../../src/apps/shared/running-server.ts';
 import { until } from '../../support/until.ts';
 
 /** Starts a play server for three-node simulation runs, and closes it when the test ends. */
 export async function serve({
   test,
   ...options
-}: Partial<PlayServerOptions> & { readonly test?: string } = {}): Promise<PlayServer> {
+}: Partial<PlayServerOptions> & { readonly test?: string } = {}): Promise<RunningServer> {
   const server = await servePlay({
     setup: { seed: 1, nodes: 3 },
     startThread: (setup) => startThread({ setup, test }),
@@ -32,7 +34,7 @@ export class TestPage {
   /** The number of non-empty events received. */
   events = 0;
 
-  constructor({ url }: PlayServer, name: string) {
+  constructor({ url }: RunningServer, name: string) {
     this.#url = url;
     this.#name = name;
     onTestFinished(() => this.leave());
@@ -47,7 +49,7 @@ export class TestPage {
     return until(what, () => (holds(this.shown) === true ? this.shown : undefined));
   }
 
-  async order(order: PlayCommand, headers: Readonly<Record<string, string>> = {}): Promise<PlayResult> {
+  async order(order: PlayCommand, headers: Readonly<Record<string, string>> = {}): Promise<CommandResult> {
     const response = await fetch(new URL(`order?page=${this.#name}`, this.#url), {
       method: 'POST',
       headers: {
@@ -59,7 +61,7 @@ export class TestPage {
       body: JSON.stringify(order),
     });
     return response.ok
-      ? ((await response.json()) as PlayResult)
+      ? ((await response.json()) as CommandResult)
       : { isDone: false, text: `${response.status} ${await response.text()}` };
   }
 

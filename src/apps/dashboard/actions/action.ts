@@ -68,11 +68,3 @@ export type DashboardAction =
   | { readonly kind: 'queue'; readonly queue: string; readonly verb: QueueVerb }
   | DocumentAction
   | RunAction;
-
-/** Result of an action. */
-export interface ActionResult {
-  /** Whether the action took effect. */
-  readonly isDone: boolean;
-  /** One sentence for the viewer. */
-  readonly text: string;
-}

@@ -11,10 +11,11 @@ import { HOUR_MS } from '../../../lib/base/time-units.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { parseExactJson } from '../../../lib/codec/exact-json.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
+import type { CommandResult } from '../../shared/post-command.ts';
 import { valueOf, versionOf } from '../sources/document-fields.ts';
 import type { GatewayGuide } from '../sources/gateway-guide.ts';
 import { keyOfName } from '../sources/keys-source.ts';
-import type { DashboardAction, ActionResult, DocumentAction, RunAction } from './action.ts';
+import type { DashboardAction, DocumentAction, RunAction } from './action.ts';
 
 export interface ActionContext {
   /** Client with the viewer's permissions and no others. */
@@ -25,7 +26,7 @@ export interface ActionContext {
 }
 
 /** Performs an action and describes the result. Rejects only for errors that are not a `StoreError`. */
-export async function performAction(act: DashboardAction, context: ActionContext): Promise<ActionResult> {
+export async function performAction(act: DashboardAction, context: ActionContext): Promise<CommandResult> {
   try {
     return await perform(act, context);
   } catch (error) {
@@ -35,7 +36,7 @@ export async function performAction(act: DashboardAction, context: ActionContext
   }
 }
 
-function perform(act: DashboardAction, context: ActionContext): Promise<ActionResult> {
+function perform(act: DashboardAction, context: ActionContext): Promise<CommandResult> {
   switch (act.kind) {
     case 'drain':
       return drain(act, context);
@@ -66,7 +67,7 @@ function perform(act: DashboardAction, context: ActionContext): Promise<ActionRe
 async function drain(
   { service, id, undo }: Extract<DashboardAction, { kind: 'drain' }>,
   { client }: ActionContext,
-): Promise<ActionResult> {
+): Promise<CommandResult> {
   const host = (await ifAllowed(client.registry.lookup(service)))?.find((each) => each.id === id)?.host;
   const { known } = await client.registry.heartbeat(service, id, { status: undo ? 'passing' : 'draining' });
   if (!known) return refused('The instance is no longer registered.');
@@ -80,7 +81,7 @@ async function drain(
 async function put(
   { key, value, ifRevision, keepTtl }: Extract<DashboardAction, { kind: 'put' }>,
   { client }: ActionContext,
-): Promise<ActionResult> {
+): Promise<CommandResult> {
   const options = keepTtl ? { keepTtl } : {};
   const result = await client.kv.compareAndSet(key, { modRevision: ifRevision }, value, options);
   if (result.kind === 'put') return done(`The key was changed at revision ${result.revision}.`);
@@ -94,7 +95,7 @@ async function put(
 async function deleteKey(
   { key, ifRevision }: Extract<DashboardAction, { kind: 'delete' }>,
   { client }: ActionContext,
-): Promise<ActionResult> {
+): Promise<CommandResult> {
   const result = await client.kv.compareAndDelete(keyOfName(key), { modRevision: ifRevision });
   if (result.kind !== 'condition-failed') return done('The key was deleted.');
   return refused('The key was changed or deleted in the meantime, so nothing was deleted.');
@@ -103,7 +104,7 @@ async function deleteKey(
 async function rollBack(
   { revision, base, reason }: Extract<DashboardAction, { kind: 'rollback' }>,
   { client, guide, user }: ActionContext,
-): Promise<ActionResult> {
+): Promise<CommandResult> {
   const target = await client.gateway.read({ revision });
   if (target === undefined) return refused(`Revision ${revision} is no longer retained.`);
   // Validate first: this release may be stricter than the one that applied the old configuration,
@@ -118,7 +119,7 @@ async function rollBack(
 async function silence(
   { name, subject, hours, reason }: Extract<DashboardAction, { kind: 'silence' }>,
   { client }: ActionContext,
-): Promise<ActionResult> {
+): Promise<CommandResult> {
   await client.alerts.silence({ name, subject, forMs: hours * HOUR_MS, reason });
   return done(`This alert is silenced for ${hours === 1 ? 'an hour' : `${hours} hours`}.`);
 }
@@ -126,7 +127,7 @@ async function silence(
 async function dismiss(
   { service, reason }: Extract<DashboardAction, { kind: 'dismiss' }>,
   { client }: ActionContext,
-): Promise<ActionResult> {
+): Promise<CommandResult> {
   const result = await dismissAlert(client, service, { reason });
   if (result === 'no-alert') return refused('The alert is no longer open.');
   if (result === 'registered') return refused('The service has instances again, so its alert stays.');
@@ -136,7 +137,7 @@ async function dismiss(
 async function changeQueue(
   { queue: name, verb }: Extract<DashboardAction, { kind: 'queue' }>,
   { client }: ActionContext,
-): Promise<ActionResult> {
+): Promise<CommandResult> {
   const queue = client.queue(name);
   switch (verb) {
     case 'return': {
@@ -156,7 +157,7 @@ async function changeQueue(
   }
 }
 
-async function changeDocument(act: DocumentAction, { client }: ActionContext): Promise<ActionResult> {
+async function changeDocument(act: DocumentAction, { client }: ActionContext): Promise<CommandResult> {
   const collection = await client.collections.open(act.collection);
   const { key = '' } = (await client.collections.describe(act.collection)) ?? {};
   // The filter runs in the transaction that writes, which makes it a compare-and-swap.
@@ -181,7 +182,7 @@ async function changeDocument(act: DocumentAction, { client }: ActionContext): P
   return (await collection.updateMany(key, range, edit)) === 0 ? conflict : done('The document was saved.');
 }
 
-async function changeRun(act: RunAction, { client }: ActionContext): Promise<ActionResult> {
+async function changeRun(act: RunAction, { client }: ActionContext): Promise<CommandResult> {
   const { queue, id } = act;
   switch (act.kind) {
     case 'retry-run':
@@ -209,10 +210,10 @@ async function changeRun(act: RunAction, { client }: ActionContext): Promise<Act
   }
 }
 
-function done(text: string): ActionResult {
+function done(text: string): CommandResult {
   return { isDone: true, text };
 }
 
-function refused(text: string): ActionResult {
+function refused(text: string): CommandResult {
   return { isDone: false, text };
 }

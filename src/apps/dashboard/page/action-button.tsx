@@ -1,8 +1,10 @@
 import { type ComponentChildren, type Context, createContext, type JSX } from 'preact';
 import { useContext, useEffect, useRef, useState } from 'preact/hooks';
-import { CSRF_HEADER } from '../../shared/csrf-header.ts';
-import type { DashboardAction, ActionResult } from '../actions/action.ts';
+import { type CommandResult, postCommand } from '../../shared/post-command.ts';
+import type { DashboardAction } from '../actions/action.ts';
 import { commandOf } from '../actions/command-of.ts';
+
+const NO_RESPONSE = 'The dashboard is not responding. The change may still have taken effect.';
 
 /** Addresses of the nodes, used for `--endpoints` in the CLI commands that the page displays. */
 export const Endpoints: Context<readonly string[]> = createContext<readonly string[]>([]);
@@ -61,14 +63,14 @@ function ConfirmDialog({
 }: ConfirmDialogProps & { readonly onClose: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [reason, setReason] = useState('');
-  const [answer, setAnswer] = useState<ActionResult>();
+  const [answer, setAnswer] = useState<CommandResult>();
   const [isAsking, setAsking] = useState(false);
   useEffect(() => dialog.current?.showModal(), []);
   const wanted = act(reason);
   const command = commandOf(wanted, endpoints);
   const run = async (): Promise<void> => {
     setAsking(true);
-    const said = await perform(wanted);
+    const said = await postCommand('act', wanted, NO_RESPONSE);
     setAsking(false);
     setAnswer(said);
   };
@@ -115,21 +117,4 @@ function ConfirmDialog({
       </div>
     </dialog>
   );
-}
-
-async function perform(act: DashboardAction): Promise<ActionResult> {
-  try {
-    const response = await fetch('act', {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', [CSRF_HEADER]: '1' },
-      body: JSON.stringify(act),
-    });
-    if (response.ok) return (await response.json()) as ActionResult;
-    return { isDone: false, text: await response.text() };
-  } catch {
-    return {
-      isDone: false,
-      text: 'The dashboard is not responding. The change may still have taken effect.',
-    };
-  }
 }

@@ -2,7 +2,8 @@
 
 import { render } from 'preact';
 import { subscribeToUpdates } from '../../shared/page/subscribe-to-updates.ts';
-import type { PlayResult, PlayUpdate, PlayCommand } from '../play-protocol.ts';
+import type { CommandResult } from '../../shared/post-command.ts';
+import type { PlayUpdate, PlayCommand } from '../play-protocol.ts';
 import { App } from './app.tsx';
 import { PlayState } from './play-state.ts';
 import { PAGE_ID, sendPlayCommand } from './send-play-command.ts';
@@ -36,7 +37,7 @@ function draw(): void {
 }
 
 /** Sends a command and displays its result message, if any. */
-async function send(order: PlayCommand): Promise<PlayResult> {
+async function send(order: PlayCommand): Promise<CommandResult> {
   const timer = setTimeout(() => {
     state.setNotice('One moment: computing the run.');
     draw();

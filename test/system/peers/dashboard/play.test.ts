@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startThread } from '../../../../cli/commands/learning/play/play.ts';
-import { type PlayServer, servePlay } from '../../../../src/apps/play/serve-play.ts';
+import { servePlay } from '../../../../src/apps/play/serve-play.ts';
+import type { RunningServer } from '../../../../src/apps/shared/running-server.ts';
 import { PlayedRun } from '../../../../src/testing/simulation/play/played-run.ts';
 import { until } from '../../../support/until.ts';
 import { ROOT } from '../../manual/pages.ts';
@@ -22,7 +23,7 @@ const TO_THE_END = 'scrollTo(0, document.body.scrollHeight)';
 /** A frame needs one layout. A script that measured each message after moving it would cause one per message. */
 const LAYOUTS_PER_FRAME_MAX = 5;
 
-let server: PlayServer;
+let server: RunningServer;
 let browser: Browser;
 
 beforeAll(async () => {
