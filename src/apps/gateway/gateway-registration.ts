@@ -47,9 +47,9 @@ export class GatewayRegistration {
     this.#registry = registry;
     this.#address = address;
     this.#state = state;
-    this.#timer = setInterval(() => void this.#publish(), CHECK_INTERVAL_MS);
+    this.#timer = setInterval(() => this.publish(), CHECK_INTERVAL_MS);
     this.#timer.unref();
-    void this.#publish();
+    this.publish();
   }
 
   get isStoreUnavailable(): boolean {
@@ -66,7 +66,9 @@ export class GatewayRegistration {
 
   /** Reports to the registry which configuration is being served, and why a newer one is not. */
   publish(): void {
-    void this.#publish();
+    this.#publishing ??= this.#publishLatest().finally(() => {
+      this.#publishing = undefined;
+    });
   }
 
   /** Reports to the registry that the gateway is stopping. */
@@ -82,13 +84,6 @@ export class GatewayRegistration {
     clearInterval(this.#timer);
     await this.#publishing;
     await this.#registration?.close({ timeoutMs: REPORT_TIMEOUT_MS }).catch(() => undefined);
-  }
-
-  #publish(): Promise<void> {
-    this.#publishing ??= this.#publishLatest().finally(() => {
-      this.#publishing = undefined;
-    });
-    return this.#publishing;
   }
 
   async #publishLatest(): Promise<void> {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { planSettings } from '../../../src/apps/gateway/plan/plan-settings.ts';
 import { compileSettings } from '../../../src/apps/gateway/routes/compile-settings.ts';
-import { settingsFields } from '../../../src/apps/gateway/settings/checking/settings-schema.ts';
+import { SETTINGS_SCHEMA } from '../../../src/apps/gateway/settings/checking/settings-schema.ts';
 import { readSettings } from '../../../src/apps/gateway/settings/reading/read-settings.ts';
 import { codeBlocks, readPage } from '../../system/manual/pages.ts';
 
@@ -26,9 +26,19 @@ test('the filter examples in the manual are valid configurations', () => {
     expect(planSettings({}, readSettings(text, { file: 'gateway.yaml' }), []).changes).not.toEqual([]);
 });
 
+/** Returns the names of all fields of a JSON schema, top-level and nested. */
+function fieldsOf(schema: unknown): readonly string[] {
+  if (typeof schema !== 'object' || schema === null) return [];
+  const own = 'properties' in schema ? Object.keys(schema.properties as object) : [];
+  return [...own, ...Object.values(schema).flatMap(fieldsOf)];
+}
+
 test('the manual documents every configuration field', () => {
   const page = readPage(REFERENCE_PAGE);
-  expect(settingsFields().filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+  expect(fieldsOf(SETTINGS_SCHEMA)).toEqual(
+    expect.arrayContaining(['routes', 'from', 'externalAccount', 'reaches']),
+  );
+  expect(fieldsOf(SETTINGS_SCHEMA).filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });
 
 test('the sample policies in the manual protect their routes as the page says', () => {

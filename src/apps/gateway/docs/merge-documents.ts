@@ -61,7 +61,7 @@ export function mergeDocuments(
             continue;
           }
           const asked = version === undefined ? operation : withVersion(operation, version);
-          const description = describe(asked, route, service, document, components);
+          const description = unlessTooDeep(() => copyOf(asked, route, service, document, components));
           if (description === undefined) continue;
           known.set(method, description);
           paths.set(outside, known);
@@ -131,22 +131,17 @@ function basePath(servers: unknown): string {
   return new URL(url, 'http://service').pathname.replace(/\/$/, '');
 }
 
-/** Copies an operation into the merged document; undefined if its nesting is so deep that copying overflows the stack. */
-function describe(
-  operation: Part,
-  route: GatewayRoute,
-  service: string,
-  document: Part,
-  components: Components,
-): object | undefined {
+/** Returns the copy, or undefined if its nesting is so deep that copying overflows the stack. */
+function unlessTooDeep(copy: () => object): object | undefined {
   try {
-    return copyOf(operation, route, service, document, components);
+    return copy();
   } catch (error) {
     if (error instanceof RangeError) return undefined;
     throw error;
   }
 }
 
+/** Copies an operation into the merged document. */
 function copyOf(
   operation: Part,
   route: GatewayRoute,

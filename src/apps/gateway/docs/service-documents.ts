@@ -45,7 +45,10 @@ export class ServiceDocuments {
   }
 
   async #readOne(service: string): Promise<void> {
-    const instances = await this.#lookup(service);
+    const instances = await this.#client.registry
+      .lookup(service, { passingOnly: true, timeoutMs: REGISTRY_TIMEOUT_MS })
+      .catch(() => undefined);
+    // The store is unavailable.
     if (instances === undefined) return;
     const described = instances.filter(({ meta }) => meta['openapi'] !== undefined);
     // The service's current instances no longer offer a document.
@@ -62,18 +65,6 @@ export class ServiceDocuments {
         // Another instance may respond.
         this.#problems.set(service, `its document ${reasonOf(error)}`);
       }
-    }
-  }
-
-  /** Looks up the instances of a service; undefined while the store is unavailable. */
-  async #lookup(service: string): Promise<readonly ServiceInstance[] | undefined> {
-    try {
-      return await this.#client.registry.lookup(service, {
-        passingOnly: true,
-        timeoutMs: REGISTRY_TIMEOUT_MS,
-      });
-    } catch {
-      return undefined;
     }
   }
 }

@@ -40,7 +40,11 @@ const LOOKUP_MS = 2_000;
 export class ServiceExporter {
   readonly #program: ProxyKind;
   readonly #ca: string | undefined;
-  readonly #addresses = new HostAddresses();
+  /**
+   * IP addresses of hosts. nginx rejects a whole file if one name does not resolve, so exported files contain only
+   * addresses. If a lookup fails, the last known address is used.
+   */
+  readonly #addresses = new Map<string, string>();
   /** Services that are written even without an instance, since the proxy rejects a reference to a missing service. */
   readonly #services: Set<string>;
   readonly #takesAll: boolean;
@@ -59,11 +63,18 @@ export class ServiceExporter {
 
   async write(instances: readonly ServiceInstance[]): Promise<ExportedConfig> {
     if (this.#takesAll) for (const { service } of instances) this.#services.add(service);
-    await this.#addresses.read(instances.map(({ address }) => address));
+    const hosts = new Set(instances.map(({ address }) => address));
+    await Promise.all(Array.from(hosts, (host) => this.#resolve(host)));
     const services = [...this.#services]
       .toSorted()
-      .map((name) => exportedService(name, instances, (host) => this.#addresses.of(host)));
+      .map((name) => exportedService(name, instances, (host) => this.#addresses.get(host)));
     return { text: FORMATTERS[this.#program](services, this.#ca), services };
+  }
+
+  async #resolve(host: string): Promise<void> {
+    const address = isIP(host) > 0 ? host : await addressOf(host);
+    // Neither proxy accepts an address with a zone, such as fe80::1%eth0.
+    if (address !== undefined && !address.includes('%')) this.#addresses.set(host, address);
   }
 }
 
@@ -75,30 +86,6 @@ export async function readServices(
 ): Promise<readonly ServiceInstance[]> {
   const names = services.length === 0 ? [undefined] : services;
   return (await Promise.all(names.map((name) => readInstances(registry, name, options)))).flat();
-}
-
-/**
- * Resolves hosts to IP addresses. nginx rejects a whole file if one name does not resolve, so exported files contain
- * only addresses. If a lookup fails, the last known address is used.
- */
-class HostAddresses {
-  readonly #known = new Map<string, string>();
-
-  /** Resolves all names concurrently. */
-  async read(hosts: readonly string[]): Promise<void> {
-    await Promise.all(Array.from(new Set(hosts), (host) => this.#readOne(host)));
-  }
-
-  /** Returns the IP address of a host passed to `read`; undefined if it has none. */
-  of(host: string): string | undefined {
-    return this.#known.get(host);
-  }
-
-  async #readOne(host: string): Promise<void> {
-    const address = isIP(host) > 0 ? host : await addressOf(host);
-    // Neither proxy accepts an address with a zone, such as fe80::1%eth0.
-    if (address !== undefined && !address.includes('%')) this.#known.set(host, address);
-  }
 }
 
 async function addressOf(host: string): Promise<string | undefined> {

@@ -54,7 +54,7 @@ export class ExportedFile {
   private constructor(file: string, reload: string | undefined) {
     this.#file = file;
     this.#reload = reload;
-    this.#pendingReloadMarker = hiddenSibling(file, 'reload');
+    this.#pendingReloadMarker = join(dirname(file), `.${basename(file)}.reload`);
   }
 
   /**
@@ -81,7 +81,7 @@ export class ExportedFile {
     const isChanged = (await this.read()) !== text;
     if (isChanged) {
       if (this.#reload !== undefined) await persistFile(this.#pendingReloadMarker, '', { mode: MODE });
-      await this.#replace(text);
+      await persistFile(this.#file, text, { mode: await modeOf(this.#file) });
     }
     if (this.#reload === undefined || !(await exists(this.#pendingReloadMarker)))
       return { isChanged, reload: undefined };
@@ -91,14 +91,6 @@ export class ExportedFile {
     if (reload.isDone && isSure) await rm(this.#pendingReloadMarker, { force: true });
     return { isChanged, reload };
   }
-
-  async #replace(text: string): Promise<void> {
-    await persistFile(this.#file, text, { mode: await modeOf(this.#file) });
-  }
-}
-
-function hiddenSibling(file: string, ending: string): string {
-  return join(dirname(file), `.${basename(file)}.${ending}`);
 }
 
 async function modeOf(file: string): Promise<number> {

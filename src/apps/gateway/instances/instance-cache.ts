@@ -8,28 +8,21 @@ const WRITE_DEBOUNCE_MS = 1_000;
 /** On-disk cache of the registry's instances, so that a gateway can start while the store is unavailable. */
 export class InstanceCache {
   readonly #file: string;
-  readonly #instances: Map<string, readonly GatewayInstance[]>;
+  readonly #instances = new Map<string, readonly GatewayInstance[]>();
   #timer: NodeJS.Timeout | undefined;
   #writing: Promise<void> = Promise.resolve();
 
-  private constructor(file: string, instances: ReadonlyMap<string, readonly GatewayInstance[]>) {
+  private constructor(file: string) {
     this.#file = file;
-    this.#instances = new Map(instances);
   }
 
   /** Reads the file. A missing or corrupt file yields an empty cache. */
   static async open(file: string): Promise<InstanceCache> {
     const cached = await readCacheFile(file);
-    const services = isObject(cached) ? Object.entries(cached) : [];
-    return new InstanceCache(
-      file,
-      new Map(
-        services.map(([name, instances]) => [
-          name,
-          Array.isArray(instances) ? instances.filter(isInstance) : [],
-        ]),
-      ),
-    );
+    const cache = new InstanceCache(file);
+    for (const [name, instances] of isObject(cached) ? Object.entries(cached) : [])
+      cache.#instances.set(name, Array.isArray(instances) ? instances.filter(isInstance) : []);
+    return cache;
   }
 
   of(service: string): readonly GatewayInstance[] {

@@ -1,4 +1,5 @@
-import type { GatewayRoute, GatewayService, RouteTable } from '../gateway-route.ts';
+import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
+import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
 import { Upstream, type UpstreamDependencies } from './upstream.ts';
 
 /**
@@ -30,7 +31,10 @@ export class Upstreams {
     for (const name of names) {
       const service = table.serviceOf(name);
       const known = before.get(name);
-      this.#all.set(name, known?.adopt(service) === true ? known : this.#open(service, known));
+      this.#all.set(
+        name,
+        known?.adopt(service) === true ? known : new Upstream(service, this.#dependencies, known),
+      );
     }
     for (const [name, upstream] of before) {
       if (this.#all.get(name) !== upstream) upstream.close();
@@ -40,20 +44,11 @@ export class Upstreams {
 
   /** Returns a service's upstream. A removed one is recreated, since a request from an earlier configuration may need it. */
   of(name: string, table: RouteTable): Upstream {
-    let upstream = this.#all.get(name);
-    if (upstream === undefined) {
-      upstream = this.#open(table.serviceOf(name));
-      this.#all.set(name, upstream);
-    }
-    return upstream;
+    return getOrInsert(this.#all, name, () => new Upstream(table.serviceOf(name), this.#dependencies));
   }
 
   close(): void {
     for (const upstream of this.#all.values()) upstream.close();
-  }
-
-  #open(service: GatewayService, before?: Upstream): Upstream {
-    return new Upstream(service, this.#dependencies, before);
   }
 }
 

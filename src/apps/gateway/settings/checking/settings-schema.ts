@@ -236,31 +236,12 @@ const settings = {
 
 const validator = Compile(optional(settings));
 
+/** The JSON schema of a configuration. */
+export const SETTINGS_SCHEMA: TSchema = validator.Type();
+
 /** Returns a value as a configuration if it matches the schema, or else undefined. Referenced names are not checked. */
 export function asSettings(value: unknown): GatewaySettings | undefined {
   return validator.Check(value) ? value : undefined;
-}
-
-/** Returns the names of all configuration fields, top-level and nested. */
-export function settingsFields(): readonly string[] {
-  const groups = [
-    settings,
-    route,
-    policy,
-    service,
-    headerChanges,
-    forwardAuth,
-    rewriteRule,
-    serviceTls,
-    issuer,
-    consumer,
-    https,
-    acme,
-    externalAccount,
-    certificate,
-    sample,
-  ];
-  return groups.flatMap((fields) => Object.keys(fields));
 }
 
 /** Returns the section (`routes`, `policies` or `services`) whose entries have this field, such as `policies` for `auth`. */
