@@ -5,6 +5,7 @@ import type { CallOptions } from '../../client/options.ts';
 import type { ShopCallOptions, ShopReply } from '../../client/shop/shop-channel.ts';
 import { archivedMessage, isInRange } from '../../core/machine/features/shop/archive/archive-requests.ts';
 import type { Order } from '../../core/machine/features/shop/shop-types.ts';
+import type { ProblemCode } from '../shared/problem-codes.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
 import type { Caller } from './callers.ts';
@@ -40,6 +41,11 @@ export async function findOrder(
   if (order !== undefined && (isStaff || order.userId === user?.userId)) return order;
   if (isInRange(archivedIds, orderId)) throw new Problem('order-archived', archivedMessage(orderId));
   throw new Problem('unknown-order', `there is no order ${orderId}`);
+}
+
+/** Lists the problems of a route that changes an order: its own, and those that any change can have. */
+export function changeProblems(...own: ProblemCode[]): readonly ProblemCode[] {
+  return ['unknown-order', 'order-archived', ...own, 'key-reused', 'changed'];
 }
 
 /** A request to change an order. */

@@ -8,17 +8,13 @@ const CONCURRENCY_MAX = 4;
 /** Average hashing time in ms per password with two threads. Used to estimate `Retry-After`. */
 const PASSWORD_MS = 50;
 
-interface Waiter {
-  readonly start: () => void;
-}
-
 /**
  * A bounded wait queue that limits concurrent password hashing. When the queue is full, new requests are rejected
  * immediately (load shedding). If a client disconnects while queued, its password is not hashed.
  */
 export class PasswordHashQueue {
   readonly #waitingMax: number;
-  readonly #waiting = new Set<Waiter>();
+  readonly #waiting = new Set<() => void>();
   #running = 0;
 
   constructor(waitingMax: number) {
@@ -35,7 +31,7 @@ export class PasswordHashQueue {
     } finally {
       const [next] = this.#waiting;
       if (next === undefined) this.#running--;
-      else next.start();
+      else next();
     }
   }
 
@@ -48,17 +44,15 @@ export class PasswordHashQueue {
     }
     return new Promise((resolve, reject) => {
       const leave = (): void => {
-        this.#waiting.delete(waiting);
+        this.#waiting.delete(start);
         reject(signal.reason as Error);
       };
-      const waiting: Waiter = {
-        start: () => {
-          signal.removeEventListener('abort', leave);
-          this.#waiting.delete(waiting);
-          resolve();
-        },
+      const start = (): void => {
+        signal.removeEventListener('abort', leave);
+        this.#waiting.delete(start);
+        resolve();
       };
-      this.#waiting.add(waiting);
+      this.#waiting.add(start);
       signal.addEventListener('abort', leave, { once: true });
     });
   }

@@ -1,6 +1,7 @@
 import type { NewProduct, ProductChange } from '../../../core/machine/features/shop/product-types.ts';
 import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
 import { SUPPLIED_MAX } from '../../../core/machine/framework/limits.ts';
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { type ExportedRow, fingerprint, fingerprintOfSku, plainText } from './exported-row.ts';
 import { type ListError, quote } from './list-error.ts';
 import { editedFields, mergeRow, type ReimportedRow } from './merge-row.ts';
@@ -167,10 +168,7 @@ class ProductMatcher {
     }
     if (name === undefined) return `sku ${quote(sku)} is new, so it needs a name`;
     if (priceMinor === undefined) return `sku ${quote(sku)} is new, so it needs a price`;
-    const more = {
-      ...(description !== undefined && { description }),
-      ...(active !== undefined && { active }),
-    };
+    const more = withoutUndefined({ description, active });
     return { kind: 'add', line, product: { sku, name, priceMinor, stock, ...more } };
   }
 }

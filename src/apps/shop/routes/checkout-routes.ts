@@ -12,7 +12,7 @@ import { Problem } from '../../shared/problem.ts';
 import { type Route, route } from '../../shared/route.ts';
 import type { Caller } from '../callers.ts';
 import { CHANGE_HEADERS, ID, KEY_HEADER, LINES, MONEY, PRICE, STRICT } from '../field-schemas.ts';
-import { changeOrder, findOrder, orderResponse } from '../order-steps.ts';
+import { changeOrder, changeProblems, findOrder, orderResponse } from '../order-steps.ts';
 import { expectAccepted, idempotencyOptions, type ShopDependencies } from '../shop-dependencies.ts';
 import { ORDER } from './order-schema.ts';
 
@@ -93,15 +93,7 @@ export function checkoutRoutes(shop: ShopDependencies): readonly Route[] {
       headers: CHANGE_HEADERS,
       body: DETAILS_OBJECT,
       answers: { 200: ORDER },
-      problems: [
-        ...PROBLEMS,
-        'unknown-order',
-        'order-archived',
-        'already-paid',
-        'already-cancelled',
-        'key-reused',
-        'changed',
-      ],
+      problems: [...PROBLEMS, ...changeProblems('already-paid', 'already-cancelled')],
       handle: async ({ path, body, ...request }) => {
         const { caller, call } = request;
         await findOrder(shop, path.id, caller, call);
@@ -124,15 +116,7 @@ function addressRoute(shop: ShopDependencies): Route {
     headers: CHANGE_HEADERS,
     body: Type.Object({ address: ADDRESS }, STRICT),
     answers: { 200: ORDER },
-    problems: [
-      'unknown-order',
-      'order-archived',
-      'is-a-cart',
-      'already-confirmed',
-      'already-cancelled',
-      'key-reused',
-      'changed',
-    ],
+    problems: changeProblems('is-a-cart', 'already-confirmed', 'already-cancelled'),
     handle: async ({ path, body, ...request }) => {
       await findOrder(shop, path.id, request.caller, request.call);
       return changeOrder(shop, path.id, request, (options) =>

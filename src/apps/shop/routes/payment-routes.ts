@@ -6,7 +6,7 @@ import {
 } from '../../../core/machine/features/shop/shop-limits.ts';
 import { type Route, route } from '../../shared/route.ts';
 import { CHANGE_HEADERS, ID, KEY, LINES, MATCH_HEADERS, MONEY, STRICT } from '../field-schemas.ts';
-import { changeOrder } from '../order-steps.ts';
+import { changeOrder, changeProblems } from '../order-steps.ts';
 import type { ShopDependencies } from '../shop-dependencies.ts';
 import { ORDER } from './order-schema.ts';
 
@@ -59,16 +59,7 @@ export function paymentRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Record a payment; an order is paid once its total is captured',
       headers: MONEY_HEADERS,
       body: PAYMENT,
-      problems: [
-        'key-missing',
-        'unknown-order',
-        'order-archived',
-        'payment-taken',
-        'payment-state',
-        'order-limit',
-        'key-reused',
-        'changed',
-      ],
+      problems: ['key-missing', ...changeProblems('payment-taken', 'payment-state', 'order-limit')],
       handle: async ({ path, body: { amount, ...payment }, ...request }) => {
         return changeOrder(shop, path.id, request, async (options) => {
           const amountMinor = await currency.toMinorUnits(amount, '/amount', request.call);
@@ -81,16 +72,7 @@ export function paymentRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'POST',
       path: '/v1/orders/{id}/confirm',
       summary: 'Confirm a paid order: its items are sold',
-      problems: [
-        'unknown-order',
-        'order-archived',
-        'is-a-cart',
-        'not-paid',
-        'already-confirmed',
-        'already-cancelled',
-        'key-reused',
-        'changed',
-      ],
+      problems: changeProblems('is-a-cart', 'not-paid', 'already-confirmed', 'already-cancelled'),
       handle: ({ path, ...request }) =>
         changeOrder(shop, path.id, request, (options) => orders.confirm(path.id, options)),
     }),
@@ -112,14 +94,7 @@ export function refundRoutes(shop: ShopDependencies): readonly Route[] {
       body: REFUND,
       problems: [
         'key-missing',
-        'unknown-order',
-        'order-archived',
-        'refund-limit',
-        'payment-taken',
-        'payment-state',
-        'order-limit',
-        'key-reused',
-        'changed',
+        ...changeProblems('refund-limit', 'payment-taken', 'payment-state', 'order-limit'),
       ],
       handle: async ({ path, body: { amount, restock = [], ...refund }, ...request }) => {
         return changeOrder(shop, path.id, request, async (options) => {
