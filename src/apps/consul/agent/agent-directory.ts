@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { tryOr } from '../../../lib/base/try-or.ts';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
 import { persistFile, makeFolder } from '../../../lib/files/persist-file.ts';
 import { trySyncDirectory } from '../../../lib/platform/sync-directory.ts';
@@ -161,12 +162,8 @@ export class AgentDirectory {
 
   /** Reads the persisted state of the host, which is empty before the first start. */
   readHost(): PersistedHost {
-    if (this.#hostFile === undefined) return {};
-    try {
-      return JSON.parse(readFileSync(this.#hostFile, 'utf8')) as PersistedHost;
-    } catch {
-      return {};
-    }
+    const file = this.#hostFile;
+    return file === undefined ? {} : tryOr(() => JSON.parse(readFileSync(file, 'utf8')) as PersistedHost, {});
   }
 
   async saveHost(host: PersistedHost): Promise<void> {

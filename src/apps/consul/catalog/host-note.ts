@@ -1,4 +1,5 @@
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
+import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { parseJsonOr } from '../../../lib/base/parse-json.ts';
 
 /** An address for one kind of caller, such as those in the same network (`lan`). */
@@ -48,13 +49,9 @@ const known = new WeakMap<ServiceInstance, HostNote>();
  * without an agent, or by an agent of an earlier release.
  */
 export function noteOf(instance: ServiceInstance): HostNote {
-  if (instance.hostNote === undefined) return EMPTY;
-  const before = known.get(instance);
-  if (before !== undefined) return before;
+  const { hostNote } = instance;
   // Ignore invalid JSON, because any client can write `hostNote`.
-  const note = parseJsonOr<HostNote>(instance.hostNote, EMPTY);
-  known.set(instance, note);
-  return note;
+  return hostNote === undefined ? EMPTY : getOrInsert(known, instance, () => parseJsonOr(hostNote, EMPTY));
 }
 
 /** Returns the address of an instance's host. */

@@ -1,33 +1,11 @@
 /** The DNS records that the agent writes. Names have no trailing dot. */
-export type DnsRecord =
-  | {
-      readonly type: 'A' | 'AAAA';
-      readonly owner: string;
-      readonly ttl: number;
-      readonly address: Uint8Array;
-    }
-  | {
-      readonly type: 'CNAME' | 'NS' | 'PTR';
-      readonly owner: string;
-      readonly ttl: number;
-      readonly target: string;
-    }
-  | {
-      readonly type: 'SRV';
-      readonly owner: string;
-      readonly ttl: number;
-      readonly weight: number;
-      readonly port: number;
-      readonly target: string;
-    }
-  | {
-      readonly type: 'SOA';
-      readonly owner: string;
-      readonly ttl: number;
-      readonly host: string;
-      readonly negativeTtl: number;
-    }
-  | { readonly type: 'TXT'; readonly owner: string; readonly ttl: number; readonly text: string };
+export type DnsRecord = { readonly owner: string; readonly ttl: number } & (
+  | { readonly type: 'A' | 'AAAA'; readonly address: Uint8Array }
+  | { readonly type: 'CNAME' | 'NS' | 'PTR'; readonly target: string }
+  | { readonly type: 'SRV'; readonly weight: number; readonly port: number; readonly target: string }
+  | { readonly type: 'SOA'; readonly host: string; readonly negativeTtl: number }
+  | { readonly type: 'TXT'; readonly text: string }
+);
 
 export const TYPE_NUMBERS = {
   A: 1,

@@ -1,4 +1,5 @@
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
+import { byteOrder } from '../../../lib/base/binary-string.ts';
 import { nodeOf, serviceIdOf, tagsOf, type Catalog } from '../catalog/catalog.ts';
 import { byHostAndId, checksOn, serviceChecksOf } from '../catalog/check-shapes.ts';
 import { noteOf } from '../catalog/host-note.ts';
@@ -88,10 +89,12 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
     handle: (request, parts) =>
       ofNode(request, parts, (instances) => {
         const [first] = instances;
-        const services = instances.toSorted(byServiceId).map(serviceShape);
-        return first === undefined
-          ? null
-          : { Node: nodeShape(first), Services: filtered(request, services, SERVICE_FIELDS) };
+        if (first === undefined) return null;
+        const sorted = instances.toSorted((one, other) => byteOrder(serviceIdOf(one), serviceIdOf(other)));
+        return {
+          Node: nodeShape(first),
+          Services: filtered(request, sorted.map(serviceShape), SERVICE_FIELDS),
+        };
       }),
   },
   {
@@ -239,9 +242,4 @@ function isOnNode(request: ConsulRequest, instance: ServiceInstance): boolean {
     const [name = '', value = ''] = pair.split(/:(.*)/s);
     return Object.entries(meta).some(([each, known]) => each === name && known === value);
   });
-}
-
-function byServiceId(one: ServiceInstance, other: ServiceInstance): number {
-  const [first, second] = [serviceIdOf(one), serviceIdOf(other)];
-  return first === second ? 0 : first < second ? -1 : 1;
 }

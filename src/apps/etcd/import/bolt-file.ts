@@ -124,31 +124,14 @@ function fnv(bytes: Buffer): bigint {
 }
 
 function* elementsOf(page: Buffer): Generator<Element, void, undefined> {
-  for (const { at, flags, position, keyBytes, valueBytes } of headersOf(page)) {
+  for (const at of elementStarts(page)) {
+    const [flags, position] = [page.readUInt32LE(at), page.readUInt32LE(at + 4)];
+    const [keyBytes, valueBytes] = [page.readUInt32LE(at + 8), page.readUInt32LE(at + 12)];
     const start = at + position;
     if (start + keyBytes + valueBytes > page.length) throw damaged();
     const key = page.subarray(start, start + keyBytes);
     const value = page.subarray(start + keyBytes, start + keyBytes + valueBytes);
     yield { key, value, isBucket: (flags & IS_BUCKET) !== 0 };
-  }
-}
-
-function* headersOf(page: Buffer): Generator<{
-  readonly at: number;
-  readonly flags: number;
-  readonly position: number;
-  readonly keyBytes: number;
-  readonly valueBytes: number;
-}> {
-  for (const at of elementStarts(page)) {
-    const [flags, position] = [page.readUInt32LE(at), page.readUInt32LE(at + 4)];
-    yield {
-      at,
-      flags,
-      position,
-      keyBytes: page.readUInt32LE(at + 8),
-      valueBytes: page.readUInt32LE(at + 12),
-    };
   }
 }
 

@@ -1,7 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
+import { toBinary } from '../../../client/bytes.ts';
 import { ERROR_FACTS, errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import type { ImportedLeases } from './imported-leases.ts';
-import { batchesOf, binaryKey, type KeyChange, type KeyWriter } from './key-writer.ts';
+import { batchesOf, type KeyChange, type KeyWriter } from './key-writer.ts';
 import type { EtcdChange, RunningEtcd } from './running-etcd.ts';
 
 /** Delay before a retry after etcd or the cluster was unavailable, and between checks for lost leases, in ms. */
@@ -91,8 +92,8 @@ export class EtcdFollower {
     for (const { type, kv } of events) {
       if (kv === undefined) continue;
       // Deleting the entry first keeps the changes in the order of their revisions.
-      latest.delete(binaryKey(kv.key));
-      latest.set(binaryKey(kv.key), { kv, isDeleted: type === 'DELETE' });
+      latest.delete(toBinary(kv.key));
+      latest.set(toBinary(kv.key), { kv, isDeleted: type === 'DELETE' });
     }
     this.pending = latest.size;
     try {

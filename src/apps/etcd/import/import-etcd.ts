@@ -1,10 +1,11 @@
+import { toBinary } from '../../../client/bytes.ts';
 import type { Client } from '../../../client/client.ts';
 import { INTERNAL_KEY_PREFIX } from '../../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { type Message, MESSAGES } from '../messages/messages.ts';
 import type { EtcdSource } from './etcd-source.ts';
 import type { ImportedLeases } from './imported-leases.ts';
-import { batchesOf, binaryKey, type KeyChange, type KeyWriter } from './key-writer.ts';
+import { batchesOf, type KeyChange, type KeyWriter } from './key-writer.ts';
 
 const CONCURRENCY = 256;
 /**
@@ -62,12 +63,12 @@ async function copyWithRevisions(
 ): Promise<void> {
   const existing = new Set<string>();
   for await (const { keyBytes } of client.kv.scan({ prefix: '' }, { keysOnly: true }))
-    existing.add(binaryKey(keyBytes));
+    existing.add(toBinary(keyBytes));
   async function* changes(): AsyncGenerator<KeyChange> {
     const last: KeyChange[] = [];
     for await (const kv of source.entries()) {
       onKey();
-      if (existing.delete(binaryKey(kv.key)) && keeps) found.kept++;
+      if (existing.delete(toBinary(kv.key)) && keeps) found.kept++;
       else if (kv.mod_revision > source.revision - LAST_REVISIONS) last.push({ kv });
       else yield { kv };
     }

@@ -1,3 +1,4 @@
+import { toBinary } from '../../../client/bytes.ts';
 import type { Client } from '../../../client/client.ts';
 import { toLeaseId } from '../../../client/lease/lease-id.ts';
 import { op } from '../../../client/txn/operations.ts';
@@ -56,11 +57,11 @@ export class KeyWriter {
     const { result } = await this.#client.machine(MVCC_REQUESTS).command({
       kind: 'import',
       revision: Math.max(revision, ...changes.map(({ kv }) => kv.mod_revision)),
-      deleted: changes.filter(({ isDeleted }) => isDeleted === true).map(({ kv }) => binaryKey(kv.key)),
+      deleted: changes.filter(({ isDeleted }) => isDeleted === true).map(({ kv }) => toBinary(kv.key)),
       keys: changes
         .filter(({ isDeleted }) => isDeleted !== true)
         .map(({ kv }) => ({
-          key: binaryKey(kv.key),
+          key: toBinary(kv.key),
           value: kv.value,
           createRevision: kv.create_revision,
           modRevision: kv.mod_revision,
@@ -102,9 +103,4 @@ export async function* batchesOf(
     bytes += more;
   }
   if (batch.length > 0) yield batch;
-}
-
-/** Converts a key to a string with one character per byte. */
-export function binaryKey(key: Uint8Array): string {
-  return Buffer.from(key).toString('latin1');
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { toBinary } from '../../../client/bytes.ts';
 import { type Message, MESSAGES } from '../messages/messages.ts';
 import { BoltError, BoltFile } from './bolt-file.ts';
 import { type EtcdSource, leftOutOf } from './etcd-source.ts';
@@ -56,7 +57,7 @@ async function latestPuts(file: BoltFile): Promise<Latest> {
       throw new BoltError("its revisions are not in etcd's format");
     hash.update(change).update(value);
     revision = Number(change.readBigUInt64BE(0));
-    const key = Buffer.from(MESSAGES.KeyValue.decode(value).key).toString('latin1');
+    const key = toBinary(MESSAGES.KeyValue.decode(value).key);
     if (change.length === DELETION_BYTES) puts.delete(key);
     else puts.set(key, change.toString('latin1'));
   }
@@ -73,7 +74,7 @@ async function* entriesOf(
 ): AsyncGenerator<Message<'KeyValue'>, void, undefined> {
   for await (const { key: change, value } of file.entries('key')) {
     const entry = MESSAGES.KeyValue.decode(value);
-    if (puts.get(Buffer.from(entry.key).toString('latin1')) === change.toString('latin1')) yield entry;
+    if (puts.get(toBinary(entry.key)) === change.toString('latin1')) yield entry;
   }
 }
 

@@ -46,7 +46,6 @@ const ENUMS = {
   FilterType: ['NOPUT', 'NODELETE'],
   AlarmAction: ['GET', 'ACTIVATE', 'DEACTIVATE'],
   AlarmType: ['NONE', 'NOSPACE', 'CORRUPT'],
-  DowngradeAction: ['VALIDATE', 'ENABLE', 'CANCEL'],
   ServingStatus: ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'],
   PermissionType: ['READ', 'WRITE', 'READWRITE'],
 } as const;
@@ -129,14 +128,11 @@ const MEMBER_MESSAGES = {
     clientURLs: [4, 'text[]'],
     isLearner: [5, 'flag'],
   },
-  MemberAddRequest: { peerURLs: [1, 'text[]'], isLearner: [2, 'flag'] },
-  MemberAddResponse: { header: [1, 'ResponseHeader'], member: [2, 'Member'], members: [3, 'Member[]'] },
   /** Identifies a member to remove or promote. */
   MemberNamed: { ID: [1, 'memberId'] },
   HealthCheckRequest: { service: [1, 'text'] },
   HealthCheckResponse: { status: [1, 'ServingStatus'] },
   MoveLeaderRequest: { targetID: [1, 'memberId'] },
-  MemberUpdateRequest: { ID: [1, 'memberId'], peerURLs: [2, 'text[]'] },
   MemberListRequest: { linearizable: [1, 'flag'] },
   MemberListResponse: { header: [1, 'ResponseHeader'], members: [2, 'Member[]'] },
 
@@ -170,8 +166,6 @@ const MEMBER_MESSAGES = {
     blob: [3, 'bytes'],
     version: [4, 'text'],
   },
-  DowngradeRequest: { action: [1, 'DowngradeAction'], version: [2, 'text'] },
-  DowngradeResponse: { header: [1, 'ResponseHeader'], version: [2, 'text'] },
 } as const;
 
 /** The codec of each message type, for protobuf and JSON. */
