@@ -2,6 +2,8 @@ import type { DocumentKey } from '../core/machine/features/collection/collection
 import type { JsonObject } from '../core/machine/features/collection/document-json.ts';
 import { encodeKey } from '../core/machine/features/collection/index-keys.ts';
 import { byteOrder } from '../lib/base/binary-string.ts';
+import { groupBy } from '../lib/base/group-by.ts';
+import { partitionPoint } from '../lib/base/partition-point.ts';
 
 /** The last document of each key; undefined if it was removed. */
 export type Writes = ReadonlyMap<DocumentKey, JsonObject | undefined>;
@@ -87,18 +89,9 @@ export class DocumentBlocks {
 
   /** Groups keys by the position of their block, the last first, so that a split moves none that follows. */
   #byBlock(keys: Iterable<DocumentKey>): readonly (readonly [number, readonly DocumentKey[]])[] {
-    const groups = new Map<number, DocumentKey[]>();
-    for (const key of keys) {
-      let low = 0;
-      for (let high = this.#blocks.length; high - low > 1;) {
-        const middle = (low + high) >> 1;
-        if (compareKeys(this.#blocks[middle]?.first ?? key, key) <= 0) low = middle;
-        else high = middle;
-      }
-      if (!groups.has(low)) groups.set(low, []);
-      groups.get(low)?.push(key);
-    }
-    return [...groups].sort(([a], [b]) => b - a);
+    const blockOf = (key: DocumentKey): number =>
+      Math.max(0, partitionPoint(this.#blocks, ({ first }) => compareKeys(first, key) <= 0) - 1);
+    return [...groupBy(keys, blockOf)].sort(([a], [b]) => b - a);
   }
 
   #pack(documents: readonly JsonObject[]): readonly Block[] {

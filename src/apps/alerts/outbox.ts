@@ -67,7 +67,7 @@ export class Outbox {
     let failures = 0;
     while (!signal.aborted) {
       await this.#repeat();
-      const next = this.#first;
+      const [next] = this.#waiting.values();
       if (next === undefined) break;
       const startMs = performance.now();
       try {
@@ -110,10 +110,5 @@ export class Outbox {
       this.#waiting.delete(message.id);
       this.#waiting.set(message.id, message);
     }
-  }
-
-  get #first(): Message | undefined {
-    const [first] = this.#waiting.values();
-    return first;
   }
 }

@@ -4,49 +4,39 @@ import type { MemberProgress } from '../../wire/admin-frames.ts';
 /** Describes a learner's replication lag and its catch-up rate, measured between consecutive progress reports. */
 export class CatchUpTracker {
   #before: { readonly atMs: number; readonly progress: MemberProgress } | undefined;
-  /** Entries per second between the last two reports; undefined if the replication state changed between them. */
-  #entriesPerSecond: number | undefined;
-  /** Bytes per second between the last two reports; undefined if the replication state changed between them. */
-  #bytesPerSecond: number | undefined;
 
   /** Returns the progress as the fields of a log line. */
   fields(progress: MemberProgress): Readonly<Record<string, string | number | undefined>> {
-    this.#measure(progress);
+    const { entriesPerSecond, bytesPerSecond } = this.#measure(progress);
     const { state, entriesBehind, bytesBehind, snapshotPercent } = progress;
-    const rate = state === 'snapshot' ? {} : { entriesPerSecond: this.#entriesPerSecond };
-    return {
-      state,
-      entriesBehind,
-      bytesBehind,
-      snapshotPercent,
-      ...rate,
-      bytesPerSecond: this.#bytesPerSecond,
-    };
+    const rate = state === 'snapshot' ? {} : { entriesPerSecond };
+    return { state, entriesBehind, bytesBehind, snapshotPercent, ...rate, bytesPerSecond };
   }
 
   /** Returns the progress as text, such as `90 entries (8.8 KiB) behind`. */
   words(progress: MemberProgress): string {
-    this.#measure(progress);
+    const { entriesPerSecond, bytesPerSecond } = this.#measure(progress);
     const { state, recentlyActive, entriesBehind, bytesBehind } = progress;
     if (!recentlyActive) return 'it has not responded yet';
     if (state === 'snapshot') {
-      return withRate(`snapshot ${describeSnapshotProgress(progress)}`, this.#bytesPerSecond, sizeText);
+      return withRate(`snapshot ${describeSnapshotProgress(progress)}`, bytesPerSecond, sizeText);
     }
     const behind = `${entriesBehind} entries (${sizeText(bytesBehind)}) behind`;
-    return withRate(behind, this.#entriesPerSecond, (rate) => `${rate} entries`);
+    return withRate(behind, entriesPerSecond, (rate) => `${rate} entries`);
   }
 
-  #measure(progress: MemberProgress): void {
+  /** Returns the rates since the last report, or none if the replication state has changed since. */
+  #measure(progress: MemberProgress): { entriesPerSecond?: number; bytesPerSecond?: number } {
     const atMs = performance.now();
     const before = this.#before;
     this.#before = { atMs, progress };
-    this.#entriesPerSecond = undefined;
-    this.#bytesPerSecond = undefined;
-    if (before === undefined || before.progress.state !== progress.state || atMs <= before.atMs) return;
+    if (before === undefined || before.progress.state !== progress.state || atMs <= before.atMs) return {};
     const perSecond = (grown: number): number =>
       Math.max(0, Math.round((grown * 1_000) / (atMs - before.atMs)));
-    this.#entriesPerSecond = perSecond(progress.matchIndex - before.progress.matchIndex);
-    this.#bytesPerSecond = perSecond(before.progress.bytesBehind - progress.bytesBehind);
+    return {
+      entriesPerSecond: perSecond(progress.matchIndex - before.progress.matchIndex),
+      bytesPerSecond: perSecond(before.progress.bytesBehind - progress.bytesBehind),
+    };
   }
 }
 

@@ -101,30 +101,22 @@ export class MetricsCollector {
 
   async #queryNodes(): Promise<Omit<CollectedMetrics, 'addresses'>> {
     const reports = await this.#client.statusAll({ timeoutMs: RESPONSE_TIMEOUT_MS });
-    const silent = reports.flatMap((report): UnresponsiveSource[] =>
-      'error' in report
-        ? [
-            {
-              kind: 'node',
-              services: [],
-              name: '',
-              address: report.endpoint,
-              reason: noResponseReason(report.error),
-            },
-          ]
-        : [],
-    );
+    const silent = reports
+      .filter((report) => 'error' in report)
+      .map(({ endpoint: address, error }): UnresponsiveSource => ({
+        kind: 'node',
+        services: [],
+        name: '',
+        address,
+        reason: noResponseReason(error),
+      }));
     const queries = distinctNodes(reports).flatMap((report): MetricsQuery[] => {
       if ('error' in report) return [];
       const { endpoint: address, status } = report;
       const source = { kind: 'node', services: [], name: `n${status.nodeId}`, address } as const;
-      return [
-        {
-          source,
-          ask: (timeoutMs) =>
-            this.#client.metricsHistory(address, AbortSignal.timeout(timeoutMs), status.nodeId),
-        },
-      ];
+      const ask: MetricsQuery['ask'] = (timeoutMs) =>
+        this.#client.metricsHistory(address, AbortSignal.timeout(timeoutMs), status.nodeId);
+      return [{ source, ask }];
     });
     const asked = await this.#queryAll(queries);
     return { told: asked.told, silent: [...silent, ...asked.silent] };

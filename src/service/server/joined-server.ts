@@ -16,8 +16,6 @@ export type JoinProtocol = 'http1' | 'h2' | 'grpc';
 /** Servers of `node:http`, `node:https`, `node:http2` and `@grpc/grpc-js`. */
 export type JoinedServer = Server | Http2Server | Http2SecureServer | GrpcServer;
 
-type HttpServer = Exclude<JoinedServer, GrpcServer>;
-
 /** Whether a server handles requests like a `node:http` server. This includes `node:http2` servers with `allowHTTP1`. */
 export function speaksHttp1(server: JoinedServer, protocol: JoinProtocol): server is Server {
   return !isGrpcServer(server) && protocol === 'http1';
@@ -25,15 +23,13 @@ export function speaksHttp1(server: JoinedServer, protocol: JoinProtocol): serve
 
 /** @throws TypeError if the protocol is unknown or the server does not support it */
 export function checkProtocol(server: JoinedServer, protocol: JoinProtocol): void {
-  const fault = isGrpcServer(server) ? grpcProtocolError(protocol) : httpProtocolError(server, protocol);
+  const fault = protocolError(server, protocol);
   if (fault !== undefined) throw new TypeError(fault);
 }
 
-function grpcProtocolError(protocol: JoinProtocol): string | undefined {
-  return protocol === 'grpc' ? undefined : "this server speaks gRPC: join it with `protocol: 'grpc'`";
-}
-
-function httpProtocolError(server: HttpServer, protocol: JoinProtocol): string | undefined {
+function protocolError(server: JoinedServer, protocol: JoinProtocol): string | undefined {
+  if (isGrpcServer(server))
+    return protocol === 'grpc' ? undefined : "this server speaks gRPC: join it with `protocol: 'grpc'`";
   const isHttp2 = 'updateSettings' in server;
   switch (protocol) {
     case 'http1':

@@ -24,8 +24,8 @@ export function passesFilter(
   return wanted === '' || words.some((word) => word.toLowerCase().includes(wanted));
 }
 
-export function countText(count: number): string {
-  return count.toLocaleString('en');
+export function countText(count: number | null | undefined): string {
+  return count?.toLocaleString('en') ?? '–';
 }
 
 /** Formats how many rows of a table are shown. */

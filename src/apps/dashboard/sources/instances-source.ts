@@ -4,6 +4,7 @@ import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { connectionsTo } from '../../../service/calls/instance-connections.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
+import { REPORT_PATH } from '../../../service/gateway-views.ts';
 import { REQUESTS_REPORT, selfReportUrl } from '../../../service/self-reports.ts';
 import type { Health } from '../dashboard-update.ts';
 import { instanceProblem } from '../view/instance-problem.ts';
@@ -52,8 +53,6 @@ export const followInstances: ViewSource = (context) => {
   })(context);
 };
 
-/** URL path at which a gateway serves the report that `kvorum gateway top` displays. */
-const REPORT_PATH = '/_kvorum/gateway';
 const RESPONSE_TIMEOUT_MS = 1_500;
 const GATEWAYS_MAX = 16;
 

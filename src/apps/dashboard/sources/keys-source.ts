@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Client } from '../../../client/client.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import type { KeyChange, KeyRow, KeysData, ShownEntry, ShownValue } from './keys-data.ts';
 import { orNothing } from './or-nothing.ts';
 import { polled, type ViewSource } from './view-source.ts';
@@ -59,13 +60,8 @@ async function readLevel(
   const options = { keysOnly: true, limit: KEYS_MAX + 1, consistency: 'stale', signal } as const;
   for await (const { keyBytes, entry } of client.kv.list(prefix, options)) {
     if (keys.length === KEYS_MAX) return { keys, more: true };
-    const { modRevision, version } = entry ?? {};
-    keys.push({
-      name: nameOfKey(keyBytes),
-      isFolder: entry === undefined,
-      ...(modRevision !== undefined && { modRevision }),
-      ...(version !== undefined && { version }),
-    });
+    const versions = withoutUndefined({ modRevision: entry?.modRevision, version: entry?.version });
+    keys.push({ name: nameOfKey(keyBytes), isFolder: entry === undefined, ...versions });
   }
   return { keys, more: false };
 }
@@ -175,16 +171,13 @@ class KeyTtlTracker {
     if (modRevision !== this.#modRevision || nowMs >= this.#refreshAtMs) {
       this.#modRevision = modRevision;
       this.#refreshAtMs = nowMs + TTL_CACHE_MS;
-      const leftMs = await this.#fetchTtl(keyBytes);
+      // Undefined if the key has no TTL or the viewer lacks permission.
+      const leftMs = (await ifAllowed(this.#client.kv.timeToLive(keyBytes, { signal: this.#signal })))
+        ?.leftMs;
       this.#expiresMs = leftMs === undefined ? undefined : nowMs + leftMs;
     }
     if (this.#expiresMs === undefined) return {};
     return { leftSeconds: Math.max(0, Math.round((this.#expiresMs - nowMs) / 1_000)) };
-  }
-
-  /** Fetches a key's remaining TTL in ms. Returns undefined if the key has none or the viewer lacks permission. */
-  async #fetchTtl(key: Uint8Array): Promise<number | undefined> {
-    return (await ifAllowed(this.#client.kv.timeToLive(key, { signal: this.#signal })))?.leftMs;
   }
 }
 

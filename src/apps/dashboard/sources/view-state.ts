@@ -1,5 +1,6 @@
 import type { Client } from '../../../client/client.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
+import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import { reuseIfEqual } from '../view/reuse-if-equal.ts';
@@ -38,11 +39,8 @@ export class ViewState {
    */
   static of(source: ViewSource, context: Omit<SourceContext, 'signal'>): ViewState {
     const question = context.query.toString();
-    const known = states.get(context.client) ?? new Map<string, ViewState>();
-    states.set(context.client, known);
-    const state = known.get(question) ?? new ViewState(source, context, () => known.delete(question));
-    known.set(question, state);
-    return state;
+    const known = getOrInsert(states, context.client, () => new Map());
+    return getOrInsert(known, question, () => new ViewState(source, context, () => known.delete(question)));
   }
 
   /** Calls back after each change. Returns a function that unsubscribes. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import type { Index } from '../../../lib/base/flavor.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import type { Recipients } from '../age-stream.ts';
+import type { SegmentFile } from '../log/segment-names.ts';
 import type { BackupNames } from './backup-names.ts';
 import type { Inventory } from './inventory.ts';
 
@@ -32,11 +32,7 @@ export interface BackupTask extends StoreTask {
 }
 
 /** One log segment to be stored. */
-export interface SegmentTask extends StoreTask {
-  /** Prefix of the file name, see `BackupNames.prefix`. */
-  readonly files: string;
-  readonly afterIndex: Index;
-  readonly lastIndex: Index;
+export interface SegmentTask extends StoreTask, Omit<SegmentFile, 'path'> {
   readonly chunks: readonly Uint8Array[];
 }
 

@@ -4,6 +4,7 @@ import type { Health } from '../../dashboard-update.ts';
 import type { RequestsData, TracedRequest } from '../../sources/requests-data.ts';
 import { type Column, DataTable } from '../data-table.tsx';
 import { HealthMark } from '../health-mark.tsx';
+import { countText } from '../page-filter.ts';
 import { urlWith, goTo, type PageLocation } from '../page-location.ts';
 import { QueryForm } from '../query-form.tsx';
 import { TimeBar } from '../time-bar.tsx';
@@ -70,11 +71,7 @@ function columnsAt(place: PageLocation): readonly Column<RequestSummary>[] {
       ),
     },
     { title: 'Status', kind: 'number', cellOf: ({ status }) => status },
-    {
-      title: 'Duration',
-      kind: 'number',
-      cellOf: ({ tookMs }) => `${Math.round(tookMs).toLocaleString('en')} ms`,
-    },
+    { title: 'Duration', kind: 'number', cellOf: ({ tookMs }) => `${countText(Math.round(tookMs))} ms` },
     { title: 'Service', kind: 'optional long', cellOf: ({ to }) => to ?? '–' },
     { title: 'Time', kind: 'optional', cellOf: ({ startMs }) => timeText(startMs) },
   ];

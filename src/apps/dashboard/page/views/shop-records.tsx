@@ -45,10 +45,7 @@ export function Users({
       coverage={found.hasMoreUsers ? 'There may be more. A whole name, email or ID finds any user.' : ''}
       keyOf={({ userId }) => String(userId)}
       columns={[
-        {
-          title: 'Name',
-          cellOf: ({ userId, name }) => <a href={shopUrl({ user: String(userId) })}>{name}</a>,
-        },
+        { title: 'Name', cellOf: ({ userId, name }) => <ShopLink to="user" id={userId} name={name} /> },
         { title: 'Email', cellOf: ({ email }) => email },
         { title: 'ID', kind: 'optional', cellOf: ({ userId }) => userId },
         { title: 'Role', kind: 'optional', cellOf: ({ role = 'customer' }) => role },

@@ -9,6 +9,7 @@ import type {
   TrafficRow,
 } from '../../../../service/metrics/traffic-report.ts';
 import { type Column, DataTable } from '../data-table.tsx';
+import { countText } from '../page-filter.ts';
 import { urlWith } from '../page-location.ts';
 import { TrafficTable } from '../traffic-table.tsx';
 import type { ViewProps } from './view.ts';
@@ -118,8 +119,4 @@ export function Traffic({ shown, place, filter }: ViewProps): JSX.Element {
       )}
     </>
   );
-}
-
-function countText(count: number | null): string {
-  return count?.toLocaleString('en') ?? '–';
 }
