@@ -46,27 +46,25 @@ export function projectDirectoryOf({ project, endpoints }: Target): string | und
 /** Names the stored partition of the local cluster in the directory, if it has one, and one of the endpoints is its own. */
 export function localPartitionAdvice(dir: string, endpoints: string): string | undefined {
   try {
-    if (new ClusterDirectory(dir).read() === undefined) return undefined;
     const cluster = LocalCluster.open({ path: dir });
     const groups = cluster.network.partitioned;
     if (groups === undefined || !addressesIn(endpoints).some((each) => cluster.endpoints.includes(each)))
       return undefined;
     return `The cluster is partitioned into ${describeGroups(groups)}; \`npx kvorum cluster heal${dirFlag({ dir })}\` heals it.`;
   } catch {
-    return undefined; // The directory cannot be read.
+    return undefined; // The directory holds no cluster, or cannot be read.
   }
 }
 
 /** Returns advice for an unresponsive node, if it belongs to the local cluster in the directory and has exited. */
 export function localNodeAdvice(dir: string, endpoint: string): string | undefined {
   try {
-    if (new ClusterDirectory(dir).read() === undefined) return undefined;
     const cluster = LocalCluster.open({ path: dir });
     const id = cluster.nodes.find(({ address }) => address === endpoint)?.id;
     if (id === undefined || cluster.living.includes(id)) return undefined;
     return `\`npx kvorum cluster restart ${id}${dirFlag({ dir })}\` restarts it. \`npx kvorum logs n${id}${dirFlag({ dir })}\` shows why it exited.`;
   } catch {
-    return undefined; // The directory cannot be read.
+    return undefined; // The directory holds no cluster, or cannot be read.
   }
 }
 

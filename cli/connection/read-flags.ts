@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { ReadConsistency, ReadOptions } from '../../src/client/options.ts';
+import { withoutUndefined } from '../../src/lib/base/without-undefined.ts';
 import { NODE_FORMS, nodeIdOf, parseNode } from '../input/node-name.ts';
 import { parseTime } from '../input/parsers.ts';
 import { badUsage } from '../output/failure.ts';
@@ -45,11 +46,7 @@ export function readOptions({ consistency, stale, maxStale, from }: ReadFlags): 
   const kind = consistency ?? (stale === true || maxStale !== undefined ? 'stale' : 'linearizable');
   if (maxStale !== undefined && kind !== 'stale')
     throw badUsage('--max-stale works only with --consistency stale');
-  return {
-    consistency: kind,
-    ...(maxStale === undefined ? {} : { maxStaleMs: maxStale }),
-    ...(from === undefined ? {} : { from }),
-  };
+  return { consistency: kind, ...withoutUndefined({ maxStaleMs: maxStale, from }) };
 }
 
 /** Parses `--from`. An address is returned as is; {@link resolveFromFlag} resolves it to a node id after connecting. */

@@ -3,7 +3,7 @@ import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
 import { warnIfIgnored } from '../../input/ignored-flags.ts';
-import { addLimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
+import { addLimitFlag, type LimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';
 import { print, printJson, printTable, printWarning, releaseWarnings } from '../../output/output.ts';
 import { addBreakCommand } from './lock/lock.ts';
@@ -79,10 +79,6 @@ function lead(name: string, value: string, flags: LeadFlags): Promise<void> {
   });
 }
 
-interface ListFlags extends DataFlags {
-  readonly limit?: number;
-}
-
 function addListCommand(parent: Command): void {
   const command = dataCommand(parent, 'list', 'List all elections and their leaders', [
     'npx kvorum elect list',
@@ -90,7 +86,7 @@ function addListCommand(parent: Command): void {
     .alias('ls')
     .addHelpText('after', '\nTo campaign in an election named "list": npx kvorum elect lead list');
   addLimitFlag(command);
-  onCluster(command, async ({ client, call }, { json, limit }: ListFlags) => {
+  onCluster(command, async ({ client, call }, { json, limit }: DataFlags & LimitFlag) => {
     const elections = (await client.locks.elections(call)).slice(0, limit);
     if (json === true) for (const election of elections) printJson(leaderOf(election));
     else printLeaders(elections);

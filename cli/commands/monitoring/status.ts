@@ -17,7 +17,7 @@ import {
   type CliContext,
   dataCommand,
   type DataFlags,
-  withClient,
+  onCluster,
   partitionAdvice,
 } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
@@ -61,36 +61,34 @@ export function addStatusCommand(parent: Command): void {
     'npx kvorum status n2',
     'npx kvorum status --json',
   ]).argument('[node]', `only this node: ${NODE_FORMS}`, parseNode);
-  command.action((node: string | undefined, flags: DataFlags) =>
-    withClient(flags, async ({ client, call }) => {
-      const { source, reason } = flags.target;
-      const found = await inspectCluster({ client, call });
-      const state = onlyNode(node, source === 'default' ? withoutUnknownEndpoints(found) : found);
-      const alerts = await openAlerts({ client, call }, state);
-      if (flags.json === true)
-        printJson({
-          ...statusJson(state),
-          target: { source, reason },
-          alerts: alerts instanceof StoreError ? undefined : alerts,
-        });
-      else {
-        const { headings, rows } = fitColumns(statusTable(state), OPTIONAL, context().stdout.columns);
-        printTable(headings, rows);
-        note(`endpoints from ${reason}`);
-        for (const line of statusNotes(state)) note(line);
-        // Without a leader, the advice of the failure names it.
-        const partition = state.fault?.code === 'NO_LEADER' ? undefined : await partitionAdvice(flags);
-        if (partition !== undefined) note(partition);
-        // Spares are listed only if there is a learner and a leader, since a spare is a learner that a leader promotes.
-        const hasSpare = state.leader && state.members?.some(({ role }) => role === 'learner');
-        const stale = { ...call, consistency: 'stale' } as const;
-        const spares = hasSpare ? await client.spares.list(stale).catch(() => undefined) : undefined;
-        for (const line of spares === undefined ? [] : spareNotes(spares)) note(line);
-        for (const line of alertNotes(alerts)) note(line);
-      }
-      if (state.fault !== undefined) throw state.fault;
-    }),
-  );
+  onCluster(command, async ({ client, call }, node: string | undefined, flags: DataFlags) => {
+    const { source, reason } = flags.target;
+    const found = await inspectCluster({ client, call });
+    const state = onlyNode(node, source === 'default' ? withoutUnknownEndpoints(found) : found);
+    const alerts = await openAlerts({ client, call }, state);
+    if (flags.json === true)
+      printJson({
+        ...statusJson(state),
+        target: { source, reason },
+        alerts: alerts instanceof StoreError ? undefined : alerts,
+      });
+    else {
+      const { headings, rows } = fitColumns(statusTable(state), OPTIONAL, context().stdout.columns);
+      printTable(headings, rows);
+      note(`endpoints from ${reason}`);
+      for (const line of statusNotes(state)) note(line);
+      // Without a leader, the advice of the failure names it.
+      const partition = state.fault?.code === 'NO_LEADER' ? undefined : await partitionAdvice(flags);
+      if (partition !== undefined) note(partition);
+      // Spares are listed only if there is a learner and a leader, since a spare is a learner that a leader promotes.
+      const hasSpare = state.leader && state.members?.some(({ role }) => role === 'learner');
+      const stale = { ...call, consistency: 'stale' } as const;
+      const spares = hasSpare ? await client.spares.list(stale).catch(() => undefined) : undefined;
+      for (const line of spares === undefined ? [] : spareNotes(spares)) note(line);
+      for (const line of alertNotes(alerts)) note(line);
+    }
+    if (state.fault !== undefined) throw state.fault;
+  });
 }
 
 /** Omits the endpoints at which nothing responds, and which no member has. */

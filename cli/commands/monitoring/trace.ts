@@ -13,8 +13,7 @@ import { barOf, requestTree, type TreeRow } from '../../../src/service/requests/
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../input/parsers.ts';
-import { EXIT } from '../../output/exit-status.ts';
-import { CommandFailure } from '../../output/failure.ts';
+import { notFound } from '../../output/failure.ts';
 import { formatTable, note, print, printJson } from '../../output/output.ts';
 import { printSentences } from '../../output/print-sentences.ts';
 import { printable } from '../../output/printable.ts';
@@ -99,9 +98,7 @@ function showOne(id: string, found: RequestSearchResult<HandledRequest>, { json 
   const { requests, silent } = found;
   if (requests.length === 0) {
     if (!json) reportUnresponsive(silent);
-    throw new CommandFailure(
-      'NOT_FOUND',
-      EXIT.notFoundOrFalse,
+    throw notFound(
       `no gateway or service still has a trace of request ${id}`,
       'They keep the last 1,000 requests, and failed or slow ones for longer. `npx kvorum why refused ID` searches the logs.',
     );

@@ -92,10 +92,8 @@ async function lostBy(
 ): Promise<ConfirmationPrompt | undefined> {
   const former = replace && (await findRole(work, name));
   if (!former) return undefined;
-  const retained = new Set(permissionsOf(granted).map((each) => each.join(' ')));
-  const gone = permissionsOf(former)
-    .map((each) => each.join(' '))
-    .filter((right) => !retained.has(right));
+  const retained = new Set(describePermissions(granted));
+  const gone = describePermissions(former).filter((right) => !retained.has(right));
   return gone.length === 0
     ? undefined
     : { question: `Revoke these permissions from the role ${name}?`, gone };
@@ -113,12 +111,7 @@ function addListRolesCommand(parent: Command): void {
     if (flags.json === true) return roles.forEach((role) => printJson(role));
     printTable(
       ['ROLE', 'RIGHTS'],
-      roles.map((role) => [
-        role.name,
-        permissionsOf(role)
-          .map((each) => each.join(' '))
-          .join(', '),
-      ]),
+      roles.map((role) => [role.name, describePermissions(role).join(', ')]),
     );
   });
 }
@@ -146,6 +139,10 @@ function permissionsOf({ read, write, own, roles }: Required<RolePermissions>): 
   return Object.entries(things).flatMap(([verb, all]) => all.map((thing): Pair => [verb, thing]));
 }
 
+function describePermissions(role: Required<RolePermissions>): readonly string[] {
+  return permissionsOf(role).map((each) => each.join(' '));
+}
+
 function addDeleteRoleCommand(parent: Command): void {
   const command = dataCommand(parent, 'delete <name>', 'Delete a role that no user has', [
     'npx kvorum role delete orders',
@@ -156,7 +153,7 @@ function addDeleteRoleCommand(parent: Command): void {
     const findLoss = async (): Promise<ConfirmationPrompt | undefined> => {
       const role = await findRole(work, name);
       const question = `Delete the role ${name} with these permissions?`;
-      return role && { question, gone: permissionsOf(role).map((each) => each.join(' ')) };
+      return role && { question, gone: describePermissions(role) };
     };
     if (!(await isConfirmed(flags, findLoss))) return;
     accepted(await client.auth.deleteRole(name, call));

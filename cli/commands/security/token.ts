@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { AuthToken } from '../../../src/core/machine/store/auth/auth-types.ts';
+import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
@@ -44,11 +45,7 @@ function addAddTokenCommand(parent: Command): void {
     .addHelpText('after', '\nAn application reads its token from KVORUM_TOKEN_FILE or KVORUM_TOKEN.');
   onCluster(command, async ({ client, call }, user: string, flags: AddFlags) => {
     const { label, ttl, certificate } = flags;
-    const options = {
-      ...call,
-      ...(label !== undefined && { label }),
-      ...(ttl !== undefined && { ttlMs: ttl }),
-    };
+    const options = { ...call, ...withoutUndefined({ label, ttlMs: ttl }) };
     if (certificate !== undefined) {
       const { id } = accepted(await client.auth.addCertificate(user, await readFile(certificate), options));
       const said = `the certificate now authenticates ${user}; \`npx kvorum token delete ${id}\` revokes this`;

@@ -25,8 +25,8 @@ export function addUserCommand(program: Command): void {
   addPasswordCommand(user);
   addGrantCommand(user);
   addRevokeCommand(user);
-  addDisableUserCommand(user);
-  addEnableUserCommand(user);
+  addActiveCommand(user, 'disable', 'Disable a user, and close its connections', false);
+  addActiveCommand(user, 'enable', 'Enable a disabled user', true);
   addDeleteUserCommand(user);
 }
 
@@ -141,14 +141,6 @@ function addRevokeCommand(parent: Command): void {
       printDone(flags, { user, revoked: role }, `${user} no longer has the role ${role}`);
     },
   );
-}
-
-function addDisableUserCommand(parent: Command): void {
-  addActiveCommand(parent, 'disable', 'Disable a user, and close its connections', false);
-}
-
-function addEnableUserCommand(parent: Command): void {
-  addActiveCommand(parent, 'enable', 'Enable a disabled user', true);
 }
 
 function addActiveCommand(parent: Command, word: string, summary: string, active: boolean): void {

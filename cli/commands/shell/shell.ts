@@ -8,6 +8,8 @@ import { exitStatusOfSignal } from '../../../cluster/programs/user-program.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
 import { keyVariable } from '../../../src/client/access/key-variable.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
+import { tryOr } from '../../../src/lib/base/try-or.ts';
+import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
 import { endpointVariables, programConnection } from '../../connection/connected-parent.ts';
@@ -64,10 +66,8 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
         ...context().env,
         ...variables,
         KVORUM_TIMEOUT: `${timeout}ms`,
-        ...(ca !== undefined && { KVORUM_CA: ca }),
-        ...(cert !== undefined && { KVORUM_CERT: cert }),
-        ...(key !== undefined && { [keyVariable(context().env)]: key }),
-        ...(tokenFile !== undefined && { KVORUM_TOKEN_FILE: tokenFile }),
+        ...withoutUndefined({ KVORUM_CA: ca, KVORUM_CERT: cert }),
+        ...withoutUndefined({ [keyVariable(context().env)]: key, KVORUM_TOKEN_FILE: tokenFile }),
       };
       Object.assign(context().env, variables);
       if (context().stdin.isTTY) await runInteractive(flags, environment, create);
@@ -214,13 +214,8 @@ function historyFile(): string {
 }
 
 function readHistory(): readonly string[] {
-  try {
-    return readFileSync(historyFile(), 'utf8')
-      .split('\n')
-      .filter((line) => line !== '');
-  } catch {
-    return [];
-  }
+  const text = tryOr(() => readFileSync(historyFile(), 'utf8'), '');
+  return text.split('\n').filter((line) => line !== '');
 }
 
 /** Saves the command history. Only the file's owner may read it, since lines may contain secrets. */

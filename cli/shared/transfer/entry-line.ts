@@ -1,6 +1,7 @@
 import { toKey } from '../../../src/client/bytes.ts';
 import { TTL_MAX_MS } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { isRecord } from '../../../src/lib/base/is-object.ts';
+import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import type { JsonBytes } from '../../output/output.ts';
 
 /** One key in an exported file: a line of JSON. */
@@ -38,14 +39,7 @@ export function checkEntryLine(line: unknown): EntryLine {
   if (leaseTtlMs !== undefined && !isTime(leaseTtlMs)) throw new Error('`leaseTtlMs` is not a time in ms');
   if (lease !== undefined && !(typeof lease === 'string' && /^[\da-f]{1,16}$/.test(lease)))
     throw new Error('`lease` is not a hexadecimal id');
-  return {
-    key,
-    value,
-    created,
-    ...(leftMs !== undefined && { leftMs }),
-    ...(lease !== undefined && { lease }),
-    ...(leaseTtlMs !== undefined && { leaseTtlMs }),
-  };
+  return { key, value, created, ...withoutUndefined({ leftMs, lease, leaseTtlMs }) };
 }
 
 /** Converts the JSON representation back to a string or bytes. */

@@ -115,12 +115,8 @@ async function withNodeHttp<Result>(
   act: (http: NodeHttp) => Promise<Result>,
 ): Promise<Result> {
   const { NodeHttp } = await import('../../../../src/client/access/node-http.ts');
-  const http = new NodeHttp({ endpoints, ...access });
-  try {
-    return await act(http);
-  } finally {
-    http.close();
-  }
+  using http = new NodeHttp({ endpoints, ...access });
+  return await act(http);
 }
 
 /** Returns the server's own credentials. A saved login is not among them, because it would expire. */

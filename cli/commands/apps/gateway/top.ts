@@ -9,7 +9,7 @@ import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { context } from '../../../context.ts';
 import { drawTables } from '../../../output/draw-tables.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
-import { CommandFailure, reportFailure } from '../../../output/failure.ts';
+import { CommandFailure, notFound, reportFailure } from '../../../output/failure.ts';
 import { printJson } from '../../../output/output.ts';
 import { ratesBetween } from './traffic-rates.ts';
 import { viewOf } from './traffic-tables.ts';
@@ -97,12 +97,7 @@ async function read(url: string): Promise<GatewayReport> {
   if (isReport(report)) return report;
   const advice =
     'Query the gateway directly, from its own network, not through another proxy. If it has a --metrics-port, use that port.';
-  throw new CommandFailure(
-    'NOT_FOUND',
-    EXIT.notFoundOrFalse,
-    `${url} does not serve gateway traffic statistics`,
-    advice,
-  );
+  throw notFound(`${url} does not serve gateway traffic statistics`, advice);
 }
 
 /** Whether a response is a gateway report. Some other web server could be listening at the address. */

@@ -5,7 +5,7 @@ import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../.
 import { context } from '../../../context.ts';
 import { readWords } from '../../../input/argument-aliases.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
-import { addLimitFlag } from '../../../input/parsers.ts';
+import { addLimitFlag, type LimitFlag } from '../../../input/parsers.ts';
 import { notFound } from '../../../output/failure.ts';
 import { printDone, printJson, printTable } from '../../../output/output.ts';
 import { addLockHoldCommand } from './hold.ts';
@@ -30,17 +30,13 @@ function lockIn(hold: Command, line: readonly string[]): string | undefined {
   return isHold ? name?.typed[0] : undefined;
 }
 
-interface ListFlags extends DataFlags {
-  readonly limit?: number;
-}
-
 function addLockListCommand(parent: Command): void {
   const command = dataCommand(parent, 'list', 'List all locks, with the host and process of each holder', [
     'npx kvorum lock list',
     'npx kvorum lock list --limit 20',
   ]).alias('ls');
   addLimitFlag(command);
-  onCluster(command, async ({ client, call }, { json, limit }: ListFlags) => {
+  onCluster(command, async ({ client, call }, { json, limit }: DataFlags & LimitFlag) => {
     const locks = (await client.locks.list(call)).slice(0, limit);
     if (json === true) printJson({ locks });
     else printLocks(locks);

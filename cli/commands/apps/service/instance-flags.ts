@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { InstanceDescription } from '../../../../src/client/registry-client.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { collect } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 
@@ -23,11 +24,7 @@ export function describeInstance({
   tag,
   meta,
 }: InstanceFlags): Pick<InstanceDescription, 'id' | 'tags' | 'meta'> {
-  return {
-    ...(id === undefined ? {} : { id }),
-    ...(tag === undefined ? {} : { tags: tag }),
-    ...(meta === undefined ? {} : { meta: parseMeta(meta) }),
-  };
+  return withoutUndefined({ id, tags: tag, meta: meta && parseMeta(meta) });
 }
 
 /** Parses the values of `--meta name=value`. Throws CommandFailure BAD_USAGE if a name is missing. */

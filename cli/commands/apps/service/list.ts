@@ -10,6 +10,7 @@ import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { addLimitFlag, collect } from '../../../input/parsers.ts';
 import { notFound } from '../../../output/failure.ts';
 import { printJson, printTable, shortenCell } from '../../../output/output.ts';
+import { printColumns } from '../../../output/print-columns.ts';
 import { addressOf } from './address.ts';
 import { parseMeta } from './instance-flags.ts';
 
@@ -55,10 +56,15 @@ async function listServices({ client, call }: CliContext, flags: ListFlags): Pro
     if (!isFiltered || (await client.registry.lookup(summary.service, lookup)).length > 0)
       services.push(summary);
   }
-  if (flags.json === true) printJson({ services });
-  else if (services.some(({ draining }) => draining > 0))
-    printTable(['SERVICE', 'PASSING', 'DRAINING', 'CRITICAL', 'TAGS'], services.map(fullRow));
-  else printTable(['SERVICE', 'PASSING', 'CRITICAL', 'TAGS'], services.map(serviceRow));
+  if (flags.json === true) return printJson({ services });
+  const isAnyDraining = services.some(({ draining }) => draining > 0);
+  printColumns(services, {
+    SERVICE: ({ service }) => service,
+    PASSING: ({ passing }) => String(passing),
+    ...(isAnyDraining && { DRAINING: ({ draining }) => String(draining) }),
+    CRITICAL: ({ critical }) => String(critical),
+    TAGS: ({ tags }) => listed(tags),
+  });
 }
 
 /** Prints the instances of a service. Throws CommandFailure NOT_FOUND if there are none. */
@@ -80,14 +86,6 @@ export async function listInstances(
 function lookupOptions(flags: ListFlags): LookupOptions {
   const { tag: tags = [], meta = [], passing: passingOnly = false } = flags;
   return { ...readOptions(flags), tags, meta: parseMeta(meta), passingOnly };
-}
-
-function serviceRow({ service, passing, critical, tags }: ServiceSummary): readonly string[] {
-  return [service, String(passing), String(critical), listed(tags)];
-}
-
-function fullRow({ service, passing, draining, critical, tags }: ServiceSummary): readonly string[] {
-  return [service, String(passing), String(draining), String(critical), listed(tags)];
 }
 
 function instanceRow(instance: ServiceInstance): readonly string[] {

@@ -4,6 +4,7 @@ import type { Client } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
 import type { ArchiveFile, ArchivePage } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { MINUTE_MS } from '../../../../src/lib/base/time-units.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { makeSchedule, type Schedule } from '../../../../src/lib/calendar/schedule.ts';
 import { requireDirectory } from '../../../../src/lib/files/mounted-disk.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
@@ -163,10 +164,7 @@ export function addListArchivesCommand(parent: Command): void {
     .option('--order <id>', 'only files that may hold this order', parseId)
     .option('--user <id>', 'only files that may hold orders of this user', parseId);
   onCluster(command, async ({ client, call }, { order, user, json }: Flags) => {
-    const filter = {
-      ...(order !== undefined && { orderId: order }),
-      ...(user !== undefined && { userId: user }),
-    };
+    const filter = withoutUndefined({ orderId: order, userId: user });
     const files: ArchiveFile[] = [];
     let page: ArchivePage;
     do {

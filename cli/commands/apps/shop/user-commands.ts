@@ -1,6 +1,7 @@
 import { Argument, type Command, Option } from 'commander';
 import type { Role, User } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
@@ -135,13 +136,8 @@ function addUpdateUserCommand(parent: Command): void {
     const newPassword = flags.password === true || flags.passwordFile !== undefined;
     if (name === undefined && displayName === undefined && email === undefined && !newPassword)
       throw badUsage('name at least one change, such as --email');
-    const change = {
-      ...(name === undefined ? {} : { name }),
-      ...(displayName === undefined ? {} : { displayName }),
-      ...(email === undefined ? {} : { email }),
-      ...(newPassword ? { password: await readNewPassword(flags.passwordFile, 'new password: ') } : {}),
-      ...(ifRevision === undefined ? {} : { ifRevision }),
-    };
+    const password = newPassword ? await readNewPassword(flags.passwordFile, 'new password: ') : undefined;
+    const change = withoutUndefined({ name, displayName, email, password, ifRevision });
     const userId = await userIdOf({ client, call }, word, flags);
     const { user } = accepted(await client.shop.users.update(userId, change, call));
     printUser(user, flags);

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { LeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
@@ -48,11 +49,7 @@ function addGrantCommand(parent: Command): void {
     .argument('<ttl>', 'time until it expires unless renewed, such as 30s or 5m', parseTime)
     .option('--id <id>', 'id to use (default: generated)', parseLeaseId);
   onCluster(command, async ({ client, call }, ttlMs: number, flags: GrantFlags) => {
-    const { id } = await client.leases.grant({
-      ttlMs,
-      ...(flags.id !== undefined && { id: flags.id }),
-      ...call,
-    });
+    const { id } = await client.leases.grant({ ttlMs, ...withoutUndefined({ id: flags.id }), ...call });
     printResult(flags, { id: formatLeaseId(id), ttlMs }, formatLeaseId(id));
   });
 }

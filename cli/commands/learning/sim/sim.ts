@@ -119,33 +119,23 @@ export function addSimCommand(program: Command): void {
       'npx kvorum sim --replay ./run.txt',
     ],
     HELP,
-  ).action(simulate);
+  ).action(async (flags: SimFlags) => {
+    if (await simulate(flags)) context().setExitStatus(EXIT.notFoundOrFalse);
+  });
 }
 
-async function simulate(flags: SimFlags): Promise<void> {
-  const { seeds, jobs, json, faults, test, shapes, shoppers, replay, ...others } = flags;
+/** Runs what the flags ask for. Resolves to whether a check failed. */
+async function simulate(flags: SimFlags): Promise<boolean> {
+  const { seeds, jobs, json = false, faults, test, shapes, shoppers, replay, ...others } = flags;
   const { seed = randomInt(2 ** 31), ...rest } = others;
-  if (shapes === true) {
-    if (simulateShapes(seed, seeds, json === true)) context().setExitStatus(EXIT.notFoundOrFalse);
-    return;
-  }
-  if (shoppers !== undefined) {
-    if (simulateShoppers(seed, shoppers, json === true)) context().setExitStatus(EXIT.notFoundOrFalse);
-    return;
-  }
+  if (shapes === true) return simulateShapes(seed, seeds, json);
+  if (shoppers !== undefined) return simulateShoppers(seed, shoppers, json);
   const subjectOf = await loadSubject(test);
+  if (replay !== undefined) return replayFile(replay, subjectOf, { json });
   const chosen = faults === FAULT_KINDS ? {} : { faults };
-  if (replay !== undefined) {
-    const isBroken = await replayFile(replay, subjectOf, { json: json === true });
-    if (isBroken) context().setExitStatus(EXIT.notFoundOrFalse);
-    return;
-  }
   const options: RunOptions = { seed, ...rest, ...chosen };
-  const failed =
-    seeds === 1
-      ? simulateOne(options, json === true, test, subjectOf)
-      : await runManySeeds(options, { seeds, jobs, json: json === true, test, subjectOf });
-  if (failed) context().setExitStatus(EXIT.notFoundOrFalse);
+  if (seeds === 1) return simulateOne(options, json, test, subjectOf);
+  return runManySeeds(options, { seeds, jobs, json, test, subjectOf });
 }
 
 function simulateOne(

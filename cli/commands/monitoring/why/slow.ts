@@ -5,7 +5,7 @@ import type { NodeReport } from '../../../../src/client/client.ts';
 import { evaluateCluster, noResponseError } from '../../../../src/client/cluster/evaluate-cluster.ts';
 import { classifyAlarms } from '../../../../src/lib/base/error-reason.ts';
 import type { StageReport } from '../../../../src/node/metrics/stage-histograms.ts';
-import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { type Finding, printFinding } from './finding.ts';
 
 /** One node's latency statistics for each stage of a put. */
@@ -51,24 +51,23 @@ const NO_LEADER: Finding = {
 
 /** Adds `kvorum why slow`. */
 export function addSlowCommand(parent: Command): void {
-  dataCommand(parent, 'slow', 'Why puts are slow', ['npx kvorum why slow']).action((flags: DataFlags) =>
-    withClient(flags, async ({ client, call }) => {
-      const before = await client.statusAll(call);
-      await sleep(SAMPLE_WINDOW_MS, undefined, { signal: call.signal });
-      const reports = await client.statusAll(call);
-      const nodes: NodeStages[] = [];
-      for (const report of reports) {
-        if ('error' in report) continue;
-        const stages = await fetchStages(client, report.endpoint, report.status.nodeId);
-        const { nodeId, role } = report.status;
-        if (stages !== undefined) nodes.push({ nodeId, role, stages });
-      }
-      const state = evaluateCluster({ reports });
-      if (nodes.length === 0) throw noResponseError(state);
-      if (state.leader === undefined) return printFinding(NO_LEADER, flags);
-      printFinding(explainAlarms(reports) ?? explainDisks(before, reports) ?? explainSpeed(nodes), flags);
-    }),
-  );
+  const command = dataCommand(parent, 'slow', 'Why puts are slow', ['npx kvorum why slow']);
+  onCluster(command, async ({ client, call }, flags: DataFlags) => {
+    const before = await client.statusAll(call);
+    await sleep(SAMPLE_WINDOW_MS, undefined, { signal: call.signal });
+    const reports = await client.statusAll(call);
+    const nodes: NodeStages[] = [];
+    for (const report of reports) {
+      if ('error' in report) continue;
+      const stages = await fetchStages(client, report.endpoint, report.status.nodeId);
+      const { nodeId, role } = report.status;
+      if (stages !== undefined) nodes.push({ nodeId, role, stages });
+    }
+    const state = evaluateCluster({ reports });
+    if (nodes.length === 0) throw noResponseError(state);
+    if (state.leader === undefined) return printFinding(NO_LEADER, flags);
+    printFinding(explainAlarms(reports) ?? explainDisks(before, reports) ?? explainSpeed(nodes), flags);
+  });
 }
 
 /** Names a node that has found itself slow, the leader first. Returns undefined if none has. */

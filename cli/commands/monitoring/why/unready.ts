@@ -12,7 +12,7 @@ import type { CallOptions } from '../../../../src/client/options.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { rewordStored } from '../../../../src/lib/text/reword-stored.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
-import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { localNodeAdvice } from '../../../connection/local-advice.ts';
 import { NODE_FORMS, nodeIdOf, parseNode } from '../../../input/node-name.ts';
 import { type CommandFailure, notFound } from '../../../output/failure.ts';
@@ -38,33 +38,31 @@ export function addUnreadyCommand(parent: Command): void {
     'npx kvorum why unready n2',
     'npx kvorum why unready 10.0.0.2:7401',
   ]).argument('<node>', NODE_FORMS, parseNode);
-  command.action((node: string, flags: DataFlags) =>
-    withClient(flags, async ({ client, call }) => {
-      const state = await inspectCluster({ client, call });
-      requireAccess(state);
-      const found = findNodeByName(node, state);
-      if (found === undefined) throw await unknownNode(node, client, call);
-      const answer = found.status && (await fetchReadiness(client, found, call.signal));
-      const timeoutMs = Math.min(call.timeoutMs, SPARES_TIMEOUT_MS);
-      const spares = await client.spares
-        .list({ ...call, timeoutMs, consistency: 'stale' })
-        .catch(() => undefined);
-      const silent = spares?.silent.filter(({ id }) => id === found.member?.id) ?? [];
-      const waits = spares === undefined ? [] : spareNotes({ ...spares, silent });
-      const troubles = new NodeConditions()
-        .evaluate(state)
-        .filter(
-          ({ subject, name: kind }) =>
-            subject === found.name && kind !== 'node-cut-off' && kind !== 'majority-at-risk',
-        )
-        .map(({ text: said }) => said);
-      const finding = explainReadiness(found, answer, found.status === undefined ? [] : troubles);
-      const next =
-        (found.status === undefined && localNodeAdvice(DEFAULT_DIRECTORY, found.endpoint)) || finding.next;
-      const evidence = [...finding.evidence, ...waits.map((line) => ['silent', line] as const)];
-      printFinding({ ...finding, next, evidence }, flags);
-    }),
-  );
+  onCluster(command, async ({ client, call }, node: string, flags: DataFlags) => {
+    const state = await inspectCluster({ client, call });
+    requireAccess(state);
+    const found = findNodeByName(node, state);
+    if (found === undefined) throw await unknownNode(node, client, call);
+    const answer = found.status && (await fetchReadiness(client, found, call.signal));
+    const timeoutMs = Math.min(call.timeoutMs, SPARES_TIMEOUT_MS);
+    const spares = await client.spares
+      .list({ ...call, timeoutMs, consistency: 'stale' })
+      .catch(() => undefined);
+    const silent = spares?.silent.filter(({ id }) => id === found.member?.id) ?? [];
+    const waits = spares === undefined ? [] : spareNotes({ ...spares, silent });
+    const troubles = new NodeConditions()
+      .evaluate(state)
+      .filter(
+        ({ subject, name: kind }) =>
+          subject === found.name && kind !== 'node-cut-off' && kind !== 'majority-at-risk',
+      )
+      .map(({ text: said }) => said);
+    const finding = explainReadiness(found, answer, found.status === undefined ? [] : troubles);
+    const next =
+      (found.status === undefined && localNodeAdvice(DEFAULT_DIRECTORY, found.endpoint)) || finding.next;
+    const evidence = [...finding.evidence, ...waits.map((line) => ['silent', line] as const)];
+    printFinding({ ...finding, next, evidence }, flags);
+  });
 }
 
 /**

@@ -6,7 +6,7 @@ import {
   PROBLEMS,
 } from '../../../../src/client/cluster/cluster-state.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
-import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { describeFailure } from '../../../output/failure.ts';
 import { formatTime } from '../../../output/output.ts';
 import { inspectCluster, requireAccess } from '../../../shared/inspect-cluster.ts';
@@ -31,13 +31,12 @@ export function addWhyCommand(program: Command): void {
 
 /** Adds `kvorum why locked`. */
 export function addLockedCommand(parent: Command): void {
-  dataCommand(parent, 'locked <lock>', 'Who holds a lock, and since when', [
+  const command = dataCommand(parent, 'locked <lock>', 'Who holds a lock, and since when', [
     'npx kvorum why locked backup',
-  ]).action((lock: string, flags: DataFlags) =>
-    withClient(flags, async ({ client, call }) => {
-      printFinding(explainLock(lock, await client.locks.list(call)), flags);
-    }),
-  );
+  ]);
+  onCluster(command, async ({ client, call }, lock: string, flags: DataFlags) => {
+    printFinding(explainLock(lock, await client.locks.list(call)), flags);
+  });
 }
 
 export function explainLock(lock: string, locks: Locks): Finding {
@@ -64,15 +63,14 @@ export function explainLock(lock: string, locks: Locks): Finding {
 
 /** Adds `kvorum why no-leader`. */
 export function addNoLeaderCommand(parent: Command): void {
-  dataCommand(parent, 'no-leader', 'Why writes are rejected for lack of a leader', [
+  const command = dataCommand(parent, 'no-leader', 'Why writes are rejected for lack of a leader', [
     'npx kvorum why no-leader',
-  ]).action((flags: DataFlags) =>
-    withClient(flags, async (work) => {
-      const state = await inspectCluster(work);
-      requireAccess(state);
-      printFinding(explainLeader(state), flags);
-    }),
-  );
+  ]);
+  onCluster(command, async (work, flags: DataFlags) => {
+    const state = await inspectCluster(work);
+    requireAccess(state);
+    printFinding(explainLeader(state), flags);
+  });
 }
 
 /** Returns a finding that identifies the leader, or explains why there is none. */

@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { readSecret } from '../../../../src/lib/files/read-secret.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { context } from '../../../context.ts';
@@ -81,11 +82,7 @@ async function problemsOf(
     if (at > 0) return certificateProblem(certificate, expectation);
     if (privateKey !== undefined && !certificate.checkPrivateKey(privateKey))
       return `does not fit the key in ${key}`;
-    return certificateProblem(certificate, {
-      ...expectation,
-      ...(purpose === undefined ? {} : { purpose }),
-      ...(host === undefined ? {} : { host }),
-    });
+    return certificateProblem(certificate, { ...expectation, ...withoutUndefined({ purpose, host }) });
   });
 }
 
