@@ -74,8 +74,11 @@ async function startProxy(
   return { port, stats, said: () => said };
 }
 
-/** Returns the ports of the instances that HAProxy sends requests to. */
-async function portsInUse(stats: number): Promise<ReadonlySet<number>> {
+/**
+ * Returns the ports of the instances that HAProxy sends requests to. Returns undefined while a removed instance still has
+ * a request, since HAProxy no longer shows its port.
+ */
+async function portsInUse(stats: number): Promise<ReadonlySet<number> | undefined> {
   const response = await fetch(`http://127.0.0.1:${stats}/;csv`).catch(() => undefined);
   const [head = '', ...lines] = ((await response?.text()) ?? '')
     .split('\n')
@@ -83,9 +86,10 @@ async function portsInUse(stats: number): Promise<ReadonlySet<number>> {
   const columns = head.split(',');
   const rows = lines.map((line) => line.split(','));
   const cell = (row: readonly string[], name: string): string => row[columns.indexOf(name)] ?? '';
-  const used = rows.filter(
-    (row) => cell(row, 'pxname') === 'web' && /^(?:UP|no check)/.test(cell(row, 'status')),
-  );
+  const web = rows.filter((row) => cell(row, 'pxname') === 'web');
+  if (web.some((row) => cell(row, 'status').startsWith('MAINT') && cell(row, 'scur') !== '0'))
+    return undefined;
+  const used = web.filter((row) => /^(?:UP|no check)/.test(cell(row, 'status')));
   return new Set(used.map((row) => Number(cell(row, 'addr').split(':').at(-1))).filter((port) => port > 0));
 }
 
@@ -110,7 +114,7 @@ test.each([
     const servers = await startInstances(agent);
     const { address = '', port: dnsPort = 0 } = agent.server.dns ?? {};
     const { port, stats, said } = await startProxy(`${kind}${address}:${dnsPort}`, bytes);
-    await until('all instances in HAProxy', async () => (await portsInUse(stats)).size === INSTANCES);
+    await until('all instances in HAProxy', async () => (await portsInUse(stats))?.size === INSTANCES);
     const statuses = new Map<number, number>();
     const connections = new Agent({ keepAlive: true, maxSockets: CALLERS });
     const over = new AbortController();
@@ -125,6 +129,7 @@ test.each([
       for (const [each] of leaving) await agent.put(`/v1/agent/service/maintenance/web:${each}?enable=true`);
       await until('HAProxy to leave the instances alone', async () => {
         const used = await portsInUse(stats);
+        if (used === undefined) return false;
         for (const [each, server] of leaving) if (!used.has(each)) server.close();
         return used.size === staying;
       });
