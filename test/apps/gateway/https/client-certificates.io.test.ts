@@ -24,8 +24,12 @@ const CLIENTS = createAuthority({ name: 'Clients' });
 const userOf = (authority: KeyedCertificate, name: string, more: object = {}): KeyedCertificate =>
   issueCertificate(authority, { identity: { kind: 'user', name }, ...more });
 
-/** Starts a gateway with a public path, and one that requires a client certificate. */
-async function start() {
+/**
+ * Starts a gateway with a public path, and one that requires a client certificate.
+ *
+ * @param closesConnections - whether it also checks its open connections periodically, which needs the store
+ */
+async function start({ closesConnections = true } = {}) {
   const live: { table: CallerSettings } = { table: {} };
   const folder = temporaryDirectory();
   const clientCa = `${folder}/clients.pem`;
@@ -47,7 +51,11 @@ async function start() {
   const certificate = writeCertificate(folder, 'a', { hosts: [HOST] });
   const guard = createGuard({ client, table: () => live.table });
   onTestFinished(() => guard.close());
-  const gateway = await startWithSettings(document, { certificate, guard, client });
+  const gateway = await startWithSettings(document, {
+    certificate,
+    guard,
+    ...(closesConnections && { client }),
+  });
   live.table = gateway.settings.table;
   const ask = async (shown: Partial<KeyedCertificate>, path = '/inner/a', more: object = {}) => {
     const headers = { 'x-kvorum-certificate': 'forged' };
@@ -80,17 +88,25 @@ test('a caller with an invalid certificate gets the reason', async () => {
   ]);
 });
 
-test('a caller on an open connection loses access when the gateway stops trusting its CA', async () => {
-  const { ask, document, settings, folder } = await start();
-  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-  onTestFinished(() => agent.destroy());
-  const ann = userOf(CLIENTS, 'ann');
-  expect(await ask(ann, '/inner/a', { agent })).toEqual([200, 'ann']);
-  const clientCa = `${folder}/new.pem`;
-  writeFileSync(clientCa, createAuthority({ name: 'New' }).cert);
-  await settings.replace(1, { ...document, https: { clientCa } });
-  expect(await ask(ann, '/inner/a', { agent })).toEqual([401, expect.stringContaining('not by "New"')]);
-});
+test.each([
+  ['with its next request', false],
+  ['by a close', true],
+])(
+  'a caller on an open connection loses access %s when the gateway stops trusting its CA',
+  async (_, closesConnections) => {
+    const { ask, document, settings, folder } = await start({ closesConnections });
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    onTestFinished(() => agent.destroy());
+    const ann = userOf(CLIENTS, 'ann');
+    expect(await ask(ann, '/inner/a', { agent })).toEqual([200, 'ann']);
+    await until('an idle connection', () => Object.keys(agent.freeSockets).length === 1);
+    const clientCa = `${folder}/new.pem`;
+    writeFileSync(clientCa, createAuthority({ name: 'New' }).cert);
+    await settings.replace(1, { ...document, https: { clientCa } });
+    if (closesConnections) await until('the close', () => Object.keys(agent.freeSockets).length === 0);
+    expect(await ask(ann, '/inner/a', { agent })).toEqual([401, expect.stringContaining('not by "New"')]);
+  },
+);
 
 test('a revoked certificate is refused', async () => {
   const { ask, client } = await start();
