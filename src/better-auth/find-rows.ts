@@ -14,7 +14,7 @@ import {
 } from '../core/machine/features/collection/collection-limits.ts';
 import { encodeValue } from '../core/machine/features/collection/index-keys.ts';
 import { unreachable } from '../lib/base/assert.ts';
-import { StoreError } from '../lib/base/errors.ts';
+import { unlessCode } from '../lib/base/unless-code.ts';
 import { warnOnce } from '../lib/process/warn-once.ts';
 import type { AuthTable, Row } from './auth-tables.ts';
 
@@ -31,7 +31,7 @@ interface FindOptions {
 }
 
 /** The codes with which an earlier cluster, or a limit, refuses an offset or a long `anyOf`. */
-const REFUSALS = new Set(['VERSION_UNSUPPORTED', 'BAD_REQUEST', 'FRAME_TOO_LARGE', 'VALUE_TOO_LARGE']);
+const REFUSALS = ['VERSION_UNSUPPORTED', 'BAD_REQUEST', 'FRAME_TOO_LARGE', 'VALUE_TOO_LARGE'] as const;
 
 /** Returns rows that satisfy all conditions with `AND`, and one of those with `OR`. */
 export async function findRows(
@@ -48,15 +48,11 @@ export async function findRows(
   const { name, lists } = bestIndex(defined, isPage ? where : []);
   if (isPage && lists.length === where.length && (lists[0]?.length ?? 0) <= rangesMax) {
     const equal = lists.map((values) => anyOf(...values));
-    const page = await reader.query(name, { equal, offset, limit }).catch(ignoreRefusal);
+    const page = await unlessCode(reader.query(name, { equal, offset, limit }), ...REFUSALS);
     if (page !== undefined) return page.documents as Row[];
   }
   // The number of ranges decides the order of the rows, so it must not depend on the offset.
-  return (await scan(rangesMax).catch(ignoreRefusal)) ?? scan(EARLIER_RANGES_MAX);
-}
-
-function ignoreRefusal(error: unknown): undefined {
-  if (!(error instanceof StoreError && REFUSALS.has(error.code))) throw error;
+  return (await unlessCode(scan(rangesMax), ...REFUSALS)) ?? scan(EARLIER_RANGES_MAX);
 }
 
 async function scanRows(

@@ -81,7 +81,12 @@ export function expectKind<Answer extends WithKind, Kind extends Answer['kind']>
   ...kinds: readonly Kind[]
 ): OfKind<Answer, Kind> {
   if (kinds.some((kind) => kind === answer.kind)) return answer as OfKind<Answer, Kind>;
-  throw new StoreError('PROTOCOL_VIOLATION', `the cluster responded with ${JSON.stringify(answer.kind)}`);
+  throw unexpectedKind(answer.kind);
+}
+
+/** Returns the error for a response whose kind does not match its request. */
+export function unexpectedKind(kind: string): StoreError {
+  return new StoreError('PROTOCOL_VIOLATION', `the cluster responded with ${JSON.stringify(kind)}`);
 }
 
 /** An untyped client of one state machine, which sends and receives plain values. */

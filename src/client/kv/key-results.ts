@@ -7,6 +7,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { type Bytes, fromBinary, toBinary } from '../bytes.ts';
 import type { Reply } from '../calls/call.ts';
 import { fromLeaseId } from '../lease/lease-id.ts';
+import { expectKind, unexpectedKind } from '../machine-client.ts';
 import { revisionRefused } from '../revision-refused.ts';
 import { toBounds } from './key-requests.ts';
 import type {
@@ -23,7 +24,7 @@ import { KeyValue } from './key-value.ts';
 export function asPut(key: Bytes, { result, index }: Reply): PutResult {
   const put = result as KvResult;
   if (put.kind === 'refused') throw refusal(put.reason);
-  if (put.kind !== 'put') throw unexpected(put.kind);
+  if (put.kind !== 'put') throw unexpectedKind(put.kind);
   const { revision, createRevision, version } = put;
   return { kind: 'put', revision, index, createRevision, version, previous: asKeyValue(key, put.previous) };
 }
@@ -48,9 +49,7 @@ export function refusal(reason: KvRefusal): StoreError {
 const FULL_LEASE_ADVICE = 'Grant another lease for this key.';
 
 export function asTouched({ result }: Reply): KvResult & { readonly kind: 'touch' } {
-  const touched = result as KvResult;
-  if (touched.kind !== 'touch') throw unexpected(touched.kind);
-  return touched;
+  return expectKind(result as KvResult, 'touch');
 }
 
 export function asKeyTime(reply: Reply): KeyTime | undefined {
@@ -61,7 +60,7 @@ export function asKeyTime(reply: Reply): KeyTime | undefined {
 export function asDeleted(key: Bytes, { result, revision, index }: Reply): DeleteResult {
   const answer = result as KvResult;
   if (answer.kind === 'refused') throw refusal(answer.reason);
-  if (answer.kind !== 'delete') throw unexpected(answer.kind);
+  if (answer.kind !== 'delete') throw unexpectedKind(answer.kind);
   const previous = asKeyValue(key, answer.previous);
   return { kind: 'deleted', revision, index, existed: answer.deleted === 1, previous };
 }
@@ -70,8 +69,7 @@ export function asDeleted(key: Bytes, { result, revision, index }: Reply): Delet
 export function asDeletedKeys({ result }: Reply): KvResult & { readonly kind: 'delete-range' } {
   const answer = result as KvResult;
   if (answer.kind === 'refused') throw refusal(answer.reason);
-  if (answer.kind !== 'delete-range') throw unexpected(answer.kind);
-  return answer;
+  return expectKind(answer, 'delete-range');
 }
 
 /** Like `asDeletedKeys`, but undefined if the range has too many keys for the command. */
@@ -101,7 +99,7 @@ export function asQueryResult<Kind extends KvQueryResult['kind']>(
 ): KvQueryResult & { readonly kind: Kind } {
   const answer = result as KvQueryResult;
   if (answer.kind === kind) return answer as KvQueryResult & { readonly kind: Kind };
-  throw answer.kind === 'refused' ? revisionRefused(answer) : unexpected(answer.kind);
+  throw answer.kind === 'refused' ? revisionRefused(answer) : unexpectedKind(answer.kind);
 }
 
 export function asPage(range: KeyRange, { reverse, sortBy }: RangeOptions, reply: Reply): Page {
@@ -121,8 +119,4 @@ function restOf(range: KeyRange, last: string, reverse: boolean): KeyRange {
   // The immediate successor of a key is that key followed by a zero byte.
   const next = fromBinary(`${last}\0`);
   return to === undefined ? { from: next } : { from: next, to: fromBinary(to) };
-}
-
-function unexpected(kind: string): StoreError {
-  return new StoreError('PROTOCOL_VIOLATION', `the cluster responded with ${JSON.stringify(kind)}`);
 }

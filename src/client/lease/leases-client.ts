@@ -120,14 +120,15 @@ export class LeasesClient {
 
   /** Reads a lease's remaining TTL; undefined if the lease no longer exists. */
   async timeToLive(id: LeaseId, options: CallOptions = {}): Promise<LeaseTime | undefined> {
-    const result = await this.#timeToLive({ kind: 'time-to-live', id: toLeaseId(id) }, options);
+    const command = { kind: 'time-to-live', id: toLeaseId(id) } as const;
+    const result = expectKind((await this.#machine.command(command, options)).result, 'time-to-live');
     return result.exists ? { ttlMs: result.ttlMs, leftMs: result.leftMs } : undefined;
   }
 
   /** Lists the keys attached to a lease, as text. The list is empty if the lease no longer exists. */
   async keys(id: LeaseId, options: CallOptions = {}): Promise<readonly string[]> {
     const command = { kind: 'time-to-live', id: toLeaseId(id), keys: true } as const;
-    const result = await this.#timeToLive(command, options);
+    const result = expectKind((await this.#machine.command(command, options)).result, 'time-to-live');
     return result.exists ? (result.keys ?? []).map(binaryText) : [];
   }
 
@@ -157,13 +158,6 @@ export class LeasesClient {
   #releaseProcess(id: LeaseId): void {
     this.#processReleases.get(id)?.();
     this.#processReleases.delete(id);
-  }
-
-  async #timeToLive(
-    command: LeaseCommand,
-    options: CallOptions,
-  ): Promise<LeaseResult & { readonly kind: 'time-to-live' }> {
-    return expectKind((await this.#machine.command(command, options)).result, 'time-to-live');
   }
 
   async #sendTracked(

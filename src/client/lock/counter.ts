@@ -1,8 +1,10 @@
 import { TTL_MAX_MS, TTL_MIN_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvQueryResult, KvCommand, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { bytesText, toKey } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { refusal } from '../kv/key-results.ts';
 import type { ReadOptions, WriteOptions } from '../options.ts';
 
 export interface AddOptions extends WriteOptions {
@@ -40,15 +42,11 @@ export class Counter {
     // Validates here, since the cluster's error would name the field `endsAfterMs` instead.
     if (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS))
       throw new StoreError('BAD_REQUEST', `ttlMs must be an integer from ${TTL_MIN_MS} to ${TTL_MAX_MS}`);
-    const limits = {
-      ...(min !== undefined && { min }),
-      ...(max !== undefined && { max }),
-      ...(ttlMs !== undefined && { endsAfterMs: ttlMs }),
-    };
+    const limits = withoutUndefined({ min, max, endsAfterMs: ttlMs });
     const command = (): KvCommand => ({ kind: 'add', key: toKey(this.key), by, ...limits });
     return this.#channel.command('kv', command, options, ({ result }) => {
       const added = result as KvResult;
-      if (added.kind !== 'add') throw notAnIntegerError();
+      if (added.kind !== 'add') throw refusal('no-number');
       return { value: added.value, changed: added.changed };
     });
   }
@@ -65,12 +63,8 @@ export class Counter {
       const entry = answer.kind === 'get' ? answer.entry : undefined;
       if (entry === undefined) return 0;
       const text = bytesText(entry.value);
-      if (!/^-?\d+$/.test(text) || !Number.isSafeInteger(Number(text))) throw notAnIntegerError();
+      if (!/^-?\d+$/.test(text) || !Number.isSafeInteger(Number(text))) throw refusal('no-number');
       return Number(text);
     });
   }
-}
-
-function notAnIntegerError(): StoreError {
-  return new StoreError('BAD_REQUEST', 'the value of the key is not an integer', { reason: 'no-number' });
 }

@@ -78,6 +78,7 @@ export class Election {
   }
 }
 
-function toLeader({ token, host, process, value }: LockHolder): Leader {
+/** Converts the holder of a lock to its public form. */
+export function toLeader({ token, host, process, value }: LockHolder): Leader {
   return { value: value === undefined ? '' : bytesText(value), token, host, program: process };
 }

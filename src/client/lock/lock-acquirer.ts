@@ -8,6 +8,7 @@ import { toBinary, toValue, type Bytes } from '../bytes.ts';
 import { checkOptionNames } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
+import { unexpectedKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
 import { HeldLock } from './held-lock.ts';
 import { LockSession } from './lock-session.ts';
@@ -179,7 +180,7 @@ function waitForGrant(
       return 'lost';
     case 'released':
     default:
-      throw new StoreError('PROTOCOL_VIOLATION', `the cluster responded with ${JSON.stringify(result.kind)}`);
+      throw unexpectedKind(result.kind);
   }
 }
 

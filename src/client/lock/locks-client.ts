@@ -3,7 +3,7 @@ import {
   LOCK_REQUESTS,
   type LockSummary,
 } from '../../core/machine/store/lock/lock-requests.ts';
-import { binaryText, bytesText, toBinary, type Bytes } from '../bytes.ts';
+import { binaryText, toBinary, type Bytes } from '../bytes.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
@@ -12,7 +12,7 @@ import type { CallOptions, ReadOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
 import { Barrier } from './barrier.ts';
 import { Counter } from './counter.ts';
-import { Election, type Leader } from './election.ts';
+import { Election, toLeader, type Leader } from './election.ts';
 import { LockAcquirer } from './lock-acquirer.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
@@ -126,13 +126,7 @@ export class LocksClient {
 function toListed({ name, holders, held, waiting }: LockSummary): ListedLock {
   return {
     name: binaryText(name),
-    holders: holders.map(({ token, host, process, sinceWallMs, value }) => ({
-      value: value === undefined ? '' : bytesText(value),
-      token,
-      host,
-      program: process,
-      since: new Date(sinceWallMs),
-    })),
+    holders: holders.map((holder) => ({ ...toLeader(holder), since: new Date(holder.sinceWallMs) })),
     held,
     waiting,
   };

@@ -6,7 +6,7 @@ import type {
   ReceivedMessage,
 } from '../../core/machine/features/queue/queue-types.ts';
 import type { RunView } from '../../core/machine/features/queue/workflow/workflow-types.ts';
-import { StoreError } from '../../lib/base/errors.ts';
+import { unlessCode } from '../../lib/base/unless-code.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { binaryText, bytesText, toValue } from '../bytes.ts';
@@ -215,16 +215,10 @@ export class QueueMessage {
    * @internal
    */
   async giveBackAndPause(forMs: number, options: CallOptions): Promise<void> {
-    const isPaused = await this.#command(
-      { kind: 'pause', queue: this.#delivery.queue, forMs },
-      options,
-    ).catch((error: unknown) => {
-      if (!(error instanceof StoreError) || (error.code !== 'VERSION_UNSUPPORTED' && error.code !== 'DENIED'))
-        throw error;
-      return false;
-    });
+    const paused = this.#command({ kind: 'pause', queue: this.#delivery.queue, forMs }, options);
+    const isPaused = await unlessCode(paused, 'VERSION_UNSUPPORTED', 'DENIED');
     // A delay would end after the pause, so that other messages would overtake this one.
-    const delayMs = isPaused ? 0 : forMs;
+    const delayMs = isPaused === true ? 0 : forMs;
     await this.#command({ kind: 'give-back', ...this.#delivery, unseen: true, delayMs }, options);
   }
 

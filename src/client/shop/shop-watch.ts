@@ -2,7 +2,6 @@ import type { Revision } from '../../lib/base/flavor.ts';
 import { pause as sleep } from '../../lib/process/node-globals.ts';
 import type { Client } from '../client.ts';
 import type { MachineWatchEvent } from '../machine-client.ts';
-import type { CallOptions } from '../options.ts';
 import type { Watch } from '../watch.ts';
 
 const RETRY_DELAY_MS = 100;
@@ -65,7 +64,7 @@ export class ShopWatch {
 }
 
 /** Returns the store's revision as of now, or slightly later. */
-export async function currentRevision(client: Client, options: CallOptions = {}): Promise<Revision> {
-  const { revision } = await client.machine('shop').query({ kind: 'read-settings' }, options);
+export async function currentRevision(client: Client): Promise<Revision> {
+  const { revision } = await client.machine('shop').query({ kind: 'read-settings' });
   return revision;
 }

@@ -1,6 +1,7 @@
 /** Finds out whether an update has to guess to which value a stored field belongs. It runs no schema, and changes no result. */
 
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { countTexts, firstChange, missingPlaces, type Place, textOf, valueIn } from '../plain-objects.ts';
 import { isAny, partShape } from '../shape/check-shape.ts';
 
@@ -87,11 +88,7 @@ function hasEqualItems(versions: Versions, list: Place): boolean {
 /** Caches a test of a list, which each of its items needs. */
 function oncePerPlace(test: (place: Place) => boolean): (place: Place) => boolean {
   const results = new Map<string, boolean>();
-  return (place) => {
-    const name = JSON.stringify(place);
-    if (!results.has(name)) results.set(name, test(place));
-    return results.get(name) === true;
-  };
+  return (place) => getOrInsert(results, JSON.stringify(place), () => test(place));
 }
 
 function describeField(document: unknown, place: Place): string {
