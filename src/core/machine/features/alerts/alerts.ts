@@ -58,9 +58,11 @@ function applyAlerts(records: Records, command: AlertsCommand, at: At): AlertsRe
       return silence(records, command, at);
     case 'unsilence':
       return { kind: 'done', existed: records.delete(silenceKey(command.id)) };
-    case 'told':
-      recordNotified(records, command);
+    case 'told': {
+      const ids = new Set(command.ids);
+      changeAlerts(records, (id) => ids.has(id), { told: command.state });
       return DONE;
+    }
     case 'note': {
       const { name, subject, reason } = command;
       addEvent(records, { name, subject, reason }, at.wallMs);
@@ -90,14 +92,6 @@ function silence(records: Records, { name, subject, forMs, reason }: SilenceRequ
   const next = { id, name, subject, reason, untilMs: at.timeMs + forMs, untilWallMs: at.wallMs + forMs };
   records.put(silenceKey(id), next);
   return { kind: 'silenced', silence: next };
-}
-
-function recordNotified(
-  records: Records,
-  { ids, state: told }: Extract<AlertsCommand, { kind: 'told' }>,
-): void {
-  const meant = new Set(ids);
-  changeAlerts(records, (id) => meant.has(id), { told });
 }
 
 /** Updates alerts that are open, or whose resolution has not been notified yet. */

@@ -3,6 +3,7 @@
  * values. Readers get the current values instead, so the log stays small and holds no data of deleted users.
  */
 
+import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import type { Steps } from '../../framework/steps.ts';
@@ -48,14 +49,7 @@ export function* listEvents(records: ReadRecords, after: number, limit: number):
 }
 
 function toShopEvent(records: ReadRecords, revision: number, [kind, key, reason]: ChangeLogEntry): ShopEvent {
-  const value = valueOf(records, key);
-  return {
-    revision,
-    kind,
-    key,
-    ...(reason !== undefined && { reason }),
-    ...(value !== undefined && { value }),
-  };
+  return { revision, kind, key, ...withoutUndefined({ reason, value: valueOf(records, key) }) };
 }
 
 function valueOf(records: ReadRecords, key: string): ShopEvent['value'] {

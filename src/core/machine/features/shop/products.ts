@@ -1,6 +1,7 @@
 import { assert, unreachable } from '../../../../lib/base/assert.ts';
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
+import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { SUPPLIED_MAX } from '../../framework/limits.ts';
@@ -110,21 +111,20 @@ function updateProduct(
   command: Extract<ProductCommand, { kind: 'update-product' }>,
   at: At,
 ): Applied<ShopResult> {
-  const { restock = 0, active } = command;
+  const { sku, name, description, priceMinor, restock = 0, active } = command;
   const stock = before.stock + restock;
   const supplied = before.supplied + restock;
   if (stock < 0) {
     return refuse('out-of-stock', `${-restock} pieces cannot be written off: ${before.stock} are there`);
   }
   if (supplied > SUPPLIED_MAX) return refuse('stock-limit', `at most ${SUPPLIED_MAX} pieces can be supplied`);
-  const { sku } = command;
   const owner = sku === undefined ? undefined : findProduct(records, sku);
   if (sku !== undefined && owner !== undefined && owner.productId !== before.productId) return skuTaken(sku);
   const { active: wasActive, ...rest } = before;
   const isOff = active === undefined ? wasActive === false : !active;
   const after: Product = {
     ...rest,
-    ...updatedFields(command),
+    ...withoutUndefined({ sku, name, description, priceMinor }),
     stock,
     supplied,
     ...(isOff && { active: false }),
@@ -135,20 +135,6 @@ function updateProduct(
   }
   indexProduct(records, after, at);
   return changed('product-updated', putProduct(records, after, at));
-}
-
-function updatedFields({
-  sku,
-  name,
-  description,
-  priceMinor,
-}: Extract<ProductCommand, { kind: 'update-product' }>): Partial<Product> {
-  return {
-    ...(sku !== undefined && { sku }),
-    ...(name !== undefined && { name }),
-    ...(description !== undefined && { description }),
-    ...(priceMinor !== undefined && { priceMinor }),
-  };
 }
 
 function deleteProduct(records: Records, product: Product): Applied<ShopResult> {
