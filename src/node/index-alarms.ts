@@ -1,10 +1,6 @@
-import {
-  COLLECTION_PREFIX,
-  type CollectionRecord,
-} from '../core/machine/features/collection/collection-records.ts';
+import { collectionsIn } from '../core/machine/features/collection/collection-records.ts';
 import { COLLECTIONS } from '../core/machine/features/collection/collection-requests.ts';
 import { failedIndexesOf } from '../core/machine/features/collection/indexes.ts';
-import { prefixEnd } from '../core/records/records.ts';
 import type { ReadSpaces } from '../core/records/spaces.ts';
 import type { Alarm } from '../wire/client-frames.ts';
 
@@ -13,9 +9,8 @@ const NAMED_MAX = 5;
 
 /** Returns one alarm that lists the failed indexes of all collections; none if no index has failed. */
 export function indexAlarms(spaces: ReadSpaces | undefined): readonly Alarm[] {
-  const found =
-    spaces?.space(COLLECTIONS).range<CollectionRecord>(COLLECTION_PREFIX, prefixEnd(COLLECTION_PREFIX)) ?? [];
-  const failed = [...found].flatMap(([, collection]) =>
+  if (spaces === undefined) return [];
+  const failed = collectionsIn(spaces.space(COLLECTIONS)).flatMap((collection) =>
     failedIndexesOf(collection).map((index) => `${index} of ${JSON.stringify(collection.name)}`),
   );
   if (failed.length === 0) return [];

@@ -41,6 +41,11 @@ export function single(kind: 'counter' | 'gauge', name: string, help: string, va
   return { kind, name, help, samples: [{ value }] };
 }
 
+/** Creates a gauge with a single sample. */
+export function gauge(name: string, help: string, value: number): Metric {
+  return single('gauge', name, help, value);
+}
+
 /** Formats metrics in the Prometheus text exposition format. Metrics without samples are omitted. */
 export function metricsText(metrics: readonly Metric[]): string {
   return metrics

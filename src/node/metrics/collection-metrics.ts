@@ -1,10 +1,5 @@
-import {
-  COLLECTION_PREFIX,
-  type CollectionRecord,
-  readUsage,
-} from '../../core/machine/features/collection/collection-records.ts';
+import { collectionsIn, readUsage } from '../../core/machine/features/collection/collection-records.ts';
 import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
-import { prefixEnd } from '../../core/records/records.ts';
 import type { ReadSpaces } from '../../core/records/spaces.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';
 
@@ -14,12 +9,10 @@ const STATES = ['building', 'ready', 'failed'] as const;
 
 /** Returns the metrics of each collection. */
 export function collectionMetrics(spaces: ReadSpaces | undefined): readonly Metric[] {
-  const records = spaces?.space(COLLECTIONS);
-  const end = prefixEnd(COLLECTION_PREFIX);
-  const found =
-    records?.range<CollectionRecord>(COLLECTION_PREFIX, end, { limit: COLLECTIONS_SHOWN_MAX }) ?? [];
-  const collections =
-    records === undefined ? [] : Array.from(found, ([, each]) => ({ ...each, ...readUsage(records, each) }));
+  if (spaces === undefined) return [];
+  const records = spaces.space(COLLECTIONS);
+  const found = collectionsIn(records, COLLECTIONS_SHOWN_MAX);
+  const collections = found.map((each) => ({ ...each, ...readUsage(records, each) }));
   return [
     {
       kind: 'gauge',

@@ -19,12 +19,7 @@ interface Failures {
 
 /** Counts and logs the failures of custom state machines. */
 export class MachineFailures {
-  readonly #nowMs: () => number;
   readonly #machines = new Map<string, Failures>();
-
-  constructor(nowMs: () => number = () => performance.now()) {
-    this.#nowMs = nowMs;
-  }
 
   /** Starts to observe the custom state machines. */
   monitor(machines: readonly { readonly name: string }[], log: EventLog): MachineMonitor {
@@ -52,7 +47,7 @@ export class MachineFailures {
     const failures = this.#machines.get(failure.machine);
     if (failures === undefined) return;
     failures.count++;
-    const nowMs = this.#nowMs();
+    const nowMs = performance.now();
     if (nowMs - failures.windowStartMs >= WINDOW_MS) {
       failures.windowStartMs = nowMs;
       failures.logged.clear();

@@ -1,6 +1,6 @@
 import type { ReadSpaces } from '../../core/records/spaces.ts';
 import type { ReplicaStatus } from '../../core/replica/shared/status.ts';
-import { type Metric, METRICS_TYPE, metricsText, single } from '../../lib/metrics/metrics-text.ts';
+import { gauge, METRICS_TYPE, metricsText, single, type Metric } from '../../lib/metrics/metrics-text.ts';
 import { processMetrics } from '../../lib/process/process-metrics.ts';
 import type { NodeStatus } from '../../wire/client-frames.ts';
 import type { HttpRoute } from '../http/http.ts';
@@ -64,12 +64,7 @@ function nodeMetrics({
       help: 'Identity of the node. The value is always 1.',
       samples: [{ labels: { cluster: clusterId, node: nodeId, version }, value: 1 }],
     },
-    single(
-      'gauge',
-      'kvorum_ready',
-      'Whether the node should get traffic: 1 or 0.',
-      notReady() === undefined ? 1 : 0,
-    ),
+    gauge('kvorum_ready', 'Whether the node should get traffic: 1 or 0.', notReady() === undefined ? 1 : 0),
     ...(replicaStatus === undefined ? [] : replicaMetrics(replicaStatus)),
     single(
       'counter',
@@ -77,7 +72,7 @@ function nodeMetrics({
       'Leader changes that the node has seen.',
       metrics.leaderChanges,
     ),
-    single('gauge', 'kvorum_client_connections', 'Client connections.', connections),
+    gauge('kvorum_client_connections', 'Client connections.', connections),
     {
       kind: 'gauge',
       name: 'kvorum_connections',
@@ -87,8 +82,7 @@ function nodeMetrics({
         { labels: { end: end.toLowerCase(), tls: 'no' }, value: counts[`plain${end}`] ?? 0 },
       ]),
     },
-    single(
-      'gauge',
+    gauge(
       'kvorum_unprotected',
       'Whether other hosts can reach the node without TLS or authentication: 1 or 0. The status says why.',
       alarms.length < others.alarms.length ? 1 : 0,
@@ -96,7 +90,7 @@ function nodeMetrics({
     ...backupMetrics(counts),
     ...backupLogMetrics(counts),
     ...(Number.isFinite(freeBytes)
-      ? [single('gauge', 'kvorum_disk_free_bytes', 'Free space on the disk of the node.', freeBytes)]
+      ? [gauge('kvorum_disk_free_bytes', 'Free space on the disk of the node.', freeBytes)]
       : []),
     ...alarmMetrics(alarms),
     ...metrics.requests.metrics,
@@ -123,37 +117,29 @@ function failedLogins({ failedLogins: count }: Metrics): Metric {
 
 function backupMetrics({ backupAgeMs }: NodeStatus['counts']): readonly Metric[] {
   if (backupAgeMs === undefined) return [];
-  return [single('gauge', 'kvorum_backup_age_seconds', 'Age of the last good backup.', backupAgeMs / 1_000)];
+  return [gauge('kvorum_backup_age_seconds', 'Age of the last good backup.', backupAgeMs / 1_000)];
 }
 
 function backupLogMetrics(counts: NodeStatus['counts']): readonly Metric[] {
   const { backupLogAgeMs, backupLogGaps = 0, recoverableFromMs, recoverableToMs = 0 } = counts;
   if (backupLogAgeMs === undefined) return [];
   const shipping = [
-    single(
-      'gauge',
+    gauge(
       'kvorum_backup_log_age_seconds',
       'Time since continuous backup last stored a log segment.',
       backupLogAgeMs / 1_000,
     ),
-    single(
-      'gauge',
-      'kvorum_backup_log_gaps',
-      'Gaps in the retained log of continuous backup.',
-      backupLogGaps,
-    ),
+    gauge('kvorum_backup_log_gaps', 'Gaps in the retained log of continuous backup.', backupLogGaps),
   ];
   if (recoverableFromMs === undefined) return shipping;
   return [
     ...shipping,
-    single(
-      'gauge',
+    gauge(
       'kvorum_backup_recoverable_from_seconds',
       'Unix time at which the latest recoverable range begins.',
       recoverableFromMs / 1_000,
     ),
-    single(
-      'gauge',
+    gauge(
       'kvorum_backup_recoverable_to_seconds',
       'Unix time at which the latest recoverable range ends.',
       recoverableToMs / 1_000,

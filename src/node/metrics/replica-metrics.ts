@@ -1,6 +1,6 @@
 import { entriesBehind } from '../../core/raft/member-status.ts';
 import type { ReplicaStatus } from '../../core/replica/shared/status.ts';
-import { type Metric, single } from '../../lib/metrics/metrics-text.ts';
+import { gauge, type Metric } from '../../lib/metrics/metrics-text.ts';
 import { quotaMetrics } from '../quota-report.ts';
 
 /** Returns the metrics of a node's log and state and, on a leader, of its followers' progress. */
@@ -62,10 +62,6 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
       })),
     },
   ];
-}
-
-function gauge(name: string, help: string, value: number): Metric {
-  return single('gauge', name, help, value);
 }
 
 function diskValueMetrics({ diskValues }: ReplicaStatus): readonly Metric[] {

@@ -1,5 +1,6 @@
 import { createHistogram, performance, type RecordableHistogram } from 'node:perf_hooks';
 import { DurationHistogram } from '../../lib/metrics/duration-histogram.ts';
+import { countAbove, totalOf } from '../../lib/metrics/latency-buckets.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';
 import { type Stage, type StageClock, STAGES } from '../../lib/metrics/stages.ts';
 
@@ -43,9 +44,7 @@ export class StageHistograms implements StageClock {
   /** Number of log syncs, and how many of them took longer than `SLOW_SYNC_MS`. */
   get diskCounts(): { readonly logSyncs: number; readonly slowLogSyncs: number } {
     const counts = this.#histograms.get('fdatasync')?.durations.report() ?? [];
-    const logSyncs = counts.at(-1)?.count ?? 0;
-    const quick = counts.find(({ upToMs }) => upToMs === SLOW_SYNC_MS)?.count ?? 0;
-    return { logSyncs, slowLogSyncs: logSyncs - quick };
+    return { logSyncs: totalOf(counts), slowLogSyncs: countAbove(counts, SLOW_SYNC_MS) };
   }
 
   get metric(): Metric {

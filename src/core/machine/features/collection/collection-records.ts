@@ -14,7 +14,7 @@
  */
 
 import { fromOrderedKey, orderedKey } from '../../../../lib/base/binary-string.ts';
-import type { ReadRecords, RecordEntry, Records } from '../../../records/records.ts';
+import { prefixEnd, type ReadRecords, type RecordEntry, type Records } from '../../../records/records.ts';
 import { DOCUMENT_PREFIX } from './collection-requests.ts';
 import type { CollectionLimits, CollectionRefusal, IndexStatus } from './collection-types.ts';
 
@@ -72,6 +72,12 @@ const TASK_SUBJECT_AT = 8;
 
 export function readCollection(records: ReadRecords, name: string): CollectionRecord | undefined {
   return records.get(COLLECTION_PREFIX + name);
+}
+
+/** Returns the first `limit` collections, in the order of their names. */
+export function collectionsIn(records: ReadRecords, limit: number = Infinity): readonly CollectionRecord[] {
+  const found = records.range<CollectionRecord>(COLLECTION_PREFIX, prefixEnd(COLLECTION_PREFIX), { limit });
+  return Array.from(found, ([, collection]) => collection);
 }
 
 export function writeCollection(records: Records, collection: CollectionRecord): void {
