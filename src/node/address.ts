@@ -1,4 +1,4 @@
-import { StoreError } from '../lib/base/errors.ts';
+import { errorMessage, StoreError } from '../lib/base/errors.ts';
 import { readHostPort } from '../lib/text/read-host-port.ts';
 
 export interface Address {
@@ -21,10 +21,15 @@ export function parseAddress(setting: string, text: string): Address {
 
 /** Whether the text is a `host:port` that `parseAddress` accepts. */
 export function isAddress(text: string): boolean {
+  return addressError(text) === undefined;
+}
+
+/** Returns why a text is not `host:port`, or `undefined` if it is. */
+export function addressError(text: string): string | undefined {
   try {
-    parseAddress('', text);
-    return true;
-  } catch {
-    return false;
+    parseAddress('address', text);
+    return undefined;
+  } catch (error) {
+    return errorMessage(error);
   }
 }

@@ -28,9 +28,6 @@ async function loadFile(file: string): Promise<readonly AnyMachine[]> {
 function isMachine(value: unknown): value is AnyMachine {
   if (!isObject(value)) return false;
   const { name, parseCommand, parseQuery, apply, query } = value as Partial<AnyMachine>;
-  return typeof name === 'string' && [parseCommand, parseQuery, apply, query].every(isFunction);
-}
-
-function isFunction(value: unknown): boolean {
-  return typeof value === 'function';
+  const methods = [parseCommand, parseQuery, apply, query];
+  return typeof name === 'string' && methods.every((method) => typeof method === 'function');
 }

@@ -6,7 +6,7 @@ import type { NodeId } from '../lib/base/flavor.ts';
 import type { AuditTrail } from './audit/audit-trail.ts';
 import type { ClientHub } from './clients/client-hub.ts';
 import type { NodeLimits } from './config.ts';
-import { type Core, settleDisk } from './core.ts';
+import type { Core } from './core.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
 import { closeStorages, type NodeStorages } from './disk/storages.ts';
 import type { EventLog } from './event-log.ts';
@@ -162,16 +162,16 @@ export class NodeShutdown {
     this.#resolve(final);
   }
 
-  /** Completes the final writes, unless the disk is full or too slow. */
-  async #store(core: Core, storesAll: boolean): Promise<void> {
+  /**
+   * Completes the final writes, unless the disk is full or too slow.
+   *
+   * @param storesAll - also persists the whole state, so that the next start need not read and replay a long log
+   */
+  async #store({ disk, replica }: Core, storesAll: boolean): Promise<void> {
     const { log, storages, limits } = this.#dependencies;
     const isFull = (): boolean => storages.log.room === 'full' || storages.state.isFull;
-    if (
-      await finishesWithin(settleDisk(core, storesAll), () =>
-        isFull() ? DISK_FULL_TIMEOUT_MS : limits.stopStoreMs,
-      )
-    )
-      return;
+    const settled = storesAll ? disk.finish(replica) : disk.settle();
+    if (await finishesWithin(settled, () => (isFull() ? DISK_FULL_TIMEOUT_MS : limits.stopStoreMs))) return;
     this.#hasGivenUp = true;
     log.warn('not all stored', { reason: isFull() ? 'the disk is full' : 'the disk is slow' });
   }

@@ -2,10 +2,6 @@ import { stat } from 'node:fs/promises';
 
 /** Returns a fingerprint that changes whenever the file does. */
 export async function fileFingerprint(file: string): Promise<string> {
-  try {
-    const { mtimeMs, size, ino } = await stat(file);
-    return `${mtimeMs} ${size} ${ino}`;
-  } catch {
-    return 'missing';
-  }
+  const stats = await stat(file).catch(() => undefined);
+  return stats === undefined ? 'missing' : `${stats.mtimeMs} ${stats.size} ${stats.ino}`;
 }

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
+import { tryOr } from '../base/try-or.ts';
 
 /** Resource limits of this process. */
 export interface SystemLimits {
@@ -21,12 +22,9 @@ export function systemLimits(): SystemLimits {
 
 /** Returns the open-file limit, or undefined if the system has no `/proc` or sets no limit. */
 export function openFilesInProc(): number | undefined {
-  try {
-    const [, soft] = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
-    return soft === undefined ? undefined : Number(soft);
-  } catch {
-    return undefined;
-  }
+  const limits = tryOr(() => readFileSync('/proc/self/limits', 'utf8'), '');
+  const [, soft] = /^Max open files\s+(\d+)/m.exec(limits) ?? [];
+  return soft === undefined ? undefined : Number(soft);
 }
 
 /** Reads the open-file limit from Node's diagnostic report, which works on every system but takes about 50 ms. */

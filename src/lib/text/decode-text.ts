@@ -1,4 +1,5 @@
 import { StoreError } from '../base/errors.ts';
+import { tryOr } from '../base/try-or.ts';
 
 /** Number of bytes sampled to detect UTF-16 without a byte-order mark. */
 const SAMPLE_BYTES = 1_000;
@@ -14,11 +15,7 @@ const BYTE_ORDER_MARKS = [
  * save UTF-16. Returns undefined for any other encoding, since a guess could be wrong.
  */
 export function decodeText(bytes: Uint8Array): string | undefined {
-  try {
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes), undefined);
 }
 
 /**
@@ -68,10 +65,5 @@ export function hasByteOrderMark(bytes: Uint8Array): boolean {
 }
 
 function isUtf8(bytes: Uint8Array): boolean {
-  try {
-    new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-    return true;
-  } catch {
-    return false;
-  }
+  return tryOr(() => new TextDecoder('utf-8', { fatal: true }).decode(bytes), undefined) !== undefined;
 }

@@ -30,14 +30,8 @@ export function matchesFilter(entry: AuditEntry, filter: AuditFilter): boolean {
 
 /** Whether an entry matches the filter's `machine`, `key` and `prefix`. All three must match the same change. */
 function matchesKey({ command, changes }: AuditEntry, { machine, key, prefix }: AuditFilter): boolean {
-  if (
-    key === undefined &&
-    prefix === undefined &&
-    machine !== undefined &&
-    command.split(' ', 1)[0] === machine
-  )
-    return true;
-  if (machine === undefined && key === undefined && prefix === undefined) return true;
+  const hasNoKey = key === undefined && prefix === undefined;
+  if (hasNoKey && (machine === undefined || command.split(' ', 1)[0] === machine)) return true;
   return changes.some(
     (change) =>
       (machine === undefined || change.machine === machine) &&

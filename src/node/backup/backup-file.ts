@@ -10,6 +10,7 @@ import { isBinary } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { isObject } from '../../lib/base/is-object.ts';
+import { parseJsonOr } from '../../lib/base/parse-json.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { snapshotPadding } from '../../lib/files/snapshot-padding.ts';
 
@@ -134,12 +135,8 @@ export async function readBackup(bytes: AsyncIterable<Uint8Array>): Promise<Back
 }
 
 function parseHeader(text: string): BackupHeader {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw damaged('its header is not readable');
-  }
+  const value = parseJsonOr<unknown>(text, undefined);
+  if (value === undefined) throw damaged('its header is not readable');
   if (!isHeader(value)) throw damaged('its header lacks a field');
   return value;
 }

@@ -29,9 +29,8 @@ export function keysAmong(
 ): readonly BackedUpKey[] {
   const wanted = SPACE + Buffer.from(prefix).toString('latin1');
   const ofGateways = SPACE + GATEWAY_KEY_PREFIX;
-  const isWanted = wanted.startsWith(ofGateways)
-    ? (key: string): boolean => key.startsWith(wanted)
-    : (key: string): boolean => key.startsWith(wanted) && !key.startsWith(ofGateways);
+  const isWanted = (key: string): boolean =>
+    key.startsWith(wanted) && (wanted.startsWith(ofGateways) || !key.startsWith(ofGateways));
   return records
     .filter(({ key }) => isWanted(key))
     .map((record) => toKey(record, timeMs))

@@ -9,6 +9,7 @@ import { isCount } from '../../core/replica/snapshots/snapshot-chunk.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Index, Revision } from '../../lib/base/flavor.ts';
 import { isObject } from '../../lib/base/is-object.ts';
+import { parseJsonOr } from '../../lib/base/parse-json.ts';
 import { crc32 } from '../../lib/codec/crc32.ts';
 
 export interface LogChunkHeader {
@@ -85,12 +86,8 @@ export function* decodeLogChunks(segment: Uint8Array): Generator<LogChunk, void,
 }
 
 function parseHeader(text: string): LogChunkHeader & { readonly entryBytes: number } {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw damaged('a header is not readable');
-  }
+  const value = parseJsonOr<unknown>(text, undefined);
+  if (value === undefined) throw damaged('a header is not readable');
   const { clusterNumber, afterIndex, lastIndex, entryBytes, skipped } = isObject(value) ? value : {};
   if (![clusterNumber, afterIndex, lastIndex, entryBytes].every(isCount) || !Array.isArray(skipped))
     throw damaged('a header lacks a field');

@@ -191,14 +191,11 @@ export class LogReplay {
     const before = readRootState(this.#tree).revision;
     this.#root.apply(this.#tree, logged, position, undefined, progress);
     this.#wallMs = logged.wallMs;
-    if (this.observer !== undefined) this.#report(this.observer, before, logged.wallMs);
+    const { observer } = this;
+    observer?.applied(this.eventsAfter(before, observer), readRootState(this.#tree).revision, logged.wallMs);
     if (logged.machine !== CLOCK) return;
     this.#modules.reload(this.#tree);
     this.#requireCode();
-  }
-
-  #report(observer: ReplayObserver, before: Revision, wallMs: number): void {
-    observer.applied(this.eventsAfter(before, observer), readRootState(this.#tree).revision, wallMs);
   }
 
   /** Every enabled state machine is needed, even if no command names it, because its timers change the state too. */

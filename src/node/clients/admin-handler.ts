@@ -8,7 +8,7 @@ import type { CallerId, Input } from '../../core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../core/replica/shared/output.ts';
 import type { MemberStatus, ReplicaStatus } from '../../core/replica/shared/status.ts';
 import { unreachable } from '../../lib/base/assert.ts';
-import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
+import type { ErrorCode } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
 import type {
@@ -20,10 +20,10 @@ import type {
 } from '../../wire/admin-frames.ts';
 import type { MemberAddress, RequestId } from '../../wire/client-frames.ts';
 import type { ServerFrame } from '../../wire/frames.ts';
-import { parseAddress } from '../address.ts';
+import { addressError } from '../address.ts';
 import type { AuthenticatedClient } from '../auth/authenticator.ts';
 import type { ClientTraits } from '../http/listener.ts';
-import { errorFrame } from './error-frame.ts';
+import { errorFrame, type Refusal } from './error-frame.ts';
 import { joinChanges, movedMembers, joinedMemberId } from './join-change.ts';
 
 export interface AdminHandlerOptions {
@@ -42,11 +42,6 @@ export interface MembershipView {
   readonly active: Configuration;
   /** Latest configuration that is committed and applied. */
   readonly committed: Configuration;
-}
-
-interface Refused {
-  readonly code: ErrorCode;
-  readonly message: string;
 }
 
 type SubmitInput = (input: (caller: CallerId) => Input) => Promise<ReplicaReply>;
@@ -76,13 +71,10 @@ export class AdminHandler {
       case 'member-change':
         return this.#change(frame.request, frame.changes);
       case 'leader-transfer':
-        return this.#transfer(frame.request, frame.to);
+        return this.#submit(frame.request, (caller) => ({ kind: 'transfer', caller, to: frame.to }));
       case 'skip-entry': {
         const { request, index, force } = frame;
-        return this.#respond(
-          request,
-          await this.#options.ask((caller) => ({ kind: 'skip', caller, index, force })),
-        );
+        return this.#submit(request, (caller) => ({ kind: 'skip', caller, index, force }));
       }
       case 'join':
         return this.#tooOld(frame, protocol) ?? this.#join(frame, principal);
@@ -118,8 +110,8 @@ export class AdminHandler {
     return this.#respond(request, await this.#proposeChanges(changes));
   }
 
-  async #transfer(request: RequestId, to: NodeId | undefined): Promise<ServerFrame> {
-    return this.#respond(request, await this.#options.ask((caller) => ({ kind: 'transfer', caller, to })));
+  async #submit(request: RequestId, input: (caller: CallerId) => Input): Promise<ServerFrame> {
+    return this.#respond(request, await this.#options.ask(input));
   }
 
   /**
@@ -215,16 +207,6 @@ function wrongAddress(change: MemberChange): string | undefined {
   return 'member' in change ? addressError(change.member.address) : undefined;
 }
 
-function addressError(address: string): string | undefined {
-  try {
-    parseAddress('address', address);
-    return undefined;
-  } catch (error) {
-    if (error instanceof StoreError) return error.message;
-    throw error;
-  }
-}
-
 function progressOf(
   status: ReplicaStatus,
   member: MemberStatus,
@@ -270,7 +252,7 @@ async function redeemJoinToken(
   hash: Uint8Array,
   incarnation: string,
   { self, address, ask }: { readonly self: NodeId; readonly address: string; readonly ask: SubmitInput },
-): Promise<Refused | undefined> {
+): Promise<Refusal | undefined> {
   if (!INCARNATION.test(incarnation))
     return { code: 'DENIED', message: 'this is a join token: pass it to `npx kvorum node --join`' };
   const by = { user: `*node-${self}`, address };

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { isObject } from '../../lib/base/is-object.ts';
+import { parseJsonOr } from '../../lib/base/parse-json.ts';
 import { isLoopback } from '../../lib/text/is-loopback.ts';
 import { MEMBERS_MAX } from '../../wire/wire-limits.ts';
 import type { Cut } from '../transport/peer-links.ts';
@@ -35,12 +36,8 @@ async function faults(
 
 /** @throws StoreError BAD_REQUEST */
 function parseCut(text: string): Cut {
-  let body: unknown;
-  try {
-    body = JSON.parse(text);
-  } catch {
-    throw new StoreError('BAD_REQUEST', 'the body is not JSON');
-  }
+  const body = parseJsonOr<unknown>(text, undefined);
+  if (body === undefined) throw new StoreError('BAD_REQUEST', 'the body is not JSON');
   if (!isObject(body)) throw new StoreError('BAD_REQUEST', 'the body is not an object');
   const { cutTo = [], cutFrom = [], ...rest } = body as Record<string, unknown>;
   if (Object.keys(rest).length > 0)

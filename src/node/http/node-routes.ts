@@ -39,27 +39,11 @@ const READ: readonly string[] = ['GET', 'HEAD'];
 export function nodeRoutes(dependencies: NodeRoutesDependencies): readonly HttpRoute[] {
   const { status, notReady, metrics, setCut, backups, logins, observed, audit, certificates } = dependencies;
   return [
-    {
-      path: '/health',
-      methods: READ,
-      part: 'status',
-      brief: () => ({ status: 200, body: { running: true } }),
-      answer: () => ({ status: 200, body: status() }),
-    },
+    { ...jsonRoute('/health', 'status', status), brief: () => ({ status: 200, body: { running: true } }) },
     { path: '/ready', methods: READ, answer: () => readiness(notReady()) },
-    { path: '/status', methods: READ, part: 'status', answer: () => ({ status: 200, body: status() }) },
-    {
-      path: '/stages',
-      methods: READ,
-      part: 'metrics',
-      answer: () => ({ status: 200, body: metrics.stages.report() }),
-    },
-    {
-      path: '/figures',
-      methods: READ,
-      part: 'metrics',
-      answer: () => ({ status: 200, body: dependencies.recentMetrics.report() }),
-    },
+    jsonRoute('/status', 'status', status),
+    jsonRoute('/stages', 'metrics', () => metrics.stages.report()),
+    jsonRoute('/figures', 'metrics', () => dependencies.recentMetrics.report()),
     { ...metricsRoute(dependencies), part: 'metrics' },
     { ...faultsRoute(setCut), part: 'faults', writes: true },
     { ...backupRoute(backups), part: 'backup', isReadOnly: true },
@@ -68,16 +52,16 @@ export function nodeRoutes(dependencies: NodeRoutesDependencies): readonly HttpR
     whoamiRoute(dependencies.callers),
     auditRoute(audit),
     certificateRoute(certificates),
-    { path: '/observed', methods: READ, part: AUTH, answer: () => ({ status: 200, body: observed() }) },
-    {
-      path: '/clients',
-      methods: READ,
-      part: AUTH,
-      answer: () => ({ status: 200, body: dependencies.clients() }),
-    },
+    jsonRoute('/observed', AUTH, observed),
+    jsonRoute('/clients', AUTH, dependencies.clients),
     webSocketRoute('/peer'),
     webSocketRoute('/client'),
   ];
+}
+
+/** Returns a route that responds with the result of `read`, to callers who may read `part`. */
+function jsonRoute(path: string, part: string, read: () => unknown): HttpRoute {
+  return { path, methods: READ, part, answer: () => ({ status: 200, body: read() }) };
 }
 
 function readiness(reason: string | undefined): NodeHttpResponse {

@@ -20,7 +20,7 @@ export class Liveness {
     missedMax: number,
     handlers: { readonly onInterval: () => void; readonly onSilence: () => void },
   ) {
-    wire.on('data', () => this.seen());
+    wire.on('data', () => (this.#missed = 0));
     this.#timer = setInterval(() => {
       this.#missed++;
       if (this.#missed > missedMax) {
@@ -30,11 +30,6 @@ export class Liveness {
         handlers.onInterval();
       }
     }, intervalMs);
-  }
-
-  /** Records activity from the remote side. */
-  seen(): void {
-    this.#missed = 0;
   }
 
   stop(): void {
