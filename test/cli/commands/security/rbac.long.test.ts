@@ -85,7 +85,7 @@ test('a login waits for a slow node as long as --timeout says', async () => {
   // The first connection is delayed for longer than a login waits by default.
   const delaysMs = [10_500];
   const proxy = createServer((near) => {
-    const forward = (): void => pipeline(near, connect({ host, port: Number(port) }), near, () => undefined);
+    const forward = () => pipeline(near, connect({ host, port: Number(port) }), near, () => undefined);
     setTimeout(forward, delaysMs.pop());
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void proxy.close());
