@@ -35,8 +35,8 @@ test.each(['sh', 'bash', 'zsh', 'fish'])(
     const lines = printed.replaceAll(/^ *kvorum (watch|dashboard).*/gm, '$& --help >/dev/null');
     const home = temporaryDirectory();
     const env = { HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
-    const terminal = spawn(findProgram(shell)!, { cwd: home, env });
-    terminal.stdin.end(lines);
+    // fish cannot read commands from a socket, which is what Node.js passes as standard input.
+    const terminal = spawn(findProgram(shell)!, ['-c', lines], { cwd: home, env });
     expect(await outcomeOf(terminal)).toEqual({
       status: 0,
       stdout: expect.stringMatching(/^revision \d+\nhi$/),
