@@ -15,7 +15,8 @@ const NAMES_MAX = 5;
  */
 export function warnOfConflicts(who: string, conflicts: number, reads: readonly TxnComparison[]): void {
   if (conflicts < CONFLICTS_MIN) return;
-  const names = [...new Set(reads.map(describeRead))];
+  // Sorting puts collections before keys, which may be many.
+  const names = [...new Set(reads.map(describeRead))].toSorted();
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
   const collections = new Set(reads.map((each) => (each as DocumentsComparison).collection));
   warnOnce(

@@ -24,6 +24,19 @@ test('a transaction that conflicts with its own outside write warns once, and it
   ]);
 });
 
+test('the warning names collections before keys, since it lists only a few reads', async () => {
+  const warnings = captureWarnings();
+  await using store = memoryStore();
+  const visits = defineCollection('visits', { schema: z.object({ id: z.number() }), key: 'id' });
+  const count = async (tx: Transaction) => {
+    for (const key of 'abcdef') await tx.get(key);
+    await store.collection(visits).insert({ id: await tx.collection(visits).count('id') });
+    tx.put('counted', '');
+  };
+  await expect(store.transact(count, { attemptsMax: 12 })).rejects.toMatchObject({ code: 'TOO_BUSY' });
+  expect(warnings).toMatchObject([{ message: expect.stringMatching(/documents of "visits".* and 2 more/) }]);
+});
+
 test("the callback's own error is unchanged after a conflict", async () => {
   await using store = memoryStore();
   const own = new StoreError('TIMEOUT', 'of another call');
