@@ -36,6 +36,7 @@ export const APP: Readonly<Record<Name, any>> = {
         .number()
         .transform((euros) => euros * 100)
         .optional(),
+      quota: z.object({ credits: z.number().default(100) }).optional(),
     }),
     key: 'id',
   }),

@@ -182,6 +182,13 @@ test('a sum is stored as it is, as by the client, although the schema transforms
   ).toEqual([{ id: 1, cents: 101 }]);
 });
 
+test('an increment below a missing parent starts from its default', async () => {
+  const path = '/v1/collections/numbered/documents/2';
+  await request(`PUT ${path}`, {});
+  const { body } = await request(`PATCH ${path}`, { increment: { 'quota.credits': -1 } });
+  expect(body.sums).toEqual({ 'quota.credits': 99 });
+});
+
 test('a refusal at the commit names its operation', async () => {
   const inserts = [{}, { name: 'fixed' }, {}].map((document) => ({
     op: 'insert',

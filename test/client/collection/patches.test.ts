@@ -89,6 +89,24 @@ test('concurrent increments below a missing parent equal transactions in call or
   await fc.assert(property, { numRuns: cases(200) });
 });
 
+test('an increment starts from its default, whether or not its optional parent is stored', async () => {
+  const quota = z.object({ credits: z.number().default(100), used: z.number().default(0) });
+  const schema = z.object({ id: z.number(), plan: z.object({ quota: quota.nullish() }).optional() });
+  const accounts = defineCollection('accounts', { schema, key: 'id' });
+  const store = open();
+  const collection = store.collection(accounts);
+  for (const plan of [undefined, {}, { quota: null }, { quota: {} }]) {
+    await collection.insertMany(
+      [1, 2].map((id) => ({ id, plan })),
+      { replace: true },
+    );
+    const call = ['plan.quota.credits', -1, { min: 0 }] as const;
+    expect(await collection.increment(1, ...call)).toBe(99);
+    expect(await store.transact((tx) => tx.collection(accounts).increment(2, ...call))).toBe(99);
+    expect(await collection.get(1)).toEqual({ id: 1, plan: { quota: { credits: 99, used: 0 } } });
+  }
+});
+
 test('an increment beside one below a missing parent still does not run the schema', async () => {
   const stats = z.object({ views: z.number() }).optional();
   const schema = z.object({ id: z.number(), stats, n: z.number().max(3).optional() });

@@ -1,3 +1,4 @@
+import type { DocumentShape } from '../../../client/collection/definition/document-shape.ts';
 import {
   copyOf,
   defineAt,
@@ -24,7 +25,11 @@ interface Changes {
  *
  * @throws Problem `invalid`
  */
-export function buildPatch(stored: unknown, { set = {}, unset = [], increment = {} }: Changes): Fieldset {
+export function buildPatch(
+  shape: DocumentShape,
+  stored: unknown,
+  { set = {}, unset = [], increment = {} }: Changes,
+): Fieldset {
   const patch = copyOf(requireObject(set, '/set'));
   const dotted = Object.keys(patch).find((name) => name.includes('.'));
   if (dotted !== undefined)
@@ -33,7 +38,7 @@ export function buildPatch(stored: unknown, { set = {}, unset = [], increment = 
     const pointer = pointerTo(['increment', field]);
     const place = freePlace(patch, stored, field, pointer);
     const old = valueIn(stored, place);
-    const sum = incremented(old === undefined ? 0 : old, { field, by });
+    const sum = incremented(old === undefined ? shape.startOf(stored, place) : old, { field, by });
     const parents = place.map((_, length) => valueIn(stored, place.slice(0, length)));
     if (typeof sum !== 'number' || !parents.every((each) => each === undefined || isPlain(each)))
       throw invalidBodyField(pointer, 'is no number in the document, or its sum would not be exact');
