@@ -93,13 +93,6 @@ export function encodeBefore(codec: MsgpackCodec, row: FrameFields, last: Encode
   return seal(head, joinedCrc(crc32(head.subarray(MESSAGE_HEADER_BYTES)), last.crc, last.bytes.length));
 }
 
-/** Prepends the header to a body. */
-export function sealMessage(body: Uint8Array): Uint8Array {
-  const message = new Uint8Array(MESSAGE_HEADER_BYTES + body.length);
-  message.set(body, MESSAGE_HEADER_BYTES);
-  return seal(message, crc32(body));
-}
-
 /** Fills in the header. */
 function seal(message: Uint8Array<ArrayBuffer>, crc: number): Uint8Array<ArrayBuffer> {
   message[0] = MESSAGE_FORMAT;

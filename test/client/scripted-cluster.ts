@@ -8,7 +8,6 @@ import { readRootState } from '../../src/core/machine/framework/root-records.ts'
 import { bodyForLog } from '../../src/core/machine/root/body-for-log.ts';
 import { createRoot } from '../../src/core/machine/root/root.ts';
 import { openSessions } from '../../src/core/machine/root/state-metrics.ts';
-import { eventsFrom } from '../../src/core/machine/store/history/read-events.ts';
 import { RecordTree } from '../../src/core/records/record-tree.ts';
 import { ERROR_FACTS } from '../../src/lib/base/errors.ts';
 import type { ErrorCode } from '../../src/lib/base/errors.ts';
@@ -35,6 +34,7 @@ import {
   LOAD_HEADER,
   PROTOCOL_HEADER,
 } from '../../src/wire/wire-limits.ts';
+import { eventsFrom } from '../support/events-from.ts';
 
 /**
  * A fault to inject when a node receives a frame. An error code makes the node respond with that error. Without a

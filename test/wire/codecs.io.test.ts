@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { decodeClientFrames, encodeClientFrames } from '../../src/wire/client-codec.ts';
-import { sealMessage } from '../../src/wire/message-bytes.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../src/wire/peer-codec.ts';
 import {
   decodeServerFrames,
@@ -11,6 +10,7 @@ import {
   encodeServerFrames,
 } from '../../src/wire/server-codec.ts';
 import { clientFrame, peerFrame, serverFrame } from './arbitraries.ts';
+import { sealMessage } from './seal-message.ts';
 
 const decoders = [decodeClientFrames, decodeServerFrames, decodePeerFrames];
 

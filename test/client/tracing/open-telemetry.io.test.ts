@@ -7,11 +7,11 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { type Client, connect, defineCollection, defineJob, defineWorkflow } from '../../../src/index.ts';
-import { PROTOCOL_14 } from '../../../src/lib/base/version.ts';
 import { memoryStore } from '../../../src/testing/simulation/simulate.ts';
 import { startNode } from '../../cli/run-cli.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
+import { PROTOCOL_14 } from '../../support/protocols.ts';
 import { inOwnSpan, pathsOf, registerSdk, type SeenSpan } from './fixture.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../dist/test/client/tracing/traced-worker.js');

@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 const ROOT = resolve(import.meta.dirname, '../../..');
 
 const REQUESTS = `
-import { PROTOCOL_11 } from '../../../../lib/base/version.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { field } from '../../framework/field.ts';
 import { part, type Requests } from '../../framework/requests.ts';
 
@@ -19,7 +19,7 @@ export type NoteQuery = { readonly kind: 'read' };
 
 export const NOTE_REQUESTS: Requests<NoteCommand, { readonly kind: 'written' }, NoteQuery, string> = {
   name: 'kvorum-note',
-  since: PROTOCOL_11,
+  since: SINCE.leases,
   isFree: true,
   commands: { write: { fields: { text: field.text({ max: 5 }) }, needs: part('write', 'notes') } },
   queries: { read: { needs: part('read', 'notes') } },

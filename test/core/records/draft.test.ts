@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readRootState } from '../../../src/core/machine/framework/root-records.ts';
-import { eventsFrom } from '../../../src/core/machine/store/history/read-events.ts';
 import { createKv } from '../../../src/core/machine/store/kv/kv.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
+import { eventsFrom } from '../../support/events-from.ts';
 import { all, Store } from '../machine/store.ts';
 
 const READS: readonly ((store: Store) => unknown)[] = [

@@ -9,9 +9,9 @@ import { checksumOf, cachedChecksum } from '../../../src/lib/codec/known-checksu
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { decodeClientFrames, encodeClientFrames } from '../../../src/wire/client-codec.ts';
 import type { ClientFrame } from '../../../src/wire/frames.ts';
-import { sealMessage } from '../../../src/wire/message-bytes.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../../src/wire/peer-codec.ts';
 import type { PeerFrame } from '../../../src/wire/peer-frames.ts';
+import { sealMessage } from '../../wire/seal-message.ts';
 
 const someBytes = fc.uint8Array({ maxLength: 300 });
 

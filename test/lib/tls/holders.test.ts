@@ -1,11 +1,11 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { certificateStatus } from '../../../src/core/machine/store/auth/auth-records.ts';
-import { PROTOCOL_19 } from '../../../src/lib/base/version.ts';
 import { subjectHashOf } from '../../../src/lib/tls/certificate-parts.ts';
 import { builtInMachines } from '../../../src/node/built-in-machines.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { Store } from '../../core/machine/store.ts';
+import { PROTOCOL_19 } from '../../support/protocols.ts';
 import { foreignCertificate } from './foreign-certificates.ts';
 
 const sha256 = (data: string | Uint8Array) => createHash('sha256').update(data).digest();

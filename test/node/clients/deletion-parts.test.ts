@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { PROTOCOL_17, PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { DeletionParts } from '../../../src/node/clients/deletion-parts.ts';
+import { PROTOCOL_17 } from '../../support/protocols.ts';
 
 const FIRST = { kind: 'delete-prefix', prefix: 'k' } as const;
 

@@ -4,10 +4,11 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import type { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { decodeClientFrames, encodeClientFrames } from '../../../src/wire/client-codec.ts';
-import { decodeRows, sealMessage } from '../../../src/wire/message-bytes.ts';
+import { decodeRows } from '../../../src/wire/message-bytes.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../../src/wire/peer-codec.ts';
 import { decodeServerFrames, encodeServerFrames } from '../../../src/wire/server-codec.ts';
 import { clientFrame, peerFrame, serverFrame } from '../../wire/arbitraries.ts';
+import { sealMessage } from '../../wire/seal-message.ts';
 import type { Target } from './fuzz.ts';
 import { damage, mutate, noise } from './mutate.ts';
 

@@ -1,10 +1,10 @@
 import { LiveQueryFilter } from '../../../src/core/machine/features/collection/live-query-filter.ts';
 import type { StoreEvent } from '../../../src/core/machine/framework/command.ts';
 import { bodyForLog } from '../../../src/core/machine/root/body-for-log.ts';
-import { eventsFrom } from '../../../src/core/machine/store/history/read-events.ts';
 import { type KeySelection, selectsKey } from '../../../src/lib/base/key-selection.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import type { Store } from '../../core/machine/store.ts';
+import { eventsFrom } from '../../support/events-from.ts';
 import { COLLECTIONS } from './collection-requests.ts';
 import { drawAccessRequest } from './compare.ts';
 import { Draw } from './draw.ts';

@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { connect } from '../../../src/client/client.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import { PROTOCOL_14, SINCE } from '../../../src/lib/base/version.ts';
+import { SINCE } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_14 } from '../../support/protocols.ts';
 import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 

@@ -11,11 +11,12 @@ import { anyOf } from '../../../src/client/collection/queries/index-range.ts';
 import { isAny } from '../../../src/client/collection/shape/check-shape.ts';
 import type * as Library from '../../../src/index.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
-import { PROTOCOL_12, PROTOCOL_13, PROTOCOL_14, SINCE } from '../../../src/lib/base/version.ts';
+import { SINCE } from '../../../src/lib/base/version.ts';
 import { firstData } from '../../apps/dashboard/source-data.ts';
 import { run } from '../../cli/run-cli.ts';
 import { ticket, tickets } from '../../client/collection/fixture.ts';
 import { filesHolding, markOf } from '../../support/files-holding.ts';
+import { PROTOCOL_12, PROTOCOL_13, PROTOCOL_14 } from '../../support/protocols.ts';
 import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 

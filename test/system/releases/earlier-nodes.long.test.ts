@@ -5,9 +5,10 @@ import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { KeyWriter } from '../../../src/apps/etcd/import/key-writer.ts';
 import { type Client, connect, op } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { PROTOCOL_6, PROTOCOL_11, PROTOCOL_13 } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_6 } from '../../../src/lib/base/version.ts';
 import { ticket, tickets } from '../../client/collection/fixture.ts';
 import { registerSdk } from '../../client/tracing/fixture.ts';
+import { PROTOCOL_11, PROTOCOL_13 } from '../../support/protocols.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { TESTED_RELEASES } from './releases.ts';
 

@@ -4,8 +4,9 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import * as current from '../../../src/index.ts';
-import { PROTOCOL_15, SINCE } from '../../../src/lib/base/version.ts';
+import { SINCE } from '../../../src/lib/base/version.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
+import { PROTOCOL_15 } from '../../support/protocols.ts';
 import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 

@@ -1,6 +1,6 @@
+import { PROTOCOL_2, PROTOCOL_6 } from '../../../src/lib/base/version.ts';
+import { IS_THOROUGH } from '../../support/cases.ts';
 import {
-  PROTOCOL_2,
-  PROTOCOL_6,
   PROTOCOL_11,
   PROTOCOL_12,
   PROTOCOL_13,
@@ -10,8 +10,7 @@ import {
   PROTOCOL_17,
   PROTOCOL_18,
   PROTOCOL_19,
-} from '../../../src/lib/base/version.ts';
-import { IS_THOROUGH } from '../../support/cases.ts';
+} from '../../support/protocols.ts';
 
 /** A released commit that users may be running. */
 export interface Release {

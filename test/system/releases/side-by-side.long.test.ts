@@ -11,7 +11,8 @@ import { type BuiltCommit, builtCommit } from '../../../bench/targets/built-comm
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { present } from '../../../src/lib/base/assert.ts';
-import { PROTOCOL_11, PROTOCOL_12, PROTOCOL_13, PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_11, PROTOCOL_12, PROTOCOL_13 } from '../../support/protocols.ts';
 import { until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
 import { BurstLoad } from '../processes/burst-load.ts';

@@ -8,7 +8,8 @@ import { type Client, connect } from '../../../src/client/client.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
-import { PROTOCOL_13, SINCE } from '../../../src/lib/base/version.ts';
+import { SINCE } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_13 } from '../../support/protocols.ts';
 import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 

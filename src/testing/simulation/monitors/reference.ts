@@ -9,7 +9,7 @@ import {
 } from '../../../core/machine/framework/root-records.ts';
 import type { Root } from '../../../core/machine/root/root.ts';
 import { decodeToApply } from '../../../core/machine/root/txn/txn-chunks.ts';
-import { eventsFrom } from '../../../core/machine/store/history/read-events.ts';
+import { readEvents } from '../../../core/machine/store/history/read-events.ts';
 import { decodeConfiguration } from '../../../core/raft/configuration-codec.ts';
 import type { Configuration } from '../../../core/raft/configuration.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
@@ -135,7 +135,7 @@ export class Reference implements CommittedChanges {
     if (outcome.kind === 'applied' && !effective) this.retries++;
     const revision = readRootState(this.tree).revision;
     if (revision === this.#revision) return;
-    const events = eventsFrom(this.tree, this.#revision + 1, Number.MAX_SAFE_INTEGER);
+    const { events } = readEvents(this.tree, this.#revision + 1, Number.MAX_SAFE_INTEGER);
     this.#events.set(index, events);
     this.events.push(...events);
     this.#revision = revision;

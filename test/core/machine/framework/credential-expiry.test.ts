@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
-import { PROTOCOL_18, SINCE } from '../../../../src/lib/base/version.ts';
+import { SINCE } from '../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_18 } from '../../../support/protocols.ts';
 import { passwordHash, ShopStore } from '../features/shop/shop-store.ts';
 import { Store } from '../store.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { command, defineMachine, query } from '../../../../src/core/machine/framework/define-machine.ts';
 import { field } from '../../../../src/core/machine/framework/field.ts';
 import type { Fields } from '../../../../src/core/machine/framework/parse.ts';
-import { eventsFrom } from '../../../../src/core/machine/store/history/read-events.ts';
+import { eventsFrom } from '../../../support/events-from.ts';
 import { Store } from '../store.ts';
 
 const counter = defineMachine({

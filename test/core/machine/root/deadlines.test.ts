@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { packBatch } from '../../../../src/core/machine/root/batch/batch-requests.ts';
-import { PROTOCOL_18, SINCE } from '../../../../src/lib/base/version.ts';
+import { SINCE } from '../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_18 } from '../../../support/protocols.ts';
 import { Store } from '../store.ts';
 
 const value = new Uint8Array(1);

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { readRootState } from '../../../../src/core/machine/framework/root-records.ts';
 import { readPurgeIndex } from '../../../../src/core/machine/store/history/erasure-records.ts';
 import type { Erasures } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
-import { eventsFrom } from '../../../../src/core/machine/store/history/read-events.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
+import { eventsFrom } from '../../../support/events-from.ts';
 import { all, Store } from '../store.ts';
 
 const SECRET = 'quillfeather';

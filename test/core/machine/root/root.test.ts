@@ -7,8 +7,8 @@ import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { sizeOf } from '../../../../src/core/records/size-of.ts';
 import { InvariantError } from '../../../../src/lib/base/assert.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
-import { PROTOCOL_12, PROTOCOL_11 } from '../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_11, PROTOCOL_12 } from '../../../support/protocols.ts';
 import { all, Store } from '../store.ts';
 
 /** Returns a state machine that fails in the way that its command specifies. */

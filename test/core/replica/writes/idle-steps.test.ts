@@ -3,7 +3,7 @@ import { BACKGROUND_STEP_RECORDS_MAX } from '../../../../src/core/machine/featur
 import { COLLECTIONS } from '../../../../src/core/machine/features/collection/collection-requests.ts';
 import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { collections } from '../../../../src/core/machine/features/collection/collection.ts';
-import { PROTOCOL_13 } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_13 } from '../../../support/protocols.ts';
 import { put, ReplicaCluster } from '../replica-cluster.ts';
 
 const DOCUMENTS = 3_000;

@@ -7,7 +7,7 @@ import { auth } from '../../../../src/core/machine/store/auth/auth.ts';
 import type { Message } from '../../../../src/core/raft/message.ts';
 import type { CommandInput } from '../../../../src/core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../../../src/core/replica/shared/output.ts';
-import { PROTOCOL_12 } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_12 } from '../../../support/protocols.ts';
 import { recordsOf, ReplayedLog } from '../../machine/features/backup/replayed-log.ts';
 import { members, put, ReplicaCluster, type TestNode } from '../replica-cluster.ts';
 

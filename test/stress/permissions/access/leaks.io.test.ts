@@ -6,7 +6,7 @@ import {
   PRIVATE_KEYS_STORE_KEY,
   SHARED_SECRETS_STORE_KEY,
 } from '../../../../src/lib/base/gateway-store-keys.ts';
-import { PROTOCOL_19, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { readClaims } from '../../../../src/lib/passwords/login-claims.ts';
 import { loginToken, operatorToken, searchToken } from '../../../../src/node/auth/login-tokens.ts';
@@ -18,6 +18,7 @@ import { run } from '../../../cli/run-cli.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { Disks, leaderOf } from '../../../node/disks.ts';
 import { startService, urlOf } from '../../../service/fixture.ts';
+import { PROTOCOL_19 } from '../../../support/protocols.ts';
 import { until } from '../../../support/until.ts';
 import { createServerToken } from './callers.ts';
 import { DisturbedCluster } from './disturbed-cluster.ts';

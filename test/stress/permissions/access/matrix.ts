@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import { PROTOCOL_19, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
+import { PROTOCOL_19 } from '../../../support/protocols.ts';
 import { until } from '../../../support/until.ts';
 import type { Caller } from './callers.ts';
 

@@ -6,7 +6,6 @@ import {
 import type { AnyMachine } from '../../../../src/core/machine/framework/machine.ts';
 import { readVersion, readRootState } from '../../../../src/core/machine/framework/root-records.ts';
 import { createRoot, type Root } from '../../../../src/core/machine/root/root.ts';
-import { eventsFrom } from '../../../../src/core/machine/store/history/read-events.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../../../../src/testing/simulation/calls.ts';
@@ -15,6 +14,7 @@ import type {
   ReferenceEntry,
 } from '../../../../src/testing/simulation/monitors/reference.ts';
 import type { Changed } from '../../../../src/testing/simulation/properties/state-follows-log.ts';
+import { eventsFrom } from '../../../support/events-from.ts';
 
 /** Applies calls directly to state machines, without Raft, and records the history that the checkers read. */
 export class PlainLog implements CommittedHistory {

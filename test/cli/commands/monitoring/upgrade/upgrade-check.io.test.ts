@@ -3,8 +3,9 @@ import { checkTokens } from '../../../../../cli/commands/monitoring/upgrade/oper
 import { upgradeChecks } from '../../../../../cli/commands/monitoring/upgrade/upgrade-checks.ts';
 import { connect } from '../../../../../src/client/client.ts';
 import { DAY_MS } from '../../../../../src/lib/base/time-units.ts';
-import { PROTOCOL_VERSION, PROTOCOL_18 } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
+import { PROTOCOL_18 } from '../../../../support/protocols.ts';
 import { until } from '../../../../support/until.ts';
 import { run } from '../../../run-cli.ts';
 

@@ -4,8 +4,9 @@ import type {
   AlertList,
   EventList,
 } from '../../../../../src/core/machine/features/alerts/alerts-requests.ts';
-import { PROTOCOL_11, PROTOCOL_19, PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_11, PROTOCOL_19 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const MACHINE = 'kvorum-alerts';

@@ -3,8 +3,9 @@ import { COLLECTIONS } from '../../../../../src/core/machine/features/collection
 import { createRoot } from '../../../../../src/core/machine/root/root.ts';
 import { type Txn, TXN_PARTS_MAX } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
 import { createTxn } from '../../../../../src/core/machine/root/txn/txn.ts';
-import { PROTOCOL_13, PROTOCOL_14, SINCE } from '../../../../../src/lib/base/version.ts';
+import { SINCE } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_13, PROTOCOL_14 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 import { definitionOn, writeOf } from './stored-documents.ts';
 

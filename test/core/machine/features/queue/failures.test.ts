@@ -3,7 +3,7 @@ import { REQUEUE_MAX, WAKE_MS } from '../../../../../src/core/machine/features/q
 import { SCHEDULE_GROUP } from '../../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { QueueResult } from '../../../../../src/core/machine/features/queue/queue-types.ts';
 import { freesSpace } from '../../../../../src/core/machine/root/txn/txn-budget.ts';
-import { PROTOCOL_11, PROTOCOL_12, PROTOCOL_13 } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_11, PROTOCOL_12, PROTOCOL_13 } from '../../../../support/protocols.ts';
 import { body, Jobs, QUEUE, receiptOf } from './jobs-driver.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { PROTOCOL_13, SINCE } from '../../../../../src/lib/base/version.ts';
+import { SINCE } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_13 } from '../../../../support/protocols.ts';
 import { body, Jobs, receiptOf } from './jobs-driver.ts';
 
 const announced = { stepsVersion: SINCE.workflowRuns };

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PROTOCOL_12 } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_12 } from '../../../../support/protocols.ts';
 import { body, Jobs, receiptOf } from './jobs-driver.ts';
 
 test('a message wakes exactly one of the waiting consumers', () => {

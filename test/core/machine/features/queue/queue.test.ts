@@ -8,9 +8,9 @@ import type {
   QueueResult,
   ReceivedMessage,
 } from '../../../../../src/core/machine/features/queue/queue-types.ts';
-import { eventsFrom } from '../../../../../src/core/machine/store/history/read-events.ts';
-import { PROTOCOL_11 } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
+import { PROTOCOL_11 } from '../../../../support/protocols.ts';
 import { all, Store } from '../../store.ts';
 
 const QUEUE = 'kvorum-queue';

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { ARCHIVE_FILES_MAX } from '../../../../../src/core/machine/features/shop/shop-limits.ts';
 import type { ArchiveCommand, Order } from '../../../../../src/core/machine/features/shop/shop-types.ts';
 import { DAY_MS } from '../../../../../src/lib/base/time-units.ts';
-import { PROTOCOL_13 } from '../../../../../src/lib/base/version.ts';
 import { machineRecords } from '../../../../../src/testing/simulation/machine-records.ts';
+import { PROTOCOL_13 } from '../../../../support/protocols.ts';
 import { ShopStore } from './shop-store.ts';
 
 class Shop extends ShopStore {

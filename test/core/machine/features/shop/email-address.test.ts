@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { shop as machine } from '../../../../../src/core/machine/features/shop/shop.ts';
-import { PROTOCOL_11 } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_11 } from '../../../../support/protocols.ts';
 import { ShopStore, passwordHash } from './shop-store.ts';
 
 const register = { kind: 'register-user', name: 'jürgen', email: '', passwordHash } as const;

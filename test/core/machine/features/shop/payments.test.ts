@@ -2,12 +2,8 @@ import { expect, test } from 'vitest';
 import { SHOP_REQUESTS } from '../../../../../src/core/machine/features/shop/shop-requests.ts';
 import type { Order, PaymentState } from '../../../../../src/core/machine/features/shop/shop-types.ts';
 import { versionNeeded } from '../../../../../src/core/machine/framework/requests.ts';
-import {
-  PROTOCOL_2,
-  PROTOCOL_6,
-  PROTOCOL_19,
-  PROTOCOL_VERSION,
-} from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_2, PROTOCOL_6, PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_19 } from '../../../../support/protocols.ts';
 import { ShopStore } from './shop-store.ts';
 
 const HOUR_MS = 3_600_000;

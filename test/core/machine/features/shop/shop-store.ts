@@ -7,10 +7,10 @@ import type {
   ShopResult,
 } from '../../../../../src/core/machine/features/shop/shop-types.ts';
 import { shop } from '../../../../../src/core/machine/features/shop/shop.ts';
-import { eventsFrom } from '../../../../../src/core/machine/store/history/read-events.ts';
 import { present } from '../../../../../src/lib/base/assert.ts';
 import type { PasswordHash } from '../../../../../src/lib/base/password-hash.ts';
 import { PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
 import { Store } from '../../store.ts';
 
 type AnswerOf<Kind> = Extract<ShopQueryResult, { kind: Kind }>;

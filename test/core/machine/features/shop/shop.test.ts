@@ -10,7 +10,7 @@ import type {
   ShopResult,
 } from '../../../../../src/core/machine/features/shop/shop-types.ts';
 import { shop } from '../../../../../src/core/machine/features/shop/shop.ts';
-import { eventsFrom } from '../../../../../src/core/machine/store/history/read-events.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
 import { all, Store } from '../../store.ts';
 import { passwordHash } from './shop-store.ts';
 

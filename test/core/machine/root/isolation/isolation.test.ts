@@ -8,10 +8,10 @@ import { command, defineMachine, query } from '../../../../../src/core/machine/f
 import { field } from '../../../../../src/core/machine/framework/field.ts';
 import type { AnyMachine, At } from '../../../../../src/core/machine/framework/machine.ts';
 import type { Records } from '../../../../../src/core/records/records.ts';
-import { PROTOCOL_12 } from '../../../../../src/lib/base/version.ts';
 import { MEMORY_ADDRESS } from '../../../../../src/testing/memory/memory-cluster.ts';
 import { memoryStore, type MemoryStore } from '../../../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../../../support/capture-output.ts';
+import { PROTOCOL_12 } from '../../../../support/protocols.ts';
 import { until } from '../../../../support/until.ts';
 import { Store } from '../../store.ts';
 

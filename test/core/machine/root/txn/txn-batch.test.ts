@@ -5,8 +5,8 @@ import { packTxn } from '../../../../../src/core/machine/root/txn/txn-batch-requ
 import { TXN } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
 import type { KvPut } from '../../../../../src/core/machine/store/keys/kv-types.ts';
 import { hashOf } from '../../../../../src/lib/base/hash.ts';
-import { PROTOCOL_13 } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_13 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const put = (key: string, bytes = 1): KvPut => ({ kind: 'put', key, value: new Uint8Array(bytes) });

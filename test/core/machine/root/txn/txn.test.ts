@@ -8,11 +8,11 @@ import type {
   TxnRequestOperation,
   TxnResult,
 } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
-import { eventsFrom } from '../../../../../src/core/machine/store/history/read-events.ts';
 import { StoreError } from '../../../../../src/lib/base/errors.ts';
 import { SeededRandom } from '../../../../../src/lib/base/seeded-random.ts';
-import { PROTOCOL_12 } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
+import { PROTOCOL_12 } from '../../../../support/protocols.ts';
 import { all, Store } from '../../store.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

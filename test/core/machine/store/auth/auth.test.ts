@@ -19,8 +19,9 @@ import type { AuthResult } from '../../../../../src/core/machine/store/auth/auth
 import { Spans } from '../../../../../src/core/machine/store/auth/permission-set.ts';
 import { QUOTA_REQUESTS } from '../../../../../src/core/machine/store/quota/quota-requests.ts';
 import { PUBLIC_KEYS_STORE_KEY, TRUST_STORE_KEYS } from '../../../../../src/lib/base/gateway-store-keys.ts';
-import { PROTOCOL_12, PROTOCOL_11, SINCE } from '../../../../../src/lib/base/version.ts';
+import { SINCE } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_11, PROTOCOL_12 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const password = {

@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { holderFingerprint, isIssuedBefore } from '../../../../../src/lib/base/certificate-revocation.ts';
-import { PROTOCOL_19, PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_19 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const hash = new Uint8Array(32).fill(1);

@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { StoreEvent } from '../../../../../src/core/machine/framework/command.ts';
-import { eventsFrom, readEvents } from '../../../../../src/core/machine/store/history/read-events.ts';
+import { readEvents } from '../../../../../src/core/machine/store/history/read-events.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
 import { Store } from '../../store.ts';
 
 const keys = fc.constantFrom('a', 'b', 'c');

@@ -4,12 +4,12 @@ import type { StoreEvent } from '../../../../../src/core/machine/framework/comma
 import { HISTORY_REVISIONS_RETAINED } from '../../../../../src/core/machine/framework/limits.ts';
 import { readRootState, writeRootState } from '../../../../../src/core/machine/framework/root-records.ts';
 import { appendHistory, skipRevisions } from '../../../../../src/core/machine/store/history/history.ts';
-import { eventsFrom } from '../../../../../src/core/machine/store/history/read-events.ts';
 import { newRevision } from '../../../../../src/core/machine/store/history/revision-record.ts';
 import { createKv } from '../../../../../src/core/machine/store/kv/kv.ts';
 import { RecordTree } from '../../../../../src/core/records/record-tree.ts';
 import { sizeOf } from '../../../../../src/core/records/size-of.ts';
 import { msgpackCodec } from '../../../../../src/lib/codec/msgpack-codec.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
 import { all, Store } from '../../store.ts';
 
 const events = fc.array(

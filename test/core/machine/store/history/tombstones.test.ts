@@ -3,8 +3,9 @@ import { readRootState } from '../../../../../src/core/machine/framework/root-re
 import { historyBytes } from '../../../../../src/core/machine/root/state-metrics.ts';
 import { COMPACTION_STEP_MAX } from '../../../../../src/core/machine/store/history/history.ts';
 import { DELETED_RECORDS, MVCC } from '../../../../../src/core/machine/store/history/mvcc-requests.ts';
-import { PROTOCOL_17, PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_17 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const KEYS = 6_500;

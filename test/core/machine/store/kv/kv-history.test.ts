@@ -7,8 +7,8 @@ import type {
   KvOrder,
   KvQueryRequest,
 } from '../../../../../src/core/machine/store/keys/kv-types.ts';
-import { PROTOCOL_11 } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { PROTOCOL_11 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { deleteRangeMax } from '../../../../../src/core/machine/framework/limits.ts';
-import { eventsFrom } from '../../../../../src/core/machine/store/history/read-events.ts';
 import { KEY_BYTES_MAX, RANGE_BYTES_MAX } from '../../../../../src/core/machine/store/keys/kv-limits.ts';
 import type {
   KvAdd,
@@ -17,6 +16,7 @@ import type {
 import { createKv } from '../../../../../src/core/machine/store/kv/kv.ts';
 import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { msgpackCodec } from '../../../../../src/lib/codec/msgpack-codec.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
 import { all, Store } from '../../store.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

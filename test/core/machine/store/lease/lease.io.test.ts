@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { eventsFrom } from '../../../../../src/core/machine/store/history/read-events.ts';
 import { LEASE_KEYS_MAX } from '../../../../../src/core/machine/store/keys/kv-limits.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
 import { all, Store } from '../../store.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { eventsFrom } from '../../../../../src/core/machine/store/history/read-events.ts';
 import {
   HOLDERS_MAX,
   type LockQueryResult,
   type LockResult,
 } from '../../../../../src/core/machine/store/lock/lock-requests.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { eventsFrom } from '../../../../support/events-from.ts';
 import { all, Store } from '../../store.ts';
 
 const LOCK = 'kvorum-lock';

@@ -1,0 +1,10 @@
+/** Protocol versions of the earlier releases from 0.11.0 on. Those of the first two are in `src/lib/base/version.ts`. */
+export const PROTOCOL_11: number = 11;
+export const PROTOCOL_12: number = 12;
+export const PROTOCOL_13: number = 13;
+export const PROTOCOL_14: number = 14;
+export const PROTOCOL_15: number = 15;
+export const PROTOCOL_16: number = 16;
+export const PROTOCOL_17: number = 17;
+export const PROTOCOL_18: number = 18;
+export const PROTOCOL_19: number = 19;
