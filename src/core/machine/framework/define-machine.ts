@@ -1,8 +1,10 @@
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { type BodyOf, boundedBy, type FieldMap, isBounded, readFields } from './field.ts';
 import type { AnyMachine, Applied, MachineEvent, VersionedAt } from './machine.ts';
 import { type Fields, parseUnion, type Readers } from './parse.ts';
 import { shapeOf } from './request-shape.ts';
+import type { WithKind } from './requests.ts';
 import type { CompleteAnswer } from './steps.ts';
 import { discardPromise, synchronous } from './synchronous.ts';
 
@@ -183,16 +185,8 @@ export function defineMachine<
     usesReserve: (command) => commands[(command as WithKind).kind]?.usesReserve ?? false,
     commandShape: shapeOf(commands),
     queryShape: shapeOf(queries),
-    ...(version === undefined ? {} : { version }),
-    ...(previous === undefined ? {} : { previous }),
-    ...(migrations === undefined ? {} : { migrations }),
-    ...(expire === undefined ? {} : { expire }),
-    ...(nextDeadlineMs === undefined ? {} : { nextDeadlineMs }),
+    ...withoutUndefined({ version, previous, migrations, expire, nextDeadlineMs }),
   };
-}
-
-interface WithKind {
-  readonly kind: string;
 }
 
 function parserOf<Map extends FieldMap>(map: Map): (fields: Fields) => BodyOf<Map> {

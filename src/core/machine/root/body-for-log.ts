@@ -1,8 +1,8 @@
 import type { Random } from '../../../lib/base/random.ts';
 import type { Command } from '../framework/command.ts';
 import type { Principal } from '../framework/requests.ts';
-import { LEASES } from '../store/keys/lease-requests.ts';
-import { type LeaseCommand, withRandomLeaseId } from '../store/lease/lease.ts';
+import { type LeaseCommand, LEASES } from '../store/keys/lease-requests.ts';
+import { withRandomLeaseId } from '../store/lease/lease.ts';
 import { sessions, type SessionsCommand, withRandomSessionId } from '../store/sessions/sessions.ts';
 import { type Txn, TXN } from './txn/txn-requests.ts';
 import { mapCommands } from './txn/txn.ts';

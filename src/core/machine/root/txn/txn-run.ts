@@ -1,6 +1,5 @@
 import { present } from '../../../../lib/base/assert.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
-import { prefixEnd } from '../../../records/records.ts';
 import { sizeOf } from '../../../records/size-of.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
@@ -10,6 +9,7 @@ import type { AnyMachine, Applied, At, MachineEvent } from '../../framework/mach
 import { complete, isSteps, type Steps } from '../../framework/steps.ts';
 import { type CrossMachineEvent, newRevision } from '../../store/history/revision-record.ts';
 import type { KvCommand, KvRead, KvResult } from '../../store/keys/kv-types.ts';
+import { boundsOf } from '../../store/kv/kv.ts';
 import { isHeld } from '../../store/lock/lock-records.ts';
 import { LOCKS } from '../../store/lock/lock-requests.ts';
 import { COMPARING, isBuiltIn } from '../built-in-requests.ts';
@@ -189,11 +189,7 @@ class TxnRun {
 
   /** Counts the keys first, so that refusing a range costs nothing. */
   #deleteRange(operation: Extract<KvCommand, { kind: 'delete-range' | 'delete-prefix' }>, at: At): KvResult {
-    const { from, to } =
-      operation.kind === 'delete-range'
-        ? operation
-        : { from: operation.prefix, to: prefixEnd(operation.prefix) };
-    this.#countRangeKeys('deleted', this.#spaces.space('kv').count(from, to));
+    this.#countRangeKeys('deleted', this.#spaces.space('kv').count(...boundsOf(operation)));
     for (let deleted = 0; ;) {
       const applied = this.#kv.apply(AppliedAt.space(at, 'kv'), operation, at);
       const part = this.#accept('kv', applied) as Extract<KvResult, { kind: 'delete-range' }>;

@@ -2,12 +2,11 @@ import { unreachable } from '../../../../lib/base/assert.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
-import { MVCC_AGE_MS, MVCC_BYTES_MAX } from '../../framework/limits.ts';
 import type { At, Parsed } from '../../framework/machine.ts';
 import { readRetention, readFloor } from '../history/epochs.ts';
 import { readErasures, readPendingErasure, requestErasure } from '../history/erasure-records.ts';
+import { MVCC_LIMITS } from '../history/history.ts';
 import {
-  type HistoryLimits,
   MVCC_REQUESTS,
   type MvccCommand,
   type MvccQuery,
@@ -17,8 +16,6 @@ import {
 import { VALUE_BYTES_MAX } from '../keys/kv-limits.ts';
 import { beginImport, importKeys } from '../kv/import-keys.ts';
 import type { KvOptions } from '../kv/kv.ts';
-
-const DEFAULTS: HistoryLimits = { ageMs: MVCC_AGE_MS, bytesMax: MVCC_BYTES_MAX };
 
 /**
  * The state machine `kvorum-past` controls retention and compaction of the MVCC history, which is stored in the
@@ -47,7 +44,7 @@ export function createMvcc({ valueBytesMax = VALUE_BYTES_MAX }: KvOptions = {}):
 }
 
 function queryMvcc(records: ReadRecords, { kind }: MvccQuery): MvccQueryResult {
-  if (kind === 'limits') return { kind, ...readRetention(records, DEFAULTS) };
+  if (kind === 'limits') return { kind, ...readRetention(records, MVCC_LIMITS) };
   const step = readPendingErasure(records)?.step;
   return { kind, erasures: readErasures(records), ...(step !== undefined && { step }) };
 }
@@ -65,7 +62,7 @@ function applyMvcc(records: Records, command: MvccCommand, at: At): MvccResult {
       return compact(records, command, at);
     case 'keep': {
       const { kind, ...wanted } = command;
-      const keep = { ...readRetention(records, DEFAULTS), ...wanted };
+      const keep = { ...readRetention(records, MVCC_LIMITS), ...wanted };
       records.put('keep', keep);
       return { kind: 'kept', ...keep };
     }

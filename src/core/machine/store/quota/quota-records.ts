@@ -9,6 +9,7 @@
 
 import { displayText } from '../../../../lib/base/binary-string.ts';
 import { partitionPoint } from '../../../../lib/base/partition-point.ts';
+import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
@@ -80,14 +81,7 @@ export function keyQuotas(spaces: ReadSpaces): readonly KeyQuota[] {
   const use = spaces.space(QUOTA_USAGE);
   return readQuotas(spaces.space(QUOTAS)).prefixes.map(({ prefix, keysMax, bytesMax, counting = false }) => {
     const { keys, bytes } = readUse(use, prefix);
-    return {
-      prefix,
-      ...(keysMax !== undefined && { keysMax }),
-      ...(bytesMax !== undefined && { bytesMax }),
-      keys,
-      bytes,
-      counting,
-    };
+    return { prefix, ...withoutUndefined({ keysMax, bytesMax }), keys, bytes, counting };
   });
 }
 

@@ -1,5 +1,6 @@
 import { present, unreachable } from '../../../../lib/base/assert.ts';
 import { textKey } from '../../../../lib/base/binary-string.ts';
+import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import { prefixEnd, type ReadRecords, type Records } from '../../../records/records.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
@@ -65,10 +66,7 @@ function limitKeys(
   const before = readLimits(records, prefix);
   if (before === undefined && readQuotas(records).prefixes.length >= QUOTAS_MAX)
     return refuse('too-many-quotas');
-  const wanted: KeyLimits = {
-    ...(keysMax !== undefined && { keysMax }),
-    ...(bytesMax !== undefined && { bytesMax }),
-  };
+  const wanted: KeyLimits = withoutUndefined({ keysMax, bytesMax });
   if (before === undefined) AppliedAt.space(at, QUOTA_USAGE).put(prefix, { keys: 0, bytes: 0, next: prefix });
   const isCounted = before === undefined ? countNextBatch(prefix, at) : before.counting !== true;
   records.put(key, isCounted ? wanted : { ...wanted, counting: true });
