@@ -40,10 +40,7 @@ export interface Survivor {
 }
 
 /** A new cluster, and its only node. */
-export interface NewClusterIdentity {
-  readonly clusterId: string;
-  readonly nodeId: NodeId;
-}
+export type NewClusterIdentity = Pick<Identity, 'clusterId' | 'nodeId'>;
 
 /**
  * Disaster recovery: creates a new cluster from the data directory of one node, after the old cluster has permanently lost

@@ -2,15 +2,13 @@ import { assert } from '../../../lib/base/assert.ts';
 import { binaryText, byteOrder, displayText } from '../../../lib/base/binary-string.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { isBuiltIn } from '../../machine/root/built-in-requests.ts';
+import type { StateHashMessage } from '../../raft/message.ts';
 import type { RecordSweep } from '../../records/record-sweep.ts';
 import type { Divergence } from '../shared/status.ts';
 import { decodePayload, encodePayload } from './audit-payload.ts';
 
 /** Hash of a node's state as of the entry at `index`. All nodes hash their state at that same index. */
-export interface StateHash {
-  readonly index: Index;
-  readonly hash: Uint8Array;
-}
+export type StateHash = Pick<StateHashMessage, 'index' | 'hash'>;
 
 interface Hashing {
   readonly index: Index;

@@ -14,7 +14,6 @@ import type { RaftMemberStatus } from '../../raft/member-status.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaConfig } from '../shared/config.ts';
-import type { ReplicaContext } from '../shared/context.ts';
 import type { Now } from '../shared/input.ts';
 import type { Rollout } from './rollout.ts';
 import {
@@ -23,17 +22,12 @@ import {
   isObservationDue,
   isReady,
   isSteady,
-  type MemberView,
+  type Members,
   nextReplacement,
   type SilentVoter,
   silentVoters,
 } from './spare-rules.ts';
 import type { Versions } from './versions.ts';
-
-export interface SpareMonitorOptions extends ReplicaContext {
-  readonly versions: Versions;
-  readonly rollout: Rollout;
-}
 
 /**
  * Automatically replaces a voter that has been unresponsive for too long with a spare.
@@ -63,7 +57,7 @@ export class SpareMonitor {
   /** Voters that have responded, although the log still records them as unresponsive. */
   readonly #recovered = new Set<NodeId>();
 
-  constructor({ config, raft, versions, rollout }: SpareMonitorOptions) {
+  constructor(config: ReplicaConfig, raft: Raft, versions: Versions, rollout: Rollout) {
     this.#config = config;
     this.#raft = raft;
     this.#versions = versions;
@@ -85,14 +79,14 @@ export class SpareMonitor {
     const records = tree.space(SPARES);
     if (records.size === 0 || this.#versions.cluster < SINCE.spares) return undefined;
     const state = readSpares(records);
-    const view: MemberView = { members: this.#raft.members };
-    const silent = this.#count(state, view, passedMs);
-    const ready = this.#readySpares(state, view, passedMs);
+    const { members } = this.#raft;
+    const silent = this.#count(state, members, passedMs);
+    const ready = this.#readySpares(state, members, passedMs);
     // Wait while a new leader has not had time to hear from all voters, or its last observation is not applied yet.
     if (this.#monitoredMs < 2 * this.#electionMs || isPending) return undefined;
     if (!this.#raft.areMembersSettled) return undefined;
-    const mayChange = this.#mayChange(tree, view, now);
-    const note = this.#observe(state, view, silent, mayChange ? ready : []);
+    const mayChange = this.#mayChange(tree, members, now);
+    const note = this.#observe(state, members, silent, mayChange ? ready : []);
     return note && { spares: note };
   }
 
@@ -124,12 +118,12 @@ export class SpareMonitor {
    * log records the voter as unresponsive. A voter that has responded, however briefly, is left out until the log has
    * recorded its recovery.
    */
-  #count({ silent }: SpareState, view: MemberView, passedMs: number): readonly SilentVoter[] {
+  #count({ silent }: SpareState, members: Members, passedMs: number): readonly SilentVoter[] {
     const recorded = new Map(silent.map(({ member, silentMs }) => [member, silentMs]));
-    const members = silentVoters(view);
-    for (const id of recorded.keys()) if (!members.includes(id)) this.#recovered.add(id);
+    const voters = silentVoters(members);
+    for (const id of recorded.keys()) if (!voters.includes(id)) this.#recovered.add(id);
     for (const id of this.#recovered) if (!recorded.has(id)) this.#recovered.delete(id);
-    return members
+    return voters
       .filter((member) => !this.#recovered.has(member))
       .map((member) => {
         const notedMs = recorded.get(member);
@@ -140,18 +134,18 @@ export class SpareMonitor {
   }
 
   /** Returns the spares that have caught up, and have been responsive for long enough. */
-  #readySpares({ spares }: SpareState, view: MemberView, passedMs: number): readonly Spare[] {
+  #readySpares({ spares }: SpareState, members: Members, passedMs: number): readonly Spare[] {
     return spares.filter((spare) => {
       const { member } = spare;
-      const answeredMs = isReady(member, view) ? (this.#responsiveMs.get(member) ?? 0) + passedMs : 0;
+      const answeredMs = isReady(member, members) ? (this.#responsiveMs.get(member) ?? 0) + passedMs : 0;
       this.#responsiveMs.set(member, answeredMs);
       return isSteady(spare, answeredMs, this.#electionMs);
     });
   }
 
   /** Whether no other change to the cluster is in progress, and a majority responds. */
-  #mayChange(tree: RecordTree, view: MemberView, { wallMs }: Now): boolean {
-    if (this.#versions.isUpgrading || this.#rollout.isUnderWay || !hasMajority(view)) return false;
+  #mayChange(tree: RecordTree, members: Members, { wallMs }: Now): boolean {
+    if (this.#versions.isUpgrading || this.#rollout.isUnderWay || !hasMajority(members)) return false;
     return membersInMaintenance(tree, wallMs).size === 0;
   }
 
@@ -162,17 +156,17 @@ export class SpareMonitor {
    */
   #observe(
     state: SpareState,
-    view: MemberView,
+    members: Members,
     silent: readonly SilentVoter[],
     ready: readonly Spare[],
   ): SpareObservation | undefined {
-    const gone = formerSpares(state, view);
+    const gone = formerSpares(state, members);
     const { replacement } = state;
     if (replacement !== undefined) {
       const isSilent = silent.some(({ member }) => member === replacement.former);
       const end = this.#continueReplacement(
         replacement,
-        view,
+        members,
         isSilent && ready.some(({ member }) => member === replacement.spare),
       );
       // Wait before retrying, since the cause of the failure may take a moment to clear.
@@ -187,11 +181,10 @@ export class SpareMonitor {
   /** Performs the membership change that was decided, or returns its outcome. */
   #continueReplacement(
     { former, spare, index }: Replacement,
-    view: MemberView,
+    members: Members,
     isPossible: boolean,
   ): SpareObservation['end'] {
-    const memberOf = (id: NodeId): RaftMemberStatus | undefined =>
-      view.members.find((member) => member.id === id);
+    const memberOf = (id: NodeId): RaftMemberStatus | undefined => members.find((member) => member.id === id);
     if (memberOf(former) === undefined && memberOf(spare)?.role === 'voter') return 'done';
     if (!isPossible) return 'given-up';
     // A majority has stored the entry that decided the replacement. Wait until the spare has stored it too, which proves

@@ -4,9 +4,7 @@ import { hasCaughtUp, type RaftMemberStatus } from '../../raft/member-status.ts'
 import { majority } from '../../raft/quorum.ts';
 
 /** Members and their progress, as the leader knows them. */
-export interface MemberView {
-  readonly members: readonly RaftMemberStatus[];
-}
+export type Members = readonly RaftMemberStatus[];
 
 /** A voter, and the time for which it has been unresponsive. */
 export interface SilentVoter {
@@ -20,20 +18,20 @@ const OBSERVATION_INTERVAL_SHARE = 1 / 10;
 const STEADY_SHARE = 1 / 10;
 
 /** Returns the voters that did not respond within the last election timeout. */
-export function silentVoters({ members }: MemberView): readonly NodeId[] {
+export function silentVoters(members: Members): readonly NodeId[] {
   return members.filter((member) => isVoter(member) && member.recentlyActive !== true).map(({ id }) => id);
 }
 
 /** Returns the spares that are no longer learners, because they were promoted or removed. */
-export function formerSpares({ spares }: SpareState, { members }: MemberView): readonly NodeId[] {
+export function formerSpares({ spares }: SpareState, members: Members): readonly NodeId[] {
   const learners = new Set(members.filter(({ role }) => role === 'learner').map(({ id }) => id));
   return spares.map(({ member }) => member).filter((id) => !learners.has(id));
 }
 
 /** Whether a majority of the voters responds, so that a membership change can commit without the unresponsive ones. */
-export function hasMajority(view: MemberView): boolean {
-  const voters = view.members.filter(isVoter);
-  return voters.length - silentVoters(view).length >= majority(voters);
+export function hasMajority(members: Members): boolean {
+  const voters = members.filter(isVoter);
+  return voters.length - silentVoters(members).length >= majority(voters);
 }
 
 /**
@@ -47,9 +45,7 @@ export function nextReplacement(
   ready: readonly Spare[],
 ): Pick<Replacement, 'former' | 'spare'> | undefined {
   for (const { member: former, silentMs } of counted.toSorted((a, b) => b.silentMs - a.silentMs)) {
-    const wasReported = silent.some(
-      ({ member, isTold: wasReported }) => member === former && wasReported === true,
-    );
+    const wasReported = silent.some(({ member, isTold }) => member === former && isTold === true);
     const [spare] = ready
       .filter(({ afterMs, dryRun }) => silentMs >= afterMs && !(dryRun && wasReported))
       .toSorted(compareSpares);
@@ -66,7 +62,7 @@ function compareSpares(one: Spare, other: Spare): number {
 }
 
 /** Whether the spare can be promoted now: it is a learner that responds and has caught up. */
-export function isReady(spare: NodeId, { members }: MemberView): boolean {
+export function isReady(spare: NodeId, members: Members): boolean {
   return members.some((member) => member.id === spare && member.role === 'learner' && hasCaughtUp(member));
 }
 

@@ -2,6 +2,7 @@ import { isBinary } from '../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Digest } from '../../../lib/base/digest.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
+import { tryOr } from '../../../lib/base/try-or.ts';
 import type { StateSize } from '../shared/status.ts';
 
 /** Key range from `after` (exclusive) to `upTo` (inclusive). If `upTo` is undefined, the range has no upper bound. */
@@ -190,12 +191,8 @@ function rangeOf(after: unknown, upTo: unknown, digest: unknown): DigestedRange 
 }
 
 function decodeList(codec: Codec, bytes: Uint8Array): readonly unknown[] | undefined {
-  try {
-    const value = codec.view(bytes);
-    return Array.isArray(value) ? (value as unknown[]) : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = tryOr(() => codec.view(bytes), undefined);
+  return Array.isArray(value) ? (value as unknown[]) : undefined;
 }
 
 /** Whether the value is a non-negative safe integer. */

@@ -1,9 +1,8 @@
 import type { Digest } from '../../../lib/base/digest.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
-import type { NodeId, Term } from '../../../lib/base/flavor.ts';
 import { MVCC_BYTES_MAX } from '../../machine/framework/limits.ts';
 import type { Position } from '../../raft/entry.ts';
-import type { SnapshotRequest, SnapshotResponse } from '../../raft/message.ts';
+import type { Envelope, SnapshotRequest, SnapshotResponse } from '../../raft/message.ts';
 import type { Packing } from '../../records/record-packer.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaConfig } from '../shared/config.ts';
@@ -42,10 +41,7 @@ type Offer = Extract<SnapshotChunk, { kind: 'offer' }>;
 type Range = Extract<SnapshotChunk, { kind: 'range' }>;
 
 /** A snapshot stream: one attempt by one leader to transfer its state. */
-interface Stream {
-  readonly from: NodeId;
-  readonly to: NodeId;
-  readonly term: Term;
+interface Stream extends Envelope {
   readonly number: number;
   readonly position: Position;
   readonly total: StateSize;
@@ -252,32 +248,24 @@ export class SnapshotReceiver {
     if (stream?.number === number && stream.from === request.from && stream.term === request.term) {
       return { ...NOTHING, response: this.#response(stream, verdict, nextChunk) };
     }
-    const { from: to, to: from, term, snapshot: position } = request;
-    const data = this.#encode({ stream: number, verdict, held: [], holdsMore: false });
-    const response = {
-      kind: 'snapshot-response',
-      from,
-      to,
-      term,
-      snapshot: position,
-      nextChunk,
-      data,
-    } as const;
-    return { ...NOTHING, response };
+    const answer = { stream: number, verdict, held: [], holdsMore: false };
+    return { ...NOTHING, response: this.#message(request, request.snapshot, nextChunk, answer) };
   }
 
   #response(stream: Stream, verdict: SnapshotAck['verdict'], nextChunk: number): SnapshotResponse {
-    const { from: to, to: from, term, number, position, isDead } = stream;
+    const { number, position, isDead } = stream;
     const behind = this.#staged?.remainingRanges ?? { held: [], holdsMore: false };
     const answer: SnapshotAck = isDead
       ? { stream: number, verdict: 'unusable', held: [], holdsMore: false }
       : { stream: number, verdict, ...behind };
-    const data = this.#encode(answer);
-    return { kind: 'snapshot-response', from, to, term, snapshot: position, nextChunk, data };
+    return this.#message(stream, position, nextChunk, answer);
   }
 
-  #encode(answer: SnapshotAck): Uint8Array {
-    return encodeAck(this.#options.packing.codec, answer);
+  /** Builds the response to the sender of a request or stream. */
+  #message(asked: Envelope, snapshot: Position, nextChunk: number, answer: SnapshotAck): SnapshotResponse {
+    const { from: to, to: from, term } = asked;
+    const data = encodeAck(this.#options.packing.codec, answer);
+    return { kind: 'snapshot-response', from, to, term, snapshot, nextChunk, data };
   }
 }
 

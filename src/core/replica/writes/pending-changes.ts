@@ -3,7 +3,7 @@ import { type Configuration, type ConfigurationChange, isJoint } from '../../raf
 import type { Entry } from '../../raft/entry.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { CallerId, TransferInput } from '../shared/input.ts';
-import { leadershipLost, notLeader, type ReplicaReply } from '../shared/output.ts';
+import { errorReply, leadershipLost, notLeader, type ReplicaReply } from '../shared/output.ts';
 
 interface WaitingChange {
   readonly caller: CallerId;
@@ -111,10 +111,7 @@ export class PendingChanges {
     caller: CallerId,
     refusal: Extract<ReturnType<Raft['changeMembers'] | Raft['transferLeadership']>, { kind: 'refused' }>,
   ): ReplicaReply {
-    const { code, message } = refusal;
     const { leader } = this.#raft;
-    return code === 'NOT_LEADER'
-      ? notLeader(caller, leader)
-      : { kind: 'error', caller, code, message, leader };
+    return refusal.code === 'NOT_LEADER' ? notLeader(caller, leader) : errorReply(caller, refusal, leader);
   }
 }

@@ -1,6 +1,6 @@
 import type { HardState, Position } from '../../../core/raft/entry.ts';
 import type { DiskCapacity } from '../../../core/replica/shared/input.ts';
-import type { ErrorCode, Outcome } from '../../../lib/base/errors.ts';
+import type { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { LogDamage, LogPurge, PreallocatedFiles } from '../log-storage.ts';
 import type { SegmentedLogOptions } from './segmented-log.ts';
@@ -56,13 +56,7 @@ export type LogReply =
   /** The free space has changed. */
   | { readonly kind: 'room'; readonly room: DiskCapacity }
   /** The log has failed, and writes nothing more. */
-  | {
-      readonly kind: 'failed';
-      readonly code: ErrorCode;
-      readonly outcome: Outcome;
-      readonly message: string;
-      readonly advice: string;
-    }
+  | ({ readonly kind: 'failed' } & Pick<StoreError, 'code' | 'outcome' | 'message' | 'advice'>)
   /** The log has hit a violated invariant, and writes nothing more. */
   | { readonly kind: 'broken'; readonly message: string }
   | ({ readonly kind: 'purged' } & LogPurge)

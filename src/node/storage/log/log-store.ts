@@ -33,8 +33,8 @@ export interface LogStoreOptions {
   readonly onWritten?: (times: LogWriteTimes) => void;
 }
 
-interface PendingWrite {
-  readonly resolve: () => void;
+interface Pending<Result> {
+  readonly resolve: (result: Result) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -54,7 +54,7 @@ export class LogStore implements LogStorage {
   readonly #directory: string;
   readonly #data: LogWorkerData;
   readonly #onWritten: (times: LogWriteTimes) => void;
-  readonly #writes: PendingWrite[] = [];
+  readonly #writes: Pending<void>[] = [];
   readonly #sender: WriteSender = new WriteSender();
   /** Buffers for the records of large writes. They are transferred to the log's thread and back. */
   readonly #pool: BufferPool = new BufferPool(POOL_BYTES_MAX);
@@ -62,12 +62,8 @@ export class LogStore implements LogStorage {
   #lock: DirectoryLock | undefined;
   #worker: Worker | undefined;
   #firstWrite = 1;
-  #opening:
-    | { readonly resolve: (contents: LogContents) => void; readonly reject: (error: Error) => void }
-    | undefined;
-  #purging:
-    | { readonly resolve: (progress: LogPurge) => void; readonly reject: (error: Error) => void }
-    | undefined;
+  #opening: Pending<LogContents> | undefined;
+  #purging: Pending<LogPurge> | undefined;
   #entries: Entry[] = [];
   #closing: (() => void) | undefined;
   #failure: Error | undefined;

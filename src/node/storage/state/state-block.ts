@@ -1,4 +1,5 @@
 import type { RecordTree } from '../../../core/records/record-tree.ts';
+import type { RecordChange } from '../../../core/records/records.ts';
 import { present } from '../../../lib/base/assert.ts';
 import { binaryBytes } from '../../../lib/base/binary-string.ts';
 import { allOf, type ByteRange, copyInto, lengthOf } from '../../../lib/base/byte-range.ts';
@@ -37,11 +38,7 @@ export function blockRecord({ key, bytes, stamp }: RecordMetadata, value: Uint8A
   return { space: key.slice(0, slash), key: allOf(rest), value: allOf(value), bytes, stamp };
 }
 
-interface RecordMetadata {
-  readonly key: string;
-  readonly bytes: number;
-  readonly stamp: number;
-}
+type RecordMetadata = Pick<RecordChange, 'key' | 'bytes' | 'stamp'>;
 
 /** Records of one key space, from a block with a valid checksum. Missing blocks are detected separately, by `checkMark`. */
 export interface StateBlock {

@@ -1,4 +1,5 @@
 import type { Position } from '../../../core/raft/entry.ts';
+import type { RecordChange } from '../../../core/records/records.ts';
 import { present } from '../../../lib/base/assert.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
@@ -7,19 +8,14 @@ import { StoreError } from '../../../lib/base/errors.ts';
  * A summary of all records, stored with every batch: the applied log position, the record count, and the sum of the records'
  * version stamps modulo 2^32. LevelDB can silently lose records or resurrect older versions; this summary detects both.
  */
-export interface StateMark {
+export interface StateMark extends Readonly<Tally> {
   readonly applied: Position;
-  readonly count: number;
-  readonly sum: number;
   /** Number of the first block of each age (storage generation), oldest first; see `StorageAges`. */
   readonly ages: readonly number[];
 }
 
 /** Version stamps of a record after and before a change; 0 means that the record does not exist. */
-export interface StampChange {
-  readonly stamp: number;
-  readonly stampBefore: number;
-}
+type StampChange = Pick<RecordChange, 'stamp' | 'stampBefore'>;
 
 /** Number of the first block in a database. */
 export const FIRST_BLOCK = 1;
