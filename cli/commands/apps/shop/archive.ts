@@ -40,7 +40,7 @@ const HELP = `
 Orders are deleted from the store only after their file is on disk and verified. After an interruption, run the command
 again with the same directory: each order is archived exactly once. Orders with an open payment or refund stay.`;
 
-interface Flags extends DataFlags {
+interface LookupFlags extends DataFlags {
   readonly order?: number;
   readonly user?: number;
 }
@@ -163,7 +163,7 @@ export function addListArchivesCommand(parent: Command): void {
   ])
     .option('--order <id>', 'only files that may hold this order', parseId)
     .option('--user <id>', 'only files that may hold orders of this user', parseId);
-  onCluster(command, async ({ client, call }, { order, user, json }: Flags) => {
+  onCluster(command, async ({ client, call }, { order, user, json }: LookupFlags) => {
     const filter = withoutUndefined({ orderId: order, userId: user });
     const files: ArchiveFile[] = [];
     let page: ArchivePage;

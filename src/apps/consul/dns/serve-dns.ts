@@ -149,7 +149,7 @@ async function openPorts({
       await once(tcp, 'listening');
       return { tcp, udp, port: bound };
     } catch (error) {
-      if (udp.listenerCount('close') >= 0) udp.close();
+      udp.close();
       tcp.close();
       if (port === 0 && attempt < BIND_ATTEMPTS_MAX) continue;
       throw new StoreError('PORT_IN_USE', `cannot serve DNS on ${address}:${port}`, { cause: error });

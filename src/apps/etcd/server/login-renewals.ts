@@ -50,7 +50,6 @@ export class LoginRenewal {
     this.#dueMs = nowMs + this.#stepMs;
     try {
       this.#take((await this.#renew(this.#token)).token);
-      this.#renewed.delete(this.#first);
       setWithEviction(this.#renewed, this.#first, this.#token, LOGINS_MAX);
     } catch (error) {
       // If the nodes were only unavailable, the next use tries again.
