@@ -22,15 +22,12 @@ export interface DashboardServerOptions extends DashboardOptions, ServeOptions {
   readonly onCertificateFault?: (message: string) => void;
 }
 
-/** A running dashboard. */
-export type DashboardServer = RunningServer;
-
 /**
  * Serves the dashboard on its own port.
  *
  * @throws StoreError PORT_IN_USE, CONFIG_INVALID
  */
-export async function serveDashboard(options: DashboardServerOptions): Promise<DashboardServer> {
+export async function serveDashboard(options: DashboardServerOptions): Promise<RunningServer> {
   const { host = '127.0.0.1', port = 0, onWait, signals = true } = options;
   const certificates = loadCertificates(options);
   const dashboard = new Dashboard(options, new SqlPage({ ...DASHBOARD_LIMITS, ...options.limits }));

@@ -1,14 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { parseJsonOr } from '../../lib/base/parse-json.ts';
 import { persistFile, makeFolder } from '../../lib/files/persist-file.ts';
 
 /** Reads a value that the gateway persisted on disk; undefined if the file is missing or unreadable. */
 export async function readCacheFile(file: string): Promise<unknown> {
-  try {
-    return JSON.parse(await readFile(file, 'utf8')) as unknown;
-  } catch {
-    return undefined;
-  }
+  return parseJsonOr<unknown>(await readFile(file, 'utf8').catch(() => ''), undefined);
 }
 
 /** Persists a value on disk, so that the gateway can start without the store. The file is replaced atomically. */

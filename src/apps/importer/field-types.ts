@@ -1,6 +1,7 @@
 /** The types to which an import converts fields. */
 
 import { parse } from 'csv-parse/sync';
+import { tryOr } from '../../lib/base/try-or.ts';
 import { type DecimalSign, parseDecimal } from '../../lib/text/decimal-number.ts';
 import { parseDate } from '../../lib/text/timestamp.ts';
 import { digitsOf, isRounded, numeral, withNumerals } from './numerals.ts';
@@ -81,11 +82,7 @@ export function scalarText(value: unknown): string | undefined {
 
 /** Converts text to a type; undefined if it has another form. */
 export function toType(text: string, type: FieldType): unknown {
-  try {
-    return TYPES[type](type === 'text' ? text : text.trim());
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => TYPES[type](type === 'text' ? text : text.trim()), undefined);
 }
 
 /** A number that may be rounded stays a numeral, for the caller to report. */

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
+import { tryOr } from '../../lib/base/try-or.ts';
 import { type DirectoryIdentity, isCopyOf } from '../../lib/files/directory-identity.ts';
 import { isKnownDead, type ProcessIdentity, stateOf } from '../../lib/platform/process-identity.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
@@ -148,13 +149,9 @@ function readIdentity(folder: string): ClusterIdentity {
 }
 
 function readFields<Fields>(path: string): Partial<Fields> {
-  try {
-    // An editor may have saved package.json with a byte order mark, which `trim` removes.
-    return { ...(JSON.parse(readFileSync(path, 'utf8').trim()) as Fields) };
-  } catch {
-    // A client does not need this file. The commands that do need it report its damage.
-    return {};
-  }
+  // A client does not need this file. The commands that do need it report its damage.
+  // An editor may have saved package.json with a byte order mark, which `trim` removes.
+  return tryOr(() => ({ ...(JSON.parse(readFileSync(path, 'utf8').trim()) as Partial<Fields>) }), {});
 }
 
 /** As for npm, the root is the nearest directory that has a `package.json`. */

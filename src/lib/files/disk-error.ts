@@ -3,6 +3,7 @@ import { access } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { StoreError } from '../base/errors.ts';
 import { isObject } from '../base/is-object.ts';
+import { tryOr } from '../base/try-or.ts';
 
 const CAUSES_MAX = 5;
 const QUOTA_CODES: ReadonlySet<string> = new Set(['EDQUOT']);
@@ -37,12 +38,8 @@ const LEVEL_PATH = /^IO error: (.+?): /;
 function lacksInodes(error: Error): boolean {
   const path = 'path' in error ? String(error.path) : LEVEL_PATH.exec(error.message)?.[1];
   if (path === undefined) return false;
-  try {
-    const { files, ffree } = statfsSync(dirname(path));
-    return files > 0 && ffree === 0;
-  } catch {
-    return false;
-  }
+  const inodes = tryOr(() => statfsSync(dirname(path)), undefined);
+  return inodes !== undefined && inodes.files > 0 && inodes.ffree === 0;
 }
 
 /** Returns the code that the system or a library has set on an error, or undefined. */

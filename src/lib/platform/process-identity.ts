@@ -113,13 +113,9 @@ function observeAny(pid: number, format: NodeJS.ProcessEnv = {}): Observed | und
  * time (see proc(5)).
  */
 function observeByProc(pid: number): Observed | undefined {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-    return { letter: fields[0] ?? 'X', startedAt: fields[19] ?? '' };
-  } catch {
-    return undefined;
-  }
+  const text = tryOr(() => readFileSync(`/proc/${pid}/stat`, 'utf8'), undefined);
+  const fields = text?.slice(text.lastIndexOf(')') + 2).split(' ');
+  return fields && { letter: fields[0] ?? 'X', startedAt: fields[19] ?? '' };
 }
 
 function observeByPs(pid: number, format: NodeJS.ProcessEnv): Observed | undefined {

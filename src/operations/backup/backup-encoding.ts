@@ -3,6 +3,7 @@
 import { Readable } from 'node:stream';
 import { constants, createGunzip, createGzip, type Gunzip, gunzipSync, type Gzip } from 'node:zlib';
 import { StoreError } from '../../lib/base/errors.ts';
+import { tryOr } from '../../lib/base/try-or.ts';
 import { systemCode } from '../../lib/files/disk-error.ts';
 import {
   decryptStream,
@@ -65,11 +66,8 @@ export function decompress(bytes: Uint8Array, name: string): Uint8Array {
 
 /** Returns the start of a file's contents, given the start of the file, which may be compressed. */
 export function decompressStart(start: Uint8Array): Uint8Array {
-  try {
-    return isGzip(start) ? gunzipSync(start, { finishFlush: constants.Z_SYNC_FLUSH }) : start;
-  } catch {
-    return start;
-  }
+  if (!isGzip(start)) return start;
+  return tryOr(() => gunzipSync(start, { finishFlush: constants.Z_SYNC_FLUSH }), start);
 }
 
 function isGzip(start: Uint8Array): boolean {

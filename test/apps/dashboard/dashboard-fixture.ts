@@ -1,12 +1,13 @@
 import { onTestFinished } from 'vitest';
 import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
-import { type DashboardServer, serveDashboard } from '../../../src/apps/dashboard/serve-dashboard.ts';
+import { serveDashboard } from '../../../src/apps/dashboard/serve-dashboard.ts';
+import type { RunningServer } from '../../../src/apps/shared/running-server.ts';
 import { connect } from '../../../src/client/client.ts';
 import type { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { TIMEOUT_MS } from '../../support/until.ts';
 
 /** Serves a dashboard of a cluster until the test ends. */
-export async function serve({ members }: InProcessCluster): Promise<DashboardServer> {
+export async function serve({ members }: InProcessCluster): Promise<RunningServer> {
   const endpoints = members.map(({ address }) => address);
   const dashboard = await serveDashboard({
     connect: (access) =>

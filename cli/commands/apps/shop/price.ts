@@ -50,12 +50,10 @@ const MINOR: PriceStyle = { unit: '', format: String };
 /** Returns the price format for tables: the shop's currency in a terminal, and minor units such as cents otherwise. */
 export async function priceStyle(work: CliContext): Promise<PriceStyle> {
   if (!context().stdout.isTTY) return MINOR;
-  try {
-    const currency = await readCurrency(work);
-    return { unit: ` ${currency}`, format: (priceMinor) => formatPrice(priceMinor, currency) };
-  } catch {
-    return MINOR; // Fall back to minor units: the user may lack permission to read the shop's configuration.
-  }
+  const currency = await readCurrency(work).catch(() => undefined);
+  // Fall back to minor units: the user may lack permission to read the shop's configuration.
+  if (currency === undefined) return MINOR;
+  return { unit: ` ${currency}`, format: (priceMinor) => formatPrice(priceMinor, currency) };
 }
 
 /** Returns the function that writes an amount with the shop's currency, such as `12.50 EUR`. */

@@ -8,6 +8,7 @@ import {
 } from 'jose';
 import { isObject } from '../../../lib/base/is-object.ts';
 import { setWithEviction } from '../../../lib/base/set-with-eviction.ts';
+import { tryOr } from '../../../lib/base/try-or.ts';
 import { Problem } from '../../shared/problem.ts';
 import type { IssuerSettings } from '../gateway-settings.ts';
 import type { AuthenticatedCaller } from './authenticated-caller.ts';
@@ -124,11 +125,7 @@ export class AccessTokens {
 
 /** Reads the issuer of a token without verifying the token. */
 export function issuerOf(token: string): unknown {
-  try {
-    return decodeJwt(token).iss;
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => decodeJwt(token).iss, undefined);
 }
 
 function reasonOf(error: unknown): string {

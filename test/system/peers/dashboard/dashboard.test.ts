@@ -2,7 +2,8 @@ import axe from 'axe-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { GATEWAY_GUIDE } from '../../../../cli/commands/apps/gateway/gateway-guide.ts';
 import { DASHBOARD_LIMITS } from '../../../../src/apps/dashboard/dashboard-limits.ts';
-import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
+import { serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
+import type { RunningServer } from '../../../../src/apps/shared/running-server.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { fill, ticket, tickets } from '../../../client/collection/fixture.ts';
@@ -21,7 +22,7 @@ const MARKUP = '<img src=x onerror=console.log(1)>';
 
 let cluster: InProcessCluster;
 let client: Client;
-let dashboard: DashboardServer;
+let dashboard: RunningServer;
 let browser: Browser;
 
 beforeAll(async () => {

@@ -4,7 +4,8 @@ import axe from 'axe-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import { GATEWAY_GUIDE } from '../../../../cli/commands/apps/gateway/gateway-guide.ts';
-import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
+import { serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
+import type { RunningServer } from '../../../../src/apps/shared/running-server.ts';
 import { parsePermissionText } from '../../../../src/client/auth/permission-text.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineCollection } from '../../../../src/client/collection/define-collection.ts';
@@ -54,7 +55,7 @@ function user(id: number): z.input<typeof schema> {
 
 let guarded: GuardedCluster;
 let client: Client;
-let dashboard: DashboardServer;
+let dashboard: RunningServer;
 let browser: Browser;
 let interactions = 0;
 let isBankDown = true;
