@@ -25,7 +25,11 @@ test('a throttled leader hands over and is named, until a command ends the throt
   };
   await act('slow', 'leader');
   await until('another leader', async () => ((await local.leader()) ?? id) !== id);
-  const { stdout } = await run(['why', 'slow', `--endpoints=${local.endpoints.join()}`]);
+  // On a busy host, an election may replace the leader before it has been slow for long enough.
+  const stdout = await until('the alarm', async () => {
+    const finding = (await run(['why', 'slow', `--endpoints=${local.endpoints.join()}`])).stdout;
+    return finding.startsWith(`n${id} is slow`) && finding;
+  });
   expect(stdout).toMatch(new RegExp(`^n${id} is slow: .* for a processor`));
   for (const [state, ...words] of [
     ['running', 'heal'],
