@@ -67,13 +67,13 @@ test('numbered pages of large documents have no gaps, and getMany reads a repeat
 
 test('an offset is refused if it is invalid, has a cursor or a filter, or skips too many entries of several ranges', async () => {
   const collection = open().collection(posts);
-  for (const id of numbers(11)) await collection.insert({ id, tags: numbers(1_000) });
+  for (const id of numbers(6)) await collection.insert({ id, tags: numbers(1_000) });
   const range = { equal: [anyOf(...numbers(1_000))] } as const;
-  const { previous: cursor, ...last } = await collection.query('byTag', { ...range, offset: 10 });
-  expect(idsOf(last)).toEqual([10]);
-  expect(idsOf(await collection.query('byTag', { equal: [777], offset: 9 }))).toEqual([9, 10]);
+  const { previous: cursor, ...last } = await collection.query('byTag', { ...range, offset: 5 });
+  expect(idsOf(last)).toEqual([5]);
+  expect(idsOf(await collection.query('byTag', { equal: [777], offset: 4 }))).toEqual([4, 5]);
   for (const wrong of [
-    ...[-1, 1.5, '1', NaN, 11].map((offset) => ({ offset })),
+    ...[-1, 1.5, '1', NaN, 6].map((offset) => ({ offset })),
     { cursor },
     { filter: Boolean },
   ])

@@ -150,7 +150,7 @@ export const COLLECTION_CASES: readonly TurnCase[] = [
   }),
   collection.query('page', '1,000 documents', { ...SPAN, ...PAGE }),
   collection.query('page', 'the last of 125,000 documents', { ...SPAN, ...PAGE, offset: 124_000 }),
-  collection.query('page', '1,000 ranges, offset 10,000', {
+  collection.query('page', '1,000 ranges, offset 5,000', {
     ...SPAN,
     ...PAGE,
     prefixes: list(QUERY_RANGES_MAX, (at) => encodeValue(at, 'binary')),
