@@ -8,7 +8,7 @@ import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts
 import { addressesIn, withSource } from '../../src/client/target/resolve-target.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { context } from '../context.ts';
-import { parseTime, timeOption } from '../input/parsers.ts';
+import { parseTime, timeOption, timeoutOption } from '../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
 import { CommandFailure, describeFailure } from '../output/failure.ts';
 import { addExamples, CONNECTION_GROUP } from '../output/help-page.ts';
@@ -81,9 +81,7 @@ export function dataCommand(
 
 function defaultTimeoutOption(): Option {
   const summary = 'how long to wait for a response, such as 500ms, 5s or 1m';
-  return timeOption('--timeout <time>', summary, { parse: parseTime, usual: '5s' })
-    .env('KVORUM_TIMEOUT')
-    .helpGroup(CONNECTION_GROUP);
+  return timeoutOption(summary, '5s').env('KVORUM_TIMEOUT').helpGroup(CONNECTION_GROUP);
 }
 
 /** For commands that serve other processes' calls. It sets `queueTimeoutMs` of their clients. */

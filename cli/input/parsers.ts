@@ -1,6 +1,7 @@
 /** Parsers for the values of flags and arguments. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { TIMER_MS_MAX } from '../../src/lib/base/cap-timer-delays.ts';
 import { errorMessage } from '../../src/lib/base/errors.ts';
 import { DAY_MS } from '../../src/lib/base/time-units.ts';
 import {
@@ -52,6 +53,13 @@ export function timeOption(
   { parse, usual }: { readonly parse: (text: string) => number; readonly usual: string },
 ): Option {
   return new Option(flags, summary).argParser(parse).default(parse(usual), usual);
+}
+
+/** Caps a time that is too long for a timer, which would fire at once. */
+const parseTimeout = (text: string): number => Math.min(parseTime(text), TIMER_MS_MAX);
+
+export function timeoutOption(summary: string, usual: string): Option {
+  return timeOption('--timeout <time>', summary, { parse: parseTimeout, usual });
 }
 
 /** Creates a parser for whole numbers from `min` to `max`. */

@@ -12,7 +12,7 @@ import {
   untilReady,
 } from '../../connection/http-server-flags.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
-import { collect, parseTime, timeOption, timeParser } from '../../input/parsers.ts';
+import { collect, timeOption, timeoutOption, timeParser } from '../../input/parsers.ts';
 import { CONNECTION_GROUP } from '../../output/help-page.ts';
 import { print, printJson } from '../../output/output.ts';
 
@@ -29,10 +29,7 @@ interface ApiFlags extends DataFlags, HttpServerFlags {
 /** Adds `kvorum api`, which serves the HTTP API until it receives a stop signal. */
 export function addApiCommand(parent: Command): void {
   const usual = `${SERVER_LIMITS.storeMs / 1_000}s`;
-  const timeout = timeOption('--timeout <time>', 'how long a request waits for the cluster', {
-    parse: parseTime,
-    usual,
-  })
+  const timeout = timeoutOption('how long a request waits for the cluster', usual)
     .env('KVORUM_TIMEOUT')
     .helpGroup(CONNECTION_GROUP);
   const examples = [

@@ -49,8 +49,21 @@ test('auth observe lists what the leader has recorded, and gives no all-clear wi
       status: 3,
       stderr: expect.stringContaining(`without the records of n${other}`),
     });
-  await kvorum('put', 'orders/1', 'x');
-  expect((await kvorum('auth', 'observe')).stdout).toContain('anonymous may not write kv "orders/1"');
+  expect(await kvorum('put', 'orders/1', 'x')).toMatchObject({ status: 0 });
+  expect(await kvorum('auth', 'observe')).toMatchObject({
+    stdout: expect.stringContaining('anonymous may not write kv "orders/1"'),
+    stderr: expect.stringContaining('cannot query'),
+  });
+});
+
+test('a --timeout beyond the range of timers does not expire at once', async () => {
+  const { cluster, kvorum } = await setUp();
+  await cluster.untilNumbered();
+  await kvorum('auth', 'observe');
+  expect(await kvorum('auth', 'observe', '--timeout', '30d')).toMatchObject({
+    status: 0,
+    stderr: 'No client would have been denied so far.\n',
+  });
 });
 
 test('an outdated password causes no lockout, but different guesses do', async () => {

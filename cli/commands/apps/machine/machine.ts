@@ -10,7 +10,7 @@ import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
-import { addLimitFlag, type LimitFlag, parseTime, timeOption } from '../../../input/parsers.ts';
+import { addLimitFlag, type LimitFlag, timeoutOption } from '../../../input/parsers.ts';
 import { CONNECTION_GROUP } from '../../../output/help-page.ts';
 import {
   note,
@@ -120,10 +120,9 @@ function printRecord({ key, value, isUnmigrated }: MachineRecord, { json }: Data
 
 /** Adds `kvorum machine skip`, the way out of a log entry that exceeds the time limit. */
 function addSkipCommand(parent: Command): void {
-  const timeout = timeOption('--timeout <time>', 'how long to wait for the members to agree', {
-    parse: parseTime,
-    usual: '60s',
-  }).helpGroup(CONNECTION_GROUP);
+  const timeout = timeoutOption('how long to wait for the members to agree', '60s').helpGroup(
+    CONNECTION_GROUP,
+  );
   const command = dataCommand(
     parent,
     'skip',
