@@ -141,10 +141,9 @@ export async function sendIncrement(
     );
     if (document === undefined) return undefined;
     const resend = (next: IncrementSteps): Promise<number | undefined> => {
-      const read = forKey(key, () =>
-        summandAt(defined.name, defined.shape.read(JSON.parse(document)), field),
-      );
-      const initial = command.initial ?? (typeof read === 'number' ? read : 0);
+      const read = forKey(key, () => defined.shape.read(JSON.parse(document)));
+      forKey(key, () => summandAt(defined.name, read, field));
+      const initial = command.initial ?? defined.shape.startOf(read, field.split('.'));
       return sendIncrement(channel, { ...command, initial }, creation, next);
     };
     const isPlainIncrement = hasParent(JSON.parse(document) as JsonObject, field);
