@@ -108,13 +108,14 @@ function observeAny(pid: number, format: NodeJS.ProcessEnv = {}): Observed | und
   return process.platform === 'linux' ? observeByProc(pid) : observeByPs(pid, format);
 }
 
-/**
- * Reads /proc/PID/stat. Counting from after the name in parentheses, field 1 is the state and field 20 is the start
- * time (see proc(5)).
- */
-function observeByProc(pid: number): Observed | undefined {
+/** Returns the fields of /proc/PID/stat after the name: state, parent, group, session and more (proc(5)). */
+export function readStatFields(pid: number): readonly string[] | undefined {
   const text = tryOr(() => readFileSync(`/proc/${pid}/stat`, 'utf8'), undefined);
-  const fields = text?.slice(text.lastIndexOf(')') + 2).split(' ');
+  return text?.slice(text.lastIndexOf(')') + 2).split(' ');
+}
+
+function observeByProc(pid: number): Observed | undefined {
+  const fields = readStatFields(pid);
   return fields && { letter: fields[0] ?? 'X', startedAt: fields[19] ?? '' };
 }
 

@@ -1,11 +1,13 @@
-import { readFileSync, readlinkSync } from 'node:fs';
 /**
  * Finds npm among the ancestors of this process, as after `npx kvorum node` or `npm start`.
  *
  * npm runs a command in a shell, and forwards signals only to that shell. Most shells then exit without signalling the
  * command. So the command must detect that npm or the shell has exited, which is possible only on Linux.
  */
+
+import { readFileSync, readlinkSync } from 'node:fs';
 import { tryOr } from '../base/try-or.ts';
+import { readStatFields } from '../platform/process-identity.ts';
 
 /** Matches the start of npm's command line. npm sets its process title to its name and its command. */
 const NPM = /^npm(?: |$)/;
@@ -48,7 +50,7 @@ export function hasBackground(script: string): boolean {
 }
 
 function hasOwnSession(): boolean {
-  return fieldsOf(process.pid)[3] === String(process.pid);
+  return readStatFields(process.pid)?.[3] === String(process.pid);
 }
 
 function hasNoStdin(): boolean {
@@ -56,20 +58,10 @@ function hasNoStdin(): boolean {
 }
 
 function parentOf(pid: number): number {
-  return Number(fieldsOf(pid)[1] ?? 0);
+  return Number(readStatFields(pid)?.[1] ?? 0);
 }
 
-/** Returns the fields of /proc/PID/stat after the name: state, parent, group, session and more (proc(5)). */
-function fieldsOf(pid: number): readonly string[] {
-  const text = read(pid, 'stat');
-  return text.slice(text.lastIndexOf(')') + 2).split(' ');
-}
-
+/** Returns the command line of a process. Empty if it has exited, or if the system has no /proc. */
 function argumentsOf(pid: number): readonly string[] {
-  return read(pid, 'cmdline').split('\0');
-}
-
-/** Returns the content of a file under /proc/PID. Empty if the process has exited, or if the system has no /proc. */
-function read(pid: number, file: string): string {
-  return tryOr(() => readFileSync(`/proc/${pid}/${file}`, 'utf8'), '');
+  return tryOr(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0'), []);
 }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
 import { unlessMissing } from '../../lib/files/disk-error.ts';
 import { lockFolder } from '../../lib/files/folder-lock.ts';
+import { identify } from '../../lib/platform/process-identity.ts';
 import { poll, sleep } from '../../lib/process/retry.ts';
 
 /**
@@ -104,17 +105,10 @@ async function findRival(directory: string, claims: readonly string[]): Promise<
 
 /** Returns the host's boot id and the clock tick at which a process started; undefined if it has exited or is hidden. */
 async function startOf(pid: string): Promise<string | undefined> {
-  try {
-    const boot = await readFile('/proc/sys/kernel/random/boot_id', 'utf8');
-    const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
-    // The process name is in parentheses and may contain any character. It is followed by the fields from 3 on. Field 3
-    // is the state: Z and X mean that the process has exited. Field 22 is the start time.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    if (fields[0] === 'Z' || fields[0] === 'X') return undefined;
-    return `${boot.trim().replaceAll('-', '')}.${fields[19]}`;
-  } catch {
-    return undefined;
-  }
+  const boot = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => undefined);
+  if (boot === undefined) return undefined;
+  const identity = identify(Number(pid));
+  return identity && `${boot.trim().replaceAll('-', '')}.${identity.startedAt}`;
 }
 
 /** Whether another process has a state database open. This process has none yet: it has only just locked the directory. */
