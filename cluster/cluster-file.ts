@@ -89,10 +89,6 @@ export class ClusterDirectory {
     return readProcess(this.processPath(id));
   }
 
-  writeProcess(id: NodeId, identity: ProcessIdentity): void {
-    writeJson(this.processPath(id), identity);
-  }
-
   processPath(id: NodeId): string {
     return join(this.#nodePath(id), PROCESS_FILE);
   }

@@ -25,12 +25,9 @@ export interface LocalPart {
 export async function isReady(kind: ProgramKind, address: string): Promise<boolean> {
   const { readyPath } = PROGRAM_KINDS[kind];
   if (readyPath === undefined) return isOpen(Number(address.split(':').at(-1)));
-  try {
-    const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
-    return (await probeStatus(`http://${address}${readyPath}`, signal)) < 300;
-  } catch {
-    return false; // the process is down, paused or still starting
-  }
+  const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
+  const status = await probeStatus(`http://${address}${readyPath}`, signal).catch(() => undefined);
+  return status !== undefined && status < 300;
 }
 
 /** Waits until all these processes are ready to accept requests. Throws ClusterError `node-failed` if one exits. */

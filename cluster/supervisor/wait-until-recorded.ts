@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { tryOr } from '../../src/lib/base/try-or.ts';
 import { isPidUnused } from '../../src/lib/platform/process-identity.ts';
 
 /** Passes a {@link ProcessLaunch} to a process of a local cluster, as JSON. */
@@ -23,11 +24,7 @@ export function waitUntilRecorded(): void {
   for (;;) {
     // Windows never changes `ppid`. Elsewhere, a dead parent keeps its pid until it is reaped.
     const isOrphan = process.ppid !== parentPid || isPidUnused(parentPid);
-    try {
-      if (readFileSync(path, 'utf8').includes(launchId)) return;
-    } catch {
-      // The file does not exist yet.
-    }
+    if (tryOr(() => readFileSync(path, 'utf8'), '').includes(launchId)) return;
     if (isOrphan) process.exit(1);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_INTERVAL_MS);
   }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { ClusterRun } from '../../cluster/cluster-run.ts';
 import { ClusterSupervisor } from '../../cluster/cluster-supervisor.ts';
+import { writeJson } from '../../cluster/json-file.ts';
 import { LocalCluster } from '../../cluster/local-cluster.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -11,7 +12,7 @@ function environment(): never {
 test('the restart backoff grows while the nodes of a cluster cannot start', async () => {
   const path = temporaryDirectory();
   const cluster = await LocalCluster.create({ path, size: 3, firstPort: 21_000, environment });
-  cluster.directory.writeProcess(1, { pid: process.pid, startedAt: 'long ago' });
+  writeJson(cluster.directory.processPath(1), { pid: process.pid, startedAt: 'long ago' });
   const over = new AbortController();
   const pauses: (number | undefined)[] = [];
   const reasons: string[] = [];

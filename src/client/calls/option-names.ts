@@ -6,6 +6,7 @@
 
 import { inspect } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
+import { tryOr } from '../../lib/base/try-or.ts';
 import { nearestWord } from '../../lib/config/nearest-word.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 import { kindOfBody } from './call.ts';
@@ -115,12 +116,8 @@ function isUnknown(options: object, name: string, known: object): boolean {
 }
 
 function nameOf(machine: string, body: () => unknown): string {
-  try {
-    return `${machine} ${kindOfBody(body()) ?? 'request'}`;
-  } catch {
-    // The call itself reports why its request cannot be built.
-    return machine;
-  }
+  // The call itself reports why its request cannot be built.
+  return tryOr(() => `${machine} ${kindOfBody(body()) ?? 'request'}`, machine);
 }
 
 function warn(name: string, call: string, known: object): void {

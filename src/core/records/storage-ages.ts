@@ -1,6 +1,5 @@
 import type { Journal } from './record-journal.ts';
-import type { AgeTransition } from './taken-changes.ts';
-import type { TakenChanges } from './taken-changes.ts';
+import type { AgeTransition, TakenChanges } from './taken-changes.ts';
 
 /**
  * A new storage generation ("age") begins once the current one exceeds this fraction of the live data. The last batch

@@ -133,7 +133,7 @@ function readField(text: string, field: string, range: FieldRange): readonly num
 function readNumber(text: string, word: string, { name, min, max, words = [] }: FieldRange): number {
   const named = indexOfName(words, word);
   const number = named === -1 ? Number(word) : named + min;
-  if (/^\d+$/.test(word) || named !== -1) if (number >= min && number <= max) return number;
+  if ((/^\d+$/.test(word) || named !== -1) && number >= min && number <= max) return number;
   const orName = words[0] === undefined ? '' : `, nor a name such as ${words[0].slice(0, 3)}`;
   return refuse(text, `the ${name} ${JSON.stringify(word)} is not between ${min} and ${max}${orName}`);
 }

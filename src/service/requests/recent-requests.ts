@@ -3,8 +3,8 @@ import {
   type FoundRequests,
   type HandledRequest,
   type RequestList,
+  type RequestState,
 } from './handled-request.ts';
-import type { RequestState } from './handled-request.ts';
 
 /** Number of requests retained in each category: latest, failed and slow. */
 const RETAINED_MAX = 1_000;

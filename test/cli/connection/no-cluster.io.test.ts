@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { localAdvice, localNodeAdvice } from '../../../cli/connection/local-advice.ts';
 import { ClusterDirectory } from '../../../cluster/cluster-file.ts';
+import { writeJson } from '../../../cluster/json-file.ts';
 import { LocalShop } from '../../../cluster/local-shop.ts';
 import { DEFAULT_ENDPOINTS } from '../../../src/client/default-endpoints.ts';
 import { present } from '../../../src/lib/base/assert.ts';
@@ -51,7 +52,7 @@ test('the advice mentions the local cluster if it is stopped', async () => {
 
 test('the advice contains the ports of the local cluster if they are not the default ones', () => {
   const directory = localCluster('127.0.0.1:7501');
-  directory.writeProcess(1, present(identify(process.pid), 'this process runs'));
+  writeJson(directory.processPath(1), present(identify(process.pid), 'this process runs'));
   expect(localAdvice(directory.path, DEFAULT_ENDPOINTS)).toContain('export KVORUM_ENDPOINTS=127.0.0.1:7501');
   // A user who names other nodes does not mean the local cluster.
   expect(localAdvice(directory.path, '10.0.0.1:7401')).toBeUndefined();

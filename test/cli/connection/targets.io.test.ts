@@ -12,6 +12,7 @@ import { context, withCommandEnvironment, withContext } from '../../../cli/conte
 import { createProgram } from '../../../cli/program.ts';
 import { ClusterDirectory } from '../../../cluster/cluster-file.ts';
 import { ClusterRun, endRun, publishEndpoints } from '../../../cluster/cluster-run.ts';
+import { writeJson } from '../../../cluster/json-file.ts';
 import { connect } from '../../../src/client/client.ts';
 import { resolveTarget } from '../../../src/client/target/resolve-target.ts';
 import { identify } from '../../../src/lib/platform/process-identity.ts';
@@ -57,7 +58,7 @@ async function setUp(state: State) {
   const directory = new ClusterDirectory(join(root, 'app/.kvorum'));
   directory.write({ clusterId: 'dev', nodes: [{ id: 1, address: at.project }], nodeFlags: [] });
   ClusterRun.begin(directory.path);
-  directory.writeProcess(1, {
+  writeJson(directory.processPath(1), {
     ...identify(process.pid)!,
     ...(state !== 'running' && state !== 'started' && { pid: 2 ** 22 + 1 }),
     ...(state === 'unobservable' && { namespace: 'of the host' }),

@@ -5,6 +5,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { ClusterDirectory } from '../../../cluster/cluster-file.ts';
+import { writeJson } from '../../../cluster/json-file.ts';
 import { present } from '../../../src/lib/base/assert.ts';
 import { identify } from '../../../src/lib/platform/process-identity.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -48,7 +49,7 @@ test('a process that a command has stopped is not reported as having exited on i
   directory.write({ clusterId: 'c', nodes: [{ id: 1, address: '127.0.0.1:1' }], nodeFlags: [] });
   const child = spawn(process.execPath, ['-e', 'setInterval(() => undefined, 1e3)'], { stdio: 'ignore' });
   onTestFinished(() => void child.kill('SIGKILL'));
-  directory.writeProcess(1, present(identify(present(child.pid, 'it has started')), 'it runs'));
+  writeJson(directory.processPath(1), present(identify(present(child.pid, 'it has started')), 'it runs'));
   expect(await kvorum('cluster', 'stop', '--dir', dir)).toMatchObject({ stderr: 'stopped node 1\n' });
   const { stderr } = await kvorum('cluster', 'status', '--dir', dir);
   expect(stderr).toContain('is not running');

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { connect, isIPv6 } from 'node:net';
 import { type Answer, decode, encode, RECURSION_DESIRED } from 'dns-packet';
+import { tryOr } from '../../../lib/base/try-or.ts';
 import type { HostPort } from '../../../service/registry/reachable-address.ts';
 import { addressBytes } from './address-bytes.ts';
 import { type DnsRecord, RCODES } from './records.ts';
@@ -61,12 +62,8 @@ export class Recursors {
     const first = await this.forward(question, false);
     const isCut = first !== undefined && (first.readUInt8(TRUNCATED_FLAG.at) & TRUNCATED_FLAG.bit) !== 0;
     const found = isCut ? ((await this.forward(question, true)) ?? first) : first;
-    try {
-      return found === undefined ? [] : (decode(found).answers ?? []).flatMap(recordsOf);
-    } catch {
-      // An upstream server may send malformed data.
-      return [];
-    }
+    // An upstream server may send malformed data.
+    return found === undefined ? [] : tryOr(() => (decode(found).answers ?? []).flatMap(recordsOf), []);
   }
 }
 

@@ -47,14 +47,12 @@ async function readOverview({ client, signal }: SourceContext): Promise<Overview
     orNothing(readableQueues(client, call)),
   ]);
   const alerts = list === undefined ? [] : openAlerts(list);
-  const acts = (events ?? []).map(({ id, wallMs, name, subject, reason }): ChangeRow => {
-    return {
-      id: `event ${id}`,
-      atMs: wallMs,
-      text: truncateNote(`${name.replaceAll('-', ' ')}: ${subject}`),
-      reason: truncateNote(rewordStored(reason)),
-    };
-  });
+  const acts = (events ?? []).map(({ id, wallMs, name, subject, reason }): ChangeRow => ({
+    id: `event ${id}`,
+    atMs: wallMs,
+    text: truncateNote(`${name.replaceAll('-', ' ')}: ${subject}`),
+    reason: truncateNote(rewordStored(reason)),
+  }));
   const changes = [...acts, ...(revisions ?? []).slice(0, CHANGES_MAX).map(changeOf)];
   return {
     figures: figures ?? [],

@@ -60,12 +60,11 @@ export function paymentRoutes(shop: ShopDependencies): readonly Route[] {
       headers: MONEY_HEADERS,
       body: PAYMENT,
       problems: ['key-missing', ...changeProblems('payment-taken', 'payment-state', 'order-limit')],
-      handle: async ({ path, body: { amount, ...payment }, ...request }) => {
-        return changeOrder(shop, path.id, request, async (options) => {
+      handle: async ({ path, body: { amount, ...payment }, ...request }) =>
+        changeOrder(shop, path.id, request, async (options) => {
           const amountMinor = await currency.toMinorUnits(amount, '/amount', request.call);
           return orders.recordPayment(path.id, { ...payment, amountMinor }, options);
-        });
-      },
+        }),
     }),
     route({
       ...common,
@@ -96,12 +95,11 @@ export function refundRoutes(shop: ShopDependencies): readonly Route[] {
         'key-missing',
         ...changeProblems('refund-limit', 'payment-taken', 'payment-state', 'order-limit'),
       ],
-      handle: async ({ path, body: { amount, restock = [], ...refund }, ...request }) => {
-        return changeOrder(shop, path.id, request, async (options) => {
+      handle: async ({ path, body: { amount, restock = [], ...refund }, ...request }) =>
+        changeOrder(shop, path.id, request, async (options) => {
           const amountMinor = await currency.toMinorUnits(amount, '/amount', request.call);
           return orders.refund(path.id, { ...refund, amountMinor, restock }, options);
-        });
-      },
+        }),
     }),
     route({
       ...common,

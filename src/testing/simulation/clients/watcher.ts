@@ -83,7 +83,7 @@ export class Watcher implements WatchReader {
     this.#unwatch();
     this.#node = this.#random.pick(endpoints);
     this.#watch = this.#dependencies.requests.newWatchId(this);
-    this.#nodes.set(this.#watch, this.#node);
+    if (this.#guard !== undefined) this.#nodes.set(this.#watch, this.#node);
     const connection = ++this.#connections;
     const resumes = this.#fromRevision !== undefined;
     const fromRevision = resumes ? this.#receivedRevision + 1 : undefined;

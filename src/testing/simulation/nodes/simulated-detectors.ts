@@ -1,5 +1,5 @@
 import type { Probe } from '../../../core/replica/health/probed-peer.ts';
-import { SlowNodeDetector, type Slowness } from '../../../core/replica/health/slow-node-detector.ts';
+import { SlowNodeDetector } from '../../../core/replica/health/slow-node-detector.ts';
 import { SLOW_NODE_LIMITS } from '../../../core/replica/health/slow-node-limits.ts';
 import { WaitMeter } from '../../../core/replica/health/wait-meter.ts';
 import { type Input, isDiskSpaceLow } from '../../../core/replica/shared/input.ts';
@@ -33,12 +33,8 @@ export class SimulatedDetectors {
     this.#world = world;
   }
 
-  slownessOf(id: NodeId): Slowness | undefined {
-    return this.#nodes.get(id)?.detector.slowness;
-  }
-
-  meterOf(id: NodeId): WaitMeter | undefined {
-    return this.#nodes.get(id)?.meter;
+  get(id: NodeId): Detecting | undefined {
+    return this.#nodes.get(id);
   }
 
   started(node: SimulatedNode): void {

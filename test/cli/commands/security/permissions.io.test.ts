@@ -5,6 +5,7 @@ import { chmodSync, chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { ClusterDirectory } from '../../../../cluster/cluster-file.ts';
+import { writeJson } from '../../../../cluster/json-file.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
 import { identify } from '../../../../src/lib/platform/process-identity.ts';
@@ -86,7 +87,7 @@ test.runIf(canRun && isRoot)('cluster stop reports nodes that belong to another 
   const child = start(['service', 'watch', '--endpoints', '127.0.0.1:1', '--timeout', '10m']).process;
   const directory = new ClusterDirectory(dir);
   directory.write({ clusterId: 'c', nodes: [{ id: 1, address: '127.0.0.1:1' }], nodeFlags: [] });
-  directory.writeProcess(1, present(identify(child.pid ?? 0), 'the process runs'));
+  writeJson(directory.processPath(1), present(identify(child.pid ?? 0), 'the process runs'));
   const { status, stderr } = await run(['cluster', 'stop', '--dir', dir], { user });
   expect(stderr).toMatch(/^error: node 1 \(process \d+\) belongs to another user.* \(DENIED\)\n$/);
   expect(status).toBe(5);

@@ -71,7 +71,7 @@ export class LoadedCluster {
   /** The nodes that raise an alarm, with its cause. */
   get named(): readonly string[] {
     return this.world.endpoints.flatMap((id) => {
-      const slowness = this.world.detectors.slownessOf(id);
+      const slowness = this.world.detectors.get(id)?.detector.slowness;
       return slowness === undefined ? [] : `${id} ${slowness.cause}`;
     });
   }

@@ -22,7 +22,7 @@ test('a second slow leader waits for the cooldown, but not if its state writes h
     const third = cluster.leaderAfter(8000);
     expect(third).not.toBe(second);
     prefer(cluster, third);
-    world.detectors.meterOf(third)!.stateWriteBegan();
+    world.detectors.get(third)!.meter.stateWriteBegan();
     expect([second, third]).not.toContain(cluster.leaderAfter(15_000));
     expect(cluster.named).toContain(`${third} state`);
   }));
@@ -31,11 +31,11 @@ test('a leader stays while its state writes advance, or those of all nodes hang'
   LoadedCluster.run({}, (cluster) => {
     const { world, leader, term } = cluster;
     for (let write = 0; write < 3; write++) {
-      world.detectors.meterOf(leader)!.stateWriteBegan();
+      world.detectors.get(leader)!.meter.stateWriteBegan();
       world.run(4000);
     }
     expect(cluster.named).toEqual([]);
-    for (const id of world.endpoints) world.detectors.meterOf(id)!.stateWriteBegan();
+    for (const id of world.endpoints) world.detectors.get(id)!.meter.stateWriteBegan();
     world.run(DETECTED_MS);
     expect([cluster.term, cluster.named]).toEqual([term, ['1 state', '2 state', '3 state']]);
   }));
@@ -104,7 +104,7 @@ test('limits of 0 turn the detection off', () =>
   LoadedCluster.run({ slowNodes: { slowNodeFactor: 0, stateStallMs: 0 } }, (cluster) => {
     const { world, leader } = cluster;
     slowDown(world, leader, 'disk', 300);
-    world.detectors.meterOf(leader)!.stateWriteBegan();
+    world.detectors.get(leader)!.meter.stateWriteBegan();
     expect([cluster.leaderAfter(DETECTED_MS), cluster.named]).toEqual([leader, []]);
   }));
 

@@ -66,9 +66,7 @@ export const OPEN_TICKETS: View = view(
   BY_STATUS,
   encode('open'),
   encode('open') + INDEX_END,
-  ({ status }) => {
-    return status === 'open';
-  },
+  ({ status }) => status === 'open',
 );
 
 export const VIEWS: readonly View[] = [
