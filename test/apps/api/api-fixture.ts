@@ -37,6 +37,7 @@ export const APP: Readonly<Record<Name, any>> = {
         .transform((euros) => euros * 100)
         .optional(),
       quota: z.object({ credits: z.number().default(100) }).optional(),
+      plan: z.object({ name: z.string(), seats: z.number().default(5) }).optional(),
     }),
     key: 'id',
   }),

@@ -187,6 +187,8 @@ test('an increment below a missing parent starts from its default', async () => 
   await request(`PUT ${path}`, {});
   const { body } = await request(`PATCH ${path}`, { increment: { 'quota.credits': -1 } });
   expect(body.sums).toEqual({ 'quota.credits': 99 });
+  const change = { set: { plan: { name: 'pro' } }, increment: { 'plan.seats': 1 } };
+  expect((await request(`PATCH ${path}`, change)).body.sums).toEqual({ 'plan.seats': 6 });
 });
 
 test('a refusal at the commit names its operation', async () => {

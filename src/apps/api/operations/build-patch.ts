@@ -38,7 +38,7 @@ export function buildPatch(
     const pointer = pointerTo(['increment', field]);
     const place = freePlace(patch, stored, field, pointer);
     const old = valueIn(stored, place);
-    const sum = incremented(old === undefined ? shape.startOf(stored, place) : old, { field, by });
+    const sum = incremented(old === undefined ? shape.startOf(stored, place, set) : old, { field, by });
     const parents = place.map((_, length) => valueIn(stored, place.slice(0, length)));
     if (typeof sum !== 'number' || !parents.every((each) => each === undefined || isPlain(each)))
       throw invalidBodyField(pointer, 'is no number in the document, or its sum would not be exact');
