@@ -179,8 +179,10 @@ export const CANARIES: readonly Canary[] = [
     tells: 'an order that is gone',
     check: 'the shop lost no piece and no order',
     lie: (evidence) => {
-      const { orders } = evidence.final;
-      return orders.length === 0 ? undefined : finalWith(evidence, { orders: orders.slice(1) });
+      const acknowledged = evidence.operations.find(ok('shop', 'create-order'));
+      if (acknowledged === undefined) return undefined;
+      const orders = evidence.final.orders.filter(({ orderId }) => orderId !== acknowledged.output);
+      return finalWith(evidence, { orders });
     },
   },
   {

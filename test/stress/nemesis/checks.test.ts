@@ -182,6 +182,18 @@ test.each(CANARIES)('check $check detects $tells', ({ check, lie }) => {
   expect(CHECKS[check]?.(lied!)).not.toEqual([]);
 });
 
+test('the canary of the shop removes an acknowledged order, since any other may be missing', () => {
+  const value = { userId: 9, quantity: 2 };
+  const unknown = call({ workload: 'shop', op: 'create-order', key: 'product/1', value, outcome: 'unknown' });
+  const evidence = {
+    ...withFinal({ orders: [{ ...ORDER, orderId: 1, state: 'cancelled' }, ORDER] }),
+    operations: [unknown, ...good().operations],
+  };
+  const { check, lie } = CANARIES.find(({ tells }) => tells === 'an order that is gone')!;
+  expect(CHECKS[check]?.(evidence)).toEqual([]);
+  expect(CHECKS[check]?.(lie(evidence)!).join()).toContain('order 2 is lost');
+});
+
 function withOperation(change: (operations: Operation[]) => void): Evidence {
   const evidence = good();
   const operations = [...evidence.operations];
