@@ -116,7 +116,7 @@ export function readStatFields(pid: number): readonly string[] | undefined {
 
 function observeByProc(pid: number): Observed | undefined {
   const fields = readStatFields(pid);
-  return fields && { letter: fields[0] ?? 'X', startedAt: fields[19] ?? '' };
+  return fields && { letter: fields[0] ?? 'X', startedAt: fields[19] ?? '' }; // State and start time.
 }
 
 function observeByPs(pid: number, format: NodeJS.ProcessEnv): Observed | undefined {
