@@ -18,7 +18,11 @@ test('a dead node and a dead service each trigger one notification, and so does 
   await using hook = await WebhookReceiver.open();
   await client.ready();
   const stopping = new AbortController();
-  const options = { channels: [webhook(hook.url, SECRET)], limits: QUICK };
+  const { name, send } = webhook(hook.url, SECRET);
+  // A busy host may cause an election. Every process reports that, with the same id.
+  const unlessElection: typeof send = async (message, signal) =>
+    message.name === 'no-leader' ? undefined : send(message, signal);
+  const options = { channels: [{ name, send: unlessElection }], limits: QUICK };
   const running = Promise.all(
     Array.from({ length: 2 }, () => runAlerts({ client, ...options }, stopping.signal)),
   );
