@@ -37,7 +37,6 @@ test('status shows each node once, and marks the relayed ones, also by a saved l
 
 test('auth observe lists what the leader has recorded, and gives no all-clear without a member', async () => {
   const { cluster, kvorum, other } = await setUp();
-  await cluster.untilNumbered();
   await kvorum('auth', 'observe');
   expect(await kvorum('auth', 'observe')).toMatchObject({
     status: 0,
@@ -57,8 +56,7 @@ test('auth observe lists what the leader has recorded, and gives no all-clear wi
 });
 
 test('a --timeout beyond the range of timers does not expire at once', async () => {
-  const { cluster, kvorum } = await setUp();
-  await cluster.untilNumbered();
+  const { kvorum } = await setUp();
   await kvorum('auth', 'observe');
   expect(await kvorum('auth', 'observe', '--timeout', '30d')).toMatchObject({
     status: 0,
@@ -83,6 +81,7 @@ async function setUp() {
   using authority = new TestAuthority();
   const cluster = await InProcessCluster.start(3);
   onTestFinished(() => cluster[Symbol.asyncDispose]());
+  await cluster.untilNumbered();
   const leader = await cluster.leader();
   const [follower = 0, other = 0] = [1, 2, 3].filter((id) => id !== leader);
   const endpoint = await startTlsProxy(cluster.address(follower), authority.issue({ hosts: ['127.0.0.1'] }));
