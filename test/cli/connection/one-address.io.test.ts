@@ -9,6 +9,8 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { run } from '../run-cli.ts';
 
 const PASSWORD = 'correct horse';
+/** A command that needs over a second to get from the follower to the leader reports that first. */
+const ALL_CLEAR = /^(still looking for the leader: .+\n)?No client would have been denied so far\.\n$/;
 
 test('status shows each node once, and marks the relayed ones, also by a saved login', async () => {
   const { cluster, kvorum, options, client } = await setUp();
@@ -40,7 +42,7 @@ test('auth observe lists what the leader has recorded, and gives no all-clear wi
   await kvorum('auth', 'observe');
   expect(await kvorum('auth', 'observe')).toMatchObject({
     status: 0,
-    stderr: 'No client would have been denied so far.\n',
+    stderr: expect.stringMatching(ALL_CLEAR),
   });
   await cluster.stop(other);
   for (const flags of [[], ['--json']])
@@ -60,7 +62,7 @@ test('a --timeout beyond the range of timers does not expire at once', async () 
   await kvorum('auth', 'observe');
   expect(await kvorum('auth', 'observe', '--timeout', '30d')).toMatchObject({
     status: 0,
-    stderr: 'No client would have been denied so far.\n',
+    stderr: expect.stringMatching(ALL_CLEAR),
   });
 });
 
