@@ -169,3 +169,11 @@ test('with progress, the checkpoint of a quiet collection advances', async () =>
   const { revision } = await store.kv.put('other', '');
   expect((await feed.next()).value).toMatchObject({ revision, reset: false, changes: [] });
 });
+
+test('a snapshot whose held revision is no number times out, instead of blocking the event loop', async () => {
+  const store = open();
+  for (const id of [1, 2]) await store.collection(tickets).insert(ticket(id));
+  const held = { names: [], revision: '1' as never };
+  const read = store.collections.readSnapshot(['tickets'], async () => {}, { timeoutMs: 100 }, held);
+  await expect(read).rejects.toMatchObject({ code: 'TIMEOUT' });
+});

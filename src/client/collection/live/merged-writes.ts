@@ -47,7 +47,7 @@ export class MergedWrites implements AsyncDisposable {
   async take(): Promise<readonly StoredWrite[]> {
     const before = this.revision;
     const taken = await Promise.all(
-      this.#sources.filter(({ revision }) => revision === before).map(takeFrom),
+      this.#sources.filter(({ revision }) => revision <= before).map(takeFrom),
     );
     const writes = [...this.#waiting, ...taken.flat()].sort((one, other) => one.revision - other.revision);
     const reached = this.revision;
