@@ -46,9 +46,7 @@ export class MergedWrites implements AsyncDisposable {
   /** Waits for the next revisions, and returns all their writes, which may be none. */
   async take(): Promise<readonly StoredWrite[]> {
     const before = this.revision;
-    const taken = await Promise.all(
-      this.#sources.filter(({ revision }) => revision <= before).map(takeFrom),
-    );
+    const taken = await Promise.all(this.#sources.filter(({ revision }) => revision <= before).map(takeFrom));
     const writes = [...this.#waiting, ...taken.flat()].sort((one, other) => one.revision - other.revision);
     const reached = this.revision;
     this.#waiting = writes.filter(({ revision }) => revision > reached);
