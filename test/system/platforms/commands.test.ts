@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { move } from '../../../src/lib/platform/files.ts';
 import { refuseNetworkShare } from '../../../src/lib/platform/refusals.ts';
+import { killParent } from '../../cli/kill-parent.ts';
 import type { Running } from '../../cli/run-cli.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { freePorts } from '../../support/free-ports.ts';
@@ -63,7 +64,7 @@ test.each(['node work.cjs', 'npm run work'])('a lost lock terminates `%s`', asyn
 test('a program does not outlive a killed command', async () => {
   const holder = (await connectedProject()).start('lock nightly --ttl 60s -- node work.cjs');
   const pid = await workerOf(holder);
-  holder.process.kill('SIGKILL');
+  await killParent(holder);
   await until('its exit', () => !isAlive(pid));
 });
 

@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { setUp } from '../../../client/fixture.ts';
 import type { ScriptedCluster } from '../../../client/scripted-cluster.ts';
 import { until } from '../../../support/until.ts';
 import { runAtTerminal } from '../../at-terminal.ts';
+import { killParent } from '../../kill-parent.ts';
 import { run, start } from '../../run-cli.ts';
 
 /** Returns the number of lock requests that the nodes have received. */
@@ -11,12 +11,6 @@ function requests({ seen }: ScriptedCluster): number {
   return seen.filter(
     ({ frame }) => frame.kind === 'command' && (frame.body as { readonly kind: string }).kind === 'acquire',
   ).length;
-}
-
-/** Returns the number of a process's child processes. */
-function childrenOf(pid: number | undefined): number {
-  const parents = execFileSync('ps', ['-A', '-o', 'ppid='], { encoding: 'utf8' });
-  return parents.split('\n').filter((line) => Number(line) === pid).length;
 }
 
 const TOKEN = 'console.log(process.env.KVORUM_LOCK_TOKEN); process.exit(7)';
@@ -127,9 +121,7 @@ test('a command is stopped when the `kvorum lock` that runs it is killed', async
   const script = "trap 'echo stopped; exit' TERM; echo started; sleep 60 & wait";
   const held = start(['lock', 'm', '--', 'sh', '-c', script], { endpoints: cluster.endpoints });
   await until('the start', () => held.stdout() === 'started\n');
-  // The second child is the watcher that waits for `kvorum lock` to exit.
-  await until('both processes', () => childrenOf(held.process.pid) === 2);
-  held.process.kill('SIGKILL');
+  await killParent(held);
   await until('the end', () => held.stdout() === 'started\nstopped\n');
 });
 

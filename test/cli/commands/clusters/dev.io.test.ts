@@ -23,6 +23,7 @@ import { readIdentity } from '../../../../src/node/storage/identity.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { clusterPort } from '../../../support/worker-ports.ts';
+import { killParent } from '../../kill-parent.ts';
 import { PROGRAM, run, type Running, start, startNode } from '../../run-cli.ts';
 
 /** Arguments of `node` that increment a counter through `connect()` without options, and print it. */
@@ -104,7 +105,7 @@ test('`dev` takes over the node of one that was killed, and `cluster stop` ends 
   const { cwd, dev, cluster } = await createProject();
   const killed = dev(...IDLE);
   await pidOf(killed);
-  killed.process.kill('SIGKILL');
+  await killParent(killed);
   // The output closes only once the command has exited too.
   await killed.ended;
   expect(await dev('--', 'true').ended).toMatchObject({ status: 0 });
@@ -153,7 +154,7 @@ test('the endpoints of a killed `dev` never lead to another project that has tak
   const { cwd, port } = killed;
   const running = killed.dev(...IDLE);
   await pidOf(running);
-  running.process.kill('SIGKILL');
+  await killParent(running);
   await running.ended;
   await killed.cluster().killAll();
   expect((await run(['get', 'count', '--timeout', '200ms'], { cwd })).stderr).toContain(
