@@ -206,6 +206,8 @@ function fieldsOf(settings: GatewaySettings): ReadonlyMap<string, string> {
   for (const [field, value] of Object.entries(settings.https ?? {}))
     fields.set(`https.${field}`, textOf(value));
   for (const name of SINGLE) if (settings[name] !== undefined) fields.set(name, textOf(settings[name]));
+  // `shop: false` already appears as removed routes.
+  if (settings.shop === true) fields.set('shop', 'true');
   return fields;
 }
 

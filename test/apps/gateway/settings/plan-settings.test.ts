@@ -79,6 +79,13 @@ test('a plan shows HTTPS changes', () => {
   ]);
 });
 
+test('a plan shows `shop: true`, which changes no route but overrides guarded ones', () => {
+  const forced = { field: 'shop', detail: 'true' };
+  expect(planSettings({}, { shop: true }, []).fields).toEqual([{ change: 'added', ...forced }]);
+  expect(planSettings({ shop: true }, {}, []).fields).toEqual([{ change: 'removed', ...forced }]);
+  expect(planSettings({}, { shop: false }, []).fields).toEqual([]);
+});
+
 test('a plan and an explanation report redirect loops', () => {
   const draft: GatewaySettings = {
     routes: [
