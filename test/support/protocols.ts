@@ -8,3 +8,4 @@ export const PROTOCOL_16: number = 16;
 export const PROTOCOL_17: number = 17;
 export const PROTOCOL_18: number = 18;
 export const PROTOCOL_19: number = 19;
+export const PROTOCOL_20: number = 20;

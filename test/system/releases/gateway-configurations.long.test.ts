@@ -28,6 +28,7 @@ const RELEASED = [
   { commit: '8a3197f6', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '7c8b181f', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '07bda401', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
+  { commit: '02b9d67a', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
 ];
 
 function examplesIn(commit: string, pages: string): readonly string[] {

@@ -10,6 +10,7 @@ import {
   PROTOCOL_17,
   PROTOCOL_18,
   PROTOCOL_19,
+  PROTOCOL_20,
 } from '../../support/protocols.ts';
 
 /** A released commit that users may be running. */
@@ -37,6 +38,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '8a3197f6', number: '0.18.0', protocol: PROTOCOL_18 },
   { commit: '7c8b181f', number: '0.19.0', protocol: PROTOCOL_19 },
   { commit: '07bda401', number: '0.20.0', protocol: PROTOCOL_19 },
+  { commit: '02b9d67a', number: '0.21.0', protocol: PROTOCOL_20 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */

@@ -102,6 +102,7 @@ test.each([
   ['8a3197f6', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['7c8b181f', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['07bda401', [{ queue: 'order', counts: { delayed: 1 } }]],
+  ['02b9d67a', [{ queue: 'order', counts: { delayed: 1 } }]],
 ])('a node opens the data of every state machine that %s stored', async (commit, workflows) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
@@ -177,41 +178,55 @@ async function expectRecordsOfProtocol13(client: Client): Promise<void> {
   expect(await until('the end of the workflow', () => results)).toEqual(['receipt 17', 995]);
 }
 
-test.each(['159d9b45', '96b59f8d', '2b928a96', '62c0d778', '1ff93cfb', '8a3197f6', '7c8b181f', '07bda401'])(
-  'a node continues with the batches, collections and workflows that %s stored',
-  async (commit) => {
-    const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
-    const members = [{ id: 1, address: '127.0.0.1:1' }];
-    const limits = { logSegmentBytes: 1 << 20 };
-    const node = await startNode(nodeConfig({ ...settings, members, limits, listen: '127.0.0.1:0' }));
-    onTestFinished(() => node.stop());
-    await using client = connect(node.address, { timeoutMs: 60_000 });
-    await expectRecordsOfProtocol13(client);
-  },
-);
+test.each([
+  '159d9b45',
+  '96b59f8d',
+  '2b928a96',
+  '62c0d778',
+  '1ff93cfb',
+  '8a3197f6',
+  '7c8b181f',
+  '07bda401',
+  '02b9d67a',
+])('a node continues with the batches, collections and workflows that %s stored', async (commit) => {
+  const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
+  const members = [{ id: 1, address: '127.0.0.1:1' }];
+  const limits = { logSegmentBytes: 1 << 20 };
+  const node = await startNode(nodeConfig({ ...settings, members, limits, listen: '127.0.0.1:0' }));
+  onTestFinished(() => node.stop());
+  await using client = connect(node.address, { timeoutMs: 60_000 });
+  await expectRecordsOfProtocol13(client);
+});
 
-test.each(['159d9b45', '96b59f8d', '2b928a96', '62c0d778', '1ff93cfb', '8a3197f6', '7c8b181f', '07bda401'])(
-  'a restore replays the log segments that %s shipped',
-  async (commit) => {
-    const directory = join(temporaryDirectory(), 'data');
-    const restored = await run([
-      'backup',
-      'restore',
-      unpack(`${commit}-backups`),
-      directory,
-      '--latest',
-      '--json',
-    ]);
-    expect(restored).toMatchObject({ status: 0 });
-    const { clusterId } = JSON.parse(restored.stdout) as { readonly clusterId: string };
-    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-    const node = await startNode(nodeConfig({ id: 1, clusterId, directory, address }));
-    onTestFinished(() => node.stop());
-    await using client = connect(address, { timeoutMs: 60_000 });
-    expect((await client.kv.get('early'))?.text()).toBe('in the full backup');
-    expect((await client.kv.get('late'))?.text()).toBe('after the restart');
-    expect(await client.kv.count({ prefix: 'key/' })).toBe(38);
-    expect(await client.shop.users.login('ann', 'correct horse')).toMatchObject({ name: 'ann' });
-    await expectRecordsOfProtocol13(client);
-  },
-);
+test.each([
+  '159d9b45',
+  '96b59f8d',
+  '2b928a96',
+  '62c0d778',
+  '1ff93cfb',
+  '8a3197f6',
+  '7c8b181f',
+  '07bda401',
+  '02b9d67a',
+])('a restore replays the log segments that %s shipped', async (commit) => {
+  const directory = join(temporaryDirectory(), 'data');
+  const restored = await run([
+    'backup',
+    'restore',
+    unpack(`${commit}-backups`),
+    directory,
+    '--latest',
+    '--json',
+  ]);
+  expect(restored).toMatchObject({ status: 0 });
+  const { clusterId } = JSON.parse(restored.stdout) as { readonly clusterId: string };
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const node = await startNode(nodeConfig({ id: 1, clusterId, directory, address }));
+  onTestFinished(() => node.stop());
+  await using client = connect(address, { timeoutMs: 60_000 });
+  expect((await client.kv.get('early'))?.text()).toBe('in the full backup');
+  expect((await client.kv.get('late'))?.text()).toBe('after the restart');
+  expect(await client.kv.count({ prefix: 'key/' })).toBe(38);
+  expect(await client.shop.users.login('ann', 'correct horse')).toMatchObject({ name: 'ann' });
+  await expectRecordsOfProtocol13(client);
+});
