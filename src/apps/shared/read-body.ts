@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { errorMessage } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { readBounded } from '../../lib/process/read-bounded.ts';
+import { readBuffered } from '../../lib/process/read-buffered.ts';
 import { Problem } from './problem.ts';
 
 /** Content types that are parsed as JSON. The form encoding is included because `curl -d` sends it by default. */
@@ -61,8 +62,7 @@ function hasLoneSurrogate(value: unknown): boolean {
  */
 export async function readBytes(request: IncomingMessage, bytesMax: number): Promise<Buffer> {
   // An iterator costs more than the rest of a small request.
-  if (request.complete && request.readableLength <= bytesMax)
-    return (request.read() as Buffer | null) ?? Buffer.alloc(0);
+  if (request.complete && request.readableLength <= bytesMax) return readBuffered(request);
   const body = request.iterator({ destroyOnReturn: false });
   const { chunks, isTooLong } = await readBounded<Uint8Array>(body, bytesMax, DRAIN_FACTOR * bytesMax);
   if (isTooLong) {

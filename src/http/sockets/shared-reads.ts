@@ -1,4 +1,5 @@
 import { type OnReadOpts, Socket } from 'node:net';
+import { readBuffered } from '../../lib/process/read-buffered.ts';
 import { inheritClientAddress } from './proxy-protocol.ts';
 
 /** Read buffer that all sockets share, one read at a time. */
@@ -26,7 +27,7 @@ interface SocketWithHandle {
  * connection count stays correct.
  */
 export function withSharedReads(accepted: Socket, take: BytesHandler): Socket {
-  const first = accepted.read() as Buffer | null;
+  const first = readBuffered(accepted);
   const inner = accepted as unknown as SocketWithHandle;
   const options = { handle: inner._handle, allowHalfOpen: true, onread: sharedReads(take) };
   const socket = new Socket(options);
@@ -34,6 +35,6 @@ export function withSharedReads(accepted: Socket, take: BytesHandler): Socket {
   inner._handle = null;
   socket.once('close', () => accepted.destroy());
   accepted.once('close', () => socket.destroy());
-  if (first !== null) process.nextTick(take, first);
+  if (first.length > 0) process.nextTick(take, first);
   return socket;
 }
