@@ -21,6 +21,7 @@ import { NO_KEEP_ALIVE } from './calls/process-keep-alive.ts';
 import { IN_ORDER, keepInOrder, RenewalOrder } from './calls/renewal-order.ts';
 import { timeLeft } from './calls/time-left.ts';
 import type { WatchOptions } from './calls/watches.ts';
+import { withOwnFields } from './calls/with-own-fields.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { copyRequest } from './copy-request.ts';
 import { expectKind } from './machine-client.ts';
@@ -255,7 +256,7 @@ function statusIn({ status, checks }: HeartbeatOptions): Pick<HeartbeatOptions, 
 
 /** Builds the register request. Omitted fields stay omitted, so that the cluster applies its defaults. */
 function toRequest({ id = randomUUID(), ...rest }: InstanceDescription): RegisterRequest {
-  return { kind: 'register', ...copyRequest(rest), id };
+  return withOwnFields({ kind: 'register', id }, copyRequest(rest));
 }
 
 function asEvent({ kind, value, revision }: StoreEvent): RegistryEvent {

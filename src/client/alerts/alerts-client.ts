@@ -12,6 +12,7 @@ import {
   type Silence as StoredSilence,
 } from '../../core/machine/features/alerts/alerts-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -118,7 +119,7 @@ export class AlertsClient {
 
   /** Records an action that a process took automatically, and the reason. */
   async note(act: RecordedAction, options: CallOptions = {}): Promise<void> {
-    await this.#command({ kind: 'note', ...act }, options);
+    await this.#command(withOwnFields({ kind: 'note' }, act), options);
   }
 
   /** Lists past events, oldest first: alerts, silences and automatic actions. */

@@ -6,6 +6,7 @@ import { refusal } from '../kv/key-results.ts';
 import type { WriteOptions } from '../options.ts';
 import { LazyBody, type Reply } from './call.ts';
 import { CALL_OPTIONS, WRITE_OPTIONS, pickOptions, checkRequestOptions } from './option-names.ts';
+import { withOwnFields } from './with-own-fields.ts';
 
 /** Whether a command needs `sendFenced`. It also warns about the options that the command ignores. */
 export function isFenced(machine: string, body: () => unknown, options: WriteOptions): boolean {
@@ -33,7 +34,11 @@ export function sendFenced<T>(
     const command = made instanceof LazyBody ? made.make() : made;
     const operation =
       machine === 'kv' || machine === TXN ? command : { kind: 'command', machine, body: command };
-    return { kind: 'txn', compare: [{ target: 'fence', ...options.fence }], success: [operation] };
+    return {
+      kind: 'txn',
+      compare: [withOwnFields({ target: 'fence' }, { ...options.fence })],
+      success: [operation],
+    };
   };
   return channel.command(TXN, request, pickOptions(options, CALL_OPTIONS), (reply) =>
     shape({ ...reply, result: resultOf(machine, reply.result as TxnResult) }),

@@ -16,6 +16,7 @@ import type {
   WantedLine,
 } from '../../core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
@@ -56,13 +57,13 @@ export class ShopOrders {
   }
 
   /** Atomically checks the user, reserves the stock and creates the order. */
-  create(order: NewOrder, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
-    return this.#shop.command('order', { kind: 'create-order', ...order }, options);
+  async create(order: NewOrder, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+    return this.#shop.command('order', withOwnFields({ kind: 'create-order' }, order), options);
   }
 
   /** Opens a cart and checks it out immediately. */
-  place(order: NewOrderOfLines, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
-    return this.#shop.command('order', { kind: 'place-order', ...order }, options);
+  async place(order: NewOrderOfLines, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+    return this.#shop.command('order', withOwnFields({ kind: 'place-order' }, order), options);
   }
 
   /** Opens a cart: an order whose lines can change, and which reserves nothing. */
@@ -80,12 +81,12 @@ export class ShopOrders {
   }
 
   /** Turns a cart into an order: freezes the prices, and atomically reserves stock for all lines. */
-  checkout(
+  async checkout(
     orderId: number,
     details: CheckoutDetails = {},
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'order'>> {
-    return this.#shop.command('order', { kind: 'checkout', orderId, ...details }, options);
+    return this.#shop.command('order', withOwnFields({ kind: 'checkout', orderId }, details), options);
   }
 
   /** Changes the delivery address of an order. This is allowed until the order is confirmed, even after payment. */
@@ -111,17 +112,21 @@ export class ShopOrders {
   }
 
   /** Records a payment provider's report. An order is paid once its total is captured. Overpayments are due for a refund. */
-  recordPayment(
+  async recordPayment(
     orderId: number,
     payment: PaymentReport,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'order'>> {
-    return this.#shop.command('order', { kind: 'record-payment', orderId, ...payment }, options);
+    return this.#shop.command('order', withOwnFields({ kind: 'record-payment', orderId }, payment), options);
   }
 
   /** Records a refund. The refunds of an order never add up to more than was captured. */
-  refund(orderId: number, refund: NewRefund, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
-    return this.#shop.command('order', { kind: 'refund-order', orderId, ...refund }, options);
+  async refund(
+    orderId: number,
+    refund: NewRefund,
+    options: ShopCallOptions = {},
+  ): Promise<ShopReply<'order'>> {
+    return this.#shop.command('order', withOwnFields({ kind: 'refund-order', orderId }, refund), options);
   }
 
   /** Reports whether a pending refund succeeded. */
@@ -186,8 +191,14 @@ export class ShopOrders {
   }
 
   /** Returns one page of the recorded archive files, oldest first. `after` is a file's `sequence`. */
-  archives(filter: ArchiveFilter = {}, { after, limit, ...options }: PageOptions = {}): Promise<ArchivePage> {
-    const query = { kind: 'list-archives', ...filter, ...withoutUndefined({ after, limit }) } as const;
+  async archives(
+    filter: ArchiveFilter = {},
+    { after, limit, ...options }: PageOptions = {},
+  ): Promise<ArchivePage> {
+    const query = withOwnFields(
+      { kind: 'list-archives' },
+      { ...filter, ...withoutUndefined({ after, limit }) },
+    );
     return this.#shop.query('archives', query, options);
   }
 
@@ -210,7 +221,10 @@ export class ShopOrders {
     filter: OrderFilter = {},
     { after, limit, newest, ...options }: FindOrdersOptions = {},
   ): Promise<OrderPage> {
-    const query = { kind: 'find-orders', ...filter, ...withoutUndefined({ after, limit, newest }) } as const;
+    const query = withOwnFields(
+      { kind: 'find-orders' },
+      { ...filter, ...withoutUndefined({ after, limit, newest }) },
+    );
     return this.#shop.query('orders', query, options);
   }
 }

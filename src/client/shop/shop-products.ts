@@ -5,6 +5,7 @@ import type {
   ProductFilter,
 } from '../../core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
@@ -27,16 +28,20 @@ export class ShopProducts {
     this.#shop = new ShopChannel(channel);
   }
 
-  add(product: NewProduct, options: ShopCallOptions = {}): Promise<ShopReply<'product'>> {
-    return this.#shop.command('product', { kind: 'add-product', ...product }, options);
+  async add(product: NewProduct, options: ShopCallOptions = {}): Promise<ShopReply<'product'>> {
+    return this.#shop.command('product', withOwnFields({ kind: 'add-product' }, product), options);
   }
 
-  update(
+  async update(
     productId: number,
     change: ProductChange,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'product'>> {
-    return this.#shop.command('product', { kind: 'update-product', productId, ...change }, options);
+    return this.#shop.command(
+      'product',
+      withOwnFields({ kind: 'update-product', productId }, change),
+      options,
+    );
   }
 
   /** Deletes a product. Rejected while a created or paid order has reserved stock of it. */

@@ -3,6 +3,7 @@ import type { Role, ShopSession, User } from '../../core/machine/features/shop/s
 import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
 import { pickOptions, CALL_OPTIONS } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
+import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
@@ -42,8 +43,8 @@ export class ShopUsers {
   }
 
   async register({ password, ...user }: NewUser, options: ShopCallOptions = {}): Promise<ShopReply<'user'>> {
-    const passwordHash = await hashPassword(password);
-    return this.#shop.command('user', { kind: 'register-user', ...user, passwordHash }, options);
+    const command = withOwnFields({ kind: 'register-user' }, user);
+    return this.#shop.command('user', { ...command, passwordHash: await hashPassword(password) }, options);
   }
 
   /** Updates a user. A new password ends the user's sessions. */
@@ -52,8 +53,9 @@ export class ShopUsers {
     { password, ...change }: UserChange,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'user'>> {
+    const command = withOwnFields({ kind: 'update-user', userId }, change);
     const passwordHash = password === undefined ? {} : { passwordHash: await hashPassword(password) };
-    return this.#shop.command('user', { kind: 'update-user', userId, ...change, ...passwordHash }, options);
+    return this.#shop.command('user', { ...command, ...passwordHash }, options);
   }
 
   /** Removes the user's personal data and ends the user's sessions. The orders remain, without their addresses. */
