@@ -54,8 +54,7 @@ jobs:
             ~/.npm
             .kvorum/builds
           key: ${{ matrix.stages }}-${{ hashFiles('package-lock.json', 'test/system/releases/releases.ts') }}
-      - if: matrix.stages == '--all'
-        uses: mamba-org/setup-micromamba@v3
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba

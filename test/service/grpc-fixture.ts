@@ -34,6 +34,10 @@ const ECHO = {
 } as unknown as ServiceDefinition;
 
 const talk: handleBidiStreamingCall<string, string> = (call) => {
+  if (call.metadata.get('x-who').includes('intruder')) {
+    call.emit('error', { code: status.PERMISSION_DENIED, details: 'no' });
+    return;
+  }
   call.on('data', (word: string) => call.write(word.toUpperCase()));
   call.on('end', () => call.end());
 };

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { Metadata, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { clientOf, startEcho } from '../../../service/grpc-fixture.ts';
@@ -21,6 +22,18 @@ test('gRPC calls reach their service with their metadata, and return its errors'
     code: status.DEADLINE_EXCEEDED,
   });
   await untilIdle(gateway.url);
+});
+
+test("a service's immediate error reaches a caller that is still sending", async () => {
+  const gateway = await startGateway(routed([(await startEcho('one')).url]));
+  const { client } = clientOf(gateway.url);
+  const metadata = new Metadata();
+  metadata.set('x-who', 'intruder');
+  for (let times = 0; times < 5; times++) {
+    const call = client['talk']?.(metadata);
+    call.write('x'.repeat(200_000));
+    expect(await once(call, 'error')).toMatchObject([{ code: status.PERMISSION_DENIED, details: 'no' }]);
+  }
 });
 
 test('a gRPC call may take longer than other requests, unless a timeout is configured', async () => {

@@ -152,8 +152,8 @@ test("a caller's hop-by-hop headers do not reach an HTTP/2 service", async () =>
 test('a call that fails immediately reports its error, even though the caller is still sending', async () => {
   const { url } = await startHttp2((stream) => {
     const trailers = { 'grpc-status': '7', 'grpc-message': 'no' };
+    // Node then resets the unread stream with NO_ERROR. On Node.js 26, `close()` would do so before the headers are sent.
     stream.respond({ ':status': 200, 'content-type': 'application/grpc', ...trailers }, { endStream: true });
-    stream.close(constants.NGHTTP2_NO_ERROR);
   });
   const session = await openTo(url, 'grpc');
   for (let times = 0; times < 5; times++) {
