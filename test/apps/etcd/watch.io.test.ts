@@ -1,4 +1,5 @@
 import { Etcd3 } from 'etcd3';
+import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StreamCall } from '../../../src/apps/etcd/calls/etcd-call.ts';
 import { compact } from '../../../src/apps/etcd/keys/change-keys.ts';
@@ -167,6 +168,56 @@ test('a stream reports its progress on request, and never ahead of its events', 
       expect(kv!.mod_revision).toBeGreaterThan(reported);
     expect(eventsOf(answers, 1).endsWith(`+b=${round}`)).toBe(true);
   }
+});
+
+test('a watch gets progress notifications from the revision before its start, and none earlier', async () => {
+  const client = begin();
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.nat(5), { minLength: 1, maxLength: 4 }), async (distances) => {
+      const answers: Answer[] = [];
+      const send = async (answer: Draft<'WatchResponse'>): Promise<void> =>
+        void answers.push(withDefaults('WatchResponse', answer));
+      const watches = new WatchStream(contextOf(client), send, nothing);
+      const { revision: first } = await client.kv.put('other', '');
+      const starts = distances.map((distance) => first + distance);
+      for (const start_revision of starts) {
+        const create_request = { key: bytes('a'), start_revision, progress_notify: true };
+        await watches.handle(withDefaults('WatchRequest', { create_request }));
+      }
+      await watches.handle(withDefaults('WatchRequest', { progress_request: {} }));
+      const progressOf = (id: number): readonly number[] =>
+        answers
+          .filter((each) => !each.created && each.watch_id === BigInt(id))
+          .map(({ header }) => header!.revision);
+      for (let revision = first; revision < Math.max(...starts) - 1;) {
+        watches.notify();
+        ({ revision } = await client.kv.put('other', ''));
+      }
+      await until('the progress of the stream', () => answers.some(isProgress));
+      await until('the progress of each watch', () => {
+        watches.notify();
+        return starts.every((_, id) => progressOf(id).length > 0);
+      });
+      watches.close();
+      for (const [id, start] of starts.entries())
+        expect(Math.min(...progressOf(id), ...progressOf(-1))).toBeGreaterThanOrEqual(start - 1);
+    }),
+    { numRuns: 10, examples: [[[0, 5]]] },
+  );
+});
+
+test('a progress request also waits for a later watch from a future revision, until it starts or is cancelled', async () => {
+  const client = begin();
+  const { revision } = await client.kv.put('other', '');
+  const { answers, ask, create } = openStream(client);
+  await create({ key: bytes('a'), start_revision: revision + 1_000 });
+  ask({ progress_request: {} });
+  await create({ key: bytes('b'), start_revision: revision + 3 });
+  ask({ cancel_request: { watch_id: 0n } });
+  await until('the cancellation', () => answers.some(({ canceled }) => canceled));
+  for (const value of ['1', '2']) await client.kv.put('other', value);
+  await until('the progress', () => answers.some(isProgress));
+  expect(answers.filter(isProgress).map(({ header }) => header!.revision)).toEqual([revision + 2]);
 });
 
 test('a watch from a compacted revision is cancelled, with the first available revision', async () => {

@@ -66,6 +66,14 @@ export class StreamedWatch {
     return this.#reached;
   }
 
+  /**
+   * Lowest revision that may be reported as progress. A client resumes after the last reported revision, so a lower
+   * one would give it events from before its start.
+   */
+  get progressMin(): Revision {
+    return this.#request.start_revision - 1;
+  }
+
   /** Revision of the last event that was sent. */
   get lastEvent(): Revision {
     return this.#lastEvent;
@@ -96,7 +104,7 @@ export class StreamedWatch {
 
   /** Sends a progress notification if the caller requested them and nothing was sent since `notify` last ran. */
   notify(): void {
-    if (!this.#request.progress_notify || this.#isWaiting) return;
+    if (!this.#request.progress_notify || this.#isWaiting || this.#reached < this.progressMin) return;
     if (!this.#hasSentSinceCheck) void this.#waitFor(this.#send([], false));
     this.#hasSentSinceCheck = false;
   }

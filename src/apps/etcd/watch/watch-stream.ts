@@ -156,15 +156,18 @@ export class WatchStream {
 
   /**
    * Sends the pending progress response once every watch has reached both `#awaited` and the latest event sent on
-   * this stream, so that progress never appears to go backwards.
+   * this stream, so that progress never appears to go backwards. It applies to all watches, so it also waits for
+   * each one's `progressMin`.
    */
   #reportProgress(): void {
     if (this.#awaited === undefined || this.#watches.size === 0) return;
     let reached = Infinity;
     let wanted = this.#awaited;
     for (const watch of this.#watches.values()) {
+      // A watch that was created after the request would otherwise advance only with its own events.
+      watch.follow();
       reached = Math.min(reached, watch.reached);
-      wanted = Math.max(wanted, watch.lastEvent);
+      wanted = Math.max(wanted, watch.lastEvent, watch.progressMin);
     }
     if (reached < wanted) return;
     this.#awaited = undefined;
