@@ -55,14 +55,17 @@ export async function findNotedErasure(
   header: BackupHeader,
   notify: (message: string) => void,
 ): Promise<KnownErasure | undefined> {
-  const names = await storage.list(directory).catch(() => []);
+  // Neither a damaged note nor a directory that cannot be listed may prevent the restore of a readable file.
+  const report = (error: unknown): void => {
+    if (isAccessFailure(error)) notify(`a later erasure may go unnoticed: ${error.message}`);
+  };
+  const names = (await storage.list(directory).catch(report)) ?? [];
   for (const name of names.filter((each) => NOTE_NAME.test(each))) {
     try {
       const note = JSON.parse(String(await storage.readWhole(childPath(directory, name)))) as ErasureNote;
       if (Number.isFinite(note.wallMs) && undoes(header, note, note)) return note;
     } catch (error) {
-      // A damaged note must not prevent a restore.
-      if (isAccessFailure(error)) notify(`a later erasure may go unnoticed: ${error.message}`);
+      report(error);
     }
   }
   return undefined;

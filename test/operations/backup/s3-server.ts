@@ -25,6 +25,8 @@ export interface S3Call {
 export type S3Fault = 'reset' | 'hang' | 'cut' | 'lost' | readonly [status: number, code: string] | undefined;
 
 export const DENIED: S3Fault = [403, 'AccessDenied'];
+const SKEWED: S3Fault = [403, 'RequestTimeTooSkewed'];
+const SKEW_MS_MAX = 900_000;
 
 /** One bucket in memory, with the faults and storage classes that no local S3 server has. It checks no signatures. */
 export class S3Server {
@@ -36,6 +38,12 @@ export class S3Server {
   faultOf: (call: S3Call) => S3Fault = () => undefined;
   /** While this is set, new objects are missing from listings. */
   lags = false;
+  /** Numbers of names on the first pages of each listing. The page after these has the rest. */
+  pageSizes: readonly number[] = [];
+  /** Changes the body of each page of a listing. */
+  rewritePage: (xml: string) => string = (xml) => xml;
+  /** Time in ms by which the server's clock is ahead. It refuses requests that were signed over 15 minutes apart. */
+  aheadMs = 0;
   readonly #parts = new Map<string, Buffer[]>();
 
   private constructor(port: number, scheme: string) {
@@ -86,7 +94,9 @@ export class S3Server {
     const call = { method: key === '' ? 'LIST' : (request.method ?? ''), key, request };
     const body = await buffer(request);
     this.calls.push(call);
-    const fault = this.faultOf(call);
+    const nowMs = Date.now() + this.aheadMs;
+    response.setHeader('date', new Date(nowMs).toUTCString());
+    const fault = Math.abs(signedMs(request) - nowMs) > SKEW_MS_MAX ? SKEWED : this.faultOf(call);
     if (fault === 'hang') return;
     if (fault === 'reset') return void response.destroy();
     const [status, sent, headers = {}] =
@@ -108,7 +118,7 @@ export class S3Server {
       });
       return [200, method === 'PUT' ? '' : '<CompleteMultipartUploadResult></CompleteMultipartUploadResult>'];
     };
-    if (method === 'LIST') return [200, this.#list(query.get('prefix') ?? '')];
+    if (method === 'LIST') return [200, this.rewritePage(this.#list(query))];
     if (query.has('uploads')) {
       this.#parts.set(key, []);
       return [200, '<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>'];
@@ -140,7 +150,8 @@ export class S3Server {
     return [from > 0 ? 206 : 200, object.body.subarray(from), headers];
   }
 
-  #list(prefix: string): string {
+  #list(query: URLSearchParams): string {
+    const prefix = query.get('prefix') ?? '';
     const rows = [...this.objects]
       .filter(([key, { isListed }]) => isListed && key.startsWith(prefix))
       .map(([key, { isArchived }]) =>
@@ -148,7 +159,12 @@ export class S3Server {
           ? `<CommonPrefixes><Prefix>${key.slice(0, key.indexOf('/', prefix.length) + 1)}</Prefix></CommonPrefixes>`
           : `<Contents><Key>${key}</Key><StorageClass>${isArchived ? 'GLACIER' : 'STANDARD'}</StorageClass></Contents>`,
       );
-    return `<ListBucketResult>${[...new Set(rows)].toSorted().join('')}</ListBucketResult>`;
+    const all = [...new Set(rows)].toSorted();
+    const [page = 0, first = 0] = query.get('continuation-token')?.split('-').map(Number) ?? [];
+    const end = first + Math.min(this.pageSizes[page] ?? Infinity, Number(query.get('max-keys') ?? Infinity));
+    const isTruncated = page < this.pageSizes.length || end < all.length;
+    const token = isTruncated ? `<NextContinuationToken>${page + 1}-${end}</NextContinuationToken>` : '';
+    return `<ListBucketResult><IsTruncated>${isTruncated}</IsTruncated>${token}${all.slice(first, end).join('')}</ListBucketResult>`;
   }
 }
 
@@ -156,4 +172,8 @@ type Response = readonly [status: number, body: string | Buffer, headers?: Reado
 
 function failure(status: number, code: string): Response {
   return [status, `<Error><Code>${code}</Code><Message>${code}</Message></Error>`];
+}
+
+function signedMs({ headers }: IncomingMessage): number {
+  return Date.parse(String(headers['x-amz-date']).replace(/(....)(..)(..)T(..)(..)/, '$1-$2-$3T$4:$5:'));
 }

@@ -4,9 +4,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { createAuthority, issueCertificate } from '../../../src/lib/tls/issue-certificate.ts';
+import type { BackupHeader } from '../../../src/node/backup/backup-file.ts';
+import { findNotedErasure } from '../../../src/operations/backup/erasure-notes.ts';
 import type { BackupStorage, WriteOptions } from '../../../src/operations/backup/storage/backup-storage.ts';
 import { openStorage } from '../../../src/operations/backup/storage/open-storage.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -42,6 +45,91 @@ test('every operation outlasts transient failures, and a download resumes where 
   fail(undefined, undefined, undefined, 'lost');
   await write(storage, LARGE);
   expect(s3.objects.get('main/file')?.body.equals(LARGE)).toBe(true);
+});
+
+const TOKEN = /<NextContinuationToken>.*<\/NextContinuationToken>/;
+
+function fill(s3: S3Server, keys: readonly string[]): void {
+  s3.objects.clear();
+  for (const key of keys)
+    s3.objects.set(key, { body: Buffer.alloc(0), modified: new Date(), isListed: true, isArchived: false });
+}
+
+test('a listing is complete, however the service divides it into pages', async () => {
+  const s3 = await S3Server.start();
+  const storage = await openStorage(PATH);
+  const contents = fc.subarray(['a', 'b', 'c', 'd', 'log/a', 'log/b']);
+  // Only `IsTruncated` marks the last page, which may still have a token.
+  const lastTokens = fc.constantFrom(
+    '',
+    '<NextContinuationToken/>',
+    '<NextContinuationToken>0-0</NextContinuationToken>',
+  );
+  await fc.assert(
+    fc.asyncProperty(
+      contents,
+      fc.array(fc.nat(2), { maxLength: 4 }),
+      lastTokens,
+      async (names, sizes, last) => {
+        fill(s3, ['other/a', ...names.map((name) => `main/${name}`)]);
+        s3.pageSizes = sizes;
+        s3.rewritePage = (xml) => xml.replace('false</IsTruncated>', `$&${last}`);
+        expect(await storage.list(DIRECTORY)).toEqual(names.filter((name) => !name.includes('/')));
+        expect(await storage.isDirectory(DIRECTORY)).toBe(names.length > 0);
+      },
+    ),
+    { numRuns: 25, examples: [[['a'], [0, 0], '']] },
+  );
+});
+
+test.each<[string, (xml: string) => string]>([
+  ['has no token', (xml) => xml.replace(TOKEN, '')],
+  ['has an empty token', (xml) => xml.replace(TOKEN, '<NextContinuationToken/>')],
+  ['repeats its token', (xml) => xml.replace(TOKEN, '<NextContinuationToken>0-0</NextContinuationToken>')],
+  ['is a web page', () => '<html><body>Welcome</body></html>'],
+  ['is empty', () => ''],
+])('a listing fails if a page before its last %s', async (_, rewritePage) => {
+  const s3 = await S3Server.start();
+  const storage = await openStorage(PATH);
+  fill(s3, ['main/a']);
+  s3.pageSizes = [0];
+  s3.rewritePage = rewritePage;
+  const failure = { code: 'CONFIG_INVALID', message: expect.stringContaining(`listing ${DIRECTORY} failed`) };
+  await expect(storage.list(DIRECTORY)).rejects.toMatchObject(failure);
+  await expect(storage.isDirectory(DIRECTORY)).rejects.toMatchObject(failure);
+  await expect(storage.check(DIRECTORY)).rejects.toMatchObject(failure);
+  const notes: string[] = [];
+  await findNotedErasure(storage, DIRECTORY, {} as BackupHeader, (note) => notes.push(note));
+  expect(notes).toEqual([expect.stringContaining('a later erasure may go unnoticed: listing')]);
+});
+
+test('the first name shows that a directory exists, even without a token for the next page', async () => {
+  const s3 = await S3Server.start();
+  fill(s3, ['main/a', 'main/b']);
+  s3.rewritePage = (xml) => xml.replace(TOKEN, '');
+  expect(await (await openStorage(PATH)).isDirectory(DIRECTORY)).toBe(true);
+  expect(s3.calls).toHaveLength(1);
+});
+
+test('a corrected clock earns a request one retry, and none for a missing file', async () => {
+  const s3 = await S3Server.start();
+  const storage = await openStorage(PATH);
+  s3.aheadMs = 3_600_000;
+  expect(await storage.list(DIRECTORY)).toEqual([]);
+  expect(s3.calls.splice(0)).toHaveLength(2);
+  // The SDK reports a correction whenever its estimate of the offset changes.
+  const drift = (fault: S3Fault) => (): S3Fault => {
+    s3.aheadMs += 5_000;
+    return fault;
+  };
+  s3.faultOf = drift(undefined);
+  expect(await storage.stat(PATH)).toBeUndefined();
+  expect(await storage.readWhole(PATH)).toBeUndefined();
+  expect(s3.calls.splice(0)).toHaveLength(2);
+  s3.aheadMs += 5_000;
+  s3.faultOf = drift(DENIED);
+  await expect(storage.readWhole(PATH)).rejects.toMatchObject({ code: 'S3_DENIED' });
+  expect(s3.calls).toHaveLength(2);
 });
 
 test('a download never joins two versions of an object', async () => {
@@ -139,6 +227,10 @@ test('rejected credentials are read again, and empty variables count as unset', 
   renew('second');
   expect(await storage.list(DIRECTORY)).toEqual(['file']);
   renew('third');
+  // The one retry for the clock suffices, since the renewal keeps the correction.
+  s3.aheadMs = 3_600_000;
+  expect(await storage.list(DIRECTORY)).toEqual(['file']);
+  renew('fourth');
   expect(await storage.stat(PATH)).toMatchObject({ bytes: 1 });
 });
 

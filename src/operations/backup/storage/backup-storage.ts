@@ -9,7 +9,7 @@ import { S3Error } from './s3-errors.ts';
 export interface BackupStorage {
   /** Returns the same storage, whose requests and retries this signal aborts. */
   withSignal(signal: AbortSignal): BackupStorage;
-  /** Returns the names in a directory, and none if it is missing. Some services list a new file only after a while. */
+  /** Returns all names in a directory, and none if it is missing. Some services list a new file only after a while. */
   list(directory: string, options?: { readonly skipsArchived: boolean }): Promise<readonly string[]>;
   isDirectory(path: string): Promise<boolean>;
   /** Returns undefined if there is no file at this path. */

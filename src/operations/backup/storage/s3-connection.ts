@@ -1,7 +1,13 @@
 import { Agent } from 'node:https';
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { Backoff, sleep } from '../../../lib/process/retry.ts';
-import { isTransient, mayNeedCredentials, type S3Action, s3Error } from './s3-errors.ts';
+import {
+  isTransient,
+  mayNeedCorrectedClock,
+  mayNeedCredentials,
+  type S3Action,
+  s3Error,
+} from './s3-errors.ts';
 import { readS3Settings, type S3Settings } from './s3-settings.ts';
 
 /** What a request does, for its error message, and the signal that aborts it and its retries. */
@@ -86,12 +92,17 @@ export class S3Connection {
     }
   }
 
-  /** Starts a new retry budget. */
+  /** Starts a new retry budget. Besides the retries of transient failures, it allows one for a corrected clock. */
   retries({ action, path, signal }: S3Call): Retries {
     const backoff = new Backoff(BACKOFF_MS.min, BACKOFF_MS.max);
     let deadlineMs: number | undefined;
+    let hasRetriedForClock = false;
     return async (error) => {
       signal?.throwIfAborted();
+      if (!hasRetriedForClock && !isTransient(error) && mayNeedCorrectedClock(error)) {
+        hasRetriedForClock = true;
+        return;
+      }
       deadlineMs ??= performance.now() + this.settings.retryBudgetMs;
       const leftMs = deadlineMs - performance.now();
       if (!isTransient(error) || leftMs <= 0) throw s3Error(action, path, error);
@@ -103,7 +114,7 @@ export class S3Connection {
   /** Reads the credentials again. Resolves to whether they differ from the rejected ones. */
   async #renew(rejected: S3Client): Promise<boolean> {
     if (rejected !== this.#client) return true;
-    const fresh = new S3Client(this.#config);
+    const fresh = new S3Client({ ...this.#config, systemClockOffset: rejected.config.systemClockOffset });
     const [before, now] = await Promise.all([rejected, fresh].map(describeCredentials));
     if (now === undefined || now === before) return false;
     this.#client = fresh;

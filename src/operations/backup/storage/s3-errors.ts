@@ -89,12 +89,26 @@ export function s3Error(action: S3Action, path: string, error: unknown): S3Error
   return new S3Error(code, `${action} ${path} failed: ${reason}`, advice);
 }
 
+/** Explains a listing whose responses do not show all names. Its code is CONFIG_INVALID. */
+export function incompleteListing(directory: string, reason: string): S3Error {
+  return new S3Error(
+    'CONFIG_INVALID',
+    `listing ${directory} failed: ${reason}`,
+    'Check that AWS_ENDPOINT_URL names an S3 service that supports ListObjectsV2. To restore from one that does not, copy the files to a directory.',
+  );
+}
+
 /** Whether the same request may succeed later. */
 export function isTransient(error: unknown): boolean {
-  return (
-    (error as RequestError).$metadata?.clockSkewCorrected === true ||
-    verdictOf(error, 'reading') === UNREACHABLE
-  );
+  return verdictOf(error, 'reading') === UNREACHABLE;
+}
+
+/**
+ * Whether the request may succeed with the time that the SDK has learned from this response. While the host's clock
+ * is wrong, the SDK reports a correction with almost every error, even for a missing file.
+ */
+export function mayNeedCorrectedClock(error: unknown): boolean {
+  return (error as RequestError).$metadata?.clockSkewCorrected === true && statusOf(error) !== 404;
 }
 
 /** Whether the request may succeed with renewed credentials. A refused HEAD request does not say why it failed. */

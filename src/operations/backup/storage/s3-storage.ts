@@ -10,13 +10,14 @@ import {
   type GetObjectCommandInput,
   HeadObjectCommand,
   ListObjectsV2Command,
+  type ListObjectsV2Output,
   PutObjectCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { type BackupStorage, type FileStatus, isDamage, type WriteOptions } from './backup-storage.ts';
 import { type S3Call, S3Connection, type S3Request } from './s3-connection.ts';
-import type { S3Action } from './s3-errors.ts';
+import { incompleteListing, type S3Action } from './s3-errors.ts';
 
 /** Size of each part of a multipart upload. S3 allows 10,000 parts, so a file may have 156 GiB. */
 const PART_BYTES: number = 16 * 1024 * 1024;
@@ -52,27 +53,18 @@ export class S3Storage implements BackupStorage {
 
   async list(directory: string, options?: { readonly skipsArchived: boolean }): Promise<readonly string[]> {
     const names: string[] = [];
-    const query = listingOf(directory);
-    let next: string | undefined;
-    do {
-      const input = { ...query, ContinuationToken: next };
-      const page = await this.#send('listing', directory, (s3, call) =>
-        s3.send(new ListObjectsV2Command(input), call),
-      );
-      for (const { Key = '', StorageClass } of page.Contents ?? [])
+    const { Prefix } = listingOf(directory);
+    for await (const { Contents = [] } of this.#pages(directory))
+      for (const { Key = '', StorageClass } of Contents)
         if (options?.skipsArchived !== true || !ARCHIVE_CLASSES.includes(StorageClass))
-          names.push(Key.slice(query.Prefix.length));
-      next = page.NextContinuationToken;
-    } while (next !== undefined && next !== '');
+          names.push(Key.slice(Prefix.length));
     return names;
   }
 
   async isDirectory(path: string): Promise<boolean> {
-    const input = { ...listingOf(path), MaxKeys: 1 };
-    const { Contents = [], CommonPrefixes = [] } = await this.#send('listing', path, (s3, call) =>
-      s3.send(new ListObjectsV2Command(input), call),
-    );
-    return Contents.length + CommonPrefixes.length > 0 || addressOf(path).Key === '';
+    for await (const { Contents = [], CommonPrefixes = [] } of this.#pages(path, { MaxKeys: 1 }))
+      if (Contents.length + CommonPrefixes.length > 0) return true;
+    return addressOf(path).Key === '';
   }
 
   async stat(path: string): Promise<FileStatus | undefined> {
@@ -159,6 +151,32 @@ export class S3Storage implements BackupStorage {
   /** A bucket cannot be unmounted, so only the check that it exists sends a request. */
   async check(directory: string, wasUsed?: () => Promise<boolean>): Promise<void> {
     if (wasUsed === undefined) await this.isDirectory(directory);
+  }
+
+  /**
+   * Yields the pages of a listing, of which any may be empty. Only `IsTruncated` marks the last one.
+   *
+   * @throws S3Error CONFIG_INVALID if the service does not lead to the last page
+   */
+  async *#pages(
+    directory: string,
+    limit?: { readonly MaxKeys: number },
+  ): AsyncGenerator<ListObjectsV2Output, void, undefined> {
+    const usedTokens = new Set<string>();
+    for (let token: string | undefined; ;) {
+      const input = { ...listingOf(directory), ...limit, ContinuationToken: token };
+      const page = await this.#send('listing', directory, (s3, call) =>
+        s3.send(new ListObjectsV2Command(input), call),
+      );
+      if (page.IsTruncated === undefined)
+        throw incompleteListing(directory, 'the response lacks IsTruncated');
+      yield page;
+      if (!page.IsTruncated) return;
+      token = page.NextContinuationToken ?? '';
+      if (token === '' || usedTokens.has(token))
+        throw incompleteListing(directory, 'the response is truncated, but has no new continuation token');
+      usedTokens.add(token);
+    }
   }
 
   async #uploadParts(path: string, first: Buffer, rest: AsyncIterator<Buffer, undefined>): Promise<void> {
