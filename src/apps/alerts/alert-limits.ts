@@ -16,7 +16,7 @@ export interface AlertLimits {
   readonly patience: number;
   /** Maximum number of services or queues that get an individual alert, per kind of alert. The rest are only counted. */
   readonly namedMax: number;
-  /** Timeout for a receiver's response. */
+  /** Timeout for a receiver's response, unless its channel has its own. */
   readonly sendMs: number;
   /** Retry backoff: maximum delay before a failed notification is sent again. */
   readonly pauseMsMax: number;

@@ -1,18 +1,24 @@
-import { performance } from 'node:perf_hooks';
 import { backoffMs } from '../../lib/base/backoff-ms.ts';
 import { errorMessage } from '../../lib/base/errors.ts';
-import { eitherSignal } from '../../lib/process/either-signal.ts';
-import { sleep } from '../../lib/process/retry.ts';
+import { AbortScope } from '../../lib/process/abort-scope.ts';
+import { onAbort } from '../../lib/process/on-abort.ts';
 import type { AlertLimits } from './alert-limits.ts';
 import { DeliveryRefusedError, type AlertChannel } from './channels/alert-channel.ts';
 import { type Message, threadOf } from './message.ts';
 
 const INITIAL_BACKOFF_MS = 1_000;
+/** Minimum time in ms between two retries of any messages, unless an attempt succeeds in between. */
+const RETRY_INTERVAL_MS_MIN = 1_000;
 const RETRY_AFTER_MS_MAX = 600_000;
 /** Maximum number of messages queued for one receiver. More are rejected, so that a dead receiver costs little memory. */
 const WAITING_MAX = 1_000;
-/** Number of failed attempts after which a message moves to the back of the queue, so that other alerts can be sent. */
-const ATTEMPTS_BEFORE_YIELD = 5;
+/**
+ * Time in ms after it was queued for which a message holds back those of other alerts. Together with the timeout of a
+ * refresh, it stays below the 30 s that the manual guarantees.
+ */
+const HOLD_BACK_MS = 15_000;
+/** Maximum number of concurrent attempts at one receiver. */
+const SENDING_MAX = 32;
 
 export interface OutboxOptions {
   readonly channel: AlertChannel;
@@ -21,19 +27,39 @@ export interface OutboxOptions {
   readonly onEvent: (text: string) => void;
 }
 
+interface QueuedMessage {
+  readonly message: Message;
+  readonly thread: string;
+  readonly queuedMs: number;
+  failures: number;
+  /** Time at which the message was queued, or at which its backoff expires. */
+  dueMs: number;
+}
+
 /**
- * Sends messages over one channel, in order for each alert. A failed message is retried with exponential backoff,
- * and blocks other alerts' messages for at most `ATTEMPTS_BEFORE_YIELD` attempts at a time.
+ * Sends messages over one channel, and retries each with its own exponential backoff.
+ *
+ * Messages are sent one at a time and in order, as long as the receiver keeps up. A message that is still undelivered
+ * after `HOLD_BACK_MS` holds back only the later messages of its own alert, so that others are sent concurrently.
  */
 export class Outbox {
   readonly #options: OutboxOptions;
-  readonly #waiting = new Map<string, Message>();
-  #isBusy = false;
+  /** By id, oldest first. A message stays here during its attempts. */
+  readonly #waiting = new Map<string, QueuedMessage>();
+  /** Threads that have an attempt in progress. */
+  readonly #sending = new Set<string>();
   /** Open alerts that are due to be resent. */
   #open: readonly Message[] = [];
+  #isRefreshing = false;
+  /** Time until which the receiver has asked for no requests. */
+  #pausedUntilMs = 0;
+  /** Earliest time of any retry. It limits the load on a failing receiver, however many messages are waiting. */
+  #nextRetryMs = 0;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(options: OutboxOptions) {
     this.#options = options;
+    onAbort(options.signal, () => clearTimeout(this.#timer));
   }
 
   /** Whether a message is still waiting to be sent. */
@@ -44,71 +70,105 @@ export class Outbox {
   /** Returns false if the outbox is full. */
   add(message: Message): boolean {
     if (this.#waiting.size >= WAITING_MAX) return false;
-    this.#waiting.set(message.id, message);
-    if (!this.#isBusy) void this.#drain();
+    const nowMs = performance.now();
+    const queued = { message, thread: threadOf(message), queuedMs: nowMs, failures: 0, dueMs: nowMs };
+    if (!this.has(message.id)) this.#waiting.set(message.id, queued);
+    this.#dispatch();
     return true;
   }
 
   /** Removes a message that the receiver has not accepted. */
   drop(id: string): void {
     this.#waiting.delete(id);
+    // The caller may drop further messages, which must not be sent in between.
+    queueMicrotask(() => this.#dispatch());
   }
 
   /** Resends open alerts if the receiver would otherwise expire them. They are sent before any queued resolution. */
   refresh(open: readonly Message[]): void {
     if (this.#options.channel.refresh === undefined) return;
     this.#open = open;
-    if (!this.#isBusy) void this.#drain();
+    this.#dispatch();
   }
 
-  async #drain(): Promise<void> {
-    const { channel, limits, signal, onEvent } = this.#options;
-    this.#isBusy = true;
-    let failures = 0;
-    while (!signal.aborted) {
-      await this.#repeat();
-      const [next] = this.#waiting.values();
-      if (next === undefined) break;
-      const startMs = performance.now();
-      try {
-        await channel.send(next, eitherSignal([signal, AbortSignal.timeout(limits.sendMs)]));
-        this.#waiting.delete(next.id);
-        failures = 0;
-        onEvent(`notified via ${channel.name}: ${next.state} of ${next.name} ${next.subject}`.trimEnd());
-      } catch (error) {
-        if (signal.aborted) break;
-        const isLate = performance.now() - startMs >= limits.sendMs;
-        const reason = isLate ? `no response in ${limits.sendMs} ms` : errorMessage(error);
-        const askedMs = error instanceof DeliveryRefusedError ? (error.retryAfterMs ?? 0) : 0;
-        const pauseMs = backoffMs(failures, INITIAL_BACKOFF_MS, limits.pauseMsMax);
-        const waitMs = Math.max(pauseMs, Math.min(askedMs, RETRY_AFTER_MS_MAX));
-        const seconds = Math.ceil(waitMs / 1_000);
-        onEvent(`delivery to ${channel.name} failed (${reason}); retrying in ${seconds} s`);
-        await sleep(waitMs, { signal });
-        failures++;
-        if (failures % ATTEMPTS_BEFORE_YIELD === 0) this.#moveToBack(next);
+  /** Starts every request that is due, and sets the timer for the next one. */
+  #dispatch(): void {
+    clearTimeout(this.#timer);
+    while (!this.#options.signal.aborted && !this.#isRefreshing && this.#sending.size < SENDING_MAX) {
+      const next = this.#open.length > 0 ? { startMs: 0, queued: undefined } : this.#nextAttempt();
+      if (next === undefined) return;
+      const waitMs = Math.max(next.startMs, this.#pausedUntilMs) - performance.now();
+      if (waitMs > 0) {
+        this.#timer = setTimeout(() => this.#dispatch(), Math.ceil(waitMs));
+        return;
       }
+      const request = next.queued === undefined ? this.#resendOpen() : this.#send(next.queued);
+      void request.then(() => this.#dispatch());
     }
-    this.#isBusy = false;
   }
 
-  async #repeat(): Promise<void> {
+  /** Returns the message that can start first, and when. Among equals, it is the one that has been due the longest. */
+  #nextAttempt(): { readonly queued: QueuedMessage; readonly startMs: number } | undefined {
+    const blockedThreads = new Set(this.#sending);
+    let next: { readonly queued: QueuedMessage; readonly startMs: number } | undefined;
+    let heldUntilMs = 0;
+    for (const queued of this.#waiting.values()) {
+      const startMs = Math.max(queued.dueMs, heldUntilMs, queued.failures > 0 ? this.#nextRetryMs : 0);
+      const isEarlier =
+        next === undefined || (startMs - next.startMs || queued.dueMs - next.queued.dueMs) < 0;
+      if (isEarlier && !blockedThreads.has(queued.thread)) next = { queued, startMs };
+      blockedThreads.add(queued.thread);
+      heldUntilMs = queued.queuedMs + HOLD_BACK_MS;
+    }
+    return next;
+  }
+
+  async #send(queued: QueuedMessage): Promise<void> {
+    const { channel, limits, signal, onEvent } = this.#options;
+    const { message, thread } = queued;
+    const timeoutMs = channel.timeoutMs ?? limits.sendMs;
+    using attempt = new AbortScope(signal).abortAfter(timeoutMs);
+    this.#sending.add(thread);
+    if (queued.failures > 0)
+      this.#nextRetryMs = performance.now() + Math.min(RETRY_INTERVAL_MS_MIN, limits.pauseMsMax);
+    try {
+      await channel.send(message, attempt.signal);
+      this.#waiting.delete(message.id);
+      this.#nextRetryMs = 0;
+      onEvent(
+        `notified via ${channel.name}: ${message.state} of ${message.name} ${message.subject}`.trimEnd(),
+      );
+    } catch (error) {
+      if (signal.aborted) return;
+      const reason = attempt.signal.aborted ? `no response in ${timeoutMs} ms` : errorMessage(error);
+      const seconds = Math.ceil(this.#backOff(queued, error) / 1_000);
+      onEvent(`delivery to ${channel.name} failed (${reason}); retrying in ${seconds} s`);
+    } finally {
+      this.#sending.delete(thread);
+    }
+  }
+
+  /** Records a failed attempt. Returns the time in ms after which the message is due again. */
+  #backOff(queued: QueuedMessage, error: unknown): number {
+    const nowMs = performance.now();
+    const retryAfterMs = error instanceof DeliveryRefusedError ? (error.retryAfterMs ?? 0) : 0;
+    const askedMs = Math.min(retryAfterMs, RETRY_AFTER_MS_MAX);
+    const pauseMs = backoffMs(queued.failures, INITIAL_BACKOFF_MS, this.#options.limits.pauseMsMax);
+    const waitMs = Math.max(pauseMs, askedMs);
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + askedMs);
+    queued.failures++;
+    queued.dueMs = nowMs + waitMs;
+    return waitMs;
+  }
+
+  async #resendOpen(): Promise<void> {
     const { channel, limits, signal } = this.#options;
     const open = this.#open;
     this.#open = [];
-    if (open.length === 0) return;
+    this.#isRefreshing = true;
+    using attempt = new AbortScope(signal).abortAfter(limits.sendMs);
     // Errors are ignored, because the next refresh sends the open alerts again.
-    await channel
-      .refresh?.(open, eitherSignal([signal, AbortSignal.timeout(limits.sendMs)]))
-      .catch(() => undefined);
-  }
-
-  /** Moves all messages of an alert to the back of the queue, so that its resolution never overtakes its firing. */
-  #moveToBack(failed: Message): void {
-    const alert = threadOf(failed);
-    for (const message of [...this.#waiting.values()].filter((each) => threadOf(each) === alert)) {
-      this.#waiting.delete(message.id);
-      this.#waiting.set(message.id, message);
-    }
+    await channel.refresh?.(open, attempt.signal).catch(() => undefined);
+    this.#isRefreshing = false;
   }
 }

@@ -1,12 +1,16 @@
 import { createHmac } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
 import { readFile, rm } from 'node:fs/promises';
+import { createServer, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { createInterface } from 'node:readline';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { ALERT_LIMITS } from '../../../src/apps/alerts/alert-limits.ts';
 import { DeliveryRefusedError } from '../../../src/apps/alerts/channels/alert-channel.ts';
 import { alertmanager } from '../../../src/apps/alerts/channels/alertmanager.ts';
 import { commandChannel } from '../../../src/apps/alerts/channels/command-channel.ts';
+import { email } from '../../../src/apps/alerts/channels/email.ts';
 import { slack } from '../../../src/apps/alerts/channels/slack.ts';
 import { webhook } from '../../../src/apps/alerts/channels/webhook.ts';
 import { nextStep, readSubject } from '../../../src/apps/alerts/conditions/condition-table.ts';
@@ -16,6 +20,7 @@ import { Outbox } from '../../../src/apps/alerts/outbox.ts';
 import { evaluateCluster } from '../../../src/client/cluster/evaluate-cluster.ts';
 import { present } from '../../../src/lib/base/assert.ts';
 import type { NodeStatus } from '../../../src/wire/client-frames.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { until } from '../../support/until.ts';
 import { WebhookReceiver } from './webhook-receiver.ts';
 
@@ -222,4 +227,40 @@ test('a message that a receiver always rejects does not block other alerts', asy
   stopping.abort();
   expect([...new Set(tried)]).toEqual(['bad-begin', 'good-begin', 'good-end']);
   expect(outbox.has('bad-end')).toBe(true);
+});
+
+test('a mail server has ten minutes to confirm a message', async () => {
+  const steps = new EventEmitter();
+  const server = createServer((socket) => {
+    let isInData = false;
+    socket.write('220 ready\r\n');
+    const lines = createInterface({ input: socket }).on('error', () => undefined);
+    lines.on('line', (line) => {
+      if (line === '.') steps.emit('message', socket);
+      if (isInData) return;
+      isInData = line === 'DATA';
+      socket.write(isInData ? '354 continue\r\n' : '250 ok\r\n');
+    });
+  });
+  const [port] = await freePorts(1);
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  const stopping = new AbortController();
+  // Fake timers do not move a socket's idle timeout.
+  const idleTimeouts = vi.spyOn(Socket.prototype, 'setTimeout');
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => {
+    stopping.abort();
+    vi.useRealTimers();
+    idleTimeouts.mockRestore();
+    server.close();
+  });
+  const channel = email({ server: `smtp://127.0.0.1:${port}`, from: 'a@example.org', to: ['b@example.org'] });
+  const onEvent = (text: string): void => void steps.emit('outcome', text);
+  const outcome = once(steps, 'outcome');
+  new Outbox({ channel, limits: ALERT_LIMITS, signal: stopping.signal, onEvent }).add(MESSAGE);
+  const [socket] = (await once(steps, 'message')) as [Socket];
+  expect(idleTimeouts).toHaveBeenCalledWith(600_000);
+  await vi.advanceTimersByTimeAsync(600_000);
+  socket.end('250 queued\r\n');
+  expect(await outcome).toEqual([expect.stringContaining('notified via email')]);
 });

@@ -4,6 +4,8 @@ import type { Message } from '../message.ts';
 export interface AlertChannel {
   /** Name for logs, without secrets, such as `webhook https://example.org`. */
   readonly name: string;
+  /** Time in ms after which `send` is aborted. Default: `sendMs` of the limits. */
+  readonly timeoutMs?: number;
   /**
    * Sends a message. Resolves once the receiver has accepted it.
    *

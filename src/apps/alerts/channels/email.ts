@@ -7,15 +7,29 @@ export interface EmailOptions {
   readonly server: string;
   readonly from: string;
   readonly to: readonly string[];
-  readonly sendMs: number;
 }
 
+/** Timeout in ms for connecting and for the server's greeting. Nothing has been delivered by then, so a retry is safe. */
+const CONNECT_TIMEOUT_MS = 10_000;
+/**
+ * Timeout in ms for each later reply. A server may take this long to confirm a message that it has already accepted,
+ * so an earlier retry would deliver a copy (RFC 5321, section 4.5.3.2.6).
+ */
+const REPLY_TIMEOUT_MS = 600_000;
+/** Timeout in ms for a whole SMTP session. It leaves five minutes for the steps before that confirmation. */
+const SESSION_TIMEOUT_MS = 900_000;
+
 /** Sends each message as an email. Later emails about an alert are replies to the first one. */
-export function email({ server, from, to, sendMs }: EmailOptions): AlertChannel {
-  const times = { connectionTimeout: sendMs, greetingTimeout: sendMs, socketTimeout: sendMs };
-  const transport = createTransport({ url: server, ...times });
+export function email({ server, from, to }: EmailOptions): AlertChannel {
+  const transport = createTransport({
+    url: server,
+    connectionTimeout: CONNECT_TIMEOUT_MS,
+    greetingTimeout: CONNECT_TIMEOUT_MS,
+    socketTimeout: REPLY_TIMEOUT_MS,
+  });
   return {
     name: `email ${to.join(', ')}`,
+    timeoutMs: SESSION_TIMEOUT_MS,
     send: async (message, signal) => {
       const { id, cluster } = message;
       const thread = `<${threadOf(message)}@kvorum>`;

@@ -79,7 +79,6 @@ test('a real mail server accepts an alert, and a reply to it when the alert reso
     server: `smtp://127.0.0.1:${port}`,
     from: 'kvorum@example.org',
     to: ['ann@example.org', 'bob@example.org'],
-    sendMs: 5_000,
   });
   await sent(() => way.send(BEGIN, signal()));
   await way.send(END, signal());
