@@ -37,7 +37,7 @@ export interface FieldName {
  */
 const STABLE_FIELDS = (
   'accept accept-encoding cache-control content-length content-type date grpc-accept-encoding grpc-status server te ' +
-  'user-agent vary x-forwarded-host x-forwarded-proto x-request-deadline-ms'
+  'user-agent vary x-forwarded-host x-forwarded-proto x-kvorum-target x-request-deadline-ms'
 ).split(' ');
 
 const KINDS: ReadonlyMap<string, FieldKind> = new Map<string, FieldKind>([

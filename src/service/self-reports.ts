@@ -4,6 +4,7 @@ import type { ServiceInstance } from '../core/machine/features/registry/registry
  * its metadata. Instances of earlier releases, and applications that do not use `join`, advertise no reports, so they
  * are not queried.
  */
+import { REPORTS_FIELD } from '../lib/base/join-metadata.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
 
 /** Name of the report of handled requests: see `HandledRequest`. */
@@ -14,8 +15,6 @@ export const METRICS_REPORT = 'figures';
 /** Path of the metrics report. */
 export const METRICS_REPORT_PATH = '/_kvorum/figures';
 
-/** Metadata field with the space-separated report names. */
-const REPORTS_FIELD = 'tells';
 /** Metadata field with the port of the reports, if it differs from the instance's port. */
 const REPORTS_PORT_FIELD = 'tellsPort';
 

@@ -17,11 +17,18 @@ import type { Instance } from '../balancing/instance.ts';
 import type { Refusal } from '../balancing/refusal.ts';
 import { isGatewayError, type Result } from '../balancing/result.ts';
 import { isIdempotent } from '../balancing/retry-rule.ts';
-import { NODE_HEADERS_MAX } from '../field-names.ts';
+import { fieldValue, NODE_HEADERS_MAX } from '../field-names.ts';
 import { GRPC_UNKNOWN, grpcStatusFields, grpcStatusIn, httpStatusOf } from '../grpc.ts';
 import type { Fields, ResponseHead } from '../message.ts';
 import { canStream, StatusReader } from '../rpc.ts';
 import type { ExchangeFailure } from '../sockets/instance-link.ts';
+import {
+  MISDIRECTED_FIELD,
+  MISDIRECTED_REASON,
+  MISDIRECTED_STATUS,
+  TARGET_FIELD,
+  targetOf,
+} from '../target-field.ts';
 import { CallDeadline, type DeadlineListener } from './call-deadline.ts';
 import type { CallFailure, Forwarder } from './forwarder.ts';
 import type { InstanceExchange, InstanceHandler } from './instance-exchange.ts';
@@ -149,6 +156,10 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     const call = this.#call;
     const choice = this.#choice;
     if (choice === undefined) return;
+    if (head.status === MISDIRECTED_STATUS && fieldValue(head.fields, MISDIRECTED_FIELD) !== undefined) {
+      this.#exchange?.abort();
+      return this.onFailure('unreachable', MISDIRECTED_REASON);
+    }
     const nowMs = performance.now();
     const isRpc = canStream(call.rpc) && head.status === 200;
     const code = isRpc ? grpcStatusIn(head.fields) : undefined;
@@ -214,6 +225,8 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     const { authority, path, fields, client, isLogin = false } = this.#forwarder.requestFor(choice.instance);
     const nowMs = performance.now();
     this.#deadline.addFields(fields, nowMs);
+    const target = targetOf(choice.instance);
+    if (target !== undefined) fields.push(TARGET_FIELD, target);
     // HTTP/1.1 adds `Host`, the framing of a body, and the two headers of an upgrade.
     const added = 1 + (length !== undefined || !isEnd ? 1 : 0) + (upgrade === undefined ? 0 : 2);
     if (fields.length / 2 + added > NODE_HEADERS_MAX) return this.#fail(TOO_MANY_HEADERS);

@@ -37,7 +37,7 @@ export interface CallRules extends Timeouts {
 export interface OutgoingRequest {
   readonly authority: string;
   readonly path: string;
-  /** A new list without `DEADLINE_FIELDS`, to which the core adds them. */
+  /** A new list without `DEADLINE_FIELDS` and `TARGET_FIELD`, to which the core adds them. */
   readonly fields: string[];
   readonly client?: RequestClient;
   /** Whether the request may authenticate its whole connection (NTLM, Negotiate). */

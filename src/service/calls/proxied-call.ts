@@ -7,12 +7,15 @@ import type { CallFailure, CallUpstream } from '../../http/forwarding/forwarder.
 import { CALLER_LEFT, type ServerCall } from '../../http/forwarding/server-call.ts';
 import { GRPC_TIMEOUT_MS } from '../../http/grpc.ts';
 import { rpcRefusal } from '../../http/rpc.ts';
+import { TARGET_FIELD } from '../../http/target-field.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import { statusClass } from '../metrics/duration-table.ts';
 import { REQUEST_ID } from '../request-context.ts';
 
 /** Maximum number of request bytes buffered for a retry. gRPC allows messages of 4 MiB. */
 const REPLAY_BYTES_MAX = 5 * 1_024 * 1_024;
+/** Headers that the forwarding core sets for each attempt. */
+const REPLACED_FIELDS: ReadonlySet<string> = new Set([...DEADLINE_FIELDS, TARGET_FIELD]);
 
 type FailureCode = 'NO_INSTANCE' | 'TOO_BUSY' | 'UNREACHABLE' | 'TIMEOUT';
 
@@ -42,7 +45,7 @@ export interface CallRoute extends CallUpstream<ServiceInstance> {
 
 /** Forwards a call from a client in this process to an instance. Returns the call. */
 export function proxyCall(call: ServerCall, route: CallRoute): ServerCall {
-  const fields = call.head.fields.filter((_, at, all) => !DEADLINE_FIELDS.has(all[at - (at % 2)] ?? ''));
+  const fields = call.head.fields.filter((_, at, all) => !REPLACED_FIELDS.has(all[at - (at % 2)] ?? ''));
   if (call.header(REQUEST_ID) === undefined) fields.push(REQUEST_ID, randomUUID());
   let respondedMs: number | undefined;
   let code: FailureCode | undefined;

@@ -3,6 +3,7 @@ import type { SecureContext } from 'node:tls';
 import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import type { Choice } from '../../http/balancing/choice.ts';
 import type { Result } from '../../http/balancing/result.ts';
+import { MISDIRECTED_FIELD, MISDIRECTED_REASON, MISDIRECTED_STATUS } from '../../http/target-field.ts';
 import { eitherSignal } from '../../lib/process/either-signal.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import { describeTlsFailure } from '../../lib/tls/describe-tls-failure.ts';
@@ -42,13 +43,19 @@ export async function tryInstance(
     const scheme = instance.meta['scheme'] === 'https' ? 'https' : 'http';
     const url = `${scheme}://${formatHostPort(instance.address, instance.port)}${path}`;
     const response = await fetch(url, { ...init, signal: either, ...(dispatcher && { dispatcher }) });
-    return { result: response.status, response };
+    if (response.status !== MISDIRECTED_STATUS || !response.headers.has(MISDIRECTED_FIELD))
+      return { result: response.status, response };
+    await response.body?.cancel();
+    return { result: 'unreachable', error: new MisdirectedError(MISDIRECTED_REASON) };
   } catch (error) {
     if (signal.aborted) return { error };
     const result = resultOfError(error);
     return result === undefined ? { error } : { result, error };
   }
 }
+
+/** A server of another service has refused the request, before any of its handlers. */
+export class MisdirectedError extends Error {}
 
 interface NetworkError {
   readonly code?: string;
@@ -63,6 +70,7 @@ interface NetworkError {
  * The error code alone is usually not enough: `EHOSTUNREACH` also occurs on open connections over which a request was sent.
  */
 export function resultOfError(error: unknown): 'unreachable' | 'broken' | undefined {
+  if (error instanceof MisdirectedError) return 'unreachable';
   // The network error is the cause, or the first error of an aggregate cause.
   const { cause } = (error ?? {}) as {
     readonly cause?: NetworkError & { readonly errors?: readonly NetworkError[] };

@@ -5,6 +5,7 @@ import { detectHttpVersion } from '../../http/sockets/detect-http-version.ts';
 import { PROCESS_BOUNDARY } from '../../lib/process/connection-boundary.ts';
 import type { BuiltInRoutes } from './built-in-routes.ts';
 import type { StreamRecorder } from './stream-recorder.ts';
+import type { TargetGuard } from './target-guard.ts';
 
 /** Time in ms after which a connection that has sent nothing is closed. */
 const SILENCE_MS = 60_000;
@@ -22,13 +23,14 @@ export class BuiltInPathServer {
   #isLeaving = false;
 
   /** @param notes - records all HTTP/2 requests */
-  constructor(routes: BuiltInRoutes, notes: StreamRecorder) {
+  constructor(routes: BuiltInRoutes, notes: StreamRecorder, targets: TargetGuard) {
     this.#notes = notes;
     this.#server = createServer((request, response) => {
       // A keep-alive connection would delay the service's shutdown.
       response.shouldKeepAlive = false;
       PROCESS_BOUNDARY.run(request.socket, () => (routes.find(request) ?? refuseHttp1)(response));
     });
+    targets.guard(this.#server);
   }
 
   /** Intercepts the connections of an HTTP/2 server before the server's own handlers see them. */

@@ -118,7 +118,8 @@ function identity(bytes: Buffer): Buffer {
   return bytes;
 }
 
-function portsOf(server: GrpcServer): readonly PlainServer[] {
+/** Returns the `node:http2` servers of the ports that a gRPC server has bound. */
+export function portsOf(server: GrpcServer): readonly PlainServer[] {
   const { http2Servers } = server as WithPorts;
   if (http2Servers === undefined)
     throw new TypeError('this gRPC server does not expose its port: install @grpc/grpc-js 1.10 or later');
