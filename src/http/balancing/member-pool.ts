@@ -39,7 +39,10 @@ export class MemberPool<T extends Instance> {
         members.set(instance.id, new Member(instance, this.#limits, meanMs, nowMs));
       }
     }
-    markReplaced(members);
+    markReplaced(members, ['passing', 'draining']);
+    // Older registrations at a draining instance's address may be live workers that share its port. They are the last resort.
+    if (![...members.values()].some(({ isPassing, instance }) => isPassing && instance.port > 0))
+      markReplaced(members, ['passing']);
     this.#members = members;
     this.#candidates = undefined;
     const passing = [...members.values()].filter(({ isPassing }) => isPassing);
@@ -135,15 +138,20 @@ function isSameProcess(before: Instance, after: Instance): boolean {
  * Marks an instance as replaced if a newer registration has the same address and port. A process that was killed and
  * restarted is registered twice for a while. If both registrations counted, the process would get twice its share of
  * requests, and a request that failed on one registration would be retried on the other.
+ *
+ * @param replacing - the statuses with which a registration replaces older ones
  */
-function markReplaced<T extends Instance>(members: ReadonlyMap<string, Member<T>>): void {
+function markReplaced<T extends Instance>(
+  members: ReadonlyMap<string, Member<T>>,
+  replacing: readonly Exclude<Instance['status'], 'critical'>[],
+): void {
   /** Highest `registerRevision` for each `host:port`. */
   const latest = new Map<string, number>();
   for (const { instance } of members.values()) {
     const { address, port, status, registerRevision = 0 } = instance;
     // A critical instance replaces no other, since processes may share a port and the others may still run. Port 0
     // means that the instance does not listen.
-    if (status === 'critical' || port === 0) continue;
+    if (status === 'critical' || !replacing.includes(status) || port === 0) continue;
     const place = formatHostPort(address, port);
     latest.set(place, Math.max(latest.get(place) ?? 0, registerRevision));
   }

@@ -135,6 +135,19 @@ test('processes that share a port are used as long as one of them is left', () =
   expect(choose(balancer).instance.id).toBe('first');
 });
 
+test("a draining worker does not take its service's last passing instance out of rotation", () => {
+  const balancer = createBalancer();
+  const workers = [registered('first', 1), registered('second', 2), registered('third', 3, 'draining')];
+  const usedBeside = (...others: readonly Instance[]): readonly string[] => {
+    balancer.update([...workers, ...others], 0);
+    return balancer.report(0).flatMap((each) => (each.isUsed ? [each.instance.id] : []));
+  };
+  expect(usedBeside()).toEqual(['second']);
+  expect(usedBeside(instance('idle', { meta: { weight: '0' } }))).toEqual(['second']);
+  // The older registrations may also be those of killed predecessors of the draining process.
+  expect(usedBeside(instance('elsewhere'))).toEqual(['elsewhere']);
+});
+
 test('an address that is configured twice gets twice its share', () => {
   const balancer = createBalancer({ policy: 'round-robin' });
   balancer.update([instance('1', { address: 'a.local' }), instance('2', { address: 'a.local' })], 0);
