@@ -54,6 +54,28 @@ test('register --keep exits on SIGTERM, and does not remove a newer registration
   expect(await client.registry.lookup('api')).toEqual([]);
 });
 
+test.for(['SIGTERM', 'SIGKILL'] as const)(
+  'register --keep takes its registration back after %s has ended the process that replaced it',
+  async (signal) => {
+    await using cluster = await InProcessCluster.start(1);
+    const { endpoints } = cluster;
+    await using client = connect(endpoints);
+    await cluster.leader();
+    const keep = (address: string): ReturnType<typeof start> =>
+      start(['service', 'add', 'api', address, '--id', 'one', '--ttl', '1s', '--keep'], { endpoints });
+    const one = keep('127.0.0.1:80');
+    await until('the first registration', () => one.stderr().includes('until Ctrl-C'));
+    const two = keep('127.0.0.1:81');
+    await until('the news for the first', () => one.stderr().includes('waiting until it is gone'));
+    two.process.kill(signal);
+    await two.ended;
+    await until('the first again', async () => (await client.registry.lookup('api'))[0]?.port === 80);
+    one.process.kill('SIGTERM');
+    expect(await one.ended).toMatchObject({ status: 0, stdout: 'one\n' });
+    expect(await client.registry.lookup('api')).toEqual([]);
+  },
+);
+
 test('register --keep exits on Ctrl-C, and a watch reports when the instance joins and leaves', async () => {
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
