@@ -2,16 +2,25 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { LocalCluster } from '../../cluster/local-cluster.ts';
 import { waitUntil } from '../../cluster/wait-until.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { INSTANCE_TTL_DEFAULT_MS } from '../../src/core/machine/features/registry/registry-limits.ts';
 import type { Bench, Benchmark, Measurements } from '../benchmark.ts';
 import type { FleetOptions, FleetReport } from '../measure/client-fleet.ts';
+import { exactCpuSeconds, usageOf } from '../measure/usage.ts';
 import type { BuiltCommit } from '../targets/built-commit.ts';
 import { SecuredKvorum } from '../targets/secured-kvorum.ts';
 
-const FULL = { clients: 600, users: 20, outageMs: 4_000, settleMs: INSTANCE_TTL_DEFAULT_MS + 2_000 };
-const QUICK = { clients: 6, users: 1, outageMs: 0, settleMs: 0 };
+const FULL = {
+  clients: 600,
+  users: 20,
+  standbyMs: 20_000,
+  idleMs: 10_000,
+  outageMs: 4_000,
+  settleMs: INSTANCE_TTL_DEFAULT_MS + 2_000,
+};
+const QUICK = { clients: 6, users: 1, standbyMs: 0, idleMs: 1, outageMs: 0, settleMs: 0 };
 const PROCESSES = 2;
 const KEY = 'bench/version';
 const TIMEOUT_MS = 180_000;
@@ -32,7 +41,10 @@ export function reconnectBenchmark(other?: BuiltCommit & { readonly name: string
             { figure: 'restartHandshakes', wants: 'at most', bar: 2, unit: 'per client' },
             { figure: 'critical', wants: 'at most', bar: 0, unit: 'instances' },
           ]
-        : [{ figure: 'restartMs', over: other.name, wants: 'at most', bar: 1.25 }],
+        : [
+            { figure: 'crashMs', over: other.name, wants: 'at most', bar: 0.3 },
+            { figure: 'restartMs', over: other.name, wants: 'at most', bar: 1.25 },
+          ],
     begin: async (bench) => [
       { name: 'kvorum', measure: () => measure(bench, { library: resolve('dist/package/index.js') }) },
       ...(other === undefined ? [] : [{ name: other.name, measure: () => measure(bench, other) }]),
@@ -45,7 +57,7 @@ async function measure(
   bench: Bench,
   { library, program }: { readonly library: string; readonly program?: string },
 ): Promise<Measurements> {
-  const { clients, users: userCount, outageMs, settleMs } = bench.isQuick ? QUICK : FULL;
+  const { clients, users: userCount, standbyMs, idleMs, outageMs, settleMs } = bench.isQuick ? QUICK : FULL;
   const target = await bench.start(await SecuredKvorum.create({ firstPort: bench.nextPort(), program }));
   const { cluster, ca } = target;
   const { endpoints } = cluster;
@@ -64,6 +76,10 @@ async function measure(
       { what: 'a leader', timeoutMs: TIMEOUT_MS },
       async () => (await admin.status(cluster.addressOf(1))).leader,
     );
+    // The clients open their standby connections within this time.
+    await sleep(standbyMs);
+    const idle = await measureFollower(cluster, admin, { leader, idleMs });
+    bench.note(`key exchange: ${(await reportOf(fleet, '')).keyExchange}`);
     const recover = async (name: string, act: () => Promise<void>): Promise<Measurements> => {
       const before = await reportOf(fleet, name);
       const startMs = performance.now();
@@ -80,13 +96,39 @@ async function measure(
       return { [`${name}Ms`]: tookMs, [`${name}Handshakes`]: handshakes / clients };
     };
     const crash = await recover('crash', () => cluster.kill(leader));
+    const crashCritical = critical.size;
     await cluster.killAll();
     await sleep(outageMs);
-    return { ...crash, ...(await recover('restart', () => cluster.start())), critical: critical.size };
+    const { restartMs = NaN, restartHandshakes: all = NaN } = await recover('restart', () => cluster.start());
+    // Standby connections are opened later, and are no part of the return.
+    const restartHandshakes = all - (await countStandby(admin, endpoints)) / clients;
+    return { ...crash, crashCritical, restartMs, restartHandshakes, critical: critical.size, ...idle };
   } finally {
     for (const child of fleet) child.kill('SIGKILL');
     await cluster.killAll();
   }
+}
+
+/** Measures a follower's standby connections, its CPU time per second, and its memory. */
+async function measureFollower(
+  cluster: LocalCluster,
+  admin: Client,
+  { leader, idleMs }: { readonly leader: number; readonly idleMs: number },
+): Promise<Measurements> {
+  const { address = '', pid = 0 } = (await cluster.report()).find(({ id }) => id !== leader) ?? {};
+  if (usageOf([pid]) === undefined) return {};
+  const beforeSeconds = exactCpuSeconds([pid]);
+  await sleep(idleMs);
+  return {
+    followerCpuMsPerSecond: ((exactCpuSeconds([pid]) - beforeSeconds) * 1e6) / idleMs,
+    followerRssMib: usageOf([pid])?.rssMib ?? NaN,
+    followerStandby: await countStandby(admin, [address]),
+  };
+}
+
+async function countStandby(admin: Client, endpoints: readonly string[]): Promise<number> {
+  const statuses = await Promise.all(endpoints.map((endpoint) => admin.status(endpoint)));
+  return statuses.reduce((total, { counts }) => total + (counts['standbyConnections'] ?? 0), 0);
 }
 
 /** Returns a growing set of the instances that turn critical. */
@@ -101,8 +143,13 @@ function collectCritical({ registry }: Client): ReadonlySet<string> {
 async function reportOf(fleet: readonly ChildProcess[], value: string): Promise<FleetReport> {
   for (const child of fleet) child.send(value);
   const reports = (await Promise.all(fleet.map(nextMessage))) as FleetReport[];
-  const sum = (field: keyof FleetReport): number => reports.reduce((total, each) => total + each[field], 0);
-  return { current: sum('current'), handshakes: sum('handshakes') };
+  const sum = (field: 'current' | 'handshakes'): number =>
+    reports.reduce((total, each) => total + each[field], 0);
+  return {
+    current: sum('current'),
+    handshakes: sum('handshakes'),
+    keyExchange: reports[0]?.keyExchange ?? '',
+  };
 }
 
 async function nextMessage(child: ChildProcess): Promise<unknown> {

@@ -23,16 +23,20 @@ export interface FleetReport {
   readonly current: number;
   /** Number of TLS connections that a node has accepted so far, including those that were abandoned. */
   readonly handshakes: number;
+  /** The key exchange of the last handshake, which the host's OpenSSL configuration may choose. */
+  readonly keyExchange: string;
 }
 
 const SERVICES = 50;
 const START_MS = 120_000;
 
 const { library, endpoints, ca, users, count, key } = JSON.parse(process.argv[2] ?? '') as FleetOptions;
-const totals = { handshakes: 0 };
+const totals = { handshakes: 0, keyExchange: '' };
 const connectTls = tls.connect;
 tls.connect = ((options: tls.ConnectionOptions) =>
-  connectTls(options).once('connect', () => totals.handshakes++)) as typeof connectTls;
+  connectTls(options)
+    .once('connect', () => totals.handshakes++)
+    .once('secureConnect', noteKeyExchange)) as typeof connectTls;
 syncBuiltinESMExports();
 process.once('disconnect', () => process.exit());
 
@@ -44,6 +48,11 @@ process.on('message', (value) => {
   process.send?.({ ...totals, current } satisfies FleetReport);
 });
 process.send?.('ready');
+
+function noteKeyExchange(this: tls.TLSSocket): void {
+  const key = this.getEphemeralKeyInfo();
+  totals.keyExchange = (key !== null && 'name' in key ? key.name : undefined) ?? 'unknown';
+}
 
 async function startClient(at: number): Promise<void> {
   const user = users[at % users.length] ?? '';

@@ -95,7 +95,7 @@ export class RegistryClient {
     const claim: Claim = { registration: undefined, request };
     await this.#register(request, options, claim);
     this.#claims.set(`${service}/${id}`, claim);
-    return new Registration(request, description.ttlMs ?? TTL_MS, {
+    const registration = new Registration(request, description.ttlMs ?? TTL_MS, {
       heartbeat: (status, call, cause) => this.#sendHeartbeat(request, claim, { ...call, ...status }, cause),
       register: (call) => {
         // Clears the old registration number, so that `close` still removes the instance if no reply brings the new one.
@@ -109,6 +109,8 @@ export class RegistryClient {
       hold: () => this.#channel.hold?.() ?? NO_KEEP_ALIVE,
       onClose: (action) => this.#channel.onClose(action),
     });
+    void registration.ended.then(this.#channel.keepStandby?.());
+    return registration;
   }
 
   /**

@@ -27,6 +27,9 @@ const nodeId = column.integer(1);
 const optionalNode = column.optionalInteger(1);
 const address = column.text(ADDRESS_LENGTH_MAX);
 const incarnation = column.text(INCARNATION_LENGTH_MAX);
+export const voterIds: column.Column<readonly number[]> = {
+  read: (fields, name) => fields.integers(name, MEMBERS_MAX),
+};
 export const memberAddresses: column.Column<readonly MemberAddress[]> = column.rows<MemberAddress>(
   MEMBERS_MAX,
   { id: nodeId, address },
@@ -69,7 +72,12 @@ export const ADMIN_REQUESTS: column.FrameTable<AdminFrame> = {
 export const ADMIN_RESPONSES: column.FrameTable<MembersFrame | PlacedFrame | ClusterFrame> = {
   members: { request, nodeId, term: column.integer(), leader: optionalNode, settled: column.flag, members },
   placed: { request, clusterId: column.text(CLUSTER_ID_LENGTH_MAX), nodeId, members },
-  cluster: { members: memberAddresses, leader: optionalNode, isSlow: column.trailing(column.flag) },
+  cluster: {
+    members: memberAddresses,
+    leader: optionalNode,
+    isSlow: column.trailing(column.flag),
+    voters: column.trailing(voterIds),
+  },
 };
 
 function changeRow(change: MemberChange): FrameFields {

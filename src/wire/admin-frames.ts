@@ -125,4 +125,6 @@ export interface ClusterFrame {
   readonly leader: NodeId | undefined;
   /** Set if readers should prefer another node. Only sent to clients that support protocol version 18. */
   readonly isSlow?: boolean | undefined;
+  /** See `WelcomeFrame.voters`. */
+  readonly voters?: readonly NodeId[] | undefined;
 }

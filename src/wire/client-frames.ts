@@ -74,6 +74,11 @@ export interface StatusRequestFrame {
 /** Keep-alive ping from the client. The node responds with a pong, so that both sides can detect a dead connection. */
 export interface PingFrame {
   readonly kind: 'ping';
+  /**
+   * Puts the connection on standby, which ends its watches, or takes it into use: see `STANDBY_HEADER`. Only sent to
+   * nodes that support protocol version 21.
+   */
+  readonly isStandby?: boolean | undefined;
 }
 
 export interface MemberAddress {
@@ -91,6 +96,11 @@ export interface WelcomeFrame {
   readonly leader: NodeId | undefined;
   /** Set if readers should prefer another node. Only sent to clients that support protocol version 18. */
   readonly isSlow?: boolean | undefined;
+  /**
+   * The voters, to which the client may open standby connections. Only sent to clients that support protocol version
+   * 21, once all members do. `isSlow` is then set too, since its column comes first.
+   */
+  readonly voters?: readonly NodeId[] | undefined;
 }
 
 export interface ResultFrame {
@@ -204,6 +214,7 @@ export interface NodeStatus {
    * - `recoverableVerified`: 1 if the last check of that range's files succeeded, and 0 if it failed or there was none
    * - `verifiedToMs`, `verifiedToRevision`: how far that check has verified the range
    * - `earlierClients`: connections from clients of earlier releases
+   * - `standbyConnections`: idle connections that clients keep for a failover, which no other count includes
    * - `wallMs`, `clusterWallMs`: the node's wall clock, and the cluster's
    * - `slowLogSyncs`: number of `logSyncs` that took more than 100 ms
    * - `valuesOnDisk`: 1 if this node has that option

@@ -84,6 +84,8 @@ export class ScriptedCluster {
   counts: Readonly<Record<string, number>> = {};
   /** Addresses that the nodes advertise to clients, if different from their real addresses. */
   advertised: readonly string[] | undefined;
+  /** The voters that the nodes name, which lets clients open standby connections. */
+  voters: readonly number[] | undefined;
   /** Every frame that a client sent, with the node that received it. */
   readonly seen: { readonly node: number; readonly frame: ClientFrame }[] = [];
   fault: (frame: ClientFrame, node: number) => Fault | undefined = () => undefined;
@@ -259,6 +261,15 @@ export class ScriptedNode {
     });
   }
 
+  /** Closes each connection with a reason, and accepts no more. */
+  async stopWithGoodbye(code: ErrorCode): Promise<void> {
+    for (const socket of this.#server.clients) {
+      this.send(socket, { kind: 'goodbye', code, message: 'as the test wants it' });
+      socket.close();
+    }
+    await new Promise((resolve) => this.#server.close(resolve));
+  }
+
   async restart(): Promise<void> {
     const port = Number(this.address.split(':')[1]);
     this.#server = new WebSocketServer({ host: '127.0.0.1', port, path: '/client' });
@@ -279,8 +290,10 @@ export class ScriptedNode {
   }
 
   notifyAsFollower(): void {
-    const { members, leader } = this.#welcome();
-    for (const socket of this.#asFollower) this.send(socket, { kind: 'cluster', members, leader });
+    const { members, leader, voters } = this.#welcome();
+    const standby = voters && { isSlow: false, voters };
+    for (const socket of this.#asFollower)
+      this.send(socket, { kind: 'cluster', members, leader, ...standby });
     if (leader === this.id) this.#asFollower.clear();
   }
 
@@ -416,7 +429,7 @@ export class ScriptedNode {
   }
 
   #welcome(): WelcomeFrame {
-    const { nodes, advertised } = this.#cluster;
+    const { nodes, advertised, voters } = this.#cluster;
     const members = nodes.map(({ id, address }, at) => ({ id, address: advertised?.[at] ?? address }));
     return {
       kind: 'welcome',
@@ -425,6 +438,7 @@ export class ScriptedNode {
       members,
       leader: this.leader,
       isSlow: this.isSlow,
+      ...(voters && { isSlow: this.isSlow === true, voters }),
     };
   }
 

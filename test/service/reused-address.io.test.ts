@@ -57,6 +57,10 @@ async function startNamed(service: string, protocol: 'http1' | 'h2' = 'http1'): 
   return joinServer(server, { service, protocol });
 }
 
+async function startGrpc(service: string): Promise<Service> {
+  return joinServer((await startEcho(service)).server, { service, protocol: 'grpc' });
+}
+
 /** Registers what a crashed instance of a service would have left at a successor's address. */
 async function leaveRegistration(service: string, { place }: Service): Promise<void> {
   const meta = (await client.registry.lookup(service))[0]?.meta ?? { keepAliveMs: '75000' };
@@ -97,10 +101,8 @@ test.for([
 });
 
 test('gRPC calls pass the successor, through the gateway and through connection()', async () => {
-  const start = async (service: string): Promise<Service> =>
-    joinServer((await startEcho(service)).server, { service, protocol: 'grpc' });
-  await start('echo.Echo');
-  await leaveRegistration('echo.Echo', await start('other'));
+  await startGrpc('echo.Echo');
+  await leaveRegistration('echo.Echo', await startGrpc('other'));
   const gateway = await startGateway(
     { services: { 'echo.Echo': [] }, service: { balance: 'round-robin' } },
     { client },

@@ -293,6 +293,7 @@ test('a client frame with one invalid field is rejected, and the error names the
     [CLIENT_KINDS.watch, 1, 'kv', 'a', 1, null],
     [CLIENT_KINDS.watch, 1, 'kv', 'a', true, 2 ** 53],
     [CLIENT_KINDS.ping, 0],
+    [CLIENT_KINDS.ping, true, 0],
   ].map((row) => refusal(decodeClientFrames, [row]));
   expect(refused).toMatchInlineSnapshot(`
     [
@@ -314,7 +315,8 @@ test('a client frame with one invalid field is rejected, and the error names the
       "PROTOCOL_VIOLATION: watch: key must be a string of one character per byte",
       "PROTOCOL_VIOLATION: watch: prefix must be true or false",
       "PROTOCOL_VIOLATION: watch: fromRevision must be an integer from 0 to 281474976710656",
-      "PROTOCOL_VIOLATION: ping has 2 fields instead of 1",
+      "PROTOCOL_VIOLATION: ping: isStandby must be true or false",
+      "PROTOCOL_VIOLATION: ping has 3 fields instead of 2",
     ]
   `);
 });

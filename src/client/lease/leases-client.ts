@@ -96,6 +96,8 @@ export class LeasesClient {
       letGo: (own) => this.#releaseProcess(own),
     });
     this.#renewer.add(lease);
+    const releaseStandby = lease.signal.aborted ? undefined : this.#channel.keepStandby?.();
+    if (releaseStandby !== undefined) lease.signal.addEventListener('abort', releaseStandby, { once: true });
     return lease;
   }
 

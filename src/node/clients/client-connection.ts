@@ -31,6 +31,8 @@ export interface ClientConnectionHandler {
   onMessage?(frames: readonly ClientFrame[]): void;
   /** @param bytes - approximate size of the frame */
   onRequest(connection: ClientConnection, frame: RequestFrame, bytes: number): void;
+  /** Called when the client puts the connection on standby, or takes it into use. */
+  onStandby(connection: ClientConnection, state: { readonly isStandby: boolean }): void;
   /** Backpressure: called when the client of these watches starts reading too slowly, or has caught up. */
   onSlow(watches: Iterable<WatchId>, slow: boolean): void;
   /** Fails the request or the watches of a frame that cannot be encoded. Returns the frames to send instead. */
@@ -336,6 +338,7 @@ export class ClientConnection implements Receiver {
         this.#helloTimer = undefined;
         return;
       case 'ping':
+        if (frame.isStandby !== undefined) this.#handler.onStandby(this, { isStandby: frame.isStandby });
         return this.push({ kind: 'pong' });
       case 'command':
       case 'query':

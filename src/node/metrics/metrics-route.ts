@@ -73,6 +73,11 @@ function nodeMetrics({
       metrics.leaderChanges,
     ),
     gauge('kvorum_client_connections', 'Client connections.', connections),
+    gauge(
+      'kvorum_standby_connections',
+      'Idle connections that clients keep for a failover.',
+      counts['standbyConnections'] ?? 0,
+    ),
     {
       kind: 'gauge',
       name: 'kvorum_connections',

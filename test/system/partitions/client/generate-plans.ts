@@ -56,10 +56,19 @@ const APP_SETTINGS: readonly AppSettings[] = [
   { failFastAfterMs: 1_000 },
 ];
 
-const appSettings: fc.Arbitrary<AppSettings> = fc.oneof(
-  { weight: 2, arbitrary: oneOf(...APP_SETTINGS) },
-  fc.record({ topology: oneOf(...TOPOLOGIES) }),
-);
+/** The short delays open the standby connections before most faults. */
+const STANDBY_SETTINGS: readonly AppSettings[] = [
+  { standby: false },
+  { standby: true, standbyDelayMs: 20 },
+  { standbyDelayMs: 200 },
+];
+
+const appSettings: fc.Arbitrary<AppSettings> = fc
+  .tuple(
+    fc.oneof({ weight: 2, arbitrary: oneOf(...APP_SETTINGS) }, fc.record({ topology: oneOf(...TOPOLOGIES) })),
+    oneOf(...STANDBY_SETTINGS),
+  )
+  .map(([settings, standby]) => ({ ...settings, ...standby }));
 
 const casts: fc.Arbitrary<Cast> = fc
   .tuple(fc.nat(APPS - 1), oneOf(...THEMES), oneOf(...THEMES))

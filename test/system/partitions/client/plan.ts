@@ -18,7 +18,7 @@ export interface Plan {
 
 export interface AppSettings extends Pick<
   ClientOptions,
-  'inFlightMax' | 'watchBufferMax' | 'failFastAfterMs'
+  'inFlightMax' | 'watchBufferMax' | 'failFastAfterMs' | 'standby' | 'standbyDelayMs'
 > {
   /** Whether the application is given only the last node's address. */
   readonly hasOneEndpoint?: boolean;
