@@ -6,6 +6,8 @@ const PRIORITY_FACTOR = 4;
 const PRIORITY_MS_MAX = 1_000;
 /** While connections wait in the accept backlog, only one in this many iterations starts a client's handshake. */
 const ITERATIONS_PER_HANDSHAKE = 4;
+/** Maximum number of consecutive handshakes of peers while a client waits. */
+const PEER_HANDSHAKES_IN_A_ROW_MAX = 2;
 
 /** Starts a handshake. Returns false if there was nothing to do, because the caller has disconnected. */
 export type Handshake = () => boolean;
@@ -21,6 +23,9 @@ export type Handshake = () => boolean;
  * 2. Emptying the backlog, because a peer may be waiting in it behind the clients.
  * 3. Handshakes of clients, newest first, because the newest caller is the least likely to have timed out.
  *
+ * Peers cannot take every slot, though. Those with expired certificates redial until they are renewed, and the request for
+ * a new certificate arrives like a client's.
+ *
  * At most one handshake starts per iteration. Each takes up to a millisecond, so a thousand clients connecting at once
  * would otherwise delay a leader's heartbeats by a second.
  */
@@ -30,6 +35,7 @@ export class AcceptGate {
   #isRunning = false;
   #hasAccepted = false;
   #iterations = 0;
+  #peerHandshakesInARow = 0;
   /** When the iteration began in which other work may run; undefined while new connections have priority. */
   #workSinceMs: number | undefined = 0;
   #prioritySinceMs = 0;
@@ -78,12 +84,27 @@ export class AcceptGate {
       this.#priorityUntilMs = nowMs + PRIORITY_FACTOR * (nowMs - this.#workSinceMs);
     }
     const mayGreetClient = !hasBacklog || ++this.#iterations % ITERATIONS_PER_HANDSHAKE === 0;
-    const hasGreeted = startNewest(this.#peers) || (mayGreetClient && startNewest(this.#clients));
+    const hasGreeted = this.#startHandshake({ mayGreetClient });
     this.#isRunning = hasBacklog || hasGreeted;
     const untilMs = Math.min(this.#priorityUntilMs, this.#prioritySinceMs + PRIORITY_MS_MAX);
     this.#workSinceMs = this.#isRunning && nowMs < untilMs ? undefined : performance.now();
     if (this.#isRunning) setImmediate(this.#endIteration);
   };
+
+  /** Returns false if no handshake starts. */
+  #startHandshake({ mayGreetClient }: { readonly mayGreetClient: boolean }): boolean {
+    if (this.#peerHandshakesInARow >= PEER_HANDSHAKES_IN_A_ROW_MAX) {
+      this.#peerHandshakesInARow = 0;
+      if (startNewest(this.#clients)) return true;
+    }
+    if (startNewest(this.#peers)) {
+      this.#peerHandshakesInARow += 1;
+      return true;
+    }
+    if (!mayGreetClient) return false;
+    this.#peerHandshakesInARow = 0;
+    return startNewest(this.#clients);
+  }
 }
 
 /** Starts the newest handshake whose caller is still connected. Returns false if there is none. */

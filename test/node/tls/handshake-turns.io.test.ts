@@ -23,6 +23,24 @@ test('each handshake starts in a separate event-loop turn, newest first', async 
   expect([...seen, begun.join()]).toEqual(['3', '3,2', '3,2,1', '3,2,1,4']);
 });
 
+test.each([
+  ['is empty', false],
+  ['is never empty', true],
+])(
+  'peers that redial in every turn leave slots to other callers, if the backlog %s',
+  async (_, hasBacklog) => {
+    const gate = new AcceptGate();
+    const begun: string[] = [];
+    for (const name of ['second', 'first']) gate.wait(() => begun.push(name) > 0, { isPeer: false });
+    while (begun.length < 6) {
+      if (hasBacklog) gate.accepted();
+      gate.wait(() => begun.push('peer') > 0, { isPeer: true });
+      await turn();
+    }
+    expect(begun.slice(0, 6)).toEqual(['peer', 'peer', 'first', 'peer', 'peer', 'second']);
+  },
+);
+
 test('handshakes of other nodes start before those of clients that came later', async () => {
   const [node, client] = [await firstBytes(1), await firstBytes(undefined)];
   const server = createHttpServer();
