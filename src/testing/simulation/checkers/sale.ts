@@ -5,6 +5,12 @@ import { claim } from '../violation.ts';
 
 const NAME = 'a sale is fair';
 
+export interface Sale {
+  readonly units: number;
+  /** Number of shoppers who certainly buy a unit if one is left. */
+  readonly demand: number;
+}
+
 /** Result of a sale of one product. */
 export interface SaleStatistics {
   readonly sold: number;
@@ -17,12 +23,12 @@ export interface SaleStatistics {
 }
 
 /**
- * Checks the outcome of a sale of one product. Every unit must be sold, and each shopper must have paid for exactly the
- * units that they received.
+ * Checks the outcome of a sale of one product. Each shopper must have paid for exactly the units that they received, and
+ * every unit must be sold if the demand suffices.
  *
  * @throws Violation
  */
-export function checkSale(records: ReadRecords, units: number): SaleStatistics {
+export function checkSale(records: ReadRecords, { units, demand }: Sale): SaleStatistics {
   const shop = machineRecords(records, 'shop');
   const orders = Array.from(shop.range<Order>('o/', 'o0'), ([, order]) => order);
   const [product] = Array.from(shop.range<Product>('p/', 'p0'), ([, found]) => found);
@@ -44,7 +50,7 @@ export function checkSale(records: ReadRecords, units: number): SaleStatistics {
     NAME,
     () => 'a shopper got a piece for less than its price',
   );
-  claim(sold === units, NAME, () => `${sold} of ${units} pieces are sold`);
+  claim(sold === units || demand < units, NAME, () => `${sold} of ${units} pieces are sold`);
   return statistics;
 }
 

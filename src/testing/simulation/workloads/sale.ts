@@ -34,8 +34,9 @@ const FINISH_TIMEOUT_MS = 60_000;
 const DOWN_MS = 1_000;
 
 /**
- * Simulates a flash sale: many shoppers compete for a few units while leaders are killed one after another. At the end, all
- * units must be sold, and each shopper must have paid for what they received. The same options give the same result.
+ * Simulates a flash sale: many shoppers compete for a few units while leaders are killed one after another. At the end, each
+ * shopper must have paid for what they received, and all units must be sold if the demand suffices. The same options give the
+ * same result.
  */
 export function simulateSale({ seed, shoppers, pieces, kills }: SaleOptions): SaleResult {
   const workload = new ShoppersWorkload(shoppers, pieces);

@@ -16,6 +16,8 @@ type PaymentHabit = 'at once' | 'twice' | 'late' | 'never';
 const HABITS: readonly PaymentHabit[] = ['at once', 'at once', 'at once', 'twice', 'late', 'never'];
 /** Fraction of the shoppers who arrive last and pay immediately, so that they buy the units that others left unpaid. */
 const LAST_SHARE = 0.4;
+/** Fraction of the shoppers who also arrive long after the last unpaid reservation has expired. */
+const CERTAIN_SHARE = LAST_SHARE / 2;
 const RESERVE_MS = 1_000;
 const PRICE_MINOR = 4_900;
 
@@ -86,7 +88,8 @@ export class ShoppersWorkload implements Workload {
 
   check({ calls, reference }: FinishedRun): void {
     checkShopHistory(calls, reference);
-    this.statistics = checkSale(reference.tree, this.#units);
+    const demand = Math.floor(this.#shoppers * CERTAIN_SHARE);
+    this.statistics = checkSale(reference.tree, { units: this.#units, demand });
   }
 
   #order(random: Random, submit: Submit, shopper: Shopper): void {

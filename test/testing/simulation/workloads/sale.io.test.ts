@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { RecordTree } from '../../../../src/core/records/record-tree.ts';
+import { checkSale } from '../../../../src/testing/simulation/checkers/sale.ts';
 import { simulateSale } from '../../../../src/testing/simulation/workloads/sale.ts';
 
 test('many shoppers buy each of a few units exactly once while leaders are killed', () => {
@@ -14,7 +16,15 @@ test('all nodes of a simulated sale run the current release, so the sale can sta
   expect(failure?.detail).toBeUndefined();
 });
 
-test('a sale that leaves a unit unsold is detected', () => {
-  const { failure } = simulateSale({ seed: 1, shoppers: 10, pieces: 11, kills: 0 });
-  expect(failure?.detail).toContain('10 of 11 pieces are sold');
+test('a sale with too few shoppers need not sell out', () => {
+  const { failure, figures } = simulateSale({ seed: 1, shoppers: 10, pieces: 11, kills: 0 });
+  expect(failure?.detail).toBeUndefined();
+  expect(figures?.sold).toBe(10);
+});
+
+test('a sale that leaves a unit unsold despite the demand is detected', () => {
+  const records = new RecordTree();
+  records.space('shop').put('p/1', { sold: 10 });
+  expect(checkSale(records, { units: 11, demand: 10 }).sold).toBe(10);
+  expect(() => checkSale(records, { units: 11, demand: 11 })).toThrow('10 of 11 pieces are sold');
 });
