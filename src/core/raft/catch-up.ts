@@ -21,6 +21,7 @@ export function whyBehind(state: RaftState, leading: Leading, id: NodeId): strin
   if (progress.kind === 'probe') return 'has not confirmed the end of its log';
   const { appliedIndex = Infinity } = progress;
   if (appliedIndex >= dueIndex(leading)) return undefined;
+  if (!progress.hasReportedApplied) return 'has not reported yet how far it has applied the log';
   return `has applied the log up to entry ${appliedIndex}, and the leader up to ${state.applying.index}`;
 }
 
@@ -42,6 +43,7 @@ export function onAppliedReport(state: RaftState, leading: Leading, { from, inde
   if (progress === undefined) return;
   const { log, config, applying } = state;
   progress.appliedIndex = index;
+  progress.hasReportedApplied = true;
   // Only entries that the leader has applied count. The follower may need later entries before it can apply others.
   const backlog = Math.min(progress.matchIndex, applying.index) - index;
   const isFull = backlog > log.lagLimit(config.unappliedEntriesMax, config.unappliedBytesMax);
@@ -56,6 +58,7 @@ export function renewApplied(state: RaftState, id: NodeId): void {
   const progress = role.kind === 'leader' ? role.followers.get(id) : undefined;
   if (role.kind !== 'leader' || progress === undefined) return;
   progress.appliedIndex = applying.peers.has(id) ? 0 : undefined;
+  progress.hasReportedApplied = false;
   progress.isBacklogFull = false;
   if (applying.peers.has(id)) requestApplied(state, id, dueIndex(role));
 }

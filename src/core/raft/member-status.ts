@@ -12,7 +12,7 @@ export interface RaftMemberStatus extends Member {
   readonly state?: ProgressKind;
   /** Whether the member responded within the last one or two election timeouts. */
   readonly recentlyActive?: boolean;
-  /** The last entry that a follower has reported as applied; absent if its release does not report that. */
+  /** The last entry that a follower has reported as applied; absent without a report on the current connection. */
   readonly appliedIndex?: Index;
   /** Why a follower has not caught up: see `whyBehind`. */
   readonly behind?: string;
@@ -23,7 +23,7 @@ export function hasCaughtUp({ matchIndex, behind }: RaftMemberStatus): boolean {
   return matchIndex !== undefined && behind === undefined;
 }
 
-/** Returns how many entries of the leader's log a member has not applied; if it does not report that, not stored. */
+/** Returns how many entries of the leader's log a member has not applied; without a report, not stored. */
 export function entriesBehind(member: RaftMemberStatus, lastIndex: Index): number {
   const { matchIndex = 0, appliedIndex = matchIndex } = member;
   return Math.max(0, lastIndex - appliedIndex);
@@ -46,13 +46,13 @@ function progressOf(state: RaftState, leading: Leading, { id }: Member): Partial
   }
   const progress = leading.followers.get(id);
   if (progress === undefined) return {};
-  const { matchIndex, kind, appliedIndex } = progress;
+  const { matchIndex, kind, appliedIndex, hasReportedApplied } = progress;
   const behind = whyBehind(state, leading, id);
   return {
     matchIndex,
     state: kind,
     recentlyActive: isRecentlyActive(leading, id),
-    ...(appliedIndex !== undefined && { appliedIndex }),
+    ...(hasReportedApplied && appliedIndex !== undefined && { appliedIndex }),
     ...(behind !== undefined && { behind }),
   };
 }

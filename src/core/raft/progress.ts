@@ -47,8 +47,10 @@ export class Progress {
   nudge = false;
   /** Newest ReadIndex round that this follower has confirmed. */
   readRound = 0;
-  /** The last entry that the follower has reported as applied; undefined if its release does not report that. */
+  /** The last entry that the follower is known to have applied; undefined if its release does not report that. */
   appliedIndex: Index | undefined;
+  /** Whether `appliedIndex` comes from a report on the current connection. Until then, it is 0 as a precaution. */
+  hasReportedApplied = false;
   /** Whether the follower has more entries to apply than `RaftConfig.unappliedEntriesMax`, and so gets no further ones. */
   isBacklogFull = false;
 

@@ -47,10 +47,13 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
       kind: 'gauge',
       name: 'kvorum_follower_lag_entries',
       help: 'Entries that a follower has not applied yet, as seen by its leader.',
-      samples: followers.map((member) => ({
-        labels: { follower: member.id },
-        value: entriesBehind(member, lastIndex),
-      })),
+      // The lag is unknown until a follower has confirmed a part of its log to this leader.
+      samples: followers
+        .filter(({ matchIndex, state }) => matchIndex !== 0 || state !== 'probe')
+        .map((member) => ({
+          labels: { follower: member.id },
+          value: entriesBehind(member, lastIndex),
+        })),
     },
     {
       kind: 'gauge',

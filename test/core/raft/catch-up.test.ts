@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RaftMemberStatus } from '../../../src/core/raft/member-status.ts';
+import { entriesBehind, type RaftMemberStatus } from '../../../src/core/raft/member-status.ts';
 import type { RaftConfig } from '../../../src/core/raft/raft-config.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
@@ -111,6 +111,16 @@ test('a restarted follower has not caught up until it reports again', () => {
   expect(cluster.member(3).behind).toBeDefined();
   cluster.play.settle();
   expect(cluster.member(3).behind).toBeUndefined();
+});
+
+test('a follower whose connection broke is behind by the entries that it has not stored', () => {
+  const cluster = new Reporting();
+  cluster.commit(5, [1, 2, 3]);
+  const leader = cluster.play.raft(1);
+  leader.peerLost(3);
+  expect(entriesBehind(cluster.member(3), leader.lastIndex)).toBe(0);
+  expect(entriesBehind(cluster.member(3), leader.lastIndex + 2)).toBe(2);
+  expect(cluster.member(3).behind).toBe('has not reported yet how far it has applied the log');
 });
 
 test('a follower with a full backlog gets no entries until it has applied some', () => {

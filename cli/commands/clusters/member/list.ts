@@ -68,8 +68,7 @@ function printMembers({ leader, settled, members }: MemberList, spares: Readonly
       `n${member.id}`,
       member.id === leader ? 'leader' : spares.has(member.id) ? 'spare' : member.role,
       stateOf(member),
-      String(member.progress?.matchIndex ?? '-'),
-      behind(member),
+      ...positionOf(member),
       member.address,
     ]),
   );
@@ -85,8 +84,10 @@ function stateOf({ incarnation, role, progress }: MemberReport): string {
   return isCatchingUp({ progress }) ? 'catching up' : 'up';
 }
 
-function behind({ progress }: MemberReport): string {
-  if (progress === undefined) return '-';
-  const { entriesBehind, bytesBehind } = progress;
-  return entriesBehind === 0 ? '0' : `${plural(entriesBehind, 'entry', 'entries')}, ${sizeText(bytesBehind)}`;
+/** Returns the cells MATCH and BEHIND. A leader knows neither until the member has confirmed a part of its log. */
+function positionOf({ progress }: MemberReport): readonly [match: string, behind: string] {
+  if (progress === undefined || (progress.matchIndex === 0 && progress.state === 'probe')) return ['-', '-'];
+  const { matchIndex, entriesBehind, bytesBehind } = progress;
+  const behind = `${plural(entriesBehind, 'entry', 'entries')}, ${sizeText(bytesBehind)}`;
+  return [String(matchIndex), entriesBehind === 0 ? '0' : behind];
 }
