@@ -1,10 +1,11 @@
 /** Automatic replacement of a permanently lost node by a spare. */
 
+import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { SteadyLoad } from '../../../bench/measure/steady-load.ts';
 import { connect } from '../../../src/client/client.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { until } from '../../support/until.ts';
+import { TIMEOUT_MS, until } from '../../support/until.ts';
 import { kvorum, launch } from './command.ts';
 import { listWhere, voters } from './member-lists.ts';
 import { ProcessCluster } from './process-cluster.ts';
@@ -49,4 +50,33 @@ test('no call fails while a spare replaces a node that was killed', async () => 
   // The lost node restarts, and learns that it was replaced.
   await local.start([lost]);
   expect(await cluster.exitOf(lost)).toContain('MEMBER_REMOVED');
+});
+
+test('a restart with the same flags does not undo the withdrawal of a spare, but new flags apply', async () => {
+  await using cluster = await ProcessCluster.start(3);
+  const { local, endpoints } = cluster;
+  const place = [
+    '--dir',
+    temporaryDirectory(),
+    '--join',
+    endpoints.join(','),
+    '--port',
+    String(await local.freePort()),
+  ];
+  await using client = connect(endpoints, { timeoutMs: TIMEOUT_MS });
+  /** Runs the node until it logs the event, and returns the spares. */
+  const runUntil = async (event: string, after: string): Promise<unknown> => {
+    const node = launch(['node', ...place, '--spare', '--after', after]);
+    onTestFinished(() => void node.kill('SIGKILL'));
+    let log = '';
+    node.stderr?.on('data', (data: Buffer) => (log += data.toString()));
+    await until(event, () => log.includes(`"event":"${event}"`));
+    node.kill('SIGKILL');
+    await once(node, 'exit');
+    return (await client.spares.list()).spares;
+  };
+  expect(await runUntil('spare', '1h')).toMatchObject([{ afterMs: 3_600_000 }]);
+  await client.spares.withdraw(4);
+  expect(await runUntil('spare flags unchanged', '1h')).toEqual([]);
+  expect(await runUntil('spare', '2h')).toMatchObject([{ afterMs: 7_200_000 }]);
 });
