@@ -6,6 +6,7 @@ import { type Identity, readIdentity } from '../../node/storage/identity.ts';
 import { type IssuedNodeCertificate, storeNodeCertificate } from '../../node/tls/issued-node-certificate.ts';
 import type { MemberSlot } from '../../wire/admin-frames.ts';
 import type { LaunchOptions } from './launch-options.ts';
+import { requestSlot } from './request-slot.ts';
 import { addressFrom } from './settings.ts';
 import { accessAsNode, signNodeCertificate, issuesOwnCertificate, TOKEN_ADVICE } from './tls-options.ts';
 
@@ -57,15 +58,18 @@ async function join(
   });
   log.info('joining', { endpoints, address, replaces });
   if (clusterId !== undefined && options.hosts === undefined) await requireCluster(client, clusterId);
+  const wantsVote = !learner && !spare;
   return await joinDirectory({
     directory: dir,
     address,
-    wantsVote: !learner && !spare,
+    wantsVote,
     replaces,
-    ask: async (incarnation) => {
-      const place = await client.members
-        .join({ address, incarnation, replaces })
-        .catch(invitation === undefined ? adviseToken : undefined);
+    ask: async (incarnation, { isRetry }) => {
+      const place = await requestSlot(
+        client,
+        { address, incarnation, wantsVote, replaces, isRetry },
+        log,
+      ).catch(invitation === undefined ? adviseToken : undefined);
       const certificate =
         invitation === undefined
           ? await selfIssuedCertificate(options, place, address)

@@ -1,11 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../client/client.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import type { NodeId } from '../../lib/base/flavor.ts';
 import type { EventLog } from '../../node/event-log.ts';
 import type { RunningNode } from '../../node/running-node.ts';
 import type { MemberReport } from '../../wire/admin-frames.ts';
 import { CatchUpTracker } from './catch-up-tracker.ts';
 import { InternalClient, type InternalClientOptions } from './internal-client.ts';
+import { warnOfMissingMember } from './replacement-warnings.ts';
 
 const POLL_INTERVAL_MS = 200;
 const PROGRESS_INTERVAL_MS = 2_000;
@@ -24,15 +26,29 @@ export async function seekPromotion(
   const progress = new CatchUpTracker();
   let reportedMs = -Infinity;
   let trouble: string | undefined;
+  let replaces = node.wish?.replaces;
   while (node.wish !== undefined) {
     const client = await own.current();
-    const report = await reportOf(client, node.status().nodeId);
+    const { nodeId } = node.status();
+    const members = await listMembers(client);
+    const report = members.find(({ id }) => id === nodeId);
+    if (report?.role === 'learner' && replaces !== undefined && members.every(({ id }) => id !== replaces)) {
+      // Another node, or an operator, has removed that member since this node joined.
+      warnOfMissingMember(
+        log,
+        replaces,
+        members.filter((member) => member !== report),
+      );
+      replaces = undefined;
+    }
     const isDue = performance.now() - reportedMs >= PROGRESS_INTERVAL_MS;
     if (report?.progress !== undefined && isDue) {
       reportedMs = performance.now();
       log.info('catching up', progress.fields(report.progress));
     }
-    const error = report?.progress?.state === 'replicate' ? await requestPromotion(client, node) : undefined;
+    const isReady =
+      report?.role === 'learner' && report.progress?.state === 'replicate' && node.wish !== undefined;
+    const error = isReady ? await requestPromotion(client, nodeId, replaces) : undefined;
     if (error !== undefined && error.code !== 'LEARNER_BEHIND' && error.message !== trouble) {
       trouble = error.message;
       log.warn('no vote yet', { code: error.code, message: error.message, advice: error.advice });
@@ -42,25 +58,23 @@ export async function seekPromotion(
   log.info('voting');
 }
 
-/** Returns this node's progress as the leader reports it; undefined if no leader responds. */
-async function reportOf(client: Client, id: number): Promise<MemberReport | undefined> {
+/** Returns the members as the leader reports them; none if no leader responds. */
+async function listMembers(client: Client): Promise<readonly MemberReport[]> {
   try {
-    const { members } = await client.members.list();
-    return members.find((member) => member.id === id);
+    return (await client.members.list()).members;
   } catch (error) {
-    if (error instanceof StoreError) return undefined;
+    if (error instanceof StoreError) return [];
     throw error;
   }
 }
 
-async function requestPromotion(client: Client, node: RunningNode): Promise<StoreError | undefined> {
-  const id = node.status().nodeId;
-  if (node.wish === undefined) return undefined;
-  const { replaces } = node.wish;
+async function requestPromotion(
+  client: Client,
+  id: NodeId,
+  replaces: NodeId | undefined,
+): Promise<StoreError | undefined> {
   try {
-    const isThere = replaces !== undefined && node.members.some((member) => member.id === replaces);
-    if (isThere) await client.members.replace(replaces, id);
-    else await client.members.promote(id);
+    await (replaces === undefined ? client.members.promote(id) : client.members.replace(replaces, id));
     return undefined;
   } catch (error) {
     if (error instanceof StoreError) return error;
