@@ -4,7 +4,6 @@ import {
   readEnabledMachines,
   readRootState,
   readVersion,
-  writeMembers,
 } from '../../core/machine/framework/root-records.ts';
 import { createRoot, type Root } from '../../core/machine/root/root.ts';
 import { EntryProgress } from '../../core/machine/root/time-limit/entry-progress.ts';
@@ -13,6 +12,7 @@ import { readEvents } from '../../core/machine/store/history/read-events.ts';
 import type { Entry, Position } from '../../core/raft/entry.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
 import type { ReadSpaces } from '../../core/records/spaces.ts';
+import { applyConfiguration } from '../../core/replica/apply/apply-configuration.ts';
 import { LocalModules } from '../../core/replica/maintenance/local-modules.ts';
 import { REPLICA_LIMITS } from '../../core/replica/shared/config.ts';
 import { isSkipEntry } from '../../core/replica/shared/is-skip-entry.ts';
@@ -173,7 +173,7 @@ export class LogReplay {
   }
 
   #applyEntry({ index, term, kind, data }: Entry, skipped: readonly string[] | undefined): void {
-    if (kind === 'configuration') writeMembers(this.#tree, data.slice());
+    if (kind === 'configuration') applyConfiguration(this.#root, this.#tree, data);
     const logged = kind === 'command' ? decodeToApply(msgpackCodec, data, this.#tree) : undefined;
     if (logged !== undefined && !isSkipEntry(logged)) {
       this.#isPastTime = logged.wallMs > this.target.wallMs;

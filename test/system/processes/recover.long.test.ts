@@ -28,6 +28,7 @@ test('a survivor of a lost majority starts a new cluster with its data, and othe
   await using client = connect(cluster.endpoints, { timeoutMs: 90_000 });
   const { revision } = await client.kv.put('a', '1');
   await client.shop.products.add({ name: 'mug', priceMinor: 1, stock: 1 });
+  for (const id of [1, 3]) await client.members.hold(id);
   const { lastIndex } = await cluster.statusWhere(await cluster.leader(), 'leads', () => true);
   await cluster.statusWhere(3, 'holds all entries', (status) => status.lastIndex >= lastIndex);
   await cluster.killAll();
@@ -49,6 +50,7 @@ test('a survivor of a lost majority starts a new cluster with its data, and othe
   await using fresh = connect(address, { timeoutMs: 90_000 });
   expect((await fresh.kv.get('a'))?.text()).toBe('1');
   for await (const { name } of fresh.shop.products.list()) expect(name).toBe('mug');
+  expect((await fresh.members.holds()).map(({ id }) => id)).toEqual([3]);
   // Revisions that the lost nodes may have assigned are not reused.
   expect((await fresh.kv.put('a', '2')).revision).toBeGreaterThan(revision + 1_000_000);
 

@@ -1,5 +1,6 @@
 /** The bodies of clock commands (see `CLOCK`), by which the leader changes the state without a client's request. */
 
+import type { NodeId } from '../../../lib/base/flavor.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import { CLOCK, type Command } from './command.ts';
 import type { StateLimitRecord } from './root-records.ts';
@@ -41,6 +42,8 @@ export interface Upgrade {
   readonly skip?: number;
   /** With `skip`, from cluster version 14: IDs are skipped too, and both they and the revision reach at least this number. */
   readonly floor?: number;
+  /** The members, if the version rises to 21 or beyond. Earlier versions kept the records about former members. */
+  readonly members?: readonly NodeId[];
   /** Custom state machines that every member runs. */
   readonly enable?: readonly string[];
   readonly activate?: readonly Activation[];

@@ -25,6 +25,7 @@ import { newRevision } from '../store/history/revision-record.ts';
 import type { AppliedEntry, Rules } from './applied-entry.ts';
 import { isBuiltIn } from './built-in-requests.ts';
 import { continueErasure } from './erasure.ts';
+import { forgetFormerMembers } from './forget-former-members.ts';
 import type { MachineStep } from './run-machine.ts';
 import { stageChunk } from './txn/txn-chunks.ts';
 import { activeMachine } from './versions/active-machine.ts';
@@ -37,6 +38,7 @@ export function applyInternal(entry: AppliedEntry, before: RootState, command: I
   switch (command.kind) {
     case 'upgrade':
       raiseVersion(rules, tree, command, at);
+      if (command.members !== undefined) forgetFormerMembers(rules.builtIn, tree, command.members);
       enableMachines(tree, command.enable ?? []);
       for (const activation of command.activate ?? []) activate(tree, activation);
       break;

@@ -1,7 +1,6 @@
 import type { CommandOutcome, LoggedCommand, StoreEvent } from '../../../core/machine/framework/command.ts';
 import {
   readMembers,
-  writeMembers,
   readRootState,
   readVersion,
   type RootState,
@@ -14,6 +13,7 @@ import { decodeConfiguration } from '../../../core/raft/configuration-codec.ts';
 import type { Configuration } from '../../../core/raft/configuration.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { RecordChange } from '../../../core/records/records.ts';
+import { applyConfiguration } from '../../../core/replica/apply/apply-configuration.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, Revision } from '../../../lib/base/flavor.ts';
 import { SINCE } from '../../../lib/base/version.ts';
@@ -101,7 +101,7 @@ export class Reference implements CommittedChanges {
       const { kind, index, term, data } = committed.entry;
       if (kind === 'command') this.#apply(index, term, data);
       if (kind !== 'configuration') continue;
-      writeMembers(this.tree, data);
+      applyConfiguration(this.#root, this.tree, data);
       this.#noteChanges(index);
     }
   }

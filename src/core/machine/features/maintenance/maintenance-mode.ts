@@ -28,6 +28,12 @@ export const maintenanceMode: MachineOf<typeof MAINTENANCE_MODE_REQUESTS> = defi
       const ends = maintenanceModesIn(records).map(({ untilMs }) => untilMs);
       return ends.length === 0 ? undefined : Math.min(...ends);
     },
+    // A release needs no member, because a cluster before version 21 may still have the hold of a former one.
+    requiredMember: (command) => (command.kind === 'hold' ? command.member : undefined),
+    forgetFormerMembers: (records, members) => {
+      for (const { member } of maintenanceModesIn(records))
+        if (!members.includes(member)) deleteMaintenanceMode(records, member);
+    },
     // A full store still accepts these commands: operators need them most then, and the records have their own limits.
     mayGrow: () => false,
   },

@@ -15,6 +15,11 @@ export const spare: MachineOf<typeof SPARE_REQUESTS> = defineBuiltInMachine(SPAR
   query: (records) => readSpares(records),
   // A full store accepts these commands: SPARES_MAX bounds the records, and operators need spares most at that time.
   mayGrow: () => false,
+  forgetFormerMembers: (records, members) => {
+    const state = readSpares(records);
+    const spares = state.spares.filter(({ member }) => members.includes(member));
+    if (spares.length < state.spares.length) writeSpares(records, { ...state, spares });
+  },
   internalCommands: { spares: recordSpareObservation },
 });
 
