@@ -139,7 +139,7 @@ export class MembersClient {
 
   /**
    * Puts a member into maintenance mode, which silences all alarms about it and prevents its replacement. A new call
-   * replaces the previous maintenance window.
+   * replaces the previous maintenance window, and the member's removal ends it. Fails with MEMBER_UNKNOWN for any other ID.
    *
    * @param options - `forMs`: 1 s to 30 days, by default an hour
    */

@@ -64,6 +64,7 @@ const changes: column.Column<readonly MemberChange[]> = {
 export const ADMIN_REQUESTS: column.FrameTable<AdminFrame> = {
   'member-list': { request },
   'member-change': { request, changes },
+  'member-check': { request, changes },
   join: { request, address, incarnation, replaces: optionalNode },
   'leader-transfer': { request, to: optionalNode },
   'skip-entry': { request, index: column.integer(1), force: column.flag },

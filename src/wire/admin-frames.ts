@@ -18,6 +18,14 @@ export interface MemberChangeFrame {
 }
 
 /**
+ * A dry run of `member-change`, which needs only read permission. The response is the error that the change would get, or a
+ * `result` frame if it would succeed, perhaps after a wait.
+ */
+export interface MemberCheckFrame extends Omit<MemberChangeFrame, 'kind'> {
+  readonly kind: 'member-check';
+}
+
+/**
  * Requests a member slot (a node id in the cluster) as a learner. The response is a `placed` frame. Repeating the
  * request with the same `incarnation`, which identifies the node's data directory, returns the same slot. An empty
  * `incarnation` reserves a slot for the node that later joins from `address`.
@@ -52,6 +60,7 @@ export interface SkipEntryFrame {
 export type AdminFrame =
   | MemberListFrame
   | MemberChangeFrame
+  | MemberCheckFrame
   | JoinFrame
   | LeaderTransferFrame
   | SkipEntryFrame;
@@ -62,7 +71,10 @@ export interface MemberProgress {
   readonly matchIndex: number;
   /** Whether the member responded within the current or the previous election timeout. */
   readonly recentlyActive: boolean;
-  /** Number of the leader's entries that the member has not applied. Before 0.15, those that it has not stored. */
+  /**
+   * Number of the leader's entries that the member has not applied. Without a report, as when it is down, those that it has
+   * not stored. This is only an upper bound while `matchIndex` is 0, because the member has not responded to this leader yet.
+   */
   readonly entriesBehind: number;
   /** Whether the member has caught up, so that it can be promoted or take over. Absent if the leader runs 0.14 or earlier. */
   readonly caughtUp?: boolean;

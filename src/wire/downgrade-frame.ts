@@ -10,6 +10,7 @@ import { setSendField } from './set-send-field.ts';
 /** Returns the minimum protocol version that a node must support to accept this frame. */
 export function requiredVersionOf(frame: ClientFrame): number {
   if (frame.kind === 'skip-entry') return SINCE.skippedEntries;
+  if (frame.kind === 'member-check') return SINCE.dryRuns;
   if (frame.kind === 'watch') {
     return Math.max(
       hasExtendedWatchOptions(frame) ? SINCE.watchOptions : FIRST_VERSION,

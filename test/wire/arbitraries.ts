@@ -81,7 +81,7 @@ export const clientFrame: Arbitrary<ClientFrame> = fc.oneof(
   fc.record({ kind: fc.constant('ping' as const), isStandby: fc.boolean() }, { requiredKeys: ['kind'] }),
   fc.record({ kind: fc.constant('member-list' as const), request: count }),
   fc.record({
-    kind: fc.constant('member-change' as const),
+    kind: fc.constantFrom('member-change' as const, 'member-check' as const),
     request: count,
     changes: fc.array(
       fc.oneof(

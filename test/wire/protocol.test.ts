@@ -40,6 +40,7 @@ test('the kind numbers of all frames and entries are fixed', () => {
         "join": 10,
         "leader-transfer": 11,
         "member-change": 9,
+        "member-check": 13,
         "member-list": 8,
         "ping": 7,
         "query": 3,

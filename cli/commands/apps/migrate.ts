@@ -7,11 +7,13 @@ import { toTypedJson } from '../../../src/lib/codec/typed-json.ts';
 import { importModule } from '../../../src/lib/files/import-module.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { checkDryRun } from '../../connection/run-change.ts';
 import { badUsage } from '../../output/failure.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
 import { printable } from '../../output/printable.ts';
 import { onCollection } from './collection/on-collection.ts';
 import { startProgress } from './collection/progress.ts';
+import { MigratedDocuments } from './migrated-documents.ts';
 
 type MigrateFlags = DataFlags & { readonly dryRun?: boolean };
 
@@ -32,7 +34,8 @@ export function addMigrateCommand(parent: Command): void {
   onCollection(command, migrateFile);
 }
 
-async function migrateFile({ client, signal }: CliContext, file: string, flags: MigrateFlags): Promise<void> {
+async function migrateFile(work: CliContext, file: string, flags: MigrateFlags): Promise<void> {
+  const { client, signal } = work;
   const exported: unknown = Reflect.get(await importModule(file), 'default');
   // TypeScript compiles a default export to a field of that name in CommonJS.
   const migrations = own(exported, 'default') ?? exported;
@@ -45,8 +48,14 @@ async function migrateFile({ client, signal }: CliContext, file: string, flags: 
       progress(`${name}: ${changed + refused} of ${documents} documents, ${refused} refused`);
     else reports.push(report);
   };
+  const migrated = new MigratedDocuments();
   try {
-    await client.migrate(migrations as DefinedMigration[], { signal, dryRun: flags.dryRun, onProgress });
+    await client.migrate(migrations as DefinedMigration[], {
+      signal,
+      dryRun: flags.dryRun,
+      onProgress,
+      onChecked: migrated.add,
+    });
   } catch (error) {
     const failed = reports.find(({ state }) => state === 'failed');
     if (failed === undefined) throw error;
@@ -55,6 +64,7 @@ async function migrateFile({ client, signal }: CliContext, file: string, flags: 
     const message = `the migration ${failed.name} cannot change ${plural(failed.refused, 'document')}`;
     throw new StoreError('MIGRATION_FAILED', message, { outcome: (error as StoreError).outcome });
   }
+  await checkDryRun(work, flags, (target) => migrated.checkUniqueIndexes(target));
   printReports(reports, flags);
 }
 

@@ -3,6 +3,7 @@ import { ifAllowed } from '../../../src/client/if-allowed.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { checkDryRun, runChange } from '../../connection/run-change.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
@@ -27,6 +28,8 @@ interface DeleteFlags extends DataFlags, IfLockedFlag, ConfirmFlags, RangeFlags 
   readonly previous?: boolean;
   readonly ifRev?: number;
 }
+
+type Look = () => Promise<ConfirmationPrompt>;
 
 const HELP = `
 Kvorum stores internal records under ${INTERNAL_KEY_PREFIX}, such as gateway keys. They are deleted only if you name them, or a prefix
@@ -53,8 +56,8 @@ export function addDeleteCommand(parent: Command): void {
     if (!isSingle && (flags.ifRev ?? flags.ifLocked ?? flags.previous) !== undefined)
       throw badUsage('--if-rev, --if-locked and --previous work with a single key');
     if (range !== undefined) return deleteRange(work, range, flags);
-    if (!(await isConfirmed(flags, () => lossOf(work, keys)))) return;
-    await (isSingle ? deleteKey(work, key, flags) : deleteKeys(work, [...new Set(keys)], flags));
+    const look = (): Promise<ConfirmationPrompt> => lossOf(work, keys);
+    await (isSingle ? deleteKey(work, key, flags, look) : deleteKeys(work, [...new Set(keys)], flags, look));
   });
 }
 
@@ -79,37 +82,57 @@ function confirmationQuestion(gone: readonly string[]): string {
   return isOwn ? `Gateways and alerts need the keys under ${INTERNAL_KEY_PREFIX}. ${question}` : question;
 }
 
-async function deleteKey({ client, call }: CliContext, key: string, flags: DeleteFlags): Promise<void> {
+function deleteKey(work: CliContext, key: string, flags: DeleteFlags, look: Look): Promise<void> {
   const options = {
-    ...call,
+    ...work.call,
     ...enclosingLockFence(flags),
     ...(flags.previous === true && { previous: true }),
   };
-  const result =
-    flags.ifRev === undefined
-      ? await client.kv.delete(key, options)
-      : await client.kv.compareAndDelete(key, { modRevision: flags.ifRev }, options);
-  if (result.kind === 'condition-failed') throw conditionFalse(key, result.current?.modRevision);
-  if (!result.existed) throw noKey(key);
-  const deleted = { deleted: 1, revision: result.revision };
-  if (flags.previous === true) printPrevious(flags, deleted, result.previous);
-  else printResult(flags, deleted, 'deleted 1');
+  return runChange(work, flags, {
+    look,
+    change: async ({ client }) => {
+      const result =
+        flags.ifRev === undefined
+          ? await client.kv.delete(key, options)
+          : await client.kv.compareAndDelete(key, { modRevision: flags.ifRev }, options);
+      if (result.kind === 'condition-failed') throw conditionFalse(key, result.current?.modRevision);
+      if (!result.existed) throw noKey(key);
+      return result;
+    },
+    report: ({ revision, previous }) => {
+      const deleted = { deleted: 1, revision };
+      if (flags.previous === true) printPrevious(flags, deleted, previous);
+      else printResult(flags, deleted, 'deleted 1');
+    },
+  });
 }
 
 /** Deletes keys atomically, in one revision. */
 async function deleteKeys(
-  { client, call }: CliContext,
+  work: CliContext,
   keys: readonly string[],
   flags: DeleteFlags,
+  look: Look,
 ): Promise<void> {
-  const outcome = await client
-    .txn()
-    .do(...keys.map((key) => op.delete(key)))
-    .commit(call);
-  if (outcome.kind !== 'success') throw badUsage('these keys cannot be deleted together');
-  const missing = keys.filter((_, at) => outcome.results[at]?.existed !== true);
-  const deleted = keys.length - missing.length;
-  if (deleted > 0) printResult(flags, { deleted, revision: outcome.revision }, `deleted ${deleted}`);
+  const remove = async ({ client, call }: CliContext) => {
+    const outcome = await client
+      .txn()
+      .do(...keys.map((key) => op.delete(key)))
+      .commit(call);
+    if (outcome.kind !== 'success') throw badUsage('these keys cannot be deleted together');
+    return {
+      revision: outcome.revision,
+      missing: keys.filter((_, at) => outcome.results[at]?.existed !== true),
+    };
+  };
+  // The other keys are deleted although some are missing, so a dry run lists them before it fails.
+  let outcome = await checkDryRun(work, flags, remove);
+  if (await isConfirmed(flags, look)) {
+    outcome = await remove(work);
+    const deleted = keys.length - outcome.missing.length;
+    if (deleted > 0) printResult(flags, { deleted, revision: outcome.revision }, `deleted ${deleted}`);
+  }
+  const missing = outcome?.missing ?? [];
   if (missing.length > 0) throw notFound(noKey(...missing).message, rangeAdvice('delete', keys));
 }
 

@@ -5,6 +5,7 @@ import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-lim
 import { type ErrorCode, errorMessage, StoreError } from '../../../src/lib/base/errors.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { checkDryRun } from '../../connection/run-change.ts';
 import { linesOf, writeSteps } from '../../connection/write-steps.ts';
 import {
   addConfirmFlags,
@@ -56,8 +57,9 @@ export function addImportCommand(parent: Command): void {
   onCluster(command, async (work, file: string, flags: ImportFlags) => {
     const entries = await readEntries(file);
     const keeps = preservationRule(entries, flags);
+    await checkDryRun(work, flags, (target) => putAll(target, entries, keeps, flags));
     if (!(await isConfirmed(flags, () => lossOf(work, entries, keeps)))) return;
-    const { kept, replaced } = await putAll(work, entries, keeps);
+    const { kept, replaced } = await putAll(work, entries, keeps, flags);
     const imported = entries.length - kept;
     const parts = [
       `${plural(imported, 'key')} imported`,
@@ -115,6 +117,7 @@ async function putAll(
   work: CliContext,
   entries: readonly ReadEntry[],
   keeps: PreservesExisting,
+  { dryRun = false }: ImportFlags,
 ): Promise<Imported> {
   // Skips the size check for a single entry, since its rejection cannot leave a partial import.
   if (entries.length > 1) await checkLargestValue(work, entries);
@@ -128,7 +131,7 @@ async function putAll(
     else if (version > 1) replaced++;
   });
   if (error !== undefined) {
-    const imported = written.filter((entry) => !kept.has(entry));
+    const imported = dryRun ? [] : written.filter((entry) => !kept.has(entry));
     throw withImportProgress(error, imported, unknown);
   }
   return { kept: kept.size, replaced };

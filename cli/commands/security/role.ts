@@ -3,6 +3,7 @@ import type { ListedRole, RolePermissions } from '../../../src/client/auth/auth-
 import { parsePermissionText } from '../../../src/client/auth/permission-text.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { checkDryRun, runChange } from '../../connection/run-change.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
@@ -69,12 +70,13 @@ function addAddRoleCommand(parent: Command): void {
     const granted = { read, write, own, roles };
     if (Object.values(granted).every((each) => each.length === 0))
       throw badUsage('a role needs --read, --write, --own or --include');
+    const put = async ({ client: { auth }, call }: CliContext) =>
+      accepted(
+        await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),
+      );
+    await checkDryRun(work, flags, put);
     if (!(await isConfirmed(flags, () => lostBy(work, name, granted, flags)))) return;
-    const { call } = work;
-    const { auth } = work.client;
-    accepted(
-      await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),
-    );
+    await put(work);
     const rights = [...read, ...own].map((text) => parsePermissionText('read', text));
     await warnOfSecretReaders(work, [name], [{ name, rights, roles }]);
     if (flags.json === true) return printJson({ name, ...granted });
@@ -149,14 +151,15 @@ function addDeleteRoleCommand(parent: Command): void {
   ]).aliases(['remove', 'rm']);
   addConfirmFlags(command);
   onCluster(command, async (work, name: string, flags: DataFlags & ConfirmFlags) => {
-    const { client, call } = work;
     const findLoss = async (): Promise<ConfirmationPrompt | undefined> => {
       const role = await findRole(work, name);
       const question = `Delete the role ${name} with these permissions?`;
       return role && { question, gone: describePermissions(role) };
     };
-    if (!(await isConfirmed(flags, findLoss))) return;
-    accepted(await client.auth.deleteRole(name, call));
-    printDone(flags, { deleted: name }, `deleted the role ${name}`);
+    await runChange(work, flags, {
+      look: findLoss,
+      change: async ({ client, call }) => accepted(await client.auth.deleteRole(name, call)),
+      report: () => printDone(flags, { deleted: name }, `deleted the role ${name}`),
+    });
   });
 }

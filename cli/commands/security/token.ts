@@ -5,12 +5,8 @@ import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
-import {
-  addConfirmFlags,
-  type ConfirmFlags,
-  isConfirmed,
-  type ConfirmationPrompt,
-} from '../../input/confirm.ts';
+import { runChange } from '../../connection/run-change.ts';
+import { addConfirmFlags, type ConfirmFlags, type ConfirmationPrompt } from '../../input/confirm.ts';
 import { addLimitFlag, type LimitFlag, parseTime, parseWhole } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';
 import { note, print, printDone, printJson, printTable } from '../../output/output.ts';
@@ -115,14 +111,16 @@ function addDeleteTokenCommand(parent: Command): void {
     .aliases(['revoke', 'remove', 'rm'])
     .argument('<id>', 'id of the token, as `npx kvorum token list` shows it', parseWhole);
   addConfirmFlags(command);
-  onCluster(command, async ({ client, call }, id: number, flags: DataFlags & ConfirmFlags) => {
+  onCluster(command, async (work, id: number, flags: DataFlags & ConfirmFlags) => {
     const findLoss = async (): Promise<ConfirmationPrompt | undefined> => {
-      const token = (await client.auth.tokens(call)).find((each) => each.id === id);
+      const token = (await work.client.auth.tokens(work.call)).find((each) => each.id === id);
       const question = 'Revoke this token? Clients that use it lose access.';
       return token && { question, gone: [describeToken(token)] };
     };
-    if (!(await isConfirmed(flags, findLoss))) return;
-    accepted(await client.auth.revokeToken(id, call));
-    printDone(flags, { revoked: id }, `revoked token ${id}`);
+    await runChange(work, flags, {
+      look: findLoss,
+      change: async ({ client, call }) => accepted(await client.auth.revokeToken(id, call)),
+      report: () => printDone(flags, { revoked: id }, `revoked token ${id}`),
+    });
   });
 }

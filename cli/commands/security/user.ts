@@ -3,12 +3,8 @@ import type { AuthUser } from '../../../src/core/machine/store/auth/auth-types.t
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
-import {
-  addConfirmFlags,
-  type ConfirmFlags,
-  isConfirmed,
-  type ConfirmationPrompt,
-} from '../../input/confirm.ts';
+import { runChange } from '../../connection/run-change.ts';
+import { addConfirmFlags, type ConfirmFlags, type ConfirmationPrompt } from '../../input/confirm.ts';
 import { addLimitFlag, collect, type LimitFlag } from '../../input/parsers.ts';
 import { PASSWORD_FLAG, PASSWORD_HELP, readNewPassword } from '../../input/password.ts';
 import { notFound } from '../../output/failure.ts';
@@ -132,25 +128,25 @@ function addRevokeCommand(parent: Command): void {
     'npx kvorum user revoke billing service',
   ]);
   addConfirmFlags(command);
-  onCluster(
-    command,
-    async ({ client, call }, user: string, role: string, flags: DataFlags & ConfirmFlags) => {
-      const gone = [`the permissions that ${user} has only through the role ${role}`];
-      if (!(await isConfirmed(flags, () => ({ question: 'Revoke this role?', gone })))) return;
-      accepted(await client.auth.revoke(user, role, call));
-      printDone(flags, { user, revoked: role }, `${user} no longer has the role ${role}`);
-    },
-  );
+  onCluster(command, async (work, user: string, role: string, flags: DataFlags & ConfirmFlags) => {
+    const gone = [`the permissions that ${user} has only through the role ${role}`];
+    await runChange(work, flags, {
+      look: () => ({ question: 'Revoke this role?', gone }),
+      change: async ({ client, call }) => accepted(await client.auth.revoke(user, role, call)),
+      report: () => printDone(flags, { user, revoked: role }, `${user} no longer has the role ${role}`),
+    });
+  });
 }
 
 function addActiveCommand(parent: Command, word: string, summary: string, active: boolean): void {
   const command = dataCommand(parent, `${word} <name>`, summary, [`npx kvorum user ${word} ann`]);
   if (!active) addConfirmFlags(command);
   onCluster(command, async (work, name: string, flags: DataFlags & ConfirmFlags) => {
-    const { client, call } = work;
-    if (!active && !(await isConfirmed(flags, () => lossOf(work, name, `Disable ${name}?`)))) return;
-    accepted(await client.auth.updateUser(name, { active }, call));
-    printDone(flags, { user: name, active }, `${name} is ${word}d`);
+    await runChange(work, flags, {
+      look: () => (active ? undefined : lossOf(work, name, `Disable ${name}?`)),
+      change: async ({ client, call }) => accepted(await client.auth.updateUser(name, { active }, call)),
+      report: () => printDone(flags, { user: name, active }, `${name} is ${word}d`),
+    });
   });
 }
 
@@ -177,9 +173,10 @@ function addDeleteUserCommand(parent: Command): void {
   ]).aliases(['remove', 'rm']);
   addConfirmFlags(command);
   onCluster(command, async (work, name: string, flags: DataFlags & ConfirmFlags) => {
-    const { client, call } = work;
-    if (!(await isConfirmed(flags, () => lossOf(work, name, `Delete ${name}?`)))) return;
-    accepted(await client.auth.deleteUser(name, call));
-    printDone(flags, { deleted: name }, `deleted the user ${name}`);
+    await runChange(work, flags, {
+      look: () => lossOf(work, name, `Delete ${name}?`),
+      change: async ({ client, call }) => accepted(await client.auth.deleteUser(name, call)),
+      report: () => printDone(flags, { deleted: name }, `deleted the user ${name}`),
+    });
   });
 }

@@ -35,7 +35,15 @@ export type ChangeRefusal =
 /** Result of `Raft.changeMembers` and `Raft.leaveJoint`. */
 export type ChangeResult =
   | { readonly kind: 'accepted'; readonly index: Index; readonly term: Term }
-  | { readonly kind: 'refused'; readonly code: ChangeRefusal; readonly message: string };
+  | RefusedChange;
+
+export interface RefusedChange {
+  readonly kind: 'refused';
+  readonly code: ChangeRefusal;
+  readonly message: string;
+}
+
+const NEW_LEADER = 'the leader has not committed an entry of its own term yet';
 
 /** Starts a membership change. It is complete once a configuration that is not joint is committed. */
 export function changeMembers(state: RaftState, leading: Leading, change: ConfigurationChange): ChangeResult {
@@ -50,11 +58,29 @@ export function changeMembers(state: RaftState, leading: Leading, change: Config
     const behind = whyBehind(state, leading, step.id);
     if (behind !== undefined) return refused('LEARNER_BEHIND', `learner ${step.id} ${behind}`);
   }
-  if (!isQuorumResponsive(state, leading, configuration, next)) {
-    const message = `of the voters ${next.voters.join(', ')} no majority has responded recently`;
-    return refused('QUORUM_AT_RISK', message);
-  }
-  return accepted(state, appendConfiguration(state, leading, next));
+  return (
+    refuseIfQuorumAtRisk(state, leading, configuration, next) ??
+    accepted(state, appendConfiguration(state, leading, next))
+  );
+}
+
+/**
+ * Returns the refusal that `changeMembers` would give once a change in progress is complete, and the promoted learners have
+ * caught up; undefined if there would be none. It changes nothing.
+ */
+export function checkMembers(
+  state: RaftState,
+  leading: Leading,
+  change: ConfigurationChange,
+): RefusedChange | undefined {
+  // Until then, the leader does not know which members respond.
+  if (!hasCommittedInCurrentTerm(state)) return refused('TOO_BUSY', NEW_LEADER);
+  const { configuration } = state.configuration;
+  const settled = isJoint(configuration) ? leaveJoint(configuration) : configuration;
+  const next = applyChange(settled, change);
+  return 'refused' in next
+    ? refused(next.refused, next.message)
+    : refuseIfQuorumAtRisk(state, leading, settled, next);
 }
 
 /** Leaves a joint phase that does not end automatically. */
@@ -122,21 +148,29 @@ function appendConfiguration(state: RaftState, leading: Leading, configuration: 
 
 function whyBusy(state: RaftState, leading: Leading): string | undefined {
   if (leading.transfer !== undefined) return `node ${leading.transfer.to} is about to lead`;
-  if (!hasCommittedInCurrentTerm(state)) return 'the leader has not committed an entry of its own term yet';
+  if (!hasCommittedInCurrentTerm(state)) return NEW_LEADER;
   if (!state.isConfigurationCommitted) return 'another change of the members is under way';
   return undefined;
 }
 
-/** Whether a majority of the voters in `after` has responded recently. Always true if the voters do not change. */
-function isQuorumResponsive(
+/**
+ * Refuses a change of the voters unless a majority of those in `after` has responded recently. A promoted learner counts as
+ * responsive, since the promotion waits for that.
+ */
+function refuseIfQuorumAtRisk(
   state: RaftState,
   leading: Leading,
   before: Configuration,
   after: Configuration,
-): boolean {
-  if (before.voters.join() === after.voters.join()) return true;
-  return new Membership({ ...after, outgoing: [] }).isMajority(
-    (id) => id === state.id || isRecentlyActive(leading, id),
+): RefusedChange | undefined {
+  if (before.voters.join() === after.voters.join()) return undefined;
+  const isResponsive = new Membership({ ...after, outgoing: [] }).isMajority(
+    (id) => id === state.id || isRecentlyActive(leading, id) || before.learners.includes(id),
+  );
+  if (isResponsive) return undefined;
+  return refused(
+    'QUORUM_AT_RISK',
+    `of the voters ${after.voters.join(', ')} no majority has responded recently`,
   );
 }
 
@@ -144,6 +178,6 @@ function accepted(state: RaftState, index: Index): ChangeResult {
   return { kind: 'accepted', index, term: state.term };
 }
 
-function refused(code: ChangeRefusal, message: string): ChangeResult {
+function refused(code: ChangeRefusal, message: string): RefusedChange {
   return { kind: 'refused', code, message };
 }

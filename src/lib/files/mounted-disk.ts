@@ -31,12 +31,16 @@ export async function requireDirectory(path: string): Promise<string> {
 }
 
 /**
- * Checks that the disk of an existing directory is mounted, and marks the directory as a destination.
+ * Checks that the disk of an existing directory is mounted, and marks the directory as a destination, except in a dry run.
  *
  * @param wasUsed - whether this host has stored files there before
  * @throws StoreError CONFIG_INVALID
  */
-export async function requireMounted(path: string, wasUsed: () => Promise<boolean>): Promise<void> {
+export async function requireMounted(
+  path: string,
+  wasUsed: () => Promise<boolean>,
+  { isDryRun = false }: { readonly isDryRun?: boolean } = {},
+): Promise<void> {
   const real = await realpath(path);
   const missing = await findUnmounted(real);
   if (missing !== undefined) {
@@ -51,7 +55,7 @@ export async function requireMounted(path: string, wasUsed: () => Promise<boolea
     throw new StoreError('CONFIG_INVALID', message, { advice });
   }
   // If the disk is full or read-only, the caller's own write reports that.
-  if (!names.includes(DESTINATION_MARKER))
+  if (!isDryRun && !names.includes(DESTINATION_MARKER))
     await writeFile(marker, '', { mode: 0o600 }).catch(() => undefined);
 }
 

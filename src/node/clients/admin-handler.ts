@@ -5,7 +5,7 @@ import type { SessionsCommand, SessionsResult } from '../../core/machine/store/s
 import type { Configuration, MemberChange } from '../../core/raft/configuration.ts';
 import { entriesBehind, hasCaughtUp } from '../../core/raft/member-status.ts';
 import type { CallerId, Input } from '../../core/replica/shared/input.ts';
-import type { ReplicaReply } from '../../core/replica/shared/output.ts';
+import { errorReply, type ReplicaReply } from '../../core/replica/shared/output.ts';
 import type { MemberStatus, ReplicaStatus } from '../../core/replica/shared/status.ts';
 import { unreachable } from '../../lib/base/assert.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
@@ -14,6 +14,8 @@ import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
 import type {
   AdminFrame,
   JoinFrame,
+  MemberChangeFrame,
+  MemberCheckFrame,
   MemberProgress,
   MemberReport,
   PlacedFrame,
@@ -24,7 +26,7 @@ import { addressError } from '../address.ts';
 import type { AuthenticatedClient } from '../auth/authenticator.ts';
 import type { ClientTraits } from '../http/listener.ts';
 import { errorFrame, type Refusal } from './error-frame.ts';
-import { joinChanges, movedMembers, joinedMemberId } from './join-change.ts';
+import { findAddressConflict, joinChanges, movedMembers, joinedMemberId } from './join-change.ts';
 
 export interface AdminHandlerOptions {
   readonly clusterId: string;
@@ -69,7 +71,8 @@ export class AdminHandler {
       case 'member-list':
         return this.#list(frame.request, protocol);
       case 'member-change':
-        return this.#change(frame.request, frame.changes);
+      case 'member-check':
+        return this.#change(frame);
       case 'leader-transfer':
         return this.#submit(frame.request, (caller) => ({ kind: 'transfer', caller, to: frame.to }));
       case 'skip-entry': {
@@ -97,7 +100,7 @@ export class AdminHandler {
     };
   }
 
-  async #change(request: RequestId, changes: readonly MemberChange[]): Promise<ServerFrame> {
+  async #change({ kind, request, changes }: MemberChangeFrame | MemberCheckFrame): Promise<ServerFrame> {
     const wrong = changes.map(wrongAddress).find((message) => message !== undefined);
     if (wrong !== undefined) return this.#refuse(request, 'BAD_REQUEST', wrong);
     const { nextId } = this.#options.cluster().active;
@@ -107,7 +110,7 @@ export class AdminHandler {
     if (hole !== undefined) {
       return this.#refuse(request, 'CHANGE_INVALID', `the next id is ${nextId}, not ${hole}`);
     }
-    return this.#respond(request, await this.#proposeChanges(changes));
+    return this.#respond(request, await this.#proposeChanges(changes, { isDryRun: kind === 'member-check' }));
   }
 
   async #submit(request: RequestId, input: (caller: CallerId) => Input): Promise<ServerFrame> {
@@ -174,13 +177,22 @@ export class AdminHandler {
     });
   }
 
-  #proposeChanges(changes: readonly MemberChange[]): Promise<ReplicaReply> {
-    const { active, members } = this.#options.cluster();
+  #proposeChanges(changes: readonly MemberChange[], { isDryRun = false } = {}): Promise<ReplicaReply> {
+    const { status, active, members } = this.#options.cluster();
+    const taken = status.role === 'leader' ? findAddressConflict(changes, members) : undefined;
+    if (taken !== undefined) {
+      const message = `node ${taken.id} is at ${taken.address}; to take its place, join with --replace ${taken.id}`;
+      return Promise.resolve(errorReply(0, { code: 'MEMBER_EXISTS', message }, status.leader));
+    }
     const moved = changes.flatMap((change) =>
       'member' in change ? movedMembers(active, change.member.address, members) : [],
     );
     const change = { changes, moved, transition: 'auto' } as const;
-    return this.#options.ask((caller) => ({ kind: 'change-members', caller, change }));
+    return this.#options.ask((caller) => ({
+      kind: isDryRun ? 'check-members' : 'change-members',
+      caller,
+      change,
+    }));
   }
 
   #respond(request: RequestId, reply: ReplicaReply): ServerFrame {

@@ -347,6 +347,7 @@ export class ClientConnection implements Receiver {
       case 'status-request':
       case 'member-list':
       case 'member-change':
+      case 'member-check':
       case 'join':
       case 'leader-transfer':
       case 'skip-entry':

@@ -35,11 +35,24 @@ export function joinChanges(
   const { address, incarnation, replaces } = join;
   const id = joinedMemberId(configuration, { ...join, incarnation: '' }) ?? configuration.nextId;
   const add: MemberChange = { kind: 'add-learner', member: { id, address, incarnation } };
-  const isInItsPlace =
-    replaces !== undefined &&
-    configuration.members.get(replaces)?.address === address &&
-    movedMembers(configuration, address, present).length === 0;
-  return isInItsPlace ? [{ kind: 'remove', id: replaces }, add] : [add];
+  const former = present.find((member) => member.id === replaces) ?? configuration.members.get(replaces ?? 0);
+  return former?.address === address ? [{ kind: 'remove', id: former.id }, add] : [add];
+}
+
+/**
+ * Returns a member that is currently at the address of a node that the changes add, unless they remove that member. The
+ * log cannot show this conflict, because it may still have an earlier address of the member.
+ */
+export function findAddressConflict(
+  changes: readonly MemberChange[],
+  present: readonly MemberAddress[],
+): MemberAddress | undefined {
+  const removed = changes.flatMap((change) => (change.kind === 'remove' ? [change.id] : []));
+  const added = changes.flatMap((change) => ('member' in change ? [change.member] : []));
+  return present.find(
+    ({ id, address }) =>
+      !removed.includes(id) && added.some((each) => each.address === address && each.id !== id),
+  );
 }
 
 /**

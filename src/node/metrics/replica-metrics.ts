@@ -9,6 +9,8 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
   const { revision, compactedRevision, sessions, counts, watches, stateBytes } = status;
   const { stateShare, members } = status;
   const followers = role === 'leader' ? members.filter((member) => member.id !== id) : [];
+  // The lag is unknown until a follower has confirmed a part of its log to this leader.
+  const responded = followers.filter(({ matchIndex, state }) => matchIndex !== 0 || state !== 'probe');
   return [
     gauge('kvorum_has_leader', 'Whether the node knows a leader: 1 or 0.', leader === undefined ? 0 : 1),
     gauge('kvorum_is_leader', 'Whether the node is the leader: 1 or 0.', role === 'leader' ? 1 : 0),
@@ -47,13 +49,10 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
       kind: 'gauge',
       name: 'kvorum_follower_lag_entries',
       help: 'Entries that a follower has not applied yet, as seen by its leader.',
-      // The lag is unknown until a follower has confirmed a part of its log to this leader.
-      samples: followers
-        .filter(({ matchIndex, state }) => matchIndex !== 0 || state !== 'probe')
-        .map((member) => ({
-          labels: { follower: member.id },
-          value: entriesBehind(member, lastIndex),
-        })),
+      samples: responded.map((member) => ({
+        labels: { follower: member.id },
+        value: entriesBehind(member, lastIndex),
+      })),
     },
     {
       kind: 'gauge',

@@ -1,3 +1,4 @@
+import { BUILT_IN_REQUESTS } from '../../../src/core/machine/root/built-in-requests.ts';
 import { AUTH_COMMANDS, AUTH_QUERIES } from './auth-requests.ts';
 import {
   COLLECTION_COMMANDS,
@@ -24,8 +25,17 @@ const CUSTOM_COMMANDS: RequestGenerators<'note'> = {
 const CUSTOM_QUERIES: RequestGenerators<'read'> = {
   read: fixedRequest((may) => may('read', CUSTOM_MACHINE, every)),
 };
-const MACHINES_QUERIES: RequestGenerators<'records'> = {
+const MACHINES_QUERIES: RequestGenerators<'records' | 'dry-run'> = {
   records: fixedRequest((may) => may('read', CUSTOM_MACHINE, every), { machine: CUSTOM_MACHINE }),
+  'dry-run': (draw) => {
+    const kind = draw.random.pick(DRY_RUN_COMMANDS);
+    const { machine, body, need } = drawRequest(draw, kind);
+    const isForReaders = BUILT_IN_REQUESTS.get(machine)?.readersMayDryRun?.includes(kind.kind) === true;
+    return {
+      body: { commands: [{ machine, body }] },
+      need: (may) => need((verb, ...keys) => may(verb, ...keys) || (isForReaders && may('read', ...keys))),
+    };
+  },
 };
 
 /** Request generators for each state machine, except for transactions. */
@@ -79,6 +89,10 @@ export function drawRequest(draw: Draw, { type, machine, kind, make }: Kind): Dr
 const NOT_NESTED_MACHINES: readonly string[] = ['kv', 'kvorum-past', 'sessions'];
 const NESTED_COMMANDS: readonly Kind[] = KINDS.filter(
   ({ type, machine }) => type === 'command' && !NOT_NESTED_MACHINES.includes(machine),
+);
+/** Those of `kvorum-auth` have their own test, since reading a role's keys does not allow a dry run on the role. */
+const DRY_RUN_COMMANDS: readonly Kind[] = KINDS.filter(
+  ({ type, machine }) => type === 'command' && ![CUSTOM_MACHINE, 'sessions', 'kvorum-auth'].includes(machine),
 );
 const READS: readonly Kind[] = KINDS.filter(
   ({ machine, kind }) => machine === 'kv' && /^(get|range)$/.test(kind),

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { DRY_RUN_COMMANDS_MAX } from '../../../src/core/machine/root/versions/machines-requests.ts';
 import { COPIES, DAY_MS, list, Machine, type TurnCase } from './turn-case.ts';
 
 const auth = new Machine('kvorum-auth');
@@ -98,6 +99,12 @@ export const OPERATION_CASES: readonly TurnCase[] = [
     drives: [],
   },
   new Machine('kvorum-machines').query('records', '1,000 records', { machine: 'ledger', ...PAGE }),
+  new Machine('kvorum-machines').query('dry-run', `${DRY_RUN_COMMANDS_MAX} puts`, {
+    commands: Array.from({ length: DRY_RUN_COMMANDS_MAX }, (_, at) => ({
+      machine: 'kv',
+      body: { kind: 'put', key: `dry-run/${at}`, value: new Uint8Array(100) },
+    })),
+  }),
   sessions.fill('open', 9_900, { ttlMs: 10_000 }),
   sessions.query('list', '1,000 of 10,000 sessions', PAGE),
 ];

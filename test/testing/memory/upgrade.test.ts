@@ -13,7 +13,7 @@ test('an in-memory store migrates its records, and keeps its keys, TTLs and watc
   const first = events.next();
   await store.upgrade([walletV2]);
   const query = { kind: 'records', machine: 'wallet', prefix: 'w999', from: '', limit: 10 } as const;
-  expect((await store.machine(MACHINES_REQUESTS).query(query)).result.items).toEqual([
+  expect((await store.machine(MACHINES_REQUESTS).query(query)).result).toHaveProperty('items', [
     { key: 'w999', value: { cents: 200 } },
   ]);
   expect((await wallet.command({ kind: 'pay', who: 'w1', euros: 1, tip: 1 })).result).toBe(4);

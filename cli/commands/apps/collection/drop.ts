@@ -4,12 +4,8 @@ import type { CollectionStatus } from '../../../../src/core/machine/features/col
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags } from '../../../connection/data-command.ts';
-import {
-  addConfirmFlags,
-  type ConfirmationPrompt,
-  type ConfirmFlags,
-  isConfirmed,
-} from '../../../input/confirm.ts';
+import { runChange } from '../../../connection/run-change.ts';
+import { addConfirmFlags, type ConfirmationPrompt, type ConfirmFlags } from '../../../input/confirm.ts';
 import { printDone } from '../../../output/output.ts';
 import { noCollection, noIndex, onCollection, statusOf } from './on-collection.ts';
 
@@ -32,17 +28,20 @@ export function addDropCommand(parent: Command): void {
     .addHelpText('after', HELP);
   addConfirmFlags(command);
   onCollection(command, async (work, name: string, flags: DropFlags) => {
-    const { client, call } = work;
     const { index } = flags;
-    if (!(await isConfirmed(flags, async () => lossOf(await statusOf(work, name), index)))) return;
-    if (index === undefined) {
-      if (!(await client.collections.drop(name, call))) throw noCollection(name);
-      printDone(flags, { collection: name }, `dropped the collection ${name}`);
-    } else {
-      if (!(await client.collections.dropIndex(name, index, call)))
-        throw missingIndex(await statusOf(work, name), index);
-      printDone(flags, { collection: name, index }, `dropped the index ${index} of ${name}`);
-    }
+    await runChange(work, flags, {
+      look: async () => lossOf(await statusOf(work, name), index),
+      change: async ({ client: { collections }, call }) => {
+        if (index === undefined) {
+          if (!(await collections.drop(name, call))) throw noCollection(name);
+        } else if (!(await collections.dropIndex(name, index, call)))
+          throw missingIndex(await statusOf(work, name), index);
+      },
+      report: () =>
+        index === undefined
+          ? printDone(flags, { collection: name }, `dropped the collection ${name}`)
+          : printDone(flags, { collection: name, index }, `dropped the index ${index} of ${name}`),
+    });
   });
 }
 

@@ -6,6 +6,7 @@ import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collec
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
+import { checkDryRun } from '../../../connection/run-change.ts';
 import { context } from '../../../context.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { type LimitFlag, parseWhole, wholeParser } from '../../../input/parsers.ts';
@@ -173,6 +174,11 @@ async function writeMany(
     question: `${verb} them?`,
     gone: [`${plural(await countOf(work, selected, flags), 'document')} of ${name}`],
   });
+  // Only an update can be refused, by a unique index or a quota.
+  if (patch !== undefined)
+    await checkDryRun(work, flags, async ({ client, call, signal }) =>
+      (await client.collections.open(name, call)).updateMany(index, range, patch, { signal }),
+    );
   if (!(await isExplicitlyConfirmed(flags, look))) return;
   // Without a timeout for the whole call, each step has its own.
   const options = { signal: work.signal };

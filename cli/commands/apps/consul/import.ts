@@ -8,6 +8,7 @@ import { equalBytes } from '../../../../src/lib/base/equal-bytes.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { decodeText, firstNonUtf8Line } from '../../../../src/lib/text/decode-text.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { checkDryRun } from '../../../connection/run-change.ts';
 import { context } from '../../../context.ts';
 import {
   addConfirmFlags,
@@ -43,23 +44,13 @@ export function addConsulImportCommand(parent: Command): void {
     .option('--keep', 'do not overwrite existing keys')
     .addHelpText('after', HELP);
   addConfirmFlags(command);
-  onCluster(command, async ({ client }, file: string, flags: ImportFlags) => {
+  onCluster(command, async (work, file: string, flags: ImportFlags) => {
     const { keys, services } = await read(file);
-    const store = new KeyStore(client);
+    const store = new KeyStore(work.client);
     const keeps = flags.keep === true;
+    await checkDryRun(work, flags, ({ client }) => putKeys(new KeyStore(client), keys, flags));
     if (!(await isConfirmed(flags, () => lossOf(store, keeps ? [] : keys)))) return;
-    let [kept, replaced] = [0, 0];
-    await inParallel(keys, async ({ key, value, flags: bits }) => {
-      const result = await store.change(async (tx) => {
-        const former = await tx.get(key);
-        const step = { kind: 'set', key, value, flags: bits, cas: keeps ? 0 : undefined } as const;
-        const refusal = await applyKeyStep(tx, step);
-        if (refusal !== undefined) return 'kept';
-        return former !== undefined && !equalBytes(former.value, value) ? 'replaced' : 'new';
-      });
-      if (result === 'kept') kept++;
-      else if (result === 'replaced') replaced++;
-    });
+    const { kept, replaced } = await putKeys(store, keys, flags);
     for (const { path, body } of services) await requestAgent(flags.http, path, body);
     const imported = { keys: keys.length - kept, kept, replaced, services: services.length };
     const others = [
@@ -72,6 +63,27 @@ export function addConsulImportCommand(parent: Command): void {
       `${imported.keys} keys and ${imported.services} services imported${others.join('')}`,
     );
   });
+}
+
+/** Returns how many keys existed and were kept, and how many had another value. */
+async function putKeys(
+  store: KeyStore,
+  keys: readonly ExportedKey[],
+  { keep: keeps = false }: ImportFlags,
+): Promise<{ readonly kept: number; readonly replaced: number }> {
+  let [kept, replaced] = [0, 0];
+  await inParallel(keys, async ({ key, value, flags: bits }) => {
+    const result = await store.change(async (tx) => {
+      const former = await tx.get(key);
+      const step = { kind: 'set', key, value, flags: bits, cas: keeps ? 0 : undefined } as const;
+      const refusal = await applyKeyStep(tx, step);
+      if (refusal !== undefined) return 'kept';
+      return former !== undefined && !equalBytes(former.value, value) ? 'replaced' : 'new';
+    });
+    if (result === 'kept') kept++;
+    else if (result === 'replaced') replaced++;
+  });
+  return { kept, replaced };
 }
 
 /** Finds the keys whose values the import would overwrite. */

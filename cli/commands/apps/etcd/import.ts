@@ -11,6 +11,7 @@ import { clusterIdOf } from '../../../../src/apps/etcd/server/node-view.ts';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { checkDryRun } from '../../../connection/run-change.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
@@ -126,6 +127,10 @@ async function importFrom(work: CliContext, source: EtcdSource, flags: ImportFla
       `the keys get new revisions and versions, because ${writer.obstacle}. Restart every client of etcd: a resumed ` +
         'watch would miss changes, and the order of lock waiters is lost.',
     );
+  await checkDryRun(work, flags, async (target) => {
+    using leases = new ImportedLeases(target.client);
+    await copy(target, source, { leases, writer: writer.withClient(target.client) }, flags);
+  });
   if (!(await isConfirmed(flags, () => (flags.keep === true ? undefined : lossOf(work))))) return;
   using leases = new ImportedLeases(work.client);
   const copied = await copy(work, source, { leases, writer }, flags);

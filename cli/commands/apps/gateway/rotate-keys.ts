@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { RENEWAL_MS } from '../../../../src/service/shared-keys.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { checkDryRun } from '../../../connection/run-change.ts';
 import { addConfirmFlags, announceAndConfirm, type ConfirmFlags } from '../../../input/confirm.ts';
 import { note, printJson, printWarning } from '../../../output/output.ts';
 import { addressOf } from '../service/address.ts';
@@ -22,9 +23,10 @@ export function addRotateKeysCommand(parent: Command): void {
       "identities signed with the gateways' current keys",
       'sticky sessions: their clients may reach another instance',
     ];
-    if (!(await announceAndConfirm(flags, { question: 'Replace the signing keys?', gone }))) return;
-    const { replaceSigningKeys } =
+    const { addSigningKeys, replaceSigningKeys } =
       await import('../../../../src/apps/gateway/guards/replace-signing-keys.ts');
+    await checkDryRun(work, flags, ({ client, call }) => addSigningKeys(client, { isShared }, call));
+    if (!(await announceAndConfirm(flags, { question: 'Replace the signing keys?', gone }))) return;
     if (flags.json !== true) note('Waiting until the gateways sign with the new keys…');
     const unconfirmed = (await replaceSigningKeys(work.client, { isShared }, work.call)).map(addressOf);
     const retiredMs = Date.now();

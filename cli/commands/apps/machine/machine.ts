@@ -5,6 +5,7 @@ import {
   MACHINE_RECORDS_PAGE_MAX,
   type MachineRecord,
   MACHINES_REQUESTS,
+  type MachineRecordsPage,
 } from '../../../../src/core/machine/root/versions/machines-requests.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
@@ -100,7 +101,8 @@ function addDumpCommand(parent: Command): void {
     for (let left = flags.limit ?? Infinity; left > 0;) {
       const limit = Math.min(left, MACHINE_RECORDS_PAGE_MAX);
       const query = { kind: 'records', machine, prefix, from, limit } as const;
-      const { items, more } = (await machines.query(query, { ...call, ...readOptions(flags) })).result;
+      const { result } = await machines.query(query, { ...call, ...readOptions(flags) });
+      const { items, more } = result as MachineRecordsPage;
       for (const record of items) printRecord(record, flags);
       printed += items.length;
       left = more ? left - items.length : 0;

@@ -14,6 +14,7 @@ import { durationText } from '../../../../src/lib/text/duration.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { checkDryRun, runChange } from '../../../connection/run-change.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { parseBytes, parsePause, parseTime } from '../../../input/parsers.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
@@ -80,14 +81,15 @@ function addReturnCommand(parent: Command): void {
       const count = failed.length === 1 ? 'this message' : `these ${failed.length} messages`;
       return { question: `Redeliver ${count} to consumers?`, gone: failed.map(describe) };
     };
+    const requeue = async ({ client, signal }: CliContext): Promise<number> =>
+      isByStep && id !== undefined
+        ? Number(await client.workflow(defineWorkflow(name)).retry(id, { ...retry, signal }))
+        : client.queue(name).returnFailed(id, { signal });
+    await checkDryRun(work, flags, requeue);
     // Requeueing a single message by id has little impact, so it needs no confirmation.
     const isAsked = id === undefined || flags.dryRun === true;
     if (isAsked && !(await isConfirmed(flags, look))) return;
-    const { client, signal } = work;
-    const returned =
-      isByStep && id !== undefined
-        ? Number(await client.workflow(defineWorkflow(name)).retry(id, { ...retry, signal }))
-        : await client.queue(name).returnFailed(id, { signal });
+    const returned = await requeue(work);
     printDone(flags, { queue: name, returned }, `${returned} requeued`);
   });
 }
@@ -152,9 +154,13 @@ function addDeleteCommand(parent: Command): void {
       question: 'Delete this message? It will never be processed.',
       gone: [describe(message)],
     });
-    if (!(await isConfirmed(flags, look))) return;
-    if (!(await work.client.queue(name).remove(message.id, work.call))) throw noMessage(name, id);
-    printDone(flags, { queue: name, id: message.id }, `deleted message ${id}`);
+    await runChange(work, flags, {
+      look,
+      change: async ({ client, call }) => {
+        if (!(await client.queue(name).remove(message.id, call))) throw noMessage(name, id);
+      },
+      report: () => printDone(flags, { queue: name, id: message.id }, `deleted message ${id}`),
+    });
   });
 }
 
@@ -172,19 +178,25 @@ async function forgetRun(work: CliContext, name: string, id: JobId, flags: Flags
     return { question, gone: [`${id} (${run?.state ?? 'not in the history'})`] };
   };
   if (typeof id === 'number') await look();
-  if (!(await isConfirmed(flags, look))) return;
-  if (!(await work.client.queue(name).forgetRun(id, work.call))) throw noMessage(name, id);
-  printDone(flags, { queue: name, id }, `deleted run ${id} from the history`);
+  await runChange(work, flags, {
+    look,
+    change: async ({ client, call }) => {
+      if (!(await client.queue(name).forgetRun(id, call))) throw noMessage(name, id);
+    },
+    report: () => printDone(flags, { queue: name, id }, `deleted run ${id} from the history`),
+  });
 }
 
-async function forgetSchedule({ client, call }: CliContext, name: string, flags: Flags): Promise<void> {
-  const { schedule } = await client.queue(name).summary(call);
+async function forgetSchedule(work: CliContext, name: string, flags: Flags): Promise<void> {
+  const { schedule } = await work.client.queue(name).summary(work.call);
   if (schedule === undefined) throw notFound(`the queue ${JSON.stringify(name)} has no schedule`);
   const look = () => ({ question: 'Delete this schedule?', gone: [`${name}: ${schedule}`] });
-  if (!(await isConfirmed(flags, look))) return;
-  await client.queue(name).forgetSchedule(call);
   const words = `deleted the schedule of ${name}. A process that still uses it will recreate it.`;
-  printDone(flags, { queue: name, schedule }, words);
+  await runChange(work, flags, {
+    look,
+    change: ({ client, call }) => client.queue(name).forgetSchedule(call),
+    report: () => printDone(flags, { queue: name, schedule }, words),
+  });
 }
 
 type FreeIdsFlags = Flags & { readonly olderThan: number; readonly keptFor?: number };

@@ -1,5 +1,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { archiveOrders, countOrders } from '../../../../src/apps/shop/archive/archive-run.ts';
+import {
+  archiveOrders,
+  requireArchiveDirectory,
+  countOrders,
+} from '../../../../src/apps/shop/archive/archive-run.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
 import type { ArchiveFile, ArchivePage } from '../../../../src/core/machine/features/shop/shop-types.ts';
@@ -13,6 +17,7 @@ import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { abortOnStop } from '../../../connection/abort-on-stop.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../../connection/data-command.ts';
+import { warnIfUnchecked } from '../../../connection/run-change.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { parseMoment, timeParser, wholeParser } from '../../../input/parsers.ts';
 import { EXIT } from '../../../output/exit-status.ts';
@@ -106,6 +111,8 @@ function scheduleOf({ every: everyMs, cron, timeZone }: Flags): Schedule | undef
 async function confirm(client: Client, call: CallOptions, flags: Flags): Promise<boolean> {
   const beforeWallMs = cutoffOf(flags);
   await requireDirectory(flags.to);
+  if (flags.dryRun === true)
+    await warnIfUnchecked(requireArchiveDirectory({ client, call, directory: flags.to }, { isDryRun: true }));
   return isExplicitlyConfirmed(flags, async () => {
     const count = await countOrders(client, beforeWallMs, call);
     const gone = [`${plural(count, 'order')} closed before ${formatTimestamp(beforeWallMs)}`];

@@ -2,7 +2,8 @@ import type { Command } from 'commander';
 import type { Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
+import { runChange } from '../../../connection/run-change.ts';
+import { addConfirmFlags, type ConfirmFlags } from '../../../input/confirm.ts';
 import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { addLimitFlag, parseSigned, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
@@ -116,9 +117,12 @@ function addDeleteProductCommand(parent: Command): void {
       const gone = [`product ${productId}, ${name}${number}, with ${stock} in stock`];
       return { question: 'Delete this product?', gone };
     };
-    if (!(await isConfirmed(flags, look))) return;
-    const { productId } = await acceptedIn(work, client.shop.products.delete(id, call));
-    printDone(flags, { productId, deleted: true }, `deleted product ${productId}`);
+    await runChange(work, flags, {
+      look,
+      change: (target) => acceptedIn(work, target.client.shop.products.delete(id, call)),
+      report: ({ productId }) =>
+        printDone(flags, { productId, deleted: true }, `deleted product ${productId}`),
+    });
   });
 }
 

@@ -4,7 +4,8 @@ import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
+import { runChange } from '../../../connection/run-change.ts';
+import { addConfirmFlags, type ConfirmFlags } from '../../../input/confirm.ts';
 import { addLimitFlag, type LimitFlag, parseWhole } from '../../../input/parsers.ts';
 import { PASSWORD_FLAG, PASSWORD_HELP, readNewPassword, readPassword } from '../../../input/password.ts';
 import { EXIT } from '../../../output/exit-status.ts';
@@ -184,11 +185,13 @@ function addDeleteUserCommand(parent: Command): void {
   ).aliases(['remove', 'rm']);
   addConfirmFlags(command);
   command.addOption(namingOption('user'));
-  onCluster(command, async ({ client, call }, word: string, flags: DataFlags & ConfirmFlags) => {
-    const { userId, name, email } = await findUser({ client, call }, word, flags);
+  onCluster(command, async (work, word: string, flags: DataFlags & ConfirmFlags) => {
+    const { userId, name, email } = await findUser(work, word, flags);
     const gone = [`user ${userId}, ${name} (${email}), with all logins, and the addresses of all orders`];
-    if (!(await isConfirmed(flags, () => ({ question: 'Delete this user?', gone })))) return;
-    accepted(await client.shop.users.delete(userId, call));
-    printDone(flags, { userId, deleted: true }, `deleted user ${userId}, ${name}`);
+    await runChange(work, flags, {
+      look: () => ({ question: 'Delete this user?', gone }),
+      change: async ({ client, call }) => accepted(await client.shop.users.delete(userId, call)),
+      report: () => printDone(flags, { userId, deleted: true }, `deleted user ${userId}, ${name}`),
+    });
   });
 }

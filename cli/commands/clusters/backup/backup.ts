@@ -2,12 +2,8 @@ import type { Command } from 'commander';
 import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import {
-  addConfirmFlags,
-  type ConfirmationPrompt,
-  type ConfirmFlags,
-  isConfirmed,
-} from '../../../input/confirm.ts';
+import { runChange } from '../../../connection/run-change.ts';
+import { addConfirmFlags, type ConfirmationPrompt, type ConfirmFlags } from '../../../input/confirm.ts';
 import { notFound } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { printDone } from '../../../output/output.ts';
@@ -65,17 +61,22 @@ function addUnplanBackupsCommand(parent: Command): void {
   );
   onCluster(
     addConfirmFlags(command),
-    async ({ client, call }, plan: string = 'main', flags: DataFlags & ConfirmFlags) => {
-      const backups = new BackupsClient(client);
+    async (work, plan: string = 'main', flags: DataFlags & ConfirmFlags) => {
       const look = async (): Promise<ConfirmationPrompt> => {
-        const { plans } = await backups.list(call);
+        const { plans } = await new BackupsClient(work.client).list(work.call);
         const found = plans.filter((each) => each.plan === plan);
         const gone = found.map(({ schedule }) => `the alarm for overdue backups: ${schedule}`);
         return { question: `Remove the backup plan ${plan}?`, gone };
       };
-      if (!(await isConfirmed(flags, look))) return;
-      if (!(await backups.unplan(plan, call))) throw notFound(`there is no backup plan ${plan}`);
-      printDone(flags, { unplanned: plan }, `removed the backup plan ${plan}; its backups are kept`);
+      await runChange(work, flags, {
+        look,
+        change: async ({ client, call }) => {
+          if (!(await new BackupsClient(client).unplan(plan, call)))
+            throw notFound(`there is no backup plan ${plan}`);
+        },
+        report: () =>
+          printDone(flags, { unplanned: plan }, `removed the backup plan ${plan}; its backups are kept`),
+      });
     },
   );
 }

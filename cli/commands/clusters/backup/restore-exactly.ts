@@ -9,6 +9,7 @@ import {
   type KeyChange,
 } from '../../../../src/operations/backup/exact-restore.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
+import { checkDryRun } from '../../../connection/run-change.ts';
 import { askYes, canAsk, type ConfirmFlags } from '../../../input/confirm.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
@@ -52,6 +53,9 @@ export async function restoreExactly(
   if (dryRun) {
     const planned = await restore.preview((change) =>
       json ? printJson({ action: VERBS[change.kind], key: toJsonBytes(change.key) }) : print(lineOf(change)),
+    );
+    await checkDryRun({ client, call }, flags, (target) =>
+      new ExactRestore({ kv: target.client.kv, call, prefix, readKeys }).apply(),
     );
     const words = `${describePlan(planned)}, to match ${target}\nThis was a dry run: nothing was changed.`;
     return printDone(flags, { dryRun, ...planned }, words);

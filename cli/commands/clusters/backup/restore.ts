@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { Backup } from '../../../../src/node/backup/backup-file.ts';
 import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
 import { dataCommand, withClient, type CliContext } from '../../../connection/data-command.ts';
+import { checkDryRun } from '../../../connection/run-change.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
@@ -105,7 +106,6 @@ async function restorePrefix(
   const { client, call } = work;
   const { overwrite = false, dryRun = false, json = false } = flags;
   const { readBackup } = await import('../../../../src/node/backup/backup-file.ts');
-  const { keysAmong } = await import('../../../../src/node/backup/backup-keys.ts');
   if (file === '-') throw badUsage('--prefix needs a file, since the backup is checked first');
   const lineage = hasPoint(flags) ? await readLineage(work) : undefined;
   const source = new RestoreSource(file, flags, await identitiesOf(flags), lineage);
@@ -131,11 +131,29 @@ async function restorePrefix(
       keys === 0 ? [] : [`current values of keys with the prefix ${JSON.stringify(prefix)}: up to ${keys}`];
     return { question: 'Overwrite them with the values from the backup?', gone };
   };
+  const put = async (target: CliContext) =>
+    putKeys(target, await open(), { prefix, overwrite, timeMs: times.timeMs });
+  await checkDryRun(work, flags, put);
   if ((overwrite || dryRun) && !(await isConfirmed(flags, look))) return;
-  const { records } = await open();
+  const { restored, kept } = await put(work);
+  if (json) return printJson({ restored, kept });
+  note(`restored ${restored} keys; ${kept} already existed and were not changed`);
+}
+
+/** @param options - `timeMs`: the log time of the backup, from which the remaining TTLs follow */
+async function putKeys(
+  { client, call }: CliContext,
+  { records }: Backup,
+  {
+    prefix,
+    overwrite,
+    timeMs,
+  }: { readonly prefix: string; readonly overwrite: boolean; readonly timeMs: number },
+): Promise<{ readonly restored: number; readonly kept: number }> {
+  const { keysAmong } = await import('../../../../src/node/backup/backup-keys.ts');
   let [restored, kept] = [0, 0];
   for await (const part of records()) {
-    const found = keysAmong(part, Buffer.from(prefix), times.timeMs);
+    const found = keysAmong(part, Buffer.from(prefix), timeMs);
     const puts = found.map(async ({ key, value, ...life }) => {
       const options = { ...call, ...life };
       const done = overwrite
@@ -146,6 +164,5 @@ async function restorePrefix(
     });
     await Promise.all(puts);
   }
-  if (json) return printJson({ restored, kept });
-  note(`restored ${restored} keys; ${kept} already existed and were not changed`);
+  return { restored, kept };
 }

@@ -23,6 +23,7 @@ import {
 } from '../../../../src/operations/backup/undo/undo.ts';
 import type { UndoWindow } from '../../../../src/operations/backup/undo/window-changes.ts';
 import type { CliContext, DataFlags } from '../../../connection/data-command.ts';
+import { warnIfUnchecked, withDryRunClient } from '../../../connection/run-change.ts';
 import { type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
@@ -68,7 +69,7 @@ const SHIPPING_WAIT = { timeoutMs: 10_000, intervalMs: 200 } as const;
  */
 export async function runUndo(work: CliContext, given: string | undefined, flags: UndoFlags): Promise<void> {
   const { json = false, dryRun = false, onlyDeletions = false, machine: modules = [] } = flags;
-  const [subject, window] = [subjectOf(work, flags), windowOf(flags)];
+  const [subject, window] = [subjectOf(dryRun ? withDryRunClient(work) : work, flags), windowOf(flags)];
   const identities = await identitiesOf(flags);
   await work.client.ready(work.call);
   const askedMs = performance.now();
@@ -106,8 +107,10 @@ export async function runUndo(work: CliContext, given: string | undefined, flags
   const writes = plan.items.filter(({ action }) => WRITING_ACTIONS.includes(action)).length;
   if (!json) printPreview(plan, subject);
   if (dryRun || writes === 0) {
-    if (json) return printItems(plan.items, subject, { dryRun, bursts: burstsJson(plan.bursts, ['CHANGE']) });
-    return note(dryRun ? 'This was a dry run: nothing was changed.' : describeNoWrites(plan));
+    if (json) printItems(plan.items, subject, { dryRun, bursts: burstsJson(plan.bursts, ['CHANGE']) });
+    if (dryRun) await checkWrites(plan, subject);
+    if (!json) note(dryRun ? 'This was a dry run: nothing was changed.' : describeNoWrites(plan));
+    return;
   }
   await isExplicitlyConfirmed(flags, () => ({
     question: `Undo the changes of ${plural(writes, 'item')}?`,
@@ -130,6 +133,17 @@ export async function runUndo(work: CliContext, given: string | undefined, flags
     `the cluster refused ${plural(refused, 'item')}`,
     advice,
   );
+}
+
+/** Throws if the cluster would refuse an item. The subject must have the client of a dry run. */
+async function checkWrites(plan: UndoPlan, subject: UndoSubject): Promise<void> {
+  const checked = await warnIfUnchecked(applyUndo(plan, subject, () => undefined));
+  const [first, ...others] = checked?.filter(({ action }) => action === 'refused') ?? [];
+  if (first !== undefined) {
+    const message = `the cluster would refuse ${plural(1 + others.length, 'item')}, such as ${first.id}: ${first.reason}`;
+    const advice = 'Resolve these conflicts first, or run the command to undo all other items.';
+    throw new CommandFailure('RESTORE_CONFLICT', EXIT.conflict, printable(message), advice);
+  }
 }
 
 function subjectOf({ client, call }: CliContext, { collection, prefix }: UndoFlags): UndoSubject {

@@ -13,6 +13,7 @@ import { readJson, writeJson } from '../../../../cluster/json-file.ts';
 import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { isFree } from '../../../../cluster/ports.ts';
 import { waitUntil } from '../../../../cluster/wait-until.ts';
+import type { Client } from '../../../../src/client/client.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { removeFileSync } from '../../../../src/lib/files/persist-file.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -28,6 +29,8 @@ export interface Join {
   readonly wantsVote: boolean;
   /** For a spare: how long a voter must be unresponsive before the node replaces it, in ms. */
   readonly spareAfterMs?: number;
+  /** For a spare: whether it only reports what it would do. */
+  readonly spareDryRun?: boolean;
   readonly replaces?: NodeId;
   /** The user's name for the replaced node. By the next command, `leader` may be another one. */
   readonly word?: string;
@@ -110,7 +113,7 @@ async function completeAndNote(cluster: LocalCluster, options: ChangeOptions): P
 /** Takes the remaining steps of the planned join, and returns the node's id. Report it, and then call {@link forgetJoin}. */
 export async function completeJoin(cluster: LocalCluster, options: ChangeOptions): Promise<NodeId> {
   const { incarnation, join: planned } = readPlan(cluster);
-  const { wantsVote = true, replaces, spareAfterMs: afterMs } = planned ?? {};
+  const { wantsVote = true, replaces, spareAfterMs: afterMs, spareDryRun: dryRun } = planned ?? {};
   let id = (await findJoining(cluster, options))?.id;
   const part = cluster.parts.find((each) => each.id === id);
   if (id === undefined || part === undefined) {
@@ -119,13 +122,35 @@ export async function completeJoin(cluster: LocalCluster, options: ChangeOptions
   } else if (part.process.staysDown) throw notRunningError(cluster, part);
   else await cluster.startUnderLock([id]);
   const timeoutMs = planned === undefined ? TIMEOUT_MS.catchUp : options.timeoutMs;
-  if (wantsVote) await waitUntilVoter(cluster, id, timeoutMs, options.signal);
-  if (replaces !== undefined) await stopFormerMember(cluster, replaces);
-  if (afterMs !== undefined) {
-    await using client = connectLocal(cluster, timeoutMs);
-    await client.spares.offer(id, { ...options, afterMs });
-  }
+  if (wantsVote || replaces !== undefined)
+    await waitUntilReady(cluster, id, { ...options, timeoutMs, wantsVote });
+  await using client = connectLocal(cluster, timeoutMs);
+  if (afterMs !== undefined) await client.spares.offer(id, { ...options, afterMs, dryRun });
+  if (replaces === undefined) return id;
+  if (!wantsVote) await replaceLearner(client, replaces, id, options);
+  await stopFormerMember(cluster, replaces);
   return id;
+}
+
+/** Removes the replaced learner, unless that is done. A spare may have become a voter meanwhile, and then passes its vote on. */
+async function replaceLearner(
+  client: Client,
+  former: NodeId,
+  id: NodeId,
+  options: ChangeOptions,
+): Promise<void> {
+  const { members } = await client.members.list(options);
+  const role = members.find((member) => member.id === former)?.role;
+  if (role === 'learner') await client.members.remove(former, options);
+  else if (role !== undefined) await client.members.replace(former, id, options);
+}
+
+/** Returns the join that gives a new node the role of this member: voter, learner, or spare with the same settings. */
+export async function planSameRole(client: Client, former: NodeId, options: ChangeOptions): Promise<Join> {
+  const { members } = await client.members.list(options);
+  if (members.find(({ id }) => id === former)?.role !== 'learner') return { wantsVote: true };
+  const spare = (await client.spares.list(options)).spares.find(({ id }) => id === former);
+  return { wantsVote: false, ...(spare && { spareAfterMs: spare.afterMs, spareDryRun: spare.dryRun }) };
 }
 
 /** Ends the planned join, so that the next one adds another node. */
@@ -157,30 +182,32 @@ export async function stopFormerMember(cluster: LocalCluster, id: NodeId): Promi
   cluster.forget(id);
 }
 
-/** Waits until a new node is a voter, printing its catch-up progress meanwhile. */
-async function waitUntilVoter(
+/** Waits until a new node is a voter or, if it wants no vote, has caught up. Prints its progress meanwhile. */
+async function waitUntilReady(
   cluster: LocalCluster,
   id: number,
-  timeoutMs: number,
-  signal?: AbortSignal,
+  { timeoutMs, signal, wantsVote }: ChangeOptions & Pick<Join, 'wantsVote'>,
 ): Promise<void> {
   await using client = connectLocal(cluster, timeoutMs);
   const progress = new CatchUpTracker();
   let reported = '';
   let reportedMs = performance.now();
-  await waitUntil({ what: `node ${id} to become a voter`, timeoutMs, signal }, async () => {
-    cluster.requireLiving(id);
-    const { settled, members } = await client.members.list(signal && { signal });
-    const found = members.find((member) => member.id === id);
-    if (settled && found?.role === 'voter') return true;
-    if (found?.progress !== undefined && performance.now() - reportedMs >= PROGRESS_INTERVAL_MS) {
-      reportedMs = performance.now();
-      const words = progress.words(found.progress);
-      if (words !== reported) note(`node ${id}: ${words}`);
-      reported = words;
-    }
-    return undefined;
-  });
+  await waitUntil(
+    { what: `node ${id} to ${wantsVote ? 'become a voter' : 'catch up'}`, timeoutMs, signal },
+    async () => {
+      cluster.requireLiving(id);
+      const { settled, members } = await client.members.list(signal && { signal });
+      const found = members.find((member) => member.id === id);
+      if (settled && (wantsVote ? found?.role === 'voter' : found?.progress?.caughtUp === true)) return true;
+      if (found?.progress !== undefined && performance.now() - reportedMs >= PROGRESS_INTERVAL_MS) {
+        reportedMs = performance.now();
+        const words = progress.words(found.progress);
+        if (words !== reported) note(`node ${id}: ${words}`);
+        reported = words;
+      }
+      return undefined;
+    },
+  );
 }
 
 /** Prefers the ports that the cluster has reserved, which clients try by default. */

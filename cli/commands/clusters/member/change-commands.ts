@@ -5,6 +5,7 @@ import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { CatchUpTracker } from '../../../../src/operations/node/catch-up-tracker.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { findMember } from '../../../connection/find-member.ts';
+import type { Connected } from '../../../connection/run-change.ts';
 import { context } from '../../../context.ts';
 import { addConfirmFlags, type ConfirmFlags } from '../../../input/confirm.ts';
 import { NODE_FORMS, parseNode } from '../../../input/node-name.ts';
@@ -61,10 +62,9 @@ function addPromoteCommand(parent: Command): void {
   ).argument('<node>', `the learner: ${NODE_FORMS}`, parseNode);
   onCluster(addConfirmFlags(command), async (work, node: string, flags: ChangeFlags) => {
     const id = await findMember(node, work);
-    const change = { question: `Promote node ${id} to voter?`, promoted: id };
-    const risk = await changeVoters(work, flags, change, () =>
-      onceCaughtUp(work, flags, id, (call) => work.client.members.promote(id, call)),
-    );
+    const request = ({ client, call }: Connected): Promise<void> => client.members.promote(id, call);
+    const change = { question: `Promote node ${id} to voter?`, promoted: id, request };
+    const risk = await changeVoters(work, flags, change, () => onceCaughtUp(work, flags, id, request));
     if (risk !== undefined) printDone(flags, { promoted: id }, `node ${id} is now a voter\n${risk}`);
   });
 }
@@ -84,10 +84,10 @@ function addReplaceCommand(parent: Command): void {
     async (work, formerName: string, learnerName: string, flags: ChangeFlags) => {
       const [former, learner] = [await findMember(formerName, work), await findMember(learnerName, work)];
       const question = `Replace node ${former} with node ${learner}?`;
-      const change = { question, removed: former, promoted: learner };
-      const act = (call: CliContext['call']): Promise<void> =>
-        work.client.members.replace(former, learner, call);
-      const risk = await changeVoters(work, flags, change, () => onceCaughtUp(work, flags, learner, act));
+      const request = ({ client, call }: Connected): Promise<void> =>
+        client.members.replace(former, learner, call);
+      const change = { question, removed: former, promoted: learner, request };
+      const risk = await changeVoters(work, flags, change, () => onceCaughtUp(work, flags, learner, request));
       if (risk === undefined) return;
       const words = `replaced node ${former} with node ${learner}\n${risk}`;
       printDone(flags, { removed: former, promoted: learner }, words);
@@ -104,10 +104,10 @@ function addRemoveCommand(parent: Command): void {
     .argument('<node>', `the member: ${NODE_FORMS}`, parseNode)
     .addHelpText('after', '\nThe node stops automatically. Its id is never reused.');
   onCluster(addConfirmFlags(command), async (work, node: string, flags: ChangeFlags) => {
-    const { client, call } = work;
     const id = await findMember(node, work);
-    const change = { question: `Permanently remove node ${id}?`, removed: id };
-    const risk = await changeVoters(work, flags, change, () => client.members.remove(id, call));
+    const request = ({ client, call }: Connected): Promise<void> => client.members.remove(id, call);
+    const change = { question: `Permanently remove node ${id}?`, removed: id, request };
+    const risk = await changeVoters(work, flags, change, () => request(work));
     if (risk !== undefined) printDone(flags, { removed: id }, `removed node ${id}\n${risk}`);
   });
 }
@@ -149,7 +149,7 @@ async function onceCaughtUp(
   { client, call }: CliContext,
   { json }: DataFlags,
   learner: number,
-  act: (call: CliContext['call']) => Promise<void>,
+  act: (work: Connected) => Promise<void>,
 ): Promise<void> {
   const deadlineMs = performance.now() + call.timeoutMs;
   const left = (): CliContext['call'] => ({
@@ -160,7 +160,7 @@ async function onceCaughtUp(
   const show = json === true ? (): void => undefined : progressLine(learner);
   await poll({ delayMs: POLL_INTERVAL_MS, signal: call.signal }, async () => {
     try {
-      await act(left());
+      await act({ client, call: left() });
       return true;
     } catch (error) {
       const isBehind = error instanceof StoreError && error.code === 'LEARNER_BEHIND';

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
-import type { CliContext } from '../../../connection/data-command.ts';
+import { checkDryRun, type Connected } from '../../../connection/run-change.ts';
 import { canAsk, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 
 /** A change of the voter set that a command is about to make. */
@@ -10,6 +10,8 @@ export interface VoterChange {
   readonly removed?: NodeId;
   /** The learner to promote, or `new` for a node that does not exist yet. */
   readonly promoted?: NodeId | 'new';
+  /** Sends the change, for a dry run to check. Absent if it cannot be sent before a new node has joined. */
+  readonly request?: (work: Connected) => Promise<void>;
 }
 
 type Voter = Pick<MemberReport, 'id' | 'role' | 'progress'>;
@@ -22,12 +24,14 @@ const LIST_TIMEOUT_MS = 2_000;
  * tolerance before and after the change, or undefined after a dry run.
  */
 export async function changeVoters(
-  { client, call }: Pick<CliContext, 'client'> & { readonly call: Partial<CliContext['call']> },
+  work: Connected,
   flags: ConfirmFlags,
   change: VoterChange,
   act: () => Promise<unknown>,
 ): Promise<string | undefined> {
+  const { client, call } = work;
   const { question, removed } = change;
+  if (change.request !== undefined) await checkDryRun(work, flags, change.request);
   const isShown = flags.dryRun === true || canAsk();
   const wait = isShown
     ? call

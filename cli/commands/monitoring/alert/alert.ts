@@ -8,6 +8,7 @@ import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { findMember } from '../../../connection/find-member.ts';
+import { checkDryRun } from '../../../connection/run-change.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import {
   addPeriodFlags,
@@ -131,8 +132,11 @@ function addSilenceCommands(parent: Command): void {
       const question = 'Silence all alerts?';
       const gone = [`notifications about ${what}, for ${formatTime(forMs)}; the alerts are still listed`];
       const isAll = name === '' && subject === '';
+      const add = (target: CliContext) =>
+        target.client.alerts.silence({ ...call, name, subject, forMs, reason });
+      await checkDryRun(work, flags, add);
       if ((isAll || flags.dryRun === true) && !(await isConfirmed(flags, () => ({ question, gone })))) return;
-      const silenced = await client.alerts.silence({ ...call, name, subject, forMs, reason });
+      const silenced = await add(work);
       if (flags.json === true) return printJson(silenced);
       const until = formatTimestamp(silenced.until);
       note(

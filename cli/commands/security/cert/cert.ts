@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { accepted } from '../../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
+import { runChange } from '../../../connection/run-change.ts';
+import { addConfirmFlags, type ConfirmFlags } from '../../../input/confirm.ts';
 import { collect, parseWhole } from '../../../input/parsers.ts';
 import { note, printDone } from '../../../output/output.ts';
 import { signs } from '../../../output/signs.ts';
@@ -33,14 +34,19 @@ function addRevokeCertCommand(parent: Command): void {
     'npx kvorum cert revoke ann',
   ]);
   addConfirmFlags(command);
-  onCluster(command, async ({ client, call }, user: string, flags: DataFlags & ConfirmFlags) => {
+  onCluster(command, async (work, user: string, flags: DataFlags & ConfirmFlags) => {
     const gone = [
       `every certificate issued to ${user} so far, on all hosts; clients that use one lose access`,
     ];
-    if (!(await isConfirmed(flags, () => ({ question: 'Revoke them?', gone })))) return;
-    accepted(await client.auth.revokeCertificates(user, call));
-    if ((await client.auth.user(user, call)) === undefined) note(`there is currently no user ${user}`);
-    printDone(flags, { revoked: user }, `revoked all certificates of ${user}: create a new one`);
+    await runChange(work, flags, {
+      look: () => ({ question: 'Revoke them?', gone }),
+      change: async ({ client, call }) => accepted(await client.auth.revokeCertificates(user, call)),
+      report: async () => {
+        if ((await work.client.auth.user(user, work.call)) === undefined)
+          note(`there is currently no user ${user}`);
+        printDone(flags, { revoked: user }, `revoked all certificates of ${user}: create a new one`);
+      },
+    });
   });
 }
 

@@ -47,6 +47,11 @@ export class KeyWriter {
     }
   }
 
+  /** Returns a writer that writes in the same way, through another client. */
+  withClient(client: Client): KeyWriter {
+    return new KeyWriter(client, this.obstacle);
+  }
+
   /**
    * Writes one batch from `batchesOf` atomically.
    *

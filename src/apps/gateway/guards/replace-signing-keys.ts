@@ -31,27 +31,43 @@ export async function replaceSigningKeys(
   { isShared }: { readonly isShared: boolean },
   call: CallOptions,
 ): Promise<readonly ServiceInstance[]> {
-  const old = new Set<string>();
-  const update = (change: (keys: readonly SharedKey[]) => readonly SharedKey[]): Promise<void> =>
-    client.transact(async (tx) => {
-      const own = change(readKeys((await tx.get(PRIVATE_KEYS_STORE_KEY))?.text()));
-      tx.put(PRIVATE_KEYS_STORE_KEY, keysText(own));
-      tx.put(PUBLIC_KEYS_STORE_KEY, keysText(own.map(publicKeyOf)));
-      const shared = await tx.get(SHARED_SECRETS_STORE_KEY);
-      if (isShared || shared !== undefined)
-        tx.put(SHARED_SECRETS_STORE_KEY, keysText(change(readKeys(shared?.text()))));
-    }, call);
-  await update((keys) => {
-    for (const { id } of keys) old.add(id);
-    return [usableKey(), ...keys];
-  });
+  const old = await addSigningKeys(client, { isShared }, call);
   const unconfirmed = await waitForGateways(client, old, call);
   await sleep(IN_FLIGHT_MS, { signal: call.signal });
-  await update((keys) => {
+  await updateKeys(client, { ...call, isShared }, (keys) => {
     const later = keys.filter(({ id }) => !old.has(id));
     return later.length > 0 ? later : [usableKey()];
   });
   return unconfirmed;
+}
+
+/** The first step of `replaceSigningKeys`. Returns the IDs of the earlier keys. */
+export async function addSigningKeys(
+  client: Client,
+  { isShared }: { readonly isShared: boolean },
+  call: CallOptions,
+): Promise<ReadonlySet<string>> {
+  const old = new Set<string>();
+  await updateKeys(client, { ...call, isShared }, (keys) => {
+    for (const { id } of keys) old.add(id);
+    return [usableKey(), ...keys];
+  });
+  return old;
+}
+
+function updateKeys(
+  client: Client,
+  { isShared, ...call }: CallOptions & { readonly isShared: boolean },
+  change: (keys: readonly SharedKey[]) => readonly SharedKey[],
+): Promise<void> {
+  return client.transact(async (tx) => {
+    const own = change(readKeys((await tx.get(PRIVATE_KEYS_STORE_KEY))?.text()));
+    tx.put(PRIVATE_KEYS_STORE_KEY, keysText(own));
+    tx.put(PUBLIC_KEYS_STORE_KEY, keysText(own.map(publicKeyOf)));
+    const shared = await tx.get(SHARED_SECRETS_STORE_KEY);
+    if (isShared || shared !== undefined)
+      tx.put(SHARED_SECRETS_STORE_KEY, keysText(change(readKeys(shared?.text()))));
+  }, call);
 }
 
 /** Returns a key that is backdated, so that gateways sign with it at once, even with a slow clock. */

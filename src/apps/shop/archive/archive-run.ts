@@ -57,14 +57,22 @@ export interface Selection {
 
 /** Completes the files of interrupted runs, and then archives all orders that are old enough. */
 export async function archiveOrders(options: ArchiveRunOptions): Promise<ArchiveReport> {
-  await requireDirectory(options.directory);
-  await requireMounted(options.directory, () => hasArchivedTo(options));
+  await requireArchiveDirectory(options);
   const directory = new ArchiveDirectory(options.directory, await clusterIdOf(options));
   return new ArchiveRun(options, directory).run();
 }
 
+/** Throws StoreError CONFIG_INVALID if the directory is missing, or its disk is not mounted. */
+export async function requireArchiveDirectory(
+  place: ArchivePlace,
+  how: { readonly isDryRun?: boolean } = {},
+): Promise<void> {
+  await requireDirectory(place.directory);
+  await requireMounted(place.directory, () => hasArchivedTo(place), how);
+}
+
 /** Whether the cluster lists an archive file that this host wrote to the directory. */
-async function hasArchivedTo({ client, call, directory }: ArchiveRunOptions): Promise<boolean> {
+async function hasArchivedTo({ client, call, directory }: ArchivePlace): Promise<boolean> {
   for (let after = 0; ;) {
     const { files, more } = await client.shop.orders.archives({}, { ...call, after });
     if (files.some(({ host, path }) => host === hostname() && dirname(path) === resolve(directory)))
@@ -73,6 +81,8 @@ async function hasArchivedTo({ client, call, directory }: ArchiveRunOptions): Pr
     after = files.at(-1)?.sequence ?? after;
   }
 }
+
+type ArchivePlace = Pick<ArchiveRunOptions, 'client' | 'call' | 'directory'>;
 
 class ArchiveRun {
   readonly #options: ArchiveRunOptions;

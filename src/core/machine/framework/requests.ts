@@ -118,6 +118,11 @@ export interface Requests<
     readonly fields: FieldMap;
     needs(comparison: never, asked: PermissionCheck): void;
   };
+  /**
+   * The kinds of command whose dry run needs only read permission where the command needs more. Their results must reveal
+   * nothing that such a reader cannot query.
+   */
+  readonly readersMayDryRun?: readonly Command['kind'][];
   /** Set if a node refuses queries too while a member is older than `since`, as that member would. */
   readonly gatesQueries?: true;
   /** Declares the permissions that a watch requires. By default it requires read permission on the keys that it selects. */
@@ -145,6 +150,8 @@ export interface PermissionCheck {
   locksOfLease(lease: string): void;
   /** Requires the permissions of a parsed command. */
   command(machine: string, body: unknown): void;
+  /** Like `command`, but read permission suffices for the kinds that declare `readersMayDryRun`. */
+  dryRun(machine: string, body: unknown): void;
   /** Requires the permissions of a parsed query. */
   query(machine: string, body: unknown): void;
   /** Requires the permissions of a comparison that a state machine declares. */

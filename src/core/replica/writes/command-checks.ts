@@ -8,6 +8,7 @@ import { refuseWrites, wholeRefusal } from '../../machine/root/batch/admit-batch
 import type { RequestRefusal, WriteRefusal } from '../../machine/root/batch/batch-requests.ts';
 import { isBatch } from '../../machine/root/built-in-requests.ts';
 import { freesSpace, whyOverBudget } from '../../machine/root/txn/txn-budget.ts';
+import { TXN } from '../../machine/root/txn/txn-requests.ts';
 import { commandsIn } from '../../machine/root/txn/txn.ts';
 import { isSessionOwner } from '../../machine/store/sessions/exactly-once.ts';
 import { sessions, type SessionsCommand } from '../../machine/store/sessions/sessions.ts';
@@ -39,15 +40,23 @@ type Checks<State> = readonly ((
   input: CommandInput,
 ) => Checked)[];
 
+const ON_ARRIVAL: Checks<RecordTree> = [hasSpace, isSupported, isRolledOut];
+
 /**
  * All checks of a single command, in order. A command that has waited for a large transaction passes both stages again.
  * What remains are the commands of a turn together: the limit on pending ones, and their `DryRuns`.
  */
-export const CHECKS: { readonly arrival: Checks<RecordTree>; readonly append: Checks<AppendTurn> } = {
+export const CHECKS: {
+  readonly arrival: Checks<RecordTree>;
+  readonly append: Checks<AppendTurn>;
+  readonly dryRun: Checks<RecordTree>;
+} = {
   /** Before the command is queued. */
-  arrival: [hasSpace, isSupported, isRolledOut],
+  arrival: ON_ARRIVAL,
   /** When the command leaves the queue, which may be much later. */
-  append: [isBeforeDeadline, isAuthorized],
+  append: [isBeforeDeadline, isAuthorized, isAboutMembers],
+  /** Those that depend on the cluster's state, for `answerDryRun`. Its query has its own deadline and permissions. */
+  dryRun: [...ON_ARRIVAL, isAboutMembers],
 };
 
 const SESSIONS = sessions.name;
@@ -161,6 +170,19 @@ function isAuthorized(
   return admitted(command, 'DENIED', (each) =>
     permissions.refuse(tree, by, { kind: 'command', machine, body: each.body }),
   );
+}
+
+/**
+ * Refuses a command that needs a member and names another ID. The latest configuration in the log counts, so a removal
+ * either precedes the command and refuses it, or follows it and deletes its records.
+ */
+function isAboutMembers(command: Command, { root, raft }: WriteContext): Checked {
+  for (const { machine, body } of command.machine === TXN ? commandsIn(command) : [command]) {
+    const id = root.builtIn.get(machine)?.requiredMember?.(body);
+    if (id !== undefined && !raft.configuration.members.has(id))
+      return { code: 'MEMBER_UNKNOWN', message: `node ${id} is no member of the cluster` };
+  }
+  return command;
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Index, NodeId, Revision, Term } from '../../../lib/base/flavor.ts'
 import { type Configuration, type ConfigurationChange, isJoint } from '../../raft/configuration.ts';
 import type { Entry } from '../../raft/entry.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { CallerId, TransferInput } from '../shared/input.ts';
+import type { CallerId, CheckMembersInput, TransferInput } from '../shared/input.ts';
 import { errorReply, leadershipLost, notLeader, type ReplicaReply } from '../shared/output.ts';
 
 interface WaitingChange {
@@ -45,6 +45,17 @@ export class PendingChanges {
     const { index, term } = answer;
     this.#changes.push({ caller, index, term, endsJoint: change?.transition !== 'explicit' });
     return undefined;
+  }
+
+  /** Replies to the dry run of a change. */
+  check(
+    { caller, change }: CheckMembersInput,
+    { revision, index }: { readonly revision: Revision; readonly index: Index },
+  ): ReplicaReply {
+    const refusal = this.#raft.checkMembers(change);
+    return refusal === undefined
+      ? { kind: 'result', caller, result: null, revision, index }
+      : this.#refused(caller, refusal);
   }
 
   transfer(input: TransferInput, ticksLeft: number = this.#transferTicks): ReplicaReply | undefined {

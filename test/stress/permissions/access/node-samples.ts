@@ -51,6 +51,7 @@ export const FRAMES: Readonly<Record<ClientFrame['kind'] | 'stale-query', object
   'status-request': {},
   'member-list': {},
   'member-change': { changes: [{ kind: 'remove', id: 9 }] },
+  'member-check': { changes: [{ kind: 'remove', id: 9 }] },
   'leader-transfer': { to: 9 },
   join: { address: 'no address', incarnation: '' },
   'skip-entry': { index: 1, force: false },

@@ -161,6 +161,7 @@ const condition = field.object({ name, subject, severity, text, waitMs: field.in
 /** Alerts describe the state of the nodes, so permission to read the status is enough to read alerts. */
 export const ALERT_REQUESTS: Requests<AlertsCommand, AlertsResult, AlertsQuery, AlertList | EventList> = {
   name: ALERTS,
+  readersMayDryRun: ['silence'],
   since: SINCE.alerts,
   isFree: true,
   commands: {

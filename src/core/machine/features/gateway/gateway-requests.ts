@@ -96,6 +96,7 @@ const read = (_: unknown, asked: PermissionCheck): void => asked.key(GATEWAY, 'r
 
 export const GATEWAY_REQUESTS: Requests<GatewayCommand, GatewayResult, GatewayQuery, GatewayQueryResult> = {
   name: GATEWAY,
+  readersMayDryRun: ['apply', 'rollback'],
   since: SINCE.gatewayConfig,
   isFree: true,
   commands: {

@@ -26,6 +26,8 @@ export class UserPermissionCheck implements PermissionCheck {
   readonly #spaces: RecordTree;
   readonly #permissions: PermissionSet;
   missing: Permission | undefined;
+  /** Whether the command that is being checked gets only a dry run, for which read permission suffices. */
+  #isReadEnough = false;
 
   /** @param spaces - records of all state machines, for requests whose required permissions depend on them */
   constructor(user: string, spaces: RecordTree, auth: AuthState) {
@@ -39,11 +41,13 @@ export class UserPermissionCheck implements PermissionCheck {
   }
 
   key(machine: string, may: Verb, key: string): void {
+    if (this.#isReadEnough && this.#permissions.hasKey(machine, 'read', key)) return;
     if (this.missing === undefined && !this.#permissions.hasKey(machine, may, key))
       this.missing = { machine, may, from: key, to: `${key}\0` };
   }
 
   range(machine: string, may: Verb, from: string, to: string | undefined): void {
+    if (this.#isReadEnough && this.#permissions.hasRange(machine, 'read', from, to)) return;
     if (this.missing === undefined && !this.#permissions.hasRange(machine, may, from, to))
       this.missing = to === undefined ? { machine, may, from } : { machine, may, from, to };
   }
@@ -63,7 +67,12 @@ export class UserPermissionCheck implements PermissionCheck {
   delegation(permissions: readonly Permission[]): void {
     if (this.#permissions.hasKey(CLUSTER, 'write', AUTH)) return;
     if (permissions.length === 0) this.part('write', AUTH);
+    // Reading a role's keys does not allow reading the role.
+    else if (this.#isReadEnough && this.#permissions.hasKey(CLUSTER, 'read', AUTH)) return;
+    const isReadEnough = this.#isReadEnough;
+    this.#isReadEnough = false;
     for (const { machine, from, to } of permissions) this.range(machine, 'own', from, to);
+    this.#isReadEnough = isReadEnough;
   }
 
   keysOfLease(may: Verb, lease: string): void {
@@ -90,7 +99,18 @@ export class UserPermissionCheck implements PermissionCheck {
   }
 
   command(machine: string, body: unknown): void {
-    this.#request(BUILT_IN_REQUESTS.get(machine)?.commands, 'write', machine, body);
+    const requests = BUILT_IN_REQUESTS.get(machine);
+    // Within a transaction, each command decides for itself.
+    const isReadEnough = this.#isReadEnough;
+    this.#isReadEnough &&= requests?.readersMayDryRun?.includes((body as WithKind).kind) === true;
+    this.#request(requests?.commands, 'write', machine, body);
+    this.#isReadEnough = isReadEnough;
+  }
+
+  dryRun(machine: string, body: unknown): void {
+    this.#isReadEnough = true;
+    this.command(machine, body);
+    this.#isReadEnough = false;
   }
 
   query(machine: string, body: unknown): void {

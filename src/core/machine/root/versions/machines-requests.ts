@@ -1,5 +1,9 @@
+import type { ErrorCode } from '../../../../lib/base/errors.ts';
+import type { Index, Revision } from '../../../../lib/base/flavor.ts';
+import { isObject } from '../../../../lib/base/is-object.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
-import { field, pageLimit, withDefault } from '../../framework/field.ts';
+import type { Command } from '../../framework/command.ts';
+import { type Field, field, pageLimit, withDefault } from '../../framework/field.ts';
 import { RECORD_BYTES_MAX } from '../../framework/limits.ts';
 import type { Requests } from '../../framework/requests.ts';
 import type { Steps } from '../../framework/steps.ts';
@@ -56,24 +60,70 @@ export interface MachineRecordsPage {
   readonly more: boolean;
 }
 
+/** Maximum number of commands in one dry run. */
+export const DRY_RUN_COMMANDS_MAX = 4_096;
+
+/** Applies commands of built-in state machines in order, reports their outcomes, and undoes them. Nothing enters the log. */
+export interface DryRunQuery {
+  readonly kind: 'dry-run';
+  readonly commands: readonly Pick<Command, 'machine' | 'body'>[];
+}
+
+/** What a command of a dry run would get. */
+export type DryRunOutcome =
+  | {
+      readonly kind: 'applied';
+      readonly result: unknown;
+      readonly revision: Revision;
+      readonly index: Index;
+      /** Whether the command would change the records, so that later commands depend on it. */
+      readonly hasEffect: boolean;
+    }
+  | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string };
+
+export interface DryRunResult {
+  /** The outcomes of the first commands. The node may end early, for example when they are too much work for one turn. */
+  readonly outcomes: readonly DryRunOutcome[];
+}
+
 export const MACHINES = 'kvorum-machines';
 
 const KEY = withDefault(field.key({ min: 0, max: RECORD_BYTES_MAX }), '');
 
+const machineName = field.text({ min: 1, max: 64 });
+/** The root lets the command's own state machine parse the body. */
+const unparsed: Field<object> = { read: (fields, name) => fields.any(name) as object };
+const dryRunCommand = field.object({ machine: machineName, body: unparsed });
+
+/** Whether a query is a dry run. It need not be parsed yet. */
+export function isDryRun(machine: unknown, body: unknown): body is DryRunQuery {
+  return machine === MACHINES && isObject(body) && body['kind'] === 'dry-run';
+}
+
 /** Reading a custom state machine's records requires the same permission as its queries. */
-export const MACHINES_REQUESTS: Requests<never, never, MachineRecordsQuery, Steps<MachineRecordsPage>> = {
+export const MACHINES_REQUESTS: Requests<
+  never,
+  never,
+  MachineRecordsQuery | DryRunQuery,
+  Steps<MachineRecordsPage> | DryRunResult
+> = {
   name: MACHINES,
   since: SINCE.machineVersions,
   commands: {},
   queries: {
     records: {
       fields: {
-        machine: field.text({ min: 1, max: 64 }),
+        machine: machineName,
         prefix: KEY,
         from: KEY,
         limit: pageLimit(MACHINE_RECORDS_PAGE_MAX),
       },
       needs: ({ machine }, asked) => asked.all(machine, 'read'),
+    },
+    'dry-run': {
+      since: SINCE.dryRuns,
+      fields: { commands: field.list(dryRunCommand, { max: DRY_RUN_COMMANDS_MAX }) },
+      needs: ({ commands }, asked) => commands.forEach(({ machine, body }) => asked.dryRun(machine, body)),
     },
   },
 };

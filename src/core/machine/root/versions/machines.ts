@@ -10,6 +10,7 @@ import {
   type MachineRecord,
   type MachineRecordsQuery,
 } from './machines-requests.ts';
+import { type MachineLookup, parseDryRun } from './parse-dry-run.ts';
 import { isUnmigrated, readActive } from './version-records.ts';
 
 /**
@@ -17,19 +18,25 @@ import { isUnmigrated, readActive } from './version-records.ts';
  * only clock commands change. Its query reads a custom machine's records without running that machine's code.
  *
  * @param names - the custom state machines of this node
+ * @param machines - finds the state machines whose commands a dry run names
  */
-export function createMachines(names: readonly string[]): AnyMachine {
+export function createMachines(names: readonly string[], machines: MachineLookup): AnyMachine {
   const machine = defineBuiltInMachine(MACHINES_REQUESTS, {
     apply: () => assert(false, 'this machine has no commands') as never,
+    // Only a replica can run a dry run, since a query cannot write.
     query: (_, query, spaces) =>
-      page(recordsOf(present(spaces, 'this query reads other spaces'), query), query.limit),
-    spacesFor: (query) => [MACHINES, query.machine],
+      query.kind === 'dry-run'
+        ? { outcomes: [] }
+        : page(recordsOf(present(spaces, 'this query reads other spaces'), query), query.limit),
+    spacesFor: (query) => (query.kind === 'dry-run' ? [MACHINES] : [MACHINES, query.machine]),
   });
   return {
     ...machine,
     parseQuery: (value) => {
       const parsed = machine.parseQuery(value);
-      if (parsed.kind === 'malformed' || names.includes(parsed.value.machine)) return parsed;
+      if (parsed.kind === 'malformed') return parsed;
+      if (parsed.value.kind === 'dry-run') return parseDryRun(parsed.value, machines);
+      if (names.includes(parsed.value.machine)) return parsed;
       const message = `no custom state machine named ${JSON.stringify(parsed.value.machine)} runs on this node`;
       return { kind: 'malformed', code: 'UNKNOWN_MACHINE', message };
     },

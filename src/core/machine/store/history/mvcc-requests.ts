@@ -147,6 +147,7 @@ function requireImportPermission(_: unknown, asked: PermissionCheck): void {
 
 export const MVCC_REQUESTS: Requests<MvccCommand, MvccResult, MvccQuery, MvccQueryResult> = {
   name: MVCC,
+  readersMayDryRun: ['compact', 'keep', 'erase'],
   spaces: [DELETED_RECORDS],
   since: SINCE.keyHistory,
   isFree: true,

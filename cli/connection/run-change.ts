@@ -1,0 +1,64 @@
+import { Client } from '../../src/client/client.ts';
+import { StoreError } from '../../src/lib/base/errors.ts';
+import { type ConfirmFlags, isConfirmed } from '../input/confirm.ts';
+import { noteWarning } from '../output/output.ts';
+import type { CliContext } from './data-command.ts';
+import { DryRunChannel, UncheckedWrite } from './dry-run-channel.ts';
+
+/** A client, and the options of its calls. */
+export interface Connected {
+  readonly client: Client;
+  readonly call: Partial<CliContext['call']>;
+}
+
+/** The steps of a command that has the flags of `addConfirmFlags`. */
+export interface ChangeSteps<Result> {
+  /** Describes what will be lost: see `isConfirmed`. */
+  readonly look: Parameters<typeof isConfirmed>[1];
+  /** Makes the change with the client that it receives, and throws if the cluster refuses. It has no other effect. */
+  readonly change: (work: CliContext) => Promise<Result>;
+  /** Prints the result of the real change. */
+  readonly report: (result: Result) => void | Promise<void>;
+  /** By default `isConfirmed`. */
+  readonly confirm?: typeof isConfirmed;
+}
+
+/** Makes a change once it is confirmed. A dry run executes the same `change`, and so fails in the same way. */
+export async function runChange<Result>(
+  work: CliContext,
+  flags: ConfirmFlags,
+  { look, change, report, confirm = isConfirmed }: ChangeSteps<Result>,
+): Promise<void> {
+  await checkDryRun(work, flags, change);
+  if (await confirm(flags, look)) await report(await change(work));
+}
+
+/**
+ * With `--dry-run`, runs `change` with a client whose writes the cluster only checks, and returns or throws what `change` does. If the
+ * cluster cannot check them, or the user may not ask, it warns instead. Without the flag, it does nothing.
+ */
+export async function checkDryRun<Work extends Connected, Result>(
+  work: Work,
+  { dryRun = false }: ConfirmFlags,
+  change: (work: Work) => Promise<Result>,
+): Promise<Result | undefined> {
+  return dryRun ? warnIfUnchecked(change(withDryRunClient(work))) : undefined;
+}
+
+/** Returns the context with a client that changes nothing: see `DryRunChannel`. */
+export function withDryRunClient<Work extends Connected>(work: Work): Work {
+  return { ...work, client: new Client({}, new DryRunChannel(work.client.channel, work.call)) };
+}
+
+/** Awaits the writes of such a client. Returns undefined, with a warning, if they could not be checked. */
+export async function warnIfUnchecked<Result>(writes: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await writes;
+  } catch (error) {
+    const isUnchecked =
+      error instanceof UncheckedWrite || (error instanceof StoreError && error.code === 'DENIED');
+    if (!isUnchecked) throw error;
+    noteWarning(`the cluster may still refuse this command, which it could not check: ${error.message}`);
+    return undefined;
+  }
+}

@@ -1,0 +1,24 @@
+import { applyAndUndo } from '../../machine/root/apply-and-undo.ts';
+import type { DryRunQuery, DryRunResult } from '../../machine/root/versions/machines-requests.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
+import { checkCommand, CHECKS, type WriteContext } from './command-checks.ts';
+
+/**
+ * Answers a client's dry run: the commands pass the leader's checks and their state machines' own code, and are then undone.
+ * `DryRuns` is unrelated: it keeps endless custom commands out of the log.
+ */
+export function answerDryRun(
+  { commands }: DryRunQuery,
+  parts: WriteContext,
+  tree: RecordTree,
+  wallMs: number,
+): DryRunResult {
+  const checked = commands.map((each) => {
+    const command = { ...each, session: undefined };
+    return checkCommand(CHECKS.dryRun, { kind: 'command', caller: 0, command }, parts, tree);
+  });
+  const { root, random, raft } = parts;
+  return {
+    outcomes: applyAndUndo(checked, tree, { builtIn: root.builtIn, random, term: raft.term, wallMs }),
+  };
+}
