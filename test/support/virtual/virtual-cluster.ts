@@ -14,6 +14,15 @@ const COARSE_TIMING: Timing = {
   electionTicksMax: DEFAULT_TIMING.electionTicksMax / TICK_FACTOR,
 };
 
+/** What all virtual nodes have in common. */
+export const VIRTUAL_SETTINGS: Omit<NodeSettings, 'id'> = {
+  ...COARSE_TIMING,
+  clusterId: 'virtual',
+  directory: '/nonexistent/virtual',
+  memoryBytes: 2 ** 33,
+  version: 'virtual',
+};
+
 /** Real nodes in a virtual world. They start as soon as the world runs. */
 export class VirtualCluster {
   /** All nodes by id, including removed ones. */
@@ -27,14 +36,7 @@ export class VirtualCluster {
   constructor(world: World, size: number, settings: Partial<NodeSettings> = {}) {
     const members = Array.from({ length: size }, (_, at) => ({ id: at + 1, address: addressOf(at + 1) }));
     this.#world = world;
-    this.#settings = {
-      ...COARSE_TIMING,
-      clusterId: 'virtual',
-      directory: '/nonexistent/virtual',
-      memoryBytes: 2 ** 33,
-      version: 'virtual',
-      ...settings,
-    };
+    this.#settings = { ...VIRTUAL_SETTINGS, ...settings };
     this.endpoints = members.map(({ address }) => address);
     this.nodes = members.map(({ id }) => new VirtualNode(world, { ...this.#settings, id, members }));
   }

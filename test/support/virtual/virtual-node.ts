@@ -2,7 +2,7 @@ import { nodeConfig, type NodeSettings } from '../../../src/node/config.ts';
 import type { LogFields } from '../../../src/node/event-log.ts';
 import { startNode } from '../../../src/node/node.ts';
 import type { RunningNode } from '../../../src/node/running-node.ts';
-import { MemoryDirectory } from '../../node/memory-storages.ts';
+import { MemoryDirectory, MemoryLog } from '../../node/memory-storages.ts';
 import { idle, type VirtualProcess } from './virtual-process.ts';
 import type { World } from './world.ts';
 
@@ -14,11 +14,20 @@ export function hostOfNode(id: number): string {
   return `127.0.0.${id}`;
 }
 
+export interface VirtualNodeOptions {
+  /** By default, the node's id determines its host. */
+  readonly host?: string;
+  /** The disk of an earlier node, which this one continues with other settings. */
+  readonly disk?: MemoryDirectory;
+  /** Called in the node's process after each start. */
+  readonly onStarted?: (node: RunningNode) => void;
+}
+
 /** A real node in a virtual process, with an in-memory disk that outlives the process. */
 export class VirtualNode {
   readonly id: number;
   readonly host: string;
-  readonly disk: MemoryDirectory = new MemoryDirectory();
+  readonly disk: MemoryDirectory;
   process: VirtualProcess;
   /** Duration of each log write. */
   syncMs: number = SYNC_MS;
@@ -28,15 +37,18 @@ export class VirtualNode {
   hasLed = false;
   readonly #world: World;
   readonly #settings: NodeSettings;
+  readonly #onStarted: VirtualNodeOptions['onStarted'];
   #running: RunningNode | undefined;
   #lastWrite = Promise.resolve();
 
-  constructor(world: World, settings: NodeSettings) {
+  constructor(world: World, settings: NodeSettings, options: VirtualNodeOptions = {}) {
     this.#world = world;
     this.#settings = settings;
     this.id = settings.id;
-    this.host = hostOfNode(settings.id);
-    const write = this.disk.log.write.bind(this.disk.log);
+    this.host = options.host ?? hostOfNode(settings.id);
+    this.disk = options.disk ?? new MemoryDirectory();
+    this.#onStarted = options.onStarted;
+    const write = MemoryLog.prototype.write.bind(this.disk.log);
     // Writes take time and stay in order, so a crash loses those in progress.
     this.disk.log.write = (change) => {
       this.#lastWrite = this.#lastWrite.then(() => idle(this.syncMs)).then(() => write(change));
@@ -65,6 +77,7 @@ export class VirtualNode {
     this.hasLed = false;
     process.run(async () => {
       this.#running = await startNode(nodeConfig(this.#settings), { openStorages: this.disk.open, log });
+      this.#onStarted?.(this.#running);
       const reason = await this.#running.stopped;
       const isExpected = this.#running === undefined || this.disk.identity?.removed === true;
       if (!isExpected) throw new Error(`node ${this.id} stopped: ${JSON.stringify(reason)}`);
