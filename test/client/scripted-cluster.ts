@@ -5,9 +5,11 @@ import type { WebSocket } from 'ws';
 import { CLOCK, type StoreEvent } from '../../src/core/machine/framework/command.ts';
 import type { Upgrade } from '../../src/core/machine/framework/internal-command.ts';
 import { readRootState } from '../../src/core/machine/framework/root-records.ts';
+import { applyAndUndo } from '../../src/core/machine/root/apply-and-undo.ts';
 import { bodyForLog } from '../../src/core/machine/root/body-for-log.ts';
 import { createRoot } from '../../src/core/machine/root/root.ts';
 import { openSessions } from '../../src/core/machine/root/state-metrics.ts';
+import { isDryRun } from '../../src/core/machine/root/versions/machines-requests.ts';
 import { RecordTree } from '../../src/core/records/record-tree.ts';
 import { ERROR_FACTS } from '../../src/lib/base/errors.ts';
 import type { ErrorCode } from '../../src/lib/base/errors.ts';
@@ -170,6 +172,17 @@ export class ScriptedCluster {
     const { request, machine } = frame;
     const parsed = this.#root.parseQuery(machine, frame.body);
     if (parsed.kind !== 'parsed') return refusal(frame, 'BAD_REQUEST', this.leader, parsed.message);
+    if (isDryRun(machine, parsed.value)) {
+      const commands = parsed.value.commands.map((command) => ({ ...command, session: undefined }));
+      const context = {
+        builtIn: this.#root.builtIn,
+        random: new SeededRandom(1),
+        term: 1,
+        wallMs: Date.now(),
+      };
+      const result = { outcomes: applyAndUndo(commands, this.#tree, context) };
+      return { kind: 'result', request, result, revision: this.revision, index: this.#index };
+    }
     const outcome = this.#root.query(this.#tree, machine, parsed.value);
     if (outcome.kind === 'refused') return refusal(frame, outcome.code, this.leader, outcome.message);
     return {

@@ -6,11 +6,12 @@ import { KeyWriter } from '../../../src/apps/etcd/import/key-writer.ts';
 import { type Client, connect, op } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { PROTOCOL_6 } from '../../../src/lib/base/version.ts';
+import { run } from '../../cli/run-cli.ts';
 import { ticket, tickets } from '../../client/collection/fixture.ts';
 import { registerSdk } from '../../client/tracing/fixture.ts';
 import { PROTOCOL_11, PROTOCOL_13 } from '../../support/protocols.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
-import { TESTED_RELEASES } from './releases.ts';
+import { RELEASES, TESTED_RELEASES } from './releases.ts';
 
 const USER = { name: 'ada', email: 'ada@example.org', password: 'correct horse' };
 const API = { service: 'api', id: 'one', address: '10.0.0.1', port: 80 };
@@ -104,3 +105,19 @@ test.each(TESTED_RELEASES)(
     );
   },
 );
+
+test('a dry run against nodes of release 0.21 changes nothing, and says that it is unchecked', async () => {
+  const { commit } = RELEASES.find(({ number }) => number === '0.21.0')!;
+  await using cluster = await ProcessCluster.create(3);
+  cluster.local.program = (await builtCommit(commit)).program;
+  await cluster.local.start();
+  await using client = connect(cluster.endpoints, { timeoutMs: 60_000 });
+  await client.kv.put('a', '1');
+  for (const line of ['delete a', 'member remove 3'])
+    expect(await run([...line.split(' '), '--dry-run'], { endpoints: cluster.endpoints })).toMatchObject({
+      status: 0,
+      stderr: expect.stringContaining('could not check: the leader runs a release before 0.22'),
+    });
+  expect(await client.kv.get('a')).toBeDefined();
+  expect((await client.members.list()).members).toHaveLength(3);
+});

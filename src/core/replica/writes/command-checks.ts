@@ -8,7 +8,6 @@ import { refuseWrites, wholeRefusal } from '../../machine/root/batch/admit-batch
 import type { RequestRefusal, WriteRefusal } from '../../machine/root/batch/batch-requests.ts';
 import { isBatch } from '../../machine/root/built-in-requests.ts';
 import { freesSpace, whyOverBudget } from '../../machine/root/txn/txn-budget.ts';
-import { TXN } from '../../machine/root/txn/txn-requests.ts';
 import { commandsIn } from '../../machine/root/txn/txn.ts';
 import { isSessionOwner } from '../../machine/store/sessions/exactly-once.ts';
 import { sessions, type SessionsCommand } from '../../machine/store/sessions/sessions.ts';
@@ -176,13 +175,19 @@ function isAuthorized(
  * Refuses a command that needs a member and names another ID. The latest configuration in the log counts, so a removal
  * either precedes the command and refuses it, or follows it and deletes its records.
  */
-function isAboutMembers(command: Command, { root, raft }: WriteContext): Checked {
-  for (const { machine, body } of command.machine === TXN ? commandsIn(command) : [command]) {
-    const id = root.builtIn.get(machine)?.requiredMember?.(body);
-    if (id !== undefined && !raft.configuration.members.has(id))
-      return { code: 'MEMBER_UNKNOWN', message: `node ${id} is no member of the cluster` };
-  }
-  return command;
+function isAboutMembers(command: Command, parts: WriteContext): Checked {
+  let refusal = refuseUnknownMember(command, parts);
+  for (const part of commandsIn(command)) refusal ??= refuseUnknownMember(part, parts);
+  return refusal ?? command;
+}
+
+function refuseUnknownMember(
+  { machine, body }: Pick<Command, 'machine' | 'body'>,
+  { root, raft }: WriteContext,
+): RequestRefusal | undefined {
+  const id = root.builtIn.get(machine)?.requiredMember?.(body);
+  if (id === undefined || raft.configuration.members.has(id)) return undefined;
+  return { code: 'MEMBER_UNKNOWN', message: `node ${id} is no member of the cluster` };
 }
 
 /**
