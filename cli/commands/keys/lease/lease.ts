@@ -1,6 +1,12 @@
 import type { Command } from 'commander';
-import type { LeaseId } from '../../../../src/client/lease/lease-id.ts';
+import { binaryText } from '../../../../src/client/bytes.ts';
+import type { Client } from '../../../../src/client/client.ts';
+import { type LeaseId, toLeaseId } from '../../../../src/client/lease/lease-id.ts';
+import { expectKind } from '../../../../src/client/machine-client.ts';
+import type { CallOptions } from '../../../../src/client/options.ts';
+import { LOCK_REQUESTS } from '../../../../src/core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
+import { unlessCode } from '../../../../src/lib/base/unless-code.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -16,6 +22,7 @@ import {
 import { addLimitFlag, type LimitFlag, parseTime } from '../../../input/parsers.ts';
 import {
   formatTime,
+  note,
   print,
   printDone,
   printJson,
@@ -87,7 +94,7 @@ async function keepAlive(
 }
 
 function addRevokeCommand(parent: Command): void {
-  const command = dataCommand(parent, 'revoke', 'Revoke a lease, and delete its keys', [
+  const command = dataCommand(parent, 'revoke', 'Revoke a lease, delete its keys, and release its locks', [
     'npx kvorum lease revoke 694d77aa9e38260f',
   ])
     .aliases(['delete', 'remove', 'rm'])
@@ -99,13 +106,29 @@ function addRevokeCommand(parent: Command): void {
       const keys = (await client.leases.keys(id, call)).map((key) => toWord(Buffer.from(key)));
       const lost =
         keys.length === 0 ? '' : `, and delete its ${keys.length === 1 ? 'key' : `${keys.length} keys`}`;
-      return { question: `Revoke this lease${lost}?`, gone: keys };
+      const locks = (await locksOf(client, id, call)).map((name) => `lock ${toWord(Buffer.from(name))}`);
+      const broken = locks.length === 0 ? '' : `, and release ${plural(locks.length, 'lock')}`;
+      return { question: `Revoke this lease${lost}${broken}?`, gone: [...keys, ...locks] };
     };
     if (!(await isConfirmed(flags, look))) return;
+    const locks = await locksOf(client, id, call);
     const { existed, keys } = await client.leases.revoke(id, call);
     if (!existed) throw leaseNotFound(id);
-    printResult(flags, { id: formatLeaseId(id), keys }, `deleted ${plural(keys, 'key')}`);
+    printResult(
+      flags,
+      { id: formatLeaseId(id), keys, ...(locks.length > 0 && { locks }) },
+      `deleted ${plural(keys, 'key')}`,
+    );
+    if (flags.json !== true) for (const name of locks) note(`released the lock ${toWord(Buffer.from(name))}`);
   });
+}
+
+/** Returns the names of the locks that a lease holds; none if the caller may not know them. */
+async function locksOf(client: Client, id: LeaseId, call: CallOptions): Promise<readonly string[]> {
+  const read = client.machine(LOCK_REQUESTS).query({ kind: 'requests', lease: toLeaseId(id) }, call);
+  const reply = await unlessCode(read, 'DENIED', 'VERSION_UNSUPPORTED', 'UNKNOWN_MACHINE');
+  const requests = reply === undefined ? [] : expectKind(reply.result, 'requests').requests;
+  return [...new Set(requests.filter(({ isHeld }) => isHeld).map(({ name }) => binaryText(name)))];
 }
 
 function addShowLeaseCommand(parent: Command): void {

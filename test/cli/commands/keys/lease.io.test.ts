@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { formatLeaseId } from '../../../../cli/commands/keys/lease/lease-id.ts';
 import { toLeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { setUp } from '../../../client/fixture.ts';
 import type { ScriptedCluster } from '../../../client/scripted-cluster.ts';
@@ -48,6 +49,19 @@ test('a lease is granted, shown, listed and revoked', async () => {
   for (const verb of ['show', 'revoke', 'keep-alive'])
     expect(await run(['lease', verb, id], { endpoints })).toMatchObject({ status: 1 });
   expect(await run(['put', 'a', '1', '--lease', id], { endpoints })).toMatchObject({ status: 1 });
+});
+
+test('`lease revoke` names the locks that it releases', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  await client.locks.mutex('nightly').lock();
+  const id = formatLeaseId((await client.leases.list())[0]!.id);
+  const dryRun = await run(['lease', 'revoke', id, '--dry-run'], { endpoints });
+  expect(dryRun.stdout + dryRun.stderr).toContain('lock nightly');
+  expect(await run(['lease', 'revoke', id], { endpoints })).toMatchObject({
+    stdout: 'deleted 0 keys\n',
+    stderr: 'released the lock nightly\n',
+  });
 });
 
 test('lease ids are hexadecimal, and an id that is in use is rejected', async () => {

@@ -47,7 +47,7 @@ export function grantOrEnqueue(
  * Removes a request that holds or waits for a lock, and grants the lock to the next waiters. Returns no events if there
  * is no such request.
  *
- * @param notifiesOwner - whether to send the request's client an event; true if someone else broke the lock
+ * @param notifiesOwner - whether to send the request's client an event; true if another client may have ended the request
  */
 export function releaseRequest(
   records: Records,
@@ -70,8 +70,12 @@ export function releaseRequest(
   return [...events, ...grantToWaiters(records, name, state, at)];
 }
 
-/** Releases all locks that a lease holds, and cancels all its waiting requests. */
-export function releaseLeaseLocks(lease: string, at: At): readonly CrossMachineEvent[] {
+/** Releases all locks that a lease holds, and cancels all its waiting requests. For the options, see `releaseRequest`. */
+export function releaseLeaseLocks(
+  lease: string,
+  at: At,
+  options: { readonly notifiesOwner: boolean },
+): readonly CrossMachineEvent[] {
   const records = AppliedAt.space(at, LOCKS);
   const attached = [...attachedTo(records, lease)];
   if (attached.length === 0) return [];
@@ -81,7 +85,7 @@ export function releaseLeaseLocks(lease: string, at: At): readonly CrossMachineE
   const held = attached.filter(holds);
   const waiting = attached.filter((asked) => !holds(asked));
   return [...waiting, ...held].flatMap(({ name, token }) =>
-    releaseRequest(records, name, token, at, { notifiesOwner: false }),
+    releaseRequest(records, name, token, at, options),
   );
 }
 
