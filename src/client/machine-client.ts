@@ -12,7 +12,14 @@ import { StoreError } from '../lib/base/errors.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
 import { binaryText, type Bytes, toBinary } from './bytes.ts';
 import type { Reply } from './calls/call.ts';
-import { pickOptions, WATCH_OPTIONS, type OptionSpec } from './calls/option-names.ts';
+import {
+  checkArguments,
+  checkIgnoredFields,
+  type OptionSpec,
+  pickOptions,
+  rejectArguments,
+  WATCH_OPTIONS,
+} from './calls/option-names.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { copyRequest } from './copy-request.ts';
@@ -62,17 +69,16 @@ export interface BuiltInMachineClient<Command, Result, Query, Answer> {
   query(query: Query, options?: ReadOptions): Promise<TypedReply<Answer>>;
 }
 
-/** Returns a client that does not copy its requests, because its callers build them. */
+/** Returns a client that neither copies its requests nor checks its arguments, because its callers do. */
 export function builtInMachineClient<Command extends WithKind, Result, Query extends WithKind, Answer>(
   channel: ClusterChannel,
   { name }: Requests<Command, Result, Query, Answer>,
 ): BuiltInMachineClient<Command, Result, Query, CompleteAnswer<Answer>> {
-  return new MachineClient(channel, name, asIs) as BuiltInMachineClient<
-    Command,
-    Result,
-    Query,
-    CompleteAnswer<Answer>
-  >;
+  return {
+    command: (body, options = {}) => channel.command(name, () => body, options, plainReply<Result>),
+    query: (body, options = {}) =>
+      channel.query(name, () => body, options, plainReply<CompleteAnswer<Answer>>),
+  };
 }
 
 /** Returns a result after checking that it has one of the expected kinds. */
@@ -103,16 +109,19 @@ export class MachineClient {
 
   /** Sends a command. It takes effect at most once across all retries. */
   command(body: unknown, options: WriteOptions = {}): Promise<Reply> {
-    return this.#channel.command(this.name, () => this.#copy(body), options, plainReply);
+    const refusal = rejectArguments(arguments, { call: 'command()', effect: 'write', optionsAt: 1 });
+    return refusal ?? this.#channel.command(this.name, () => this.#copy(body), options, plainReply);
   }
 
   /** Sends a query. */
   query(body: unknown, options: ReadOptions = {}): Promise<Reply> {
-    return this.#channel.query(this.name, () => this.#copy(body), options, plainReply);
+    const refusal = rejectArguments(arguments, { call: 'query()', effect: 'read', optionsAt: 1 });
+    return refusal ?? this.#channel.query(this.name, () => this.#copy(body), options, plainReply);
   }
 
   /** Watches one key, or all keys with a prefix. */
   watch(options: WatchKeys & WatchOptions): Watch<MachineWatchEvent> {
+    checkArguments(arguments, { call: 'watch()', effect: 'read', optionsAt: 0 });
     const from = pickOptions(options, WATCH_OPTIONS, { call: 'watch()', known: WATCH_KEYS_OPTIONS });
     return this.#channel.watch(watchTarget(this.name, options), from, asEvent);
   }
@@ -120,20 +129,29 @@ export class MachineClient {
 
 /** Returns the target of a watch in the form that a node expects. */
 export function watchTarget(machine: string, keys: WatchKeys): WatchTarget {
+  const {
+    key,
+    prefix,
+    from: start,
+    to: end,
+  } = keys as Partial<Record<'key' | 'prefix' | 'from' | 'to', Bytes>>;
+  const known = 'prefix' in keys ? { prefix } : 'key' in keys ? { key } : { from: start, to: end };
+  checkIgnoredFields({ key, prefix, from: start, to: end }, 'its keys', {
+    call: 'watch()',
+    effect: 'read',
+    known,
+  });
   if ('prefix' in keys) return { machine, key: toBinary(keys.prefix), prefix: true };
   if ('key' in keys) return { machine, key: toBinary(keys.key), prefix: false };
   const { from, to } = keys;
   return { machine, key: toBinary(from), prefix: false, to: to === undefined ? '' : toBinary(to) };
 }
 
-function asIs(request: unknown): unknown {
-  return request;
-}
-
 function asEvent({ machine, kind, key, value, revision }: StoreEvent): MachineWatchEvent {
   return { machine, kind, key: binaryText(key), value, revision };
 }
 
-function plainReply({ result, revision, index, staleMs }: Reply): Reply {
+function plainReply<Result>(reply: Reply): TypedReply<Result> {
+  const { result, revision, index, staleMs } = reply as TypedReply<Result>;
   return staleMs === undefined ? { result, revision, index } : { result, revision, index, staleMs };
 }

@@ -14,6 +14,7 @@ import type {
   PlacedFrame,
 } from '../wire/admin-frames.ts';
 import type { Reply } from './calls/call.ts';
+import { checkArguments, CALL_OPTIONS } from './calls/option-names.ts';
 import { timeLeft } from './calls/time-left.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
@@ -82,7 +83,8 @@ export class MembersClient {
   }
 
   /** Lists the members as the leader sees them or, with `consistency: 'stale'`, as any node sees them. */
-  list(options: ReadOptions = {}): Promise<MemberList> {
+  async list(options: ReadOptions = {}): Promise<MemberList> {
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
     return this.#channel.adminQuery({ kind: 'member-list' }, options, memberList);
   }
 
@@ -90,7 +92,11 @@ export class MembersClient {
    * Makes all members skip a log entry at which they are stalled, because a custom state machine exceeds its time limit.
    * Fails with CHANGE_INVALID unless every member confirms that it has never applied the entry.
    */
-  skipEntry(index: number, { force = false, ...options }: SkipEntryOptions = {}): Promise<SkippedEntry> {
+  async skipEntry(
+    index: number,
+    { force = false, ...options }: SkipEntryOptions = {},
+  ): Promise<SkippedEntry> {
+    checkArguments(arguments, { call: 'skipEntry()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
     const request = { kind: 'skip-entry', index, force } as const;
     if (!Number.isSafeInteger(index) || index < 1)
       return Promise.reject(
@@ -100,33 +106,44 @@ export class MembersClient {
   }
 
   /** Reserves a learner slot for a node that will join from this address. */
-  add(address: string, options: CallOptions = {}): Promise<MemberSlot> {
+  async add(address: string, options: CallOptions = {}): Promise<MemberSlot> {
+    checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
     return this.join({ address, incarnation: '' }, options);
   }
 
   /** Admits a node as a learner. Idempotent: a retry with the same `incarnation` gets the same member slot. */
-  join({ address, incarnation, replaces }: Candidate, options: CallOptions = {}): Promise<MemberSlot> {
+  async join({ address, incarnation, replaces }: Candidate, options: CallOptions = {}): Promise<MemberSlot> {
+    checkArguments(arguments, { call: 'join()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
     const request = { kind: 'join', address, incarnation, replaces } as const;
     return this.#channel.adminChange(request, options, placementOf);
   }
 
   /** Promotes a learner to a voter. The learner must have caught up with the leader. */
-  promote(id: NodeId, options: CallOptions = {}): Promise<void> {
+  async promote(id: NodeId, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'promote()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
     return this.#change([{ kind: 'promote', id }], (found) => found(id) === 'voter', options);
   }
 
   /** Demotes a voter to a learner. */
-  demote(id: NodeId, options: CallOptions = {}): Promise<void> {
+  async demote(id: NodeId, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'demote()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
     return this.#change([{ kind: 'demote', id }], (found) => found(id) === 'learner', options);
   }
 
   /** Removes a member permanently. Its id is never reused. */
-  remove(id: NodeId, options: CallOptions = {}): Promise<void> {
+  async remove(id: NodeId, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'remove()', effect: 'destructive', optionsAt: 1, known: CALL_OPTIONS });
     return this.#change([{ kind: 'remove', id }], (found) => found(id) === undefined, options);
   }
 
   /** Atomically replaces a member with a learner that has caught up. */
-  replace(former: NodeId, learner: NodeId, options: CallOptions = {}): Promise<void> {
+  async replace(former: NodeId, learner: NodeId, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, {
+      call: 'replace()',
+      effect: 'destructive',
+      optionsAt: 2,
+      known: CALL_OPTIONS,
+    });
     return this.#change(
       [
         { kind: 'promote', id: learner },
@@ -144,6 +161,7 @@ export class MembersClient {
    * @param options - `forMs`: 1 s to 30 days, by default an hour
    */
   async hold(id: NodeId, options: MaintenanceOptions = {}): Promise<MaintenanceMode> {
+    checkArguments(arguments, { call: 'hold()', effect: 'write', optionsAt: 1 });
     const { forMs = MAINTENANCE_DEFAULT_MS, reason = '', ...call } = options;
     const { result } = await this.#maintenance.command({ kind: 'hold', member: id, forMs, reason }, call);
     if (result.kind === 'refused')
@@ -155,12 +173,14 @@ export class MembersClient {
 
   /** Takes a member out of maintenance mode. Resolves to false if it was not in maintenance mode. */
   async release(id: NodeId, options: CallOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'release()', effect: 'write', optionsAt: 1 });
     const { result } = await this.#maintenance.command({ kind: 'release', member: id }, options);
     return expectKind(result, 'released').existed;
   }
 
   /** Lists the members that are currently in maintenance mode. */
   async holds(options: ReadOptions = {}): Promise<readonly MaintenanceMode[]> {
+    checkArguments(arguments, { call: 'holds()', effect: 'read', optionsAt: 0 });
     const { result } = await this.#maintenance.query({ kind: 'list' }, options);
     return result.holds.map(holdOf);
   }
@@ -203,12 +223,14 @@ export class LeaderClient {
     members: readonly NodeId[],
     options: CallOptions & { readonly afterMs?: number } = {},
   ): Promise<void> {
+    checkArguments(arguments, { call: 'prefer()', effect: 'write', optionsAt: 1 });
     const { afterMs = PREFER_AFTER_DEFAULT_MS, ...call } = options;
     await this.#preference.command({ kind: 'prefer', members, afterMs }, call);
   }
 
   /** Returns the preferred leaders. */
   async preference(options: ReadOptions = {}): Promise<LeaderPreference> {
+    checkArguments(arguments, { call: 'preference()', effect: 'read', optionsAt: 0 });
     const { members, afterMs } = (await this.#preference.query({ kind: 'read' }, options)).result;
     return { members, afterMs };
   }
@@ -219,7 +241,8 @@ export class LeaderClient {
    *
    * @throws StoreError TRANSFER_FAILED, MEMBER_UNKNOWN, CHANGE_INVALID
    */
-  transfer(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
+  async transfer(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
+    checkArguments(arguments, { call: 'transfer()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
     return this.#channel.adminChange({ kind: 'leader-transfer', to }, options, ({ result }) => {
       if (typeof result === 'number') return result;
       throw new StoreError('PROTOCOL_VIOLATION', 'the node did not report the new leader');

@@ -1,3 +1,5 @@
+import { StoreError } from '../lib/base/errors.ts';
+
 const DONE = { done: true, value: undefined } as const;
 
 /** Reads the page that follows the item `last`, or the first page. The response has its items in the field `Field`. */
@@ -5,12 +7,17 @@ type ReadPage<Field extends string, Item> = (
   last: Item | undefined,
 ) => Promise<Readonly<Record<Field, readonly Item[]>> & { readonly more: boolean }>;
 
-/** Yields the items of a listing, and reads each page when it is needed. */
+/** Yields the items of a listing, and reads each page when it is needed. After an abort, the next item fails with ABORTED. */
 export async function* eachItem<Field extends string, Item>(
   field: Field,
   read: ReadPage<Field, Item>,
+  signal?: AbortSignal,
 ): AsyncGenerator<Item, void, undefined> {
-  for await (const page of eachPage(field, read)) yield* page;
+  for await (const page of eachPage(field, read))
+    for (const item of page) {
+      throwIfAborted(signal);
+      yield item;
+    }
 }
 
 /** Reads all items of a listing. The first request is sent at once, so that it keeps its order among the client's calls. */
@@ -41,6 +48,7 @@ async function* eachPage<Field extends string, Item>(
  */
 export class PagedItems<Item> implements AsyncGenerator<Item, void, undefined> {
   readonly #nextPage: () => Promise<readonly Item[] | undefined>;
+  readonly #signal: AbortSignal | undefined;
   /** Items of the current page. Consumed items are cleared, so that the garbage collector need not move them. */
   #page: (Item | undefined)[] = [];
   /** Index of the next item in the page. */
@@ -51,14 +59,18 @@ export class PagedItems<Item> implements AsyncGenerator<Item, void, undefined> {
   /** Promise of the most recently queued call. The next queued call starts only after it settles. */
   #last: Promise<unknown> = Promise.resolve();
 
-  /** @param nextPage - reads the next page; resolves to undefined after the last one */
-  constructor(nextPage: () => Promise<readonly Item[] | undefined>) {
+  /**
+   * @param nextPage - reads the next page; resolves to undefined after the last one
+   * @param signal - once it is aborted, the next item fails with ABORTED
+   */
+  constructor(nextPage: () => Promise<readonly Item[] | undefined>, signal?: AbortSignal) {
+    this.#signal = signal;
     this.#nextPage = nextPage;
   }
 
   next(): Promise<IteratorResult<Item, void>> {
-    if (this.#waiting > 0 || this.#at === this.#page.length) return this.#enqueue(() => this.#fetchNext());
-    return Promise.resolve(this.#take());
+    const isAtHand = this.#waiting === 0 && this.#at < this.#page.length && this.#signal?.aborted !== true;
+    return isAtHand ? Promise.resolve(this.#take()) : this.#enqueue(() => this.#fetchNext());
   }
 
   return(): Promise<IteratorResult<Item, void>> {
@@ -94,6 +106,7 @@ export class PagedItems<Item> implements AsyncGenerator<Item, void, undefined> {
         this.#page = [...page];
         this.#at = 0;
       }
+      throwIfAborted(this.#signal);
       return this.#take();
     } catch (error) {
       this.#end();
@@ -128,4 +141,12 @@ export class PagedItems<Item> implements AsyncGenerator<Item, void, undefined> {
       this.#waiting--;
     }
   }
+}
+
+function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted !== true) return;
+  throw new StoreError('ABORTED', 'the listing was aborted', {
+    outcome: 'not-applied',
+    cause: signal.reason,
+  });
 }

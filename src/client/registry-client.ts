@@ -16,7 +16,7 @@ import type { StoreEvent } from '../core/machine/framework/command.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { Revision } from '../lib/base/flavor.ts';
 import { toBinary } from './bytes.ts';
-import { pickOptions, WRITE_OPTIONS } from './calls/option-names.ts';
+import { checkArguments, pickOptions, WRITE_OPTIONS } from './calls/option-names.ts';
 import { NO_KEEP_ALIVE } from './calls/process-keep-alive.ts';
 import { IN_ORDER, keepInOrder, RenewalOrder } from './calls/renewal-order.ts';
 import { timeLeft } from './calls/time-left.ts';
@@ -90,6 +90,7 @@ export class RegistryClient {
 
   /** Registers an instance and sends heartbeats until the registration is closed or another process registers its id. */
   async register(description: InstanceDescription, options: CallOptions = {}): Promise<Registration> {
+    checkArguments(arguments, { call: 'register()', effect: 'write', optionsAt: 1 });
     const request = toRequest(description);
     const { service, id } = request;
     const claim: Claim = { registration: undefined, request };
@@ -121,6 +122,7 @@ export class RegistryClient {
     description: InstanceDescription,
     options: CallOptions = {},
   ): Promise<{ readonly id: string; readonly replaced: boolean; readonly revision: Revision }> {
+    checkArguments(arguments, { call: 'registerOnce()', effect: 'write', optionsAt: 1 });
     const request = toRequest(description);
     return { id: request.id, ...(await this.#register(request, options)) };
   }
@@ -131,6 +133,7 @@ export class RegistryClient {
     id: string,
     options: HeartbeatOptions = {},
   ): Promise<{ readonly known: boolean; readonly recovered: boolean }> {
+    checkArguments(arguments, { call: 'heartbeat()', effect: 'write', optionsAt: 2 });
     const call = pickOptions(options, WRITE_OPTIONS, HEARTBEAT);
     const beat = { kind: 'heartbeat', service, id, ...statusIn(options) } as const;
     const { result } = await this.#command(this.#followEarlier(beat), call);
@@ -139,12 +142,14 @@ export class RegistryClient {
 
   /** Deregisters an instance. Resolves to whether it was registered. */
   async deregister(service: string, id: string, options: CallOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'deregister()', effect: 'destructive', optionsAt: 2 });
     const { result } = await this.#command({ kind: 'deregister', service, id }, options);
     return result.kind === 'deregistered';
   }
 
   /** Lists every service that has an instance. Services are sorted by `name/`, so `a-b` comes before `a`. */
   async services(options: ReadOptions = {}): Promise<readonly ServiceSummary[]> {
+    checkArguments(arguments, { call: 'services()', effect: 'read', optionsAt: 0 });
     const call = timeLeft(options);
     const found = await allItems('services', async (last?: ServiceSummary) =>
       expectKind(
@@ -158,6 +163,7 @@ export class RegistryClient {
 
   /** Lists the instances of a service, sorted by id. */
   async lookup(service: string, options: LookupOptions = {}): Promise<readonly ServiceInstance[]> {
+    checkArguments(arguments, { call: 'lookup()', effect: 'read', optionsAt: 1 });
     const { tags = [], meta = {}, passingOnly = false, ...read } = options;
     const query = { kind: 'lookup', service, tags, meta, passingOnly } as const;
     const call = timeLeft(read);
@@ -168,6 +174,7 @@ export class RegistryClient {
 
   /** Watches the instances of one service, or of all services. */
   watch({ service, ...options }: WatchOptions & { readonly service?: string } = {}): Watch<RegistryEvent> {
+    checkArguments(arguments, { call: 'watch()', effect: 'read', optionsAt: 0 });
     const key = service === undefined ? '' : toBinary(`${service}/`);
     return this.#channel.watch({ machine: MACHINE, key, prefix: true }, options, asEvent);
   }

@@ -1,6 +1,7 @@
 import { SPARE_REQUESTS, type SpareState } from '../core/machine/features/spare/spare-requests.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
+import { checkArguments, WRITE_OPTIONS } from './calls/option-names.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
 import type { CallOptions, ReadOptions } from './options.ts';
@@ -38,6 +39,12 @@ export class SparesClient {
 
   /** Makes a learner a spare, or changes its `SpareTerms`. A spare that stops being a learner also stops being a spare. */
   async offer(id: NodeId, options: SpareTerms & CallOptions = {}): Promise<void> {
+    checkArguments(arguments, {
+      call: 'offer()',
+      effect: 'write',
+      optionsAt: 1,
+      known: { ...WRITE_OPTIONS, dryRun: true },
+    });
     const { afterMs = AFTER_MS, dryRun = false, ...call } = options;
     const command = { kind: 'offer', member: id, afterMs, dryRun } as const;
     const { result } = await this.#machine.command(command, call);
@@ -47,11 +54,13 @@ export class SparesClient {
 
   /** Stops a learner from acting as a spare. Resolves to false if it was not a spare. */
   async withdraw(id: NodeId, options: CallOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'withdraw()', effect: 'write', optionsAt: 1 });
     const { result } = await this.#machine.command({ kind: 'withdraw', member: id }, options);
     return expectKind(result, 'withdrawn').existed;
   }
 
   async list(options: ReadOptions = {}): Promise<SpareReport> {
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
     return reportOf((await this.#machine.query({ kind: 'list' }, options)).result);
   }
 }

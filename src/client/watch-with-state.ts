@@ -6,7 +6,7 @@ import type { KeyRange } from './kv/key-types.ts';
 import { type KeyValue, KvEvent } from './kv/key-value.ts';
 import type { KvClient } from './kv/kv-client.ts';
 import type { WatchKeys } from './machine-client.ts';
-import type { Watch } from './watch.ts';
+import { abortedWatchError, type Watch } from './watch.ts';
 
 /** Options for watching keys. */
 export interface KvWatchOptions {
@@ -47,7 +47,7 @@ async function* stateOf(
 ): AsyncGenerator<KvEvent, void, undefined> {
   // These reads have no timeout, since they are part of a watch, which has no deadline.
   const call = { timeoutMs: Infinity, ...(keys.signal !== undefined && { signal: keys.signal }) };
-  let range: KeyRange | undefined = 'key' in keys ? onlyKey(toBinary(keys.key)) : keys;
+  let range: KeyRange | undefined = rangeOf(keys);
   let revision: Revision | undefined = keys.fromRevision;
   let entries: KeyValue[] = [];
   let bytes = 0;
@@ -61,13 +61,20 @@ async function* stateOf(
     }
     range = page.next;
     if (range !== undefined && bytes < READ_AHEAD_BYTES) continue;
-    for (const entry of entries) yield putOf(entry);
-    [entries, bytes] = [[], 0];
+    for (const entry of entries) {
+      if (keys.signal?.aborted === true) throw abortedWatchError(keys.signal);
+      yield putOf(entry);
+    }
+    entries = [];
+    bytes = 0;
   }
 }
 
-function onlyKey(key: string): KeyRange {
-  return { from: fromBinary(key), to: fromBinary(`${key}\0`) };
+/** Returns the keys that `watchTarget` selects. */
+function rangeOf(keys: WatchKeys): KeyRange {
+  if ('prefix' in keys) return { prefix: keys.prefix };
+  if ('key' in keys) return { from: keys.key, to: fromBinary(`${toBinary(keys.key)}\0`) };
+  return { from: keys.from, ...(keys.to !== undefined && { to: keys.to }) };
 }
 
 function putOf(entry: KeyValue): KvEvent {

@@ -1,4 +1,4 @@
-import type { StoreError } from '../lib/base/errors.ts';
+import { StoreError } from '../lib/base/errors.ts';
 import type { Revision } from '../lib/base/flavor.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
 import { Queue } from '../lib/base/queue.ts';
@@ -60,8 +60,8 @@ export interface WatchHost {
  * A stream of events, delivered in order and exactly once despite failures: `for await (const event of watch)`.
  *
  * Fails with REVISION_COMPACTED if the cluster has compacted events that the reader did not receive because it was slow
- * or disconnected. Fails with ABORTED if the caller's signal is aborted. Ends without an error when the client is
- * closed or the reader leaves the loop.
+ * or disconnected. Once the caller's signal is aborted, it delivers only the rest of the current revision, and then fails
+ * with ABORTED. Ends without an error when the client is closed or the reader leaves the loop.
  */
 export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   readonly target: WatchTarget;
@@ -70,6 +70,8 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   readonly #bufferMax: number;
   readonly #buffer = new EventBuffer<Event>();
   readonly #readers = new Queue<WaitingReader<Event>>();
+  /** The caller's signal, until its abort has taken effect. */
+  #signal: AbortSignal | undefined;
   #nextRevision: Revision | undefined;
   /** First revision that `take` has not returned yet. Undefined until the start of the watch is known. */
   #takeFrom: Revision | undefined;
@@ -86,7 +88,9 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
     bufferMax: number,
     host: WatchHost,
     shape: Shape<Event>,
+    signal?: AbortSignal,
   ) {
+    this.#signal = signal;
     this.target = target;
     this.#nextRevision = fromRevision;
     this.#takeFrom = fromRevision;
@@ -96,6 +100,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   }
 
   get nextRevision(): Revision | undefined {
+    this.#stopIfAborted();
     return this.#nextRevision;
   }
 
@@ -113,6 +118,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   }
 
   next(): Promise<IteratorResult<Event, undefined>> {
+    this.#stopIfAborted();
     const event = this.#buffer.shift();
     if (event !== undefined) {
       if (this.request === undefined && !this.#ended && this.#isBelowLowWater) this.#host.onHungry(this);
@@ -139,6 +145,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
       });
       await this.#keepAliveDuring(woken);
     }
+    this.#stopIfAborted();
     const events = this.#buffer.drain();
     if (events.length === 0 && this.#ended) {
       const { done } = await this.next();
@@ -178,7 +185,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   push(revision: Revision, batch: EventBatch): void {
     const from = this.#nextRevision ?? 0;
     const first = batch.events.findIndex((event) => event.revision >= from);
-    if (first >= 0) this.#deliver(batch.shaped(this.#shape), first, batch.bytes);
+    if (first >= 0) this.#deliver(batch.shaped(this.#shape), first, batch);
     this.#nextRevision = Math.max(from, revision + 1);
     this.#wake?.();
     if (this.isSated) this.#host.onSated(this);
@@ -202,6 +209,18 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
     }
   }
 
+  /** Drops the backlog after the caller's abort, also if the cluster or the client has ended the watch before. */
+  #stopIfAborted(): void {
+    if (this.#signal?.aborted !== true) return;
+    const failure = abortedWatchError(this.#signal);
+    this.#signal = undefined;
+    const dropped = this.#buffer.dropUnreadRevisions();
+    if (dropped === undefined) return;
+    this.#nextRevision = dropped;
+    this.end(failure);
+    this.#failure = failure;
+  }
+
   /** Keeps the process alive while the reader waits. */
   #keepAliveDuring<T>(wait: Promise<T>): Promise<T> {
     const releaseProcess = this.#host.hold();
@@ -214,15 +233,20 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   }
 
   /** Delivers events to waiting readers and buffers the rest. Readers wait only while the buffer is empty. */
-  #deliver(events: readonly Event[], first: number, bytes: number): void {
+  #deliver(events: readonly Event[], first: number, batch: EventBatch): void {
     let at = first;
     for (; this.#readers.length > 0; at++) {
       const value = events[at];
       if (value === undefined) break;
       this.#readers.shift()?.resolve({ done: false, value });
     }
-    this.#buffer.push(events, at, bytes);
+    this.#buffer.push(events, at, batch);
   }
+}
+
+/** Returns the error of a watch that its caller has aborted. */
+export function abortedWatchError({ reason }: AbortSignal): StoreError {
+  return new StoreError('ABORTED', 'the watch was aborted', { outcome: 'not-applied', cause: reason });
 }
 
 /** A call of `next` that waits for an event. */

@@ -18,7 +18,7 @@ test('events are read in order, and a batch frees its bytes after its last event
       for (const [at, action] of all.entries()) {
         if (action.kind === 'push') {
           const events = Array.from({ length: action.count }, () => ({ id: ++id }));
-          buffer.push(events, action.from, action.bytes);
+          buffer.push(events, action.from, { events: [], bytes: action.bytes });
           for (const event of events.slice(action.from))
             model.push({ ...event, batch: at, bytes: action.bytes });
         } else {
@@ -36,8 +36,8 @@ test('events are read in order, and a batch frees its bytes after its last event
 
 test('all remaining events can be drained at once', () => {
   const buffer = new EventBuffer<number>();
-  buffer.push([1, 2, 3], 1, 10);
-  buffer.push([4], 0, 10);
+  buffer.push([1, 2, 3], 1, { events: [], bytes: 10 });
+  buffer.push([4], 0, { events: [], bytes: 10 });
   expect(buffer.shift()).toBe(2);
   expect(buffer.drain()).toEqual([3, 4]);
   expect([buffer.length, buffer.bytes, buffer.shift()]).toEqual([0, 0, undefined]);

@@ -12,6 +12,7 @@ import {
   type Silence as StoredSilence,
 } from '../../core/machine/features/alerts/alerts-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';
@@ -82,11 +83,13 @@ export class AlertsClient {
     conditions: readonly Condition[],
     { ttlMs = REPORT_MS, ...options }: ReportOptions = {},
   ): Promise<void> {
+    checkArguments(arguments, { call: 'report()', effect: 'write', optionsAt: 2 });
     await this.#command({ kind: 'report', source, ttlMs, conditions: copyRequest(conditions) }, options);
   }
 
   /** Lists the open alerts and the most recently resolved alerts. */
   async list(options: ReadOptions = {}): Promise<AlertList> {
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
     const { result } = await this.#machine.query({ kind: 'list' }, options);
     const { alerts, pending = [], silences } = result as StoredList;
     return { alerts, pending, silences: silences.map(silenceOf) };
@@ -94,6 +97,7 @@ export class AlertsClient {
 
   /** Suppresses notifications for matching alerts for a period of time. The alerts are still listed. */
   async silence(given: SilenceOptions = {}): Promise<Silence> {
+    checkArguments(arguments, { call: 'silence()', effect: 'destructive', optionsAt: 0 });
     const { name = '', subject = '', forMs = SILENCE_MS, reason = '', ...options } = given;
     const result = await this.#command({ kind: 'silence', name, subject, forMs, reason }, options);
     return silenceOf(expectKind(result, 'silenced').silence);
@@ -101,6 +105,7 @@ export class AlertsClient {
 
   /** Removes a silence. Resolves to whether it existed. */
   async unsilence(id: number, options: CallOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'unsilence()', effect: 'write', optionsAt: 1 });
     const result = await this.#command({ kind: 'unsilence', id }, options);
     return result.kind === 'done' && result.existed;
   }
@@ -114,16 +119,19 @@ export class AlertsClient {
     ids: readonly number[],
     options: CallOptions = {},
   ): Promise<void> {
+    checkArguments(arguments, { call: 'told()', effect: 'write', optionsAt: 2 });
     await this.#command({ kind: 'told', state, ids }, options);
   }
 
   /** Records an action that a process took automatically, and the reason. */
   async note(act: RecordedAction, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'note()', effect: 'write', optionsAt: 1 });
     await this.#command(withOwnFields({ kind: 'note' }, act), options);
   }
 
   /** Lists past events, oldest first: alerts, silences and automatic actions. */
   async events({ after = 0, limit = 1_000, ...options }: EventOptions = {}): Promise<readonly AlertEvent[]> {
+    checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 0 });
     const { result } = await this.#machine.query({ kind: 'events', after, limit }, options);
     return (result as EventList).events;
   }

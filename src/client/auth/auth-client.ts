@@ -21,7 +21,7 @@ import { identityOf } from '../../lib/tls/identity.ts';
 import { createJoinToken } from '../../lib/tls/join-token.ts';
 import { readCertificates } from '../../lib/tls/read-pem.ts';
 import { expectOk } from '../access/request-node.ts';
-import { checkOptionNames } from '../calls/option-names.ts';
+import { checkArguments, checkOptionNames, checkSettings, isOptions } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -117,21 +117,25 @@ export class AuthClient {
 
   /** Returns whether permissions are enforced: `off`, `observe` or `on`. */
   async mode(options: ReadOptions = {}): Promise<AuthMode> {
+    checkArguments(arguments, { call: 'mode()', effect: 'read', optionsAt: 0 });
     return expectKind((await this.#machine.query({ kind: 'mode' }, options)).result, 'mode').mode;
   }
 
   /** Sets the enforcement mode. The cluster rejects the change if it would leave no user able to change permissions. */
-  setMode(mode: AuthMode, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async setMode(mode: AuthMode, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'setMode()', effect: 'write', optionsAt: 1 });
     return this.#command('done', { kind: 'set-mode', mode, secret: randomBytes(SECRET_BYTES) }, options);
   }
 
   /** Replaces the cluster's secret. All logins and the operator token end; passwords and API tokens stay valid. */
-  rotateSecret(options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async rotateSecret(options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'rotateSecret()', effect: 'write', optionsAt: 0 });
     return this.#command('done', { kind: 'rotate-secret', secret: randomBytes(SECRET_BYTES) }, options);
   }
 
   /** Lists all users, sorted by name. */
-  users(options: ReadOptions = {}): Promise<readonly AuthUser[]> {
+  async users(options: ReadOptions = {}): Promise<readonly AuthUser[]> {
+    checkArguments(arguments, { call: 'users()', effect: 'read', optionsAt: 0 });
     const call = timeLeft(options);
     return allItems('users', async (last?: AuthUser) => {
       const query = { kind: 'users', after: last?.name ?? '', limit: PAGE_MAX } as const;
@@ -140,36 +144,43 @@ export class AuthClient {
   }
 
   async user(name: string, options: ReadOptions = {}): Promise<AuthUser | undefined> {
+    checkArguments(arguments, { call: 'user()', effect: 'read', optionsAt: 1 });
     return expectKind((await this.#machine.query({ kind: 'read-user', name }, options)).result, 'user').user;
   }
 
   /** Adds a user. Without a password, the user can authenticate only with a token or a certificate. */
-  addUser(name: string, user: UserChange = {}, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async addUser(name: string, user: UserChange = {}, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'addUser()', effect: 'write', optionsAt: 2 });
     return this.#putUser(name, user, { isNew: true }, options);
   }
 
   /** Updates a user. A new password invalidates all of the user's logins. */
-  updateUser(name: string, change: UserChange, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async updateUser(name: string, change: UserChange, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'updateUser()', effect: 'write', optionsAt: 2 });
     return this.#putUser(name, change, { isNew: false }, options);
   }
 
   /** Deletes a user and all of the user's tokens, and revokes the user's certificates. */
-  deleteUser(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async deleteUser(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'deleteUser()', effect: 'destructive', optionsAt: 1 });
     return this.#command('done', { kind: 'delete-user', name }, options);
   }
 
   /** Grants a role to a user. */
-  grant(user: string, role: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async grant(user: string, role: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'grant()', effect: 'write', optionsAt: 2 });
     return this.#command('done', { kind: 'grant', user, role }, options);
   }
 
   /** Revokes a role from a user. */
-  revoke(user: string, role: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async revoke(user: string, role: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'revoke()', effect: 'destructive', optionsAt: 2 });
     return this.#command('done', { kind: 'revoke', user, role }, options);
   }
 
   /** Lists all roles, built-in roles first. */
   async roles(options: ReadOptions = {}): Promise<readonly ListedRole[]> {
+    checkArguments(arguments, { call: 'roles()', effect: 'read', optionsAt: 0 });
     const call = timeLeft(options);
     const roles = await allItems('roles', async (last?: AuthRole) => {
       const query = { kind: 'roles', after: last?.name ?? '', limit: PAGE_MAX } as const;
@@ -184,6 +195,7 @@ export class AuthClient {
     permissions: RolePermissions,
     options: CallOptions = {},
   ): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'addRole()', effect: 'write', optionsAt: 2 });
     return this.#command('done', toCommand(name, permissions, { isNew: true }), options);
   }
 
@@ -193,15 +205,20 @@ export class AuthClient {
     permissions: RolePermissions,
     options: CallOptions = {},
   ): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'setRole()', effect: 'write', optionsAt: 2 });
     return this.#command('done', toCommand(name, permissions, { isNew: false }), options);
   }
 
-  deleteRole(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async deleteRole(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'deleteRole()', effect: 'destructive', optionsAt: 1 });
     return this.#command('done', { kind: 'delete-role', name }, options);
   }
 
   /** Lists the tokens of one user, or of all users. */
-  tokens({ user, ...options }: ReadOptions & { readonly user?: string } = {}): Promise<readonly AuthToken[]> {
+  async tokens({ user, ...options }: ReadOptions & { readonly user?: string } = {}): Promise<
+    readonly AuthToken[]
+  > {
+    checkArguments(arguments, { call: 'tokens()', effect: 'read', optionsAt: 0 });
     const of = user === undefined ? {} : { user };
     const call = timeLeft(options);
     return allItems('tokens', async (last?: AuthToken) => {
@@ -215,6 +232,7 @@ export class AuthClient {
     user: string,
     { label, ttlMs, ...options }: TokenOptions = {},
   ): Promise<AuthReply<'refused'> | NewToken> {
+    checkArguments(arguments, { call: 'createToken()', effect: 'write', optionsAt: 1 });
     const token = `kvt_${randomBytes(TOKEN_BYTES).toString('base64url')}`;
     return this.#addToken(token, { user, label, ttlMs }, options);
   }
@@ -228,6 +246,7 @@ export class AuthClient {
     authority: string,
     { label, ttlMs = INVITATION_MS, ...options }: TokenOptions = {},
   ): Promise<AuthReply<'refused'> | NewToken> {
+    checkArguments(arguments, { call: 'invite()', effect: 'write', optionsAt: 1 });
     const token = createJoinToken(new X509Certificate(authority));
     return this.#addToken(token, { user: NEW_NODE, label, ttlMs, joins: true }, options);
   }
@@ -243,6 +262,7 @@ export class AuthClient {
     certificate: string | Uint8Array,
     { label, ttlMs, ...options }: TokenOptions = {},
   ): Promise<AuthReply<'token'>> {
+    checkArguments(arguments, { call: 'addCertificate()', effect: 'write', optionsAt: 2 });
     const [own] = readCertificates(certificate, 'The certificate');
     if (own === undefined) throw new StoreError('CONFIG_INVALID', 'there is no certificate');
     const identity = identityOf(own);
@@ -278,12 +298,14 @@ export class AuthClient {
   }
 
   /** Revokes all certificates issued to a user so far. Certificates issued later are valid. */
-  revokeCertificates(user: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async revokeCertificates(user: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'revokeCertificates()', effect: 'destructive', optionsAt: 1 });
     return this.#command('done', { kind: 'end-certificates', user }, options);
   }
 
   /** Revokes a token. Connections that use it are closed soon afterwards. */
-  revokeToken(id: number, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+  async revokeToken(id: number, options: CallOptions = {}): Promise<AuthReply<'done'>> {
+    checkArguments(arguments, { call: 'revokeToken()', effect: 'destructive', optionsAt: 1 });
     return this.#command('done', { kind: 'end-token', id }, options);
   }
 
@@ -308,8 +330,16 @@ export class AuthClient {
     { isNew }: { readonly isNew: boolean },
     options: CallOptions,
   ): Promise<AuthReply<'done'>> {
-    checkOptionNames(change, { call: 'a user', known: { password: true, roles: true, active: true } });
-    const { password, roles, active } = change;
+    const spec = { call: 'a user', known: { password: true, roles: true, active: true } };
+    // A new user without any known field is still created.
+    if (isNew && isOptions(change)) checkOptionNames<object>(change, spec);
+    else checkSettings(change, spec);
+    const { password, roles, active }: UserChange = change;
+    if (password !== undefined && password !== null && typeof password !== 'string')
+      throw new StoreError('BAD_REQUEST', 'a password must be a string, or null to remove it', {
+        outcome: 'not-applied',
+        advice: "Decode bytes first, as in readFileSync(path, 'utf8').",
+      });
     const command: AuthCommand = {
       kind: 'put-user',
       name,
@@ -336,7 +366,7 @@ function toCommand(
   given: RolePermissions,
   { isNew }: { readonly isNew: boolean },
 ): AuthCommand {
-  checkOptionNames(given, { call: 'a role', known: { read: true, write: true, own: true, roles: true } });
+  checkSettings(given, { call: 'a role', known: { read: true, write: true, own: true, roles: true } });
   const { roles, ...byVerb } = given;
   const all = VERBS.flatMap((may) => (byVerb[may] ?? []).map((text) => parsePermissionText(may, text)));
   return { kind: 'put-role', name, isNew, rights: all, ...(roles !== undefined && { roles }) };

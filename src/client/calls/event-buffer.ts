@@ -1,8 +1,13 @@
+import type { StoreEvent } from '../../core/machine/framework/command.ts';
+import type { Revision } from '../../lib/base/flavor.ts';
 import { Queue } from '../../lib/base/queue.ts';
+import type { EventBatch } from './event-batch.ts';
 
-/** The events of one batch. Other watches may share the same array. */
+/** The events of one batch, which consists of whole revisions. Other watches may share the same array. */
 interface BufferPart<Event> {
   readonly events: readonly Event[];
+  /** The same events as the store has sent them, which have their revisions. */
+  readonly sources: readonly Pick<StoreEvent, 'revision'>[];
   /** Position of the next event to read. */
   at: number;
   readonly bytes: number;
@@ -24,9 +29,10 @@ export class EventBuffer<Event> {
   }
 
   /** @param from - position of the first event to read */
-  push(events: readonly Event[], from: number, bytes: number): void {
+  push(events: readonly Event[], from: number, batch: Pick<EventBatch, 'events' | 'bytes'>): void {
     if (from >= events.length) return;
-    this.#parts.push({ events, at: from, bytes });
+    const { events: sources, bytes } = batch;
+    this.#parts.push({ events, sources, at: from, bytes });
     this.#length += events.length - from;
     this.#bytes += bytes;
   }
@@ -48,6 +54,23 @@ export class EventBuffer<Event> {
     const events = this.#parts.drain().flatMap((part) => part.events.slice(part.at));
     this.clear();
     return events;
+  }
+
+  /** Drops all events but the rest of a revision that is partly read. Returns the first dropped revision, if any. */
+  dropUnreadRevisions(): Revision | undefined {
+    const [first, second] = this.#parts.drain();
+    this.clear();
+    if (first === undefined) return undefined;
+    const { events, sources, at, bytes } = first;
+    const begun = sources[at - 1]?.revision;
+    let end = at;
+    while (end < sources.length && sources[end]?.revision === begun) end++;
+    if (end > at) {
+      this.#parts.push({ events: events.slice(0, end), sources: sources.slice(0, end), at, bytes });
+      this.#length = end - at;
+      this.#bytes = bytes;
+    }
+    return (sources[end] ?? second?.sources[second.at])?.revision;
   }
 
   clear(): void {

@@ -1,11 +1,15 @@
 /**
- * An option is honoured or reported. A `ClusterChannel` honours those of `WRITE_OPTIONS`, `READ_OPTIONS` and
- * `WATCH_OPTIONS`, and warns about any other. So a method with more options declares them, and passes on only the
- * channel's: with `pickOptions`, or by destructuring.
+ * An argument is honoured or reported. Each public method begins with `checkArguments`, which refuses what would be
+ * harmful to ignore. Other unknown options only cause a warning, since programs share their options among calls.
+ *
+ * A `ClusterChannel` honours the options of `WRITE_OPTIONS`, `READ_OPTIONS` and `WATCH_OPTIONS`, and warns about any
+ * other. So a method with more options declares them, and passes on only the channel's: with `pickOptions`, or by
+ * destructuring.
  */
 
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
+import { isObject } from '../../lib/base/is-object.ts';
 import { tryOr } from '../../lib/base/try-or.ts';
 import { nearestWord } from '../../lib/config/nearest-word.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
@@ -19,13 +23,65 @@ export const READ_OPTIONS: Known<'signal' | 'timeoutMs' | 'consistency' | 'maxSt
   maxStaleMs: true,
   from: true,
 };
+export const ADMIN_QUERY_OPTIONS: Known<'signal' | 'timeoutMs' | 'consistency'> = {
+  ...CALL_OPTIONS,
+  consistency: true,
+};
 export const WATCH_OPTIONS: Known<'signal' | 'fromRevision' | 'isBackground'> = {
   signal: true,
   fromRevision: true,
   isBackground: true,
 };
 
+/** The choices of a read's `from`, besides a node's id. */
+export const READ_TARGETS: readonly unknown[] = ['leader', 'any', 'nearest'];
+
+/**
+ * Names with which callers make a write conditional, here or in other stores. A write refuses those that it does not
+ * honour. `lock` is a field of a fence that was passed without `{ fence }`.
+ */
+const CONDITIONS = setOf(`
+  fence lock dryRun dry_run dryrun modRevision
+  if ifAbsent ifExists ifHeld ifMatch ifMissing ifModRevision ifNoneMatch ifNotExists ifPresent ifRevision ifRevisions
+  ifUnchanged ifValue ifVersion onlyIf condition cas compare expect expected expectedRevision expectedValue expectedVersion
+  prevExist prevIndex prevValue nx NX xx XX`);
+
+/** Names with which callers select fewer records. A destructive write also refuses those that it does not honour. */
+const BOUNDS = setOf(`
+  prefix from to start end rangeEnd range_end startKey endKey until upTo before after since gt gte lt lte startsWith equal
+  limit max count filter where match except exclude id ids key keys index indexes state version value
+  olderThan olderThanMs ageMs revision toRevision beforeRevision afterRevision fromRevision
+  createRevision createRevisionMin createRevisionMax modRevisionMin modRevisionMax`);
+
+/** The bounds that may repeat an earlier argument, as in `kv.delete(request.key, request)`. */
+const IDENTIFIERS = setOf('id key prefix index');
+
+/** The options that are true or false. Most methods take any other value for false. */
+const FLAGS = setOf(`
+  previous keepTtl inParts reverse keysOnly snapshot withState isBackground replace omitBodies force newest carts`);
+
+const REMOVE_ADVICE = 'Remove it, or use a method that takes it.';
+
 type Known<Name extends PropertyKey> = Readonly<Record<Name, true>>;
+
+/** How much harm a call does if it ignores an argument. A `destructive` write then changes more than its caller meant. */
+type Effect = 'read' | 'write' | 'destructive';
+
+/** Declares the arguments of a method. */
+export type Signature = {
+  /** Name of the call, such as `put()`. */
+  readonly call: string;
+  readonly effect: Effect;
+  /** The options, or at least the conditions and bounds among them. By default, a write honours only `fence`. */
+  readonly known?: object;
+  /** Whether the method needs no argument and often serves as a listener, which gets an exit code or a result. */
+  readonly isListener?: boolean;
+  /** What to do instead of passing a refused callback or field. */
+  readonly advice?: string;
+} & (
+  | { /** Position of the options, which are the last argument. */ readonly optionsAt: number }
+  | { /** Number of arguments of a method without options. */ readonly count: number }
+);
 
 /** Declares the options of a method. */
 export interface OptionSpec<Options> {
@@ -33,6 +89,123 @@ export interface OptionSpec<Options> {
   readonly call: string;
   /** Names of all options. The compiler requires every new option to be listed here. */
   readonly known: Known<keyof Options>;
+}
+
+/**
+ * Checks the options of a call, and any arguments after them. A falsy value counts as absent, as in `isTemporary && { ttlMs }`.
+ *
+ * | Ignored argument          | read   | write  | destructive |
+ * |---------------------------|--------|--------|-------------|
+ * | a function                | refuse | refuse | refuse      |
+ * | a number or a date        | warn   | refuse | refuse      |
+ * | a name of `CONDITIONS`    | warn   | refuse | refuse      |
+ * | a string or a list        | warn   | warn   | refuse      |
+ * | a name of `BOUNDS`        | warn   | warn   | refuse      |
+ *
+ * @throws StoreError BAD_REQUEST
+ */
+export function checkArguments(given: ArrayLike<unknown>, signature: Signature): void {
+  const hasOptions = 'optionsAt' in signature;
+  const first = hasOptions ? signature.optionsAt : signature.count;
+  if (given.length <= first || isIterationCallback(given)) return;
+  for (let at = first; at < given.length; at++) {
+    const value: unknown = given[at];
+    if (!value) continue;
+    if (!isOptions(value)) reportValue(value, at, signature);
+    else if (hasOptions && at === first) checkOptions(value, given, signature);
+    else
+      checkIgnoredFields(
+        value,
+        `argument ${at + 1}`,
+        { call: signature.call, effect: signature.effect },
+        argumentsBefore(given, value),
+      );
+  }
+}
+
+/** Like `checkArguments`, for a method that returns a promise, but is too frequent to be `async`. */
+export function rejectArguments(given: ArrayLike<unknown>, signature: Signature): Promise<never> | undefined {
+  try {
+    checkArguments(given, signature);
+    return undefined;
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
+
+/** Whether `forEach` or `map` has called a method, with an item, its position and the whole collection. */
+export function isIterationCallback(given: ArrayLike<unknown>): boolean {
+  if (given.length !== 3) return false;
+  const all = given[2];
+  if (Array.isArray(all)) return typeof given[1] === 'number' && Object.is(all[given[1]], given[0]);
+  return (types.isSet(all) || types.isMap(all)) && all.has(given[1]);
+}
+
+/**
+ * Reports the fields of an argument that a call ignores: it refuses a condition or a bound as `checkArguments` does,
+ * and warns about any other.
+ *
+ * @param argument - names the argument in messages
+ * @param others - other arguments of the call. A field that repeats one of them takes effect there, and is not refused
+ * @throws StoreError BAD_REQUEST
+ */
+export function checkIgnoredFields(
+  fields: object,
+  argument: string,
+  { call, effect, known = {}, advice }: Omit<Signature, 'optionsAt' | 'count'>,
+  others: readonly unknown[] = [],
+): void {
+  for (const name in fields) {
+    if (!isUnknown(fields, name, known)) continue;
+    const what = `${JSON.stringify(name)} in ${argument}`;
+    if (isHarmfulToIgnore(fields, name, effect, others))
+      throw wouldIgnore(call, what, advice ?? REMOVE_ADVICE);
+    warnOfIgnored(call, what);
+  }
+}
+
+/**
+ * Checks an argument that replaces or changes stored settings. Without a known field, the call would remove the settings
+ * or change nothing, so only an empty object may ask for that.
+ *
+ * @param readOnly - further fields that the settings have when they are read, which are ignored
+ * @throws StoreError BAD_REQUEST
+ */
+export function checkSettings(
+  settings: unknown,
+  { call, known }: { readonly call: string; readonly known: object },
+  readOnly: readonly string[] = [],
+): void {
+  const advice = `Its fields are ${Object.keys(known).join(', ')}.`;
+  // As in `isLimited && { keysMax }`.
+  if (settings === false) return;
+  if (!isOptions(settings)) throw invalid(`${call} must be an object, not ${kindOf(settings)}`, advice);
+  const unknown = Object.keys(settings).filter(
+    (name) => isUnknown(settings, name, known) && !readOnly.includes(name),
+  );
+  const [first] = unknown;
+  if (first !== undefined && Object.keys(known).every((name) => settings[name] === undefined))
+    throw invalid(
+      `${call} has no field ${JSON.stringify(first)}${suggestion(first, Object.keys(known))}`,
+      advice,
+    );
+  refuseConditionsIn(settings, call);
+  for (const name of unknown) warn(name, call, known);
+}
+
+/**
+ * Refuses a condition in an argument of a write that may have any other fields, such as a whole message.
+ *
+ * @throws StoreError BAD_REQUEST
+ */
+export function refuseConditionsIn(fields: object, call: string): void {
+  for (const name in fields)
+    if (isUnknown(fields, name, {}) && isHarmfulToIgnore(fields, name, 'write', []))
+      throw wouldIgnore(
+        call,
+        `the field ${JSON.stringify(name)}`,
+        'Remove it, or pass it among the options.',
+      );
 }
 
 /**
@@ -107,12 +280,107 @@ export function checkCallOptions(options: {
   return undefined;
 }
 
-function invalid(message: string): StoreError {
-  return new StoreError('BAD_REQUEST', message, { outcome: 'not-applied' });
+/** Whether a value can be options: a plain object, or an instance of a class such as a held lock. */
+export function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {
+  if (!isObject(value)) return false;
+  if (Object.getPrototypeOf(value) === Object.prototype) return true;
+  return !isList(value) && !types.isDate(value) && !types.isPromise(value) && !types.isRegExp(value);
+}
+
+/** Refuses the harmful ones among a method's unknown options. The method or its channel warns about the others. */
+function checkOptions(
+  options: Readonly<Record<string, unknown>>,
+  given: ArrayLike<unknown>,
+  signature: Signature,
+): void {
+  const { call, effect, known = WRITE_OPTIONS } = signature;
+  for (const name in options) {
+    if (FLAGS.has(name) && options[name]) checkChoice(name, options[name], [true, false]);
+    if (
+      isUnknown(options, name, known) &&
+      isHarmfulToIgnore(options, name, effect, argumentsBefore(given, options))
+    )
+      throw wouldIgnore(call, `the option ${JSON.stringify(name)}`, REMOVE_ADVICE);
+  }
+}
+
+function isHarmfulToIgnore(
+  fields: object,
+  name: string,
+  effect: Effect,
+  others: readonly unknown[],
+): boolean {
+  const value: unknown = Reflect.get(fields, name);
+  if (effect === 'read' || value === null || value === false) return false;
+  // A deletion of what does not exist changes nothing anyway.
+  if (effect === 'destructive' && name === 'ifExists') return false;
+  if (!CONDITIONS.has(name) && !(effect === 'destructive' && BOUNDS.has(name))) return false;
+  // Options that are shared with reads may say which node responds.
+  if (name === 'from' && READ_TARGETS.includes(value)) return false;
+  return !others.some((other) =>
+    isOptions(other) ? other[name] === value : IDENTIFIERS.has(name) && other === value,
+  );
+}
+
+function argumentsBefore(given: ArrayLike<unknown>, argument: unknown): readonly unknown[] {
+  const all: readonly unknown[] = Array.from(given);
+  return all.slice(0, all.lastIndexOf(argument));
+}
+
+/** Reports an ignored argument that is no object of options. */
+function reportValue(value: unknown, at: number, signature: Signature): void {
+  const { call, effect } = signature;
+  const isOptionsPosition = 'optionsAt' in signature && at === signature.optionsAt;
+  const what = `argument ${at + 1}, which is ${kindOf(value)}${isOptionsPosition ? ' instead of an object of options' : ''}`;
+  if (typeof value === 'function')
+    throw wouldIgnore(call, what, signature.advice ?? 'It takes no callback: use its result.');
+  // `Array.from` passes a position there, and `process.on` the number of a signal.
+  const isNumber =
+    typeof value === 'bigint' || types.isDate(value) || (typeof value === 'number' && at !== 1);
+  const isSelection = typeof value === 'string' || isList(value);
+  if (
+    (isNumber && effect !== 'read' && signature.isListener !== true) ||
+    (isSelection && effect === 'destructive')
+  )
+    throw wouldIgnore(call, what, 'Pass it as a named option, or use a method that takes it.');
+  warnOfIgnored(call, what);
+}
+
+function isList(value: unknown): boolean {
+  return Array.isArray(value) || ArrayBuffer.isView(value) || types.isSet(value) || types.isMap(value);
+}
+
+/** Describes a value without showing it, since it may be a secret. */
+function kindOf(value: unknown): string {
+  if (value === undefined || value === null) return String(value);
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  return isList(value) ? 'a list' : `a ${Object.prototype.toString.call(value).slice('[object '.length, -1)}`;
+}
+
+function wouldIgnore(call: string, what: string, advice: string | undefined): StoreError {
+  return invalid(`${call} would ignore ${what}`, advice);
+}
+
+function warnOfIgnored(call: string, what: string): void {
+  warnOnce(`${call} ignores ${what}`, { code: 'KVORUM_UNKNOWN_OPTION' });
+}
+
+function invalid(message: string, advice?: string): StoreError {
+  return new StoreError('BAD_REQUEST', message, { outcome: 'not-applied', advice });
 }
 
 function isUnknown(options: object, name: string, known: object): boolean {
-  return !Object.hasOwn(known, name) && (options as Record<string, unknown>)[name] !== undefined;
+  if (Object.hasOwn(known, name) || (options as Record<string, unknown>)[name] === undefined) return false;
+  return !((name === 'name' || name === 'token') && isHeldLock(options));
+}
+
+/** Whether the options are a held lock or a copy of one, whose other fields only describe its `fence`. */
+function isHeldLock({ fence, token }: { readonly fence?: unknown; readonly token?: unknown }): boolean {
+  return token !== undefined && isObject(fence) && fence['token'] === token;
+}
+
+function setOf(names: string): ReadonlySet<string> {
+  return new Set(names.trim().split(/\s+/));
 }
 
 function nameOf(machine: string, body: () => unknown): string {

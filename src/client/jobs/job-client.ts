@@ -4,7 +4,7 @@ import type { QueueResult, QueueSend } from '../../core/machine/features/queue/q
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toValue } from '../bytes.ts';
-import { refuseUnknownOptions } from '../calls/option-names.ts';
+import { checkArguments, refuseUnknownOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
@@ -75,9 +75,20 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
   get op(): JobOperations<Sent> {
     const { name: job } = this.#job;
     return {
-      send: (input, options = {}) => queueOperation(this.#command(input, options), idOf),
-      signal: (id, name, data) => queueOperation(signalCommand(job, id, name, data), isAccepted),
-      cancel: (id, options = {}) => {
+      send: (...given) => {
+        checkArguments(given, { call: 'op.send()', effect: 'write', optionsAt: 1 });
+        const [input, options = {}] = given;
+        refuseUnknownOptions(options, { call: 'sending a job', known: KNOWN_OPTIONS });
+        return queueOperation(sendCommand(this.#channel, this.#job, input, options), idOf);
+      },
+      signal: (...given) => {
+        checkArguments(given, { call: 'op.signal()', effect: 'write', count: 3 });
+        const [id, name, data] = given;
+        return queueOperation(signalCommand(job, id, name, data), isAccepted);
+      },
+      cancel: (...given) => {
+        checkArguments(given, { call: 'op.cancel()', effect: 'write', optionsAt: 1 });
+        const [id, options = {}] = given;
         refuseUnknownOptions(options, { call: 'op.cancel()', known: { reason: true } });
         return queueOperation(cancelCommand(job, id, options.reason), isAccepted);
       },
@@ -85,18 +96,19 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
   }
 
   /** Sends a job. Resolves to its id. Ids increase monotonically. */
-  async send(
-    input: Sent,
-    { signal, timeoutMs, fence, ...given }: JobSendOptions & WriteOptions = {},
-  ): Promise<number> {
-    const command = this.#command(input, given);
-    const options = withoutUndefined({ signal: signal ?? undefined, timeoutMs, fence });
-    const { result } = await builtInMachineClient(this.#channel, QUEUE_REQUESTS).command(command, options);
+  async send(input: Sent, options: JobSendOptions & WriteOptions = {}): Promise<number> {
+    checkArguments(arguments, { call: 'send()', effect: 'write', optionsAt: 1 });
+    refuseUnknownOptions(options, { call: 'sending a job', known: SEND_OPTIONS });
+    const command = sendCommand(this.#channel, this.#job, input, options);
+    const { signal, timeoutMs, fence } = options;
+    const call = withoutUndefined({ signal: signal ?? undefined, timeoutMs, fence });
+    const { result } = await builtInMachineClient(this.#channel, QUEUE_REQUESTS).command(command, call);
     return idOf(result);
   }
 
   /** @deprecated Use `op.send`. */
   sending(input: Sent, options: JobSendOptions = {}): Operation<number> {
+    checkArguments(arguments, { call: 'sending()', effect: 'write', optionsAt: 1 });
     return this.op.send(input, options);
   }
 
@@ -107,11 +119,13 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
    * @param data - `true` by default
    */
   async signal(id: JobId, name: string, data?: unknown, options: WriteOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'signal()', effect: 'write', optionsAt: 3 });
     return sendSignal(this.#channel, signalCommand(this.#job.name, id, name, data), options);
   }
 
   /** @deprecated Use `op.signal`. */
   signalling(id: JobId, name: string, data?: unknown): Operation<boolean> {
+    checkArguments(arguments, { call: 'signalling()', effect: 'write', count: 3 });
     return this.op.signal(id, name, data);
   }
 
@@ -120,27 +134,26 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
    * too. Resolves to false if the job has ended, or is already undoing its steps.
    */
   async cancel(id: JobId, { reason, ...options }: CancelOptions & WriteOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'cancel()', effect: 'write', optionsAt: 1 });
     return sendSignal(this.#channel, cancelCommand(this.#job.name, id, reason), options);
   }
 
   /** @deprecated Use `op.cancel`. */
   cancelling(id: JobId, options: CancelOptions = {}): Operation<boolean> {
+    checkArguments(arguments, { call: 'cancelling()', effect: 'write', optionsAt: 1 });
     return this.op.cancel(id, options);
   }
 
   /** Processes jobs in this process until the worker is closed or the process receives SIGTERM. */
   work(handler: JobHandler<Input, Returned>, options: WorkOptions<Input> = {}): JobWorker<Input, Returned> {
+    checkArguments(arguments, { call: 'work()', effect: 'read', optionsAt: 1 });
     return new JobWorker(this.#channel, this.#job, handler, options, this.#workers);
   }
 
   /** Waits until a job is done, and returns its result. Results are retained for an hour. */
   async result(id: JobId, options: CallOptions = {}): Promise<Result> {
+    checkArguments(arguments, { call: 'result()', effect: 'read', optionsAt: 1 });
     return this.#job.output.read(await waitForResult(this.#channel, this.#job.name, id, options));
-  }
-
-  #command(input: Sent, options: JobSendOptions): QueueSend {
-    refuseUnknownOptions(options, { call: 'sending a job', known: KNOWN_OPTIONS });
-    return sendCommand(this.#channel, this.#job, input, options);
   }
 }
 
@@ -179,6 +192,8 @@ const KNOWN_OPTIONS = {
   replace: true,
   priority: true,
 } as const;
+
+const SEND_OPTIONS = { ...KNOWN_OPTIONS, ...WRITE_OPTIONS } as const;
 
 function idOf(result: unknown): number {
   return expectKind(result as QueueResult, 'sent').id;

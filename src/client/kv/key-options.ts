@@ -1,7 +1,7 @@
 /** The options of the methods on keys. */
 
 import type { KvFilter } from '../../core/machine/store/keys/kv-types.ts';
-import { type OptionSpec, READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-names.ts';
+import { type OptionSpec, READ_OPTIONS, type Signature, WRITE_OPTIONS } from '../calls/option-names.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import type {
   DeleteOptions,
@@ -22,33 +22,55 @@ const FILTER = {
   modRevisionMax: true,
 } as const;
 
-export const PUT: OptionSpec<PutOptions> = { call: 'put()', known: { ...WRITE_OPTIONS, ...PUT_FIELDS } };
+export const PUT: OptionSpec<PutOptions> & Signature = {
+  call: 'put()',
+  effect: 'write',
+  optionsAt: 2,
+  known: { ...WRITE_OPTIONS, ...PUT_FIELDS },
+};
+export const COMPARE_AND_SET: typeof PUT = { ...PUT, call: 'compareAndSet()', optionsAt: 3 };
 export const PUT_OPERATION: OptionSpec<Omit<PutOptions, keyof CallOptions>> = {
   call: 'a put in a transaction',
   known: PUT_FIELDS,
 };
-export const DELETE: OptionSpec<DeleteOptions> = {
+export const DELETE: OptionSpec<DeleteOptions> & Signature = {
   call: 'delete()',
+  effect: 'destructive',
+  optionsAt: 1,
   known: { ...WRITE_OPTIONS, previous: true },
 };
-export const GET: OptionSpec<RevisionOptions> = { call: 'get()', known: AT_REVISION };
-export const RANGE: OptionSpec<RangeOptions> = {
+export const COMPARE_AND_DELETE: typeof DELETE = { ...DELETE, call: 'compareAndDelete()', optionsAt: 2 };
+export const GET: OptionSpec<RevisionOptions> & Signature = {
+  call: 'get()',
+  effect: 'read',
+  optionsAt: 1,
+  known: AT_REVISION,
+};
+export const RANGE: OptionSpec<RangeOptions> & Signature = {
   call: 'range()',
+  effect: 'read',
+  optionsAt: 1,
   known: { ...PAGE, ...FILTER, reverse: true, sortBy: true },
 };
-export const RANGE_OPERATION: OptionSpec<Omit<RangeOptions, keyof ReadOptions>> = {
+export const RANGE_OPERATION: OptionSpec<Omit<RangeOptions, keyof ReadOptions>> & Signature = {
   call: 'op.range()',
+  effect: 'read',
+  optionsAt: 1,
   known: { ...FILTER, revision: true, limit: true, keysOnly: true, reverse: true, sortBy: true },
 };
-export const SCAN: OptionSpec<RangeOptions & ScanOptions> = {
+export const SCAN: OptionSpec<RangeOptions & ScanOptions> & Signature = {
   call: 'scan()',
+  effect: 'read',
+  optionsAt: 1,
   known: { ...RANGE.known, snapshot: true },
 };
 export const LIST: OptionSpec<ListOptions> = {
   call: 'list()',
   known: { ...PAGE, snapshot: true, delimiter: true },
 };
-export const COUNT: OptionSpec<RevisionOptions & KvFilter> = {
+export const COUNT: OptionSpec<RevisionOptions & KvFilter> & Signature = {
   call: 'count()',
+  effect: 'read',
+  optionsAt: 1,
   known: { ...AT_REVISION, ...FILTER },
 };

@@ -73,6 +73,11 @@ export function deleteCommand(
   return previous === true ? { ...command, previous } : command;
 }
 
+export function deleteRangeCommand(range: KeyRange): KvCommand & { kind: 'delete-prefix' | 'delete-range' } {
+  const bounds = toBounds(range);
+  return 'prefix' in bounds ? { kind: 'delete-prefix', ...bounds } : { kind: 'delete-range', ...bounds };
+}
+
 export function getQuery(key: Bytes, { revision }: RevisionOptions = {}): KvQueryRequest {
   const get = { kind: 'get', key: toKey(key) } as const;
   return revision === undefined ? get : { ...get, revision };

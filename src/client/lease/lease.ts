@@ -1,6 +1,7 @@
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { clearTimeout, performance, setTimeout } from '../../lib/process/node-globals.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import type { CallOptions } from '../options.ts';
 import type { LeaseId } from './lease-id.ts';
 
@@ -63,17 +64,20 @@ export class Lease implements AsyncDisposable {
   }
 
   /** Fetches the remaining TTL from the cluster; undefined if the lease no longer exists. */
-  timeToLive(options: CallOptions = {}): Promise<LeaseTime | undefined> {
+  async timeToLive(options: CallOptions = {}): Promise<LeaseTime | undefined> {
+    checkArguments(arguments, { call: 'timeToLive()', effect: 'read', optionsAt: 0 });
     return this.#host.timeToLive(this.id, options);
   }
 
   /** Lists the keys attached to the lease, as text. */
-  keys(options: CallOptions = {}): Promise<readonly string[]> {
+  async keys(options: CallOptions = {}): Promise<readonly string[]> {
+    checkArguments(arguments, { call: 'keys()', effect: 'read', optionsAt: 0 });
     return this.#host.keys(this.id, options);
   }
 
   /** Revokes the lease and deletes its keys. Does nothing if the lease is already lost. If this fails, call it again. */
   async revoke(options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'revoke()', effect: 'write', optionsAt: 0, isListener: true });
     this.#host.letGo(this.id);
     if (this.signal.aborted && !this.#isRevoking) return;
     this.#isRevoking = true;

@@ -9,6 +9,7 @@ import {
 import { StoreError } from '../../lib/base/errors.ts';
 import { performance, setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
 import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
 import { timeLeft } from '../calls/time-left.ts';
@@ -69,6 +70,7 @@ export class LeasesClient {
    * @throws StoreError LEASE_EXISTS if the id is in use
    */
   async grant(options: GrantOptions): Promise<Lease> {
+    checkArguments(arguments, { call: 'grant()', effect: 'write', optionsAt: 0 });
     const lease = await this.open(options);
     // Keeps the process alive until the application revokes the lease, even if the lease is lost during an outage.
     this.#releaseProcess(lease.id);
@@ -103,6 +105,7 @@ export class LeasesClient {
 
   /** Renews a lease once. Resolves to its TTL in ms; undefined if it is gone. This client's leases renew automatically. */
   async keepAlive(id: LeaseId, options: CallOptions = {}): Promise<number | undefined> {
+    checkArguments(arguments, { call: 'keepAlive()', effect: 'write', optionsAt: 1 });
     const [ttlMs = 0] = await this.#renewOnce(id, options);
     return ttlMs === 0 ? undefined : ttlMs;
   }
@@ -112,6 +115,7 @@ export class LeasesClient {
     id: LeaseId,
     options: CallOptions = {},
   ): Promise<{ readonly existed: boolean; readonly keys: number }> {
+    checkArguments(arguments, { call: 'revoke()', effect: 'destructive', optionsAt: 1 });
     const command = { kind: 'revoke', id: toLeaseId(id) } as const;
     this.#releaseProcess(id);
     // Aborts the lease's signal first, since the holder must stop before the cluster can grant the same id again.
@@ -122,6 +126,7 @@ export class LeasesClient {
 
   /** Reads a lease's remaining TTL; undefined if the lease no longer exists. */
   async timeToLive(id: LeaseId, options: CallOptions = {}): Promise<LeaseTime | undefined> {
+    checkArguments(arguments, { call: 'timeToLive()', effect: 'read', optionsAt: 1 });
     const command = { kind: 'time-to-live', id: toLeaseId(id) } as const;
     const result = expectKind((await this.#machine.command(command, options)).result, 'time-to-live');
     return result.exists ? { ttlMs: result.ttlMs, leftMs: result.leftMs } : undefined;
@@ -129,6 +134,7 @@ export class LeasesClient {
 
   /** Lists the keys attached to a lease, as text. The list is empty if the lease no longer exists. */
   async keys(id: LeaseId, options: CallOptions = {}): Promise<readonly string[]> {
+    checkArguments(arguments, { call: 'keys()', effect: 'read', optionsAt: 1 });
     const command = { kind: 'time-to-live', id: toLeaseId(id), keys: true } as const;
     const result = expectKind((await this.#machine.command(command, options)).result, 'time-to-live');
     return result.exists ? (result.keys ?? []).map(binaryText) : [];
@@ -136,6 +142,7 @@ export class LeasesClient {
 
   /** Lists all leases in the cluster, sorted by id, with negative ids last. */
   async list(options: ReadOptions = {}): Promise<readonly ListedLease[]> {
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
     const call = timeLeft(options);
     const found = await allItems('leases', async (last?: LeaseSummary) => {
       const query = { kind: 'list', after: last?.id ?? '', limit: LIST_MAX } as const;

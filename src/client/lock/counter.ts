@@ -3,6 +3,7 @@ import type { KvQueryResult, KvCommand, KvResult } from '../../core/machine/stor
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { bytesText, toKey } from '../bytes.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { refusal } from '../kv/key-results.ts';
 import type { ReadOptions, WriteOptions } from '../options.ts';
@@ -39,6 +40,7 @@ export class Counter {
     by: number = 1,
     { min, max, ttlMs, ...options }: AddOptions = {},
   ): Promise<{ readonly value: number; readonly changed: boolean }> {
+    checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1 });
     // Validates here, since the cluster's error would name the field `endsAfterMs` instead.
     if (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS))
       throw new StoreError('BAD_REQUEST', `ttlMs must be an integer from ${TTL_MIN_MS} to ${TTL_MAX_MS}`);
@@ -56,7 +58,8 @@ export class Counter {
    *
    * @throws StoreError BAD_REQUEST if the key's value is not an integer
    */
-  value(options: ReadOptions = {}): Promise<number> {
+  async value(options: ReadOptions = {}): Promise<number> {
+    checkArguments(arguments, { call: 'value()', effect: 'read', optionsAt: 0 });
     const query = () => ({ kind: 'get', key: toKey(this.key) }) as const;
     return this.#channel.query('kv', query, options, ({ result }) => {
       const answer = result as KvQueryResult;

@@ -1,11 +1,16 @@
 import { LOCK_REQUESTS, type LockHolder, LOCKS } from '../../core/machine/store/lock/lock-requests.ts';
+import { StoreError } from '../../lib/base/errors.ts';
 import { bytesText, toBinary, type Bytes } from '../bytes.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import { nextEvent } from '../next-event.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import type { HeldLock } from './held-lock.ts';
 import type { LockOptions, LockSource } from './lock-acquirer.ts';
+import { checkWork, type LockedWork, runWithLock } from './run-with-lock.ts';
+
+const CALLBACK_ADVICE = 'To run a function while leading, call election.lead(value, work).';
 
 /** Leader of an election. */
 export interface Leader {
@@ -22,12 +27,38 @@ export class Election {
   readonly name: string;
   readonly #source: LockSource;
   readonly #channel: ClusterChannel;
-  #leadership: HeldLock | undefined;
+  /** Gives up the leadership that this object has won last. */
+  #stepDown: (() => Promise<void>) | undefined;
 
   constructor(source: LockSource, channel: ClusterChannel, name: string) {
     this.name = name;
     this.#source = source;
     this.#channel = channel;
+  }
+
+  /**
+   * Campaigns, and runs `work` while this process leads. After a lost leadership, it waits for `work` to end, ignores its
+   * result or error, and campaigns again. If `work` ends while this process still leads, it resigns, and returns the
+   * result or throws the error. `timeoutMs` limits each campaign.
+   *
+   * @param value - text that other processes can read, such as an address
+   * @throws StoreError ABORTED or CLOSED, but never while `work` is running
+   */
+  async lead<Result>(value: Bytes, work: LockedWork<Result>, options: LockOptions = {}): Promise<Result> {
+    checkWork(work, "election.lead('10.0.0.7:80', async ({ fence, signal }) => …)");
+    checkArguments(arguments, { call: 'lead()', effect: 'read', optionsAt: 2 });
+    for (;;) {
+      const led = await this.#source.lock({ name: this.name, holders: 1, value }, options);
+      const resigned = new AbortController();
+      this.#stepDown = () => {
+        resigned.abort(
+          new StoreError('LOCK_GONE', `this process has resigned from ${JSON.stringify(this.name)}`),
+        );
+        return led.release();
+      };
+      const outcome = await runWithLock(led, work, options.signal, resigned.signal);
+      if (outcome.kind === 'done') return outcome.result;
+    }
   }
 
   /**
@@ -37,25 +68,31 @@ export class Election {
    * @param value - text that other processes can read, such as an address
    */
   async campaign(value: Bytes = '', options: LockOptions = {}): Promise<HeldLock> {
+    checkArguments(arguments, { call: 'campaign()', effect: 'read', optionsAt: 1, advice: CALLBACK_ADVICE });
     const led = await this.#source.lock({ name: this.name, holders: 1, value }, options);
-    this.#leadership = led;
+    this.#stepDown = () => led.release();
     return led;
   }
 
-  /** Gives up leadership. Does nothing if this object has not won the election. */
+  /**
+   * Gives up leadership. Does nothing if this object has not won the election. It does not abort the signal of the lock
+   * that `campaign` has returned. For `lead`, it counts as a lost leadership.
+   */
   async resign(): Promise<void> {
-    const led = this.#leadership;
-    this.#leadership = undefined;
-    await led?.release();
+    const stepDown = this.#stepDown;
+    this.#stepDown = undefined;
+    await stepDown?.();
   }
 
   /** Reads the current leader; undefined if there is none. */
   async leader(options: ReadOptions = {}): Promise<Leader | undefined> {
+    checkArguments(arguments, { call: 'leader()', effect: 'read', optionsAt: 0 });
     return (await this.#read(options)).leader;
   }
 
   /** Yields the current leader, and then each change. Yields undefined while there is no leader. */
   async *observe(options: CallOptions = {}): AsyncGenerator<Leader | undefined, void, undefined> {
+    checkArguments(arguments, { call: 'observe()', effect: 'read', optionsAt: 0 });
     const { signal } = options;
     let reportedToken: number | undefined = -1;
     for (;;) {

@@ -24,7 +24,11 @@ export class HeldLock implements AsyncDisposable {
   readonly name: string;
   /** Fencing token, which increases with each new holder of the lock. */
   readonly token: number;
-  readonly #key: string;
+  /**
+   * Fencing token to pass to any write. The cluster rejects that write with LOCK_GONE once the lock is no longer held.
+   * A held lock that is passed as the options of a write fences it too.
+   */
+  readonly fence: Fence;
   readonly #session: LockHost;
   readonly #lost = new AbortController();
   readonly #releaseProcess: (() => void) | undefined;
@@ -34,7 +38,7 @@ export class HeldLock implements AsyncDisposable {
   constructor(session: LockHost, name: string, key: string, token: number) {
     this.name = name;
     this.token = token;
-    this.#key = key;
+    this.fence = { lock: key, token };
     this.#session = session;
     this.#releaseProcess = session.hold?.();
     session.listen(token, (isHeld) => {
@@ -44,7 +48,7 @@ export class HeldLock implements AsyncDisposable {
 
   /**
    * Aborted before the cluster can give the lock to another client, according to this client's clock. Also aborted if
-   * an operator breaks the lock.
+   * an operator breaks the lock or revokes its lease, but not by `release`.
    *
    * A paused process cannot notice this in time, so protect data with a `fence`.
    */
@@ -53,17 +57,9 @@ export class HeldLock implements AsyncDisposable {
     return this.#lost.signal;
   }
 
-  /**
-   * Fencing token to pass to a `put` or `delete`. The cluster rejects that write with LOCK_GONE once the lock has
-   * another holder.
-   */
-  get fence(): Fence {
-    return { lock: this.#key, token: this.token };
-  }
-
   /** Releases the lock. Resolves once the next waiter can acquire it, or once the lease has ended. */
   release(): Promise<void> {
-    this.#released ??= this.#session.release(this.#key, this.token).finally(this.#releaseProcess);
+    this.#released ??= this.#session.release(this.fence.lock, this.token).finally(this.#releaseProcess);
     return this.#released;
   }
 

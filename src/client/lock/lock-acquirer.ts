@@ -1,17 +1,19 @@
 import type { LockRefusal, LockResult } from '../../core/machine/store/lock/lock-requests.ts';
-import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
-import { onAbort } from '../../lib/process/on-abort.ts';
+import { performance } from '../../lib/process/node-globals.ts';
 import { Backoff, sleep, waitAtMost } from '../../lib/process/retry.ts';
+import { warnOnce } from '../../lib/process/warn-once.ts';
 import { toBinary, toValue, type Bytes } from '../bytes.ts';
+import { closedError } from '../calls/call-outcome.ts';
 import { checkOptionNames } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import type { Lease } from '../lease/lease.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
 import { unexpectedKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
 import { HeldLock } from './held-lock.ts';
 import { LockSession } from './lock-session.ts';
+import { WaitDeadline } from './wait-deadline.ts';
 
 /** Default lease TTL in ms. If a lock's holder dies, the next waiter gets the lock after this time. */
 const TTL_MS = 10_000;
@@ -23,9 +25,17 @@ export const WITHDRAW_MS = 1_000;
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 1_000;
 
+/** Time in ms past the client's timeout for the grant of a lease to fail with its own error, which names the cause. */
+const GRANT_FAILURE_MS = 100;
+
+/** Number of leases in a row that expire without any renewal, after which the client warns that their TTL is too short. */
+const UNRENEWED_LEASES_MAX = 3;
+
+const LOCK_OPTIONS = { signal: true, timeoutMs: true, ttlMs: true, program: true } as const;
+
 /** Options of every call that acquires a lock. */
 export interface LockOptions extends CallOptions {
-  /** Time after which the call fails with TIMEOUT. By default it waits indefinitely. */
+  /** Time after which the call fails with TIMEOUT. By default, `tryLock` and `tryAcquire` have the client's timeout, and the others none. */
   readonly timeoutMs?: number;
   /** If the holder dies, the next waiter gets the lock after this time; 10 s by default. */
   readonly ttlMs?: number;
@@ -59,6 +69,10 @@ export class LockAcquirer implements LockSource {
   readonly #channel: ClusterChannel;
   readonly #leases: LeasesClient;
   readonly #sessions = new Map<number, Promise<LockSession>>();
+  readonly #pending = new Map<WaitDeadline, Promise<unknown>>();
+  /** For each TTL, how many leases in a row have expired without a renewal. */
+  readonly #unrenewedLeases = new Map<number, number>();
+  #isClosed = false;
 
   constructor(channel: ClusterChannel, leases: LeasesClient) {
     this.#channel = channel;
@@ -72,13 +86,43 @@ export class LockAcquirer implements LockSource {
     }
   }
 
-  async acquire(
+  async acquire(request: LockAcquireRequest, options: LockOptions): Promise<HeldLock | undefined> {
+    checkOptionNames(options, { call: 'a lock', known: LOCK_OPTIONS });
+    const { signal, timeoutMs = request.wait ? Infinity : this.#tryTimeoutMs } = options;
+    const deadline = new WaitDeadline(request, signal, timeoutMs);
+    if (this.#isClosed) deadline.giveUp(closedError());
+    const releaseProcess = this.#channel.hold?.();
+    const acquired = this.#acquire(request, options, deadline);
+    this.#pending.set(deadline, acquired);
+    try {
+      return await acquired;
+    } finally {
+      this.#pending.delete(deadline);
+      deadline.end();
+      releaseProcess?.();
+    }
+  }
+
+  /**
+   * Fails the pending calls with CLOSED, and waits briefly until they have withdrawn their requests. Held locks stay, since
+   * their holders need time to stop. Returns undefined if there is nothing to wait for.
+   */
+  close(): Promise<unknown> | undefined {
+    this.#isClosed = true;
+    for (const deadline of this.#pending.keys()) deadline.giveUp(closedError());
+    if (this.#pending.size === 0 || this.#channel.isUnavailable === true) return undefined;
+    return Promise.allSettled(this.#pending.values());
+  }
+
+  get #tryTimeoutMs(): number {
+    return (this.#channel.timeoutMs ?? Infinity) + GRANT_FAILURE_MS;
+  }
+
+  async #acquire(
     { name, holders, wait, value }: LockAcquireRequest,
-    options: LockOptions,
+    { ttlMs = TTL_MS, program }: LockOptions,
+    deadline: WaitDeadline,
   ): Promise<HeldLock | undefined> {
-    const known = { signal: true, timeoutMs: true, ttlMs: true, program: true } as const;
-    checkOptionNames(options, { call: 'a lock', known });
-    const { signal, timeoutMs = Infinity, ttlMs = TTL_MS, program } = options;
     const key = toBinary(name);
     const wanted = {
       name: key,
@@ -87,43 +131,40 @@ export class LockAcquirer implements LockSource {
       ...(value !== undefined && { value: toValue(value) }),
       ...(program !== undefined && { process: program }),
     };
-    const deadline = new WaitDeadline(name, signal, timeoutMs);
-    const releaseProcess = this.#channel.hold?.();
     let lost: number | undefined;
-    try {
-      // The signal was aborted before the call; see `rejectLater`.
-      if (deadline.isOver) await sleep(0);
-      for (;;) {
-        const session = await this.#sessionFor(ttlMs, wait, deadline);
-        // Releases the lost request first; otherwise it could get the lock and hold it until its lease expires.
-        if (lost !== undefined) await deadline.during(session.release(key, lost));
-        lost = undefined;
-        const asked = session.acquire(wanted);
-        const turn = asked.then((result) => waitForGrant(session, name, key, result));
-        try {
-          const held = await deadline.during(turn);
-          if (held !== 'lost') {
-            // A busy process may read the grant only after the lease has ended.
-            if (held?.signal.aborted !== true) return held;
-            void held.release();
-          }
-          const result = await asked;
-          if ('token' in result) lost = result.token;
-        } catch (error) {
-          if (session.lease.signal.aborted && !deadline.isOver) continue;
-          const withdrawn = asked.then(
-            (result) => ('token' in result ? session.release(key, result.token) : undefined),
-            () => undefined,
-          );
-          // Waits briefly for the withdrawal: if the caller closed its client first, the request would stay queued until its
-          // lease expires.
-          await waitAtMost(withdrawn, WITHDRAW_MS, { ref: false });
-          throw error;
+    // The signal was aborted before the call; see `rejectLater`.
+    if (deadline.isOver) await sleep(0);
+    for (;;) {
+      const session = await this.#sessionFor(ttlMs, wait, deadline);
+      // Releases the lost request first; otherwise it could get the lock and hold it until its lease expires.
+      if (lost !== undefined) await deadline.during(session.release(key, lost));
+      lost = undefined;
+      if (deadline.isOver) await deadline.check();
+      const asked = session.acquire(wanted);
+      // A lock that no caller gets must not keep the process alive.
+      const turn = asked.then((result) =>
+        deadline.isOver ? 'lost' : waitForGrant(session, name, key, result),
+      );
+      try {
+        const held = await deadline.during(turn);
+        if (held !== 'lost') {
+          // A busy process may read the grant only after the lease has ended.
+          if (held?.signal.aborted !== true) return held;
+          void held.release();
         }
+        const result = await asked;
+        if ('token' in result) lost = result.token;
+      } catch (error) {
+        if (session.lease.signal.aborted && !deadline.isOver) continue;
+        const withdrawn = asked.then(
+          (result) => ('token' in result ? session.release(key, result.token) : undefined),
+          () => undefined,
+        );
+        // Waits briefly for the withdrawal: if the caller closed its client first, the request would stay queued until its
+        // lease expires.
+        await waitAtMost(withdrawn, WITHDRAW_MS, { ref: false });
+        throw error;
       }
-    } finally {
-      deadline.end();
-      releaseProcess?.();
     }
   }
 
@@ -132,6 +173,7 @@ export class LockAcquirer implements LockSource {
     const backoff = new Backoff(BACKOFF_MIN_MS, BACKOFF_MAX_MS);
     for (;;) {
       try {
+        if (deadline.isOver) await deadline.check();
         return await deadline.during(this.#session(ttlMs));
       } catch (error) {
         const mayPass = error instanceof StoreError && error.retryable && error.code !== 'CLOSED';
@@ -151,11 +193,28 @@ export class LockAcquirer implements LockSource {
     };
     const opened = this.#leases.open({ ttlMs }).then((lease) => {
       lease.signal.addEventListener('abort', forget);
+      this.#warnIfNeverRenewed(lease);
       return LockSession.open(this.#channel, lease);
     });
     this.#sessions.set(ttlMs, opened);
     opened.catch(forget);
     return opened;
+  }
+
+  /** A lease that the cluster grants, but that expires before its first renewal, cannot hold a lock. */
+  #warnIfNeverRenewed(lease: Lease): void {
+    const { ttlMs, renewedMs: grantedMs, signal } = lease;
+    const onEnd = (): void => {
+      const hasExpiredUnrenewed = lease.renewedMs === grantedMs && performance.now() >= lease.endsMs;
+      if (!hasExpiredUnrenewed) return void this.#unrenewedLeases.delete(ttlMs);
+      const count = (this.#unrenewedLeases.get(ttlMs) ?? 0) + 1;
+      this.#unrenewedLeases.set(ttlMs, count);
+      if (count !== UNRENEWED_LEASES_MAX) return;
+      const message = `a lock's TTL of ${ttlMs} ms is too short to be renewed in time: raise ttlMs, which is in milliseconds`;
+      warnOnce(message, { code: 'KVORUM_TTL_TOO_SHORT' });
+    };
+    if (signal.aborted) onEnd();
+    else signal.addEventListener('abort', onEnd);
   }
 }
 
@@ -188,62 +247,4 @@ function refusal(name: string, reason: LockRefusal): StoreError {
   return reason === 'lease-full'
     ? new StoreError('TOO_BUSY', 'this client holds or waits for too many locks')
     : new StoreError('TOO_BUSY', `too many clients are waiting for the lock ${JSON.stringify(name)}`);
-}
-
-/** Ends a caller's wait when it is aborted or times out. */
-class WaitDeadline {
-  readonly #over: Promise<never>;
-  readonly #end = new AbortController();
-  #timer: NodeJS.Timeout | undefined;
-  #unlisten: (() => void) | undefined;
-  isOver = false;
-  /** Last error from the cluster, which explains a long wait. */
-  lastError: StoreError | undefined;
-
-  constructor(name: string, signal: AbortSignal | undefined, timeoutMs: number) {
-    const what = `lock ${JSON.stringify(name)}`;
-    this.#over = new Promise((_, reject) => {
-      const giveUp = (error: StoreError): void => {
-        this.isOver = true;
-        reject(error);
-      };
-      const abort = (): void =>
-        giveUp(
-          new StoreError('ABORTED', `${what}: the call was aborted`, {
-            outcome: 'not-applied',
-            cause: signal?.reason,
-          }),
-        );
-      if (signal?.aborted === true) abort();
-      else if (signal !== undefined) this.#unlisten = onAbort(signal, abort);
-      if (timeoutMs > TIMER_MS_MAX) return;
-      this.#timer = setTimeout(
-        () =>
-          giveUp(
-            new StoreError('TIMEOUT', `${what}: it could not be acquired within ${timeoutMs} ms`, {
-              outcome: 'not-applied',
-              cause: this.lastError,
-              advice: 'Wait longer, or see who holds it: `npx kvorum lock list`.',
-            }),
-          ),
-        timeoutMs,
-      );
-    });
-    this.#over.catch(() => undefined);
-  }
-
-  /** Aborted when the call stops waiting. */
-  get signal(): AbortSignal {
-    return this.#end.signal;
-  }
-
-  during<T>(work: Promise<T>): Promise<T> {
-    return Promise.race([work, this.#over]);
-  }
-
-  end(): void {
-    clearTimeout(this.#timer);
-    this.#unlisten?.();
-    this.#end.abort();
-  }
 }

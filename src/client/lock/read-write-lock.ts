@@ -1,4 +1,5 @@
 import { HOLDERS_MAX } from '../../core/machine/store/lock/lock-requests.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import type { HeldLock } from './held-lock.ts';
 import type { LockOptions, LockSource } from './lock-acquirer.ts';
 
@@ -13,12 +14,14 @@ export class ReadWriteLock {
   }
 
   /** Waits until the client holds the lock in shared mode. */
-  read(options: LockOptions = {}): Promise<HeldLock> {
+  async read(options: LockOptions = {}): Promise<HeldLock> {
+    checkArguments(arguments, { call: 'read()', effect: 'read', optionsAt: 0 });
     return this.#source.lock({ name: this.name, holders: HOLDERS_MAX }, options);
   }
 
   /** Waits until the client holds the lock exclusively. */
-  write(options: LockOptions = {}): Promise<HeldLock> {
+  async write(options: LockOptions = {}): Promise<HeldLock> {
+    checkArguments(arguments, { call: 'write()', effect: 'read', optionsAt: 0 });
     return this.#source.lock({ name: this.name, holders: 1 }, options);
   }
 }

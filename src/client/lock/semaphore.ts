@@ -1,3 +1,4 @@
+import { checkArguments } from '../calls/option-names.ts';
 import type { HeldLock } from './held-lock.ts';
 import type { LockOptions, LockSource } from './lock-acquirer.ts';
 
@@ -15,12 +16,14 @@ export class Semaphore {
   }
 
   /** Waits for one of the permits. */
-  acquire(options: LockOptions = {}): Promise<HeldLock> {
+  async acquire(options: LockOptions = {}): Promise<HeldLock> {
+    checkArguments(arguments, { call: 'acquire()', effect: 'read', optionsAt: 0 });
     return this.#source.lock({ name: this.name, holders: this.permits }, options);
   }
 
   /** Acquires a permit if one is free; otherwise resolves to undefined. */
-  tryAcquire(options: LockOptions = {}): Promise<HeldLock | undefined> {
+  async tryAcquire(options: LockOptions = {}): Promise<HeldLock | undefined> {
+    checkArguments(arguments, { call: 'tryAcquire()', effect: 'read', optionsAt: 0 });
     return this.#source.acquire({ name: this.name, holders: this.permits, wait: false }, options);
   }
 }

@@ -10,6 +10,7 @@ import { unlessCode } from '../../lib/base/unless-code.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { binaryText, bytesText, toValue } from '../bytes.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient } from '../machine-client.ts';
@@ -149,7 +150,12 @@ export class QueueMessage {
 
   /** Operations for `Client.txn` and `Transaction.do`. */
   get op(): MessageOperations {
-    return { acknowledge: () => this.acknowledgementWith(undefined) };
+    return {
+      acknowledge: (...given) => {
+        checkArguments(given, { call: 'op.acknowledge()', effect: 'write', count: 0 });
+        return this.acknowledgementWith(undefined);
+      },
+    };
   }
 
   /** @deprecated Use `op.acknowledge()`. */
@@ -167,7 +173,8 @@ export class QueueMessage {
   }
 
   /** Acknowledges the message, which deletes it. Resolves to false if it has been redelivered to another consumer. */
-  acknowledge(options: CallOptions = {}): Promise<boolean> {
+  async acknowledge(options: CallOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'acknowledge()', effect: 'write', optionsAt: 0, isListener: true });
     this.#isReleased = true;
     return this.#command({ kind: 'acknowledge', ...this.#delivery }, options);
   }
@@ -176,7 +183,8 @@ export class QueueMessage {
    * Negatively acknowledges (nacks) the message, so that it is redelivered immediately or after `delayMs`. Resolves to
    * false if another consumer already has it.
    */
-  giveBack({ delayMs, reason, isFinal, ...options }: GiveBackOptions = {}): Promise<boolean> {
+  async giveBack({ delayMs, reason, isFinal, ...options }: GiveBackOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'giveBack()', effect: 'write', optionsAt: 0 });
     const command = {
       kind: 'give-back',
       ...this.#delivery,
@@ -226,10 +234,11 @@ export class QueueMessage {
    * Extends the visibility timeout to `finishMs` from now. Resolves to false if another consumer has the message.
    * `progress` is shown to operators, and passed to the next consumer if the message is redelivered.
    */
-  extend(
+  async extend(
     finishMs: number,
     { progress, ...options }: CallOptions & { readonly progress?: string } = {},
   ): Promise<boolean> {
+    checkArguments(arguments, { call: 'extend()', effect: 'write', optionsAt: 1 });
     if (
       progress === undefined &&
       !this.#isReleased &&

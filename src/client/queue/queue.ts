@@ -18,9 +18,11 @@ import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
 import {
+  checkArguments,
   checkOptionNames,
   type OptionSpec,
   pickOptions,
+  refuseConditionsIn,
   refuseUnknownOptions,
   WRITE_OPTIONS,
 } from '../calls/option-names.ts';
@@ -81,6 +83,14 @@ const MESSAGE_OPTIONS = {
   limit: true,
 } as const;
 const SEND: OptionSpec<SendOptions> = { call: 'send()', known: { ...WRITE_OPTIONS, ...MESSAGE_OPTIONS } };
+
+const CONFIGURE_OPTIONS = {
+  bytesMax: true,
+  failedTtlMs: true,
+  historyTtlMs: true,
+  idTtlMs: true,
+  ...WRITE_OPTIONS,
+} as const;
 
 /** Factories for the operations of a transaction on one queue. */
 export interface QueueOperations {
@@ -143,24 +153,31 @@ export class Queue {
   /** Operations for `Client.txn` and `Transaction.do`. */
   get op(): QueueOperations {
     return {
-      send: (body, options = {}) => {
+      send: (...given) => {
+        checkArguments(given, { call: 'op.send()', effect: 'write', optionsAt: 1 });
+        const [body, options = {}] = given;
         refuseUnknownOptions(options, { call: 'op.send()', known: MESSAGE_OPTIONS });
         return queueOperation(this.#sendCommand(body, options), (result) => expectKind(result, 'sent').id);
       },
-      acknowledge: ({ id, receipt }) =>
-        queueOperation({ kind: 'acknowledge', queue: this.#key, id, receipt }, (result) => result),
+      acknowledge: (...given) => {
+        checkArguments(given, { call: 'op.acknowledge()', effect: 'write', count: 1 });
+        const [{ id, receipt }] = given;
+        return queueOperation({ kind: 'acknowledge', queue: this.#key, id, receipt }, (result) => result);
+      },
     };
   }
 
   /** Sends a message. Resolves to its id. Ids increase monotonically. */
   async send(body: Bytes, given: SendOptions = {}): Promise<number> {
+    checkArguments(arguments, { call: 'send()', effect: 'write', optionsAt: 1 });
     const options = pickOptions(given, WRITE_OPTIONS, SEND);
     const command = this.#sendCommand(body, given);
     return expectKind((await this.#machine.command(command, options)).result, 'sent').id;
   }
 
   /** Receives messages. Blocks until there is a message, without polling. */
-  receive(options: ReceiveOptions = {}): Promise<readonly QueueMessage[]> {
+  async receive(options: ReceiveOptions = {}): Promise<readonly QueueMessage[]> {
+    checkArguments(arguments, { call: 'receive()', effect: 'read', optionsAt: 0 });
     const known = { max: true, finishMs: true, waitMs: true, signal: true, rate: true } as const;
     checkOptionNames(options, { call: 'receive()', known });
     const { max = 1, finishMs = VISIBILITY_TIMEOUT_MS, waitMs = Infinity, signal, rate } = options;
@@ -172,10 +189,13 @@ export class Queue {
    * Acknowledges a message by its id and receipt, even if another process received it. Resolves to false if the
    * message has since been redelivered.
    */
-  acknowledge(
-    { id, receipt }: { readonly id: number; readonly receipt: number },
+  async acknowledge(
+    message: { readonly id: number; readonly receipt: number },
     options: CallOptions = {},
   ): Promise<boolean> {
+    checkArguments(arguments, { call: 'acknowledge()', effect: 'write', optionsAt: 1 });
+    refuseConditionsIn(message, 'acknowledge()');
+    const { id, receipt } = message;
     return this.#isDone({ kind: 'acknowledge', queue: this.#key, id, receipt }, options);
   }
 
@@ -186,6 +206,7 @@ export class Queue {
   async *messages(
     options: Omit<ReceiveOptions, 'max' | 'waitMs'> = {},
   ): AsyncGenerator<QueueMessage, void, undefined> {
+    checkArguments(arguments, { call: 'messages()', effect: 'read', optionsAt: 0 });
     const { finishMs = VISIBILITY_TIMEOUT_MS } = options;
     for (;;) {
       const [message] = await this.receive(options);
@@ -210,21 +231,27 @@ export class Queue {
       readonly omitBodies?: boolean;
     } = {},
   ): AsyncGenerator<ListedMessage, void, undefined> {
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
     const { state, omitBodies, limit = Infinity, ...read } = options;
     const chosen = withoutUndefined({ state, omitBodies });
     let left = limit;
     if (left > 0)
-      yield* eachItem('messages', async (last?: ListedMessage) => {
-        const page = { after: last?.id ?? 0, limit: Math.min(left, QUEUE_LIST_MAX) };
-        const query = { kind: 'messages', queue: this.#key, ...chosen, ...page } as const;
-        const { messages, more } = expectKind((await this.#machine.query(query, read)).result, 'messages');
-        left -= messages.length;
-        return { messages: messages.map(decodeListed), more: more && left > 0 };
-      });
+      yield* eachItem(
+        'messages',
+        async (last?: ListedMessage) => {
+          const page = { after: last?.id ?? 0, limit: Math.min(left, QUEUE_LIST_MAX) };
+          const query = { kind: 'messages', queue: this.#key, ...chosen, ...page } as const;
+          const { messages, more } = expectKind((await this.#machine.query(query, read)).result, 'messages');
+          left -= messages.length;
+          return { messages: messages.map(decodeListed), more: more && left > 0 };
+        },
+        options.signal,
+      );
   }
 
   /** Reads a message without receiving it; undefined if there is none with this id. */
   async get(id: number, options: ReadOptions = {}): Promise<ListedMessage | undefined> {
+    checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
     const query = { kind: 'messages', queue: this.#key, after: Math.max(0, id - 1), limit: 1 } as const;
     const { messages } = expectKind((await this.#machine.query(query, options)).result, 'messages');
     return messages.map(decodeListed).find((message) => message.id === id);
@@ -232,6 +259,7 @@ export class Queue {
 
   /** Reads a job with its steps, whether it is in the queue or in the history; undefined if it is in neither. */
   async getRun(id: JobId, options: ReadOptions = {}): Promise<RunRecord | undefined> {
+    checkArguments(arguments, { call: 'getRun()', effect: 'read', optionsAt: 1 });
     const { run } = await findRun(this.#channel, addressOf(this.#key, id), options);
     return run && toRunRecord(run);
   }
@@ -244,6 +272,7 @@ export class Queue {
       readonly limit?: number;
     } = {},
   ): AsyncGenerator<RunRecord, void, undefined> {
+    checkArguments(arguments, { call: 'history()', effect: 'read', optionsAt: 0 });
     const { state, before, limit = Infinity, ...read } = options;
     let left = limit;
     const readPage = async (last?: StoredRun) => {
@@ -256,16 +285,18 @@ export class Queue {
       left -= runs.length;
       return { runs, more: more && left > 0 };
     };
-    if (left > 0) for await (const run of eachItem('runs', readPage)) yield toRunRecord(run);
+    if (left > 0) for await (const run of eachItem('runs', readPage, options.signal)) yield toRunRecord(run);
   }
 
   /** Deletes a finished run from the history, and frees the `id` that its sender has chosen. Resolves to false if there is none. */
-  forgetRun(id: JobId, options: WriteOptions = {}): Promise<boolean> {
+  async forgetRun(id: JobId, options: WriteOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'forgetRun()', effect: 'destructive', optionsAt: 1 });
     return this.#isDone({ kind: 'forget', ...addressOf(this.#key, id) }, options);
   }
 
   /** Requeues dead-lettered messages: the message with this id, or each of them once. Resolves to the number requeued. */
   async returnFailed(id?: number, options: CallOptions = {}): Promise<number> {
+    checkArguments(arguments, { call: 'returnFailed()', effect: 'destructive', optionsAt: 1 });
     const call = timeLeft(options);
     const one = id === undefined ? {} : { id };
     let count = 0;
@@ -285,12 +316,14 @@ export class Queue {
    * Resolves to false if there is nothing of that kind. It never ends a wait or a sleep.
    */
   async promote(id: JobId, options: WriteOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'promote()', effect: 'write', optionsAt: 1 });
     const { result } = await this.#machine.command({ kind: 'promote', ...addressOf(this.#key, id) }, options);
     return expectKind(result, 'promoted').isAccepted;
   }
 
   /** Deletes all dead-lettered messages. Resolves to their number. */
   async purgeFailed(options: CallOptions = {}): Promise<number> {
+    checkArguments(arguments, { call: 'purgeFailed()', effect: 'destructive', optionsAt: 0 });
     const call = timeLeft(options);
     let count = 0;
     let range: DeadLetterRange | undefined;
@@ -311,17 +344,22 @@ export class Queue {
     idTtlMs,
     ...options
   }: QueueConfiguration & CallOptions): Promise<void> {
+    checkArguments(arguments, { call: 'configure()', effect: 'write', optionsAt: 0 });
     const fields = withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs });
+    if (Object.keys(fields).length === 0)
+      refuseUnknownOptions<object>(options, { call: 'configure()', known: CONFIGURE_OPTIONS });
     await this.#machine.command({ kind: 'configure', queue: this.#key, ...fields }, options);
   }
 
   /** Deletes a message manually. Resolves to false if there is none with this id. */
-  remove(id: number, options: CallOptions = {}): Promise<boolean> {
+  async remove(id: number, options: CallOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'remove()', effect: 'destructive', optionsAt: 1 });
     return this.#isDone({ kind: 'remove', queue: this.#key, id }, options);
   }
 
   /** Stops delivery until `resume()`, or for `forMs`. Consumers finish the messages that they already have. */
   async pause({ forMs, ...options }: CallOptions & { readonly forMs?: number } = {}): Promise<void> {
+    checkArguments(arguments, { call: 'pause()', effect: 'write', optionsAt: 0 });
     await this.#machine.command(
       { kind: 'pause', queue: this.#key, ...(forMs !== undefined && { forMs }) },
       options,
@@ -329,11 +367,13 @@ export class Queue {
   }
 
   async resume(options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'resume()', effect: 'write', optionsAt: 0 });
     await this.#machine.command({ kind: 'resume', queue: this.#key }, options);
   }
 
   /** Removes the schedule of a job that no longer has any worker, so that `kvorum queue list` stops showing it. */
   async forgetSchedule(options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'forgetSchedule()', effect: 'destructive', optionsAt: 0 });
     await this.#machine.command({ kind: 'unschedule', queue: this.#key }, options);
   }
 
@@ -343,11 +383,13 @@ export class Queue {
 
   /** Counts the messages in each state. */
   async counts(options: ReadOptions = {}): Promise<Readonly<Record<MessageState, number>>> {
+    checkArguments(arguments, { call: 'counts()', effect: 'read', optionsAt: 0 });
     return (await this.summary(options)).counts;
   }
 
   /** Reads the queue's summary: its counts, its schedule, and whether it is paused. */
   async summary(options: ReadOptions = {}): Promise<QueueSummary> {
+    checkArguments(arguments, { call: 'summary()', effect: 'read', optionsAt: 0 });
     const query = { kind: 'queues', queue: this.#key, after: '', limit: 1 } as const;
     const { result } = await this.#machine.query(query, options);
     const [summary] = expectKind(result, 'queues').queues;

@@ -9,6 +9,7 @@ import {
 } from '../../core/machine/store/quota/quota-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { type Bytes, binaryText, toBinary } from '../bytes.ts';
+import { checkArguments, checkIgnoredFields, checkSettings } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
@@ -23,6 +24,9 @@ export interface QuotaList {
   readonly requests: readonly RequestQuota[];
 }
 
+/** The further fields of a listed quota, which may be passed to `set`. */
+const USAGE_FIELDS: readonly (keyof KeyQuota)[] = ['prefix', 'keys', 'bytes', 'counting'];
+
 /** Manages storage quotas for keys and rate limits for users. */
 export class QuotasClient {
   readonly #machine;
@@ -35,27 +39,34 @@ export class QuotasClient {
    * Sets a combined quota for all keys with a prefix, replacing any earlier quota for that prefix. A put that exceeds
    * it is rejected with NO_SPACE. If many keys already exist, the quota takes effect once they have been counted.
    */
-  async set(prefix: Bytes, { keysMax, bytesMax }: KeyLimits, options: CallOptions = {}): Promise<void> {
+  async set(prefix: Bytes, quota: KeyLimits, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'set()', effect: 'write', optionsAt: 2 });
+    checkSettings(quota, { call: 'a quota', known: { keysMax: true, bytesMax: true } }, USAGE_FIELDS);
+    const { keysMax, bytesMax } = quota;
     const limits = { ...(keysMax !== undefined && { keysMax }), ...(bytesMax !== undefined && { bytesMax }) };
     await this.#command({ kind: 'limit-keys', prefix: toBinary(prefix), ...limits }, options);
   }
 
   /** Removes the quota of a prefix. Resolves to whether there was one. */
-  delete(prefix: Bytes, options: CallOptions = {}): Promise<boolean> {
+  async delete(prefix: Bytes, options: CallOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'delete()', effect: 'destructive', optionsAt: 1 });
     return this.#command({ kind: 'free-keys', prefix: toBinary(prefix) }, options);
   }
 
   /** Sets a rate limit: the requests per second that each node accepts from `source`. Excess requests get TOO_BUSY. */
   async setRequests(source: RequestSource, perSecond: number, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, { call: 'setRequests()', effect: 'write', optionsAt: 2 });
     await this.#command({ kind: 'limit-requests', ...toRequestsOf(source), perSecond }, options);
   }
 
   /** Removes a rate limit. Resolves to whether there was one. */
-  deleteRequests(source: RequestSource, options: CallOptions = {}): Promise<boolean> {
+  async deleteRequests(source: RequestSource, options: CallOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'deleteRequests()', effect: 'destructive', optionsAt: 1 });
     return this.#command({ kind: 'free-requests', ...toRequestsOf(source) }, options);
   }
 
   async list(options: ReadOptions = {}): Promise<QuotaList> {
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
     const { keys, requests } = (await this.#machine.query({ kind: 'list' }, options)).result;
     return { keys: keys.map((quota) => ({ ...quota, prefix: binaryText(quota.prefix) })), requests };
   }
@@ -69,6 +80,8 @@ export class QuotasClient {
 }
 
 function toRequestsOf(source: RequestSource): RequestsOf {
+  const known = 'user' in source ? { user: true } : { role: true };
+  checkIgnoredFields(source, 'its source', { call: 'a rate limit', effect: 'write', known });
   return 'user' in source ? { of: 'user', name: source.user } : { of: 'role', name: source.role };
 }
 

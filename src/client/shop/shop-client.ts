@@ -1,9 +1,10 @@
 import type { ShopEvent, ShopSettings } from '../../core/machine/features/shop/shop-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { readShopChanges, type ShopChanges, type ShopChangesOptions } from './shop-changes.ts';
-import { ShopChannel, type ShopCallOptions, type ShopReply } from './shop-channel.ts';
+import { SHOP_OPTIONS, type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
 import { ShopOrders } from './shop-orders.ts';
 import { ShopProducts } from './shop-products.ts';
 import { ShopUsers } from './shop-users.ts';
@@ -33,12 +34,14 @@ export class ShopClient {
   }
 
   async settings(options: ReadOptions = {}): Promise<ShopSettings> {
+    checkArguments(arguments, { call: 'settings()', effect: 'read', optionsAt: 0 });
     const { settings } = await this.#shop.query('settings', { kind: 'read-settings' }, options);
     return settings;
   }
 
   /** Sets the currency of all amounts, such as `EUR`. Rejected once the shop has an order. */
-  setCurrency(currency: string, options: ShopCallOptions = {}): Promise<ShopReply<'settings'>> {
+  async setCurrency(currency: string, options: ShopCallOptions = {}): Promise<ShopReply<'settings'>> {
+    checkArguments(arguments, { call: 'setCurrency()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     return this.#shop.command('settings', { kind: 'set-currency', currency }, options);
   }
 
@@ -48,15 +51,17 @@ export class ShopClient {
    *
    * @param cursor - the `cursor` of the previous page; undefined at the first start
    */
-  changes(cursor: string | undefined, options: ShopChangesOptions = {}): Promise<ShopChanges> {
+  async changes(cursor: string | undefined, options: ShopChangesOptions = {}): Promise<ShopChanges> {
+    checkArguments(arguments, { call: 'changes()', effect: 'read', optionsAt: 1 });
     return readShopChanges(this.#channel, cursor, options);
   }
 
   /** Returns the shop's events after a revision. Events are retained for 3 days. */
-  events(
+  async events(
     after: Revision,
     { limit, ...options }: ReadOptions & { readonly limit?: number } = {},
   ): Promise<ShopEventPage> {
+    checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 1 });
     const query = { kind: 'list-events', after, ...(limit !== undefined && { limit }) } as const;
     return this.#shop.query('events', query, options);
   }

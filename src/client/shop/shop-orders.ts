@@ -16,11 +16,12 @@ import type {
   WantedLine,
 } from '../../core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
-import { type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
+import { SHOP_OPTIONS, type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
 import type { PageOptions } from './shop-products.ts';
 
 export interface OrderPage {
@@ -58,25 +59,33 @@ export class ShopOrders {
 
   /** Atomically checks the user, reserves the stock and creates the order. */
   async create(order: NewOrder, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'create()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     return this.#shop.command('order', withOwnFields({ kind: 'create-order' }, order), options);
   }
 
   /** Opens a cart and checks it out immediately. */
   async place(order: NewOrderOfLines, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'place()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     return this.#shop.command('order', withOwnFields({ kind: 'place-order' }, order), options);
   }
 
   /** Opens a cart: an order whose lines can change, and which reserves nothing. */
-  openCart(
+  async openCart(
     userId: number,
     lines: readonly WantedLine[] = [],
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'openCart()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
     return this.#shop.command('order', { kind: 'open-cart', userId, lines }, options);
   }
 
   /** Sets the quantity of one product in a cart; 0 removes the line. */
-  setLine(orderId: number, line: WantedLine, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+  async setLine(
+    orderId: number,
+    line: WantedLine,
+    options: ShopCallOptions = {},
+  ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'setLine()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
     return this.#shop.command('order', { kind: 'set-line', orderId, line }, options);
   }
 
@@ -86,15 +95,22 @@ export class ShopOrders {
     details: CheckoutDetails = {},
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'checkout()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
     return this.#shop.command('order', withOwnFields({ kind: 'checkout', orderId }, details), options);
   }
 
   /** Changes the delivery address of an order. This is allowed until the order is confirmed, even after payment. */
-  changeAddress(
+  async changeAddress(
     orderId: number,
     address: DeliveryAddress,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, {
+      call: 'changeAddress()',
+      effect: 'write',
+      optionsAt: 2,
+      known: SHOP_OPTIONS,
+    });
     return this.#shop.command('order', { kind: 'change-address', orderId, address }, options);
   }
 
@@ -102,10 +118,11 @@ export class ShopOrders {
    * Manually marks an order as paid. Rejected if it is already paid, unless the payment reference is the same. An expired
    * order is revived if its user, products and stock still exist, and rejected as `already-cancelled` otherwise.
    */
-  pay(
+  async pay(
     orderId: number,
     options: ShopCallOptions & { readonly paymentReference?: string } = {},
   ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'pay()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     const { paymentReference: reference, ...others } = options;
     const payment = reference === undefined ? {} : { paymentReference: reference };
     return this.#shop.command('order', { kind: 'pay-order', orderId, ...payment }, others);
@@ -117,6 +134,12 @@ export class ShopOrders {
     payment: PaymentReport,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, {
+      call: 'recordPayment()',
+      effect: 'write',
+      optionsAt: 2,
+      known: SHOP_OPTIONS,
+    });
     return this.#shop.command('order', withOwnFields({ kind: 'record-payment', orderId }, payment), options);
   }
 
@@ -126,33 +149,43 @@ export class ShopOrders {
     refund: NewRefund,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'refund()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
     return this.#shop.command('order', withOwnFields({ kind: 'refund-order', orderId }, refund), options);
   }
 
   /** Reports whether a pending refund succeeded. */
-  settleRefund(
+  async settleRefund(
     orderId: number,
     refundId: number,
     succeeded: boolean,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'settleRefund()', effect: 'write', optionsAt: 3, known: SHOP_OPTIONS });
     return this.#shop.command('order', { kind: 'settle-refund', orderId, refundId, succeeded }, options);
   }
 
-  confirm(orderId: number, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+  async confirm(orderId: number, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'confirm()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     return this.#shop.command('order', { kind: 'confirm-order', orderId }, options);
   }
 
   /** Records that the customer has received a confirmed order, once. */
-  confirmReceipt(orderId: number, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+  async confirmReceipt(orderId: number, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, {
+      call: 'confirmReceipt()',
+      effect: 'write',
+      optionsAt: 1,
+      known: SHOP_OPTIONS,
+    });
     return this.#shop.command('order', { kind: 'confirm-receipt', orderId }, options);
   }
 
   /** Cancels an order and returns its items to stock. Any payment becomes due for a refund. */
-  cancel(
+  async cancel(
     orderId: number,
     { by, ...options }: ShopCallOptions & { readonly by?: 'customer' | 'staff' } = {},
   ): Promise<ShopReply<'order'>> {
+    checkArguments(arguments, { call: 'cancel()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     const who = by === undefined ? {} : { by };
     return this.#shop.command('order', { kind: 'cancel-order', orderId, ...who }, options);
   }
@@ -162,6 +195,7 @@ export class ShopOrders {
     orderId: number,
     options: ReadOptions & { readonly carts?: boolean } = {},
   ): Promise<Order | undefined> {
+    checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
     const { order } = await this.lookup(orderId, options);
     return order;
   }
@@ -171,6 +205,7 @@ export class ShopOrders {
     orderId: number,
     { carts, ...options }: ReadOptions & { readonly carts?: boolean } = {},
   ): Promise<OrderLookup> {
+    checkArguments(arguments, { call: 'lookup()', effect: 'read', optionsAt: 1 });
     const query = { kind: 'read-order', orderId, ...(carts !== undefined && { carts }) } as const;
     const { kind: _, ...found } = await this.#shop.query('order', query, options);
     return { ...found, archived: found.order === undefined && isInRange(found.archivedIds, orderId) };
@@ -181,11 +216,17 @@ export class ShopOrders {
    * Rejected as `changed` if an order differs from the given one. Repeating a successful call changes nothing.
    * `npx kvorum shop order archive` writes and verifies the files, and calls this.
    */
-  archive(
+  async archive(
     file: NewArchiveFile,
     orders: readonly Pick<Order, 'orderId' | 'modRevision'>[],
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'archived'>> {
+    checkArguments(arguments, {
+      call: 'archive()',
+      effect: 'destructive',
+      optionsAt: 2,
+      known: SHOP_OPTIONS,
+    });
     const versions = orders.map(({ orderId, modRevision = 0 }) => ({ orderId, modRevision }));
     return this.#shop.command('archived', { kind: 'archive-orders', file, orders: versions }, options);
   }
@@ -195,10 +236,11 @@ export class ShopOrders {
     filter: ArchiveFilter = {},
     { after, limit, ...options }: PageOptions = {},
   ): Promise<ArchivePage> {
-    const query = withOwnFields(
-      { kind: 'list-archives' },
-      { ...filter, ...withoutUndefined({ after, limit }) },
-    );
+    checkArguments(arguments, { call: 'archives()', effect: 'read', optionsAt: 1 });
+    const query = {
+      ...withOwnFields({ kind: 'list-archives' }, filter),
+      ...withoutUndefined({ after, limit }),
+    };
     return this.#shop.query('archives', query, options);
   }
 
@@ -207,13 +249,19 @@ export class ShopOrders {
     userId: number,
     { carts, after, limit, ...options }: PageOptions & { readonly carts?: boolean } = {},
   ): Promise<OrderPage> {
+    checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 1 });
     const query = { kind: 'list-orders', userId, ...withoutUndefined({ carts, after, limit }) } as const;
     return this.#shop.query('orders', query, options);
   }
 
   /** Yields all orders of a user, sorted by id, page by page. */
   list(userId: number, options: ReadOptions = {}): AsyncGenerator<Order, void, undefined> {
-    return eachItem('orders', (last?: Order) => this.page(userId, { ...options, after: last?.orderId ?? 0 }));
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 1 });
+    return eachItem(
+      'orders',
+      (last?: Order) => this.page(userId, { ...options, after: last?.orderId ?? 0 }),
+      options.signal,
+    );
   }
 
   /** Returns one page of the orders that match a filter; by default those of all users, oldest first. */
@@ -221,10 +269,11 @@ export class ShopOrders {
     filter: OrderFilter = {},
     { after, limit, newest, ...options }: FindOrdersOptions = {},
   ): Promise<OrderPage> {
-    const query = withOwnFields(
-      { kind: 'find-orders' },
-      { ...filter, ...withoutUndefined({ after, limit, newest }) },
-    );
+    checkArguments(arguments, { call: 'find()', effect: 'read', optionsAt: 1 });
+    const query = {
+      ...withOwnFields({ kind: 'find-orders' }, filter),
+      ...withoutUndefined({ after, limit, newest }),
+    };
     return this.#shop.query('orders', query, options);
   }
 }

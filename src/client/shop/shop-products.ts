@@ -5,11 +5,12 @@ import type {
   ProductFilter,
 } from '../../core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { checkArguments } from '../calls/option-names.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
-import { type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
+import { SHOP_OPTIONS, type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
 
 /** Filters products. An omitted field matches all products. */
 export interface ProductListOptions extends ReadOptions, ProductFilter {}
@@ -29,6 +30,7 @@ export class ShopProducts {
   }
 
   async add(product: NewProduct, options: ShopCallOptions = {}): Promise<ShopReply<'product'>> {
+    checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     return this.#shop.command('product', withOwnFields({ kind: 'add-product' }, product), options);
   }
 
@@ -37,6 +39,7 @@ export class ShopProducts {
     change: ProductChange,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'product'>> {
+    checkArguments(arguments, { call: 'update()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
     return this.#shop.command(
       'product',
       withOwnFields({ kind: 'update-product', productId }, change),
@@ -45,17 +48,20 @@ export class ShopProducts {
   }
 
   /** Deletes a product. Rejected while a created or paid order has reserved stock of it. */
-  delete(productId: number, options: ShopCallOptions = {}): Promise<ShopReply<'deleted'>> {
+  async delete(productId: number, options: ShopCallOptions = {}): Promise<ShopReply<'deleted'>> {
+    checkArguments(arguments, { call: 'delete()', effect: 'destructive', optionsAt: 1, known: SHOP_OPTIONS });
     return this.#shop.command('deleted', { kind: 'delete-product', productId }, options);
   }
 
   async get(productId: number, options: ReadOptions = {}): Promise<Product | undefined> {
+    checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
     const { product } = await this.#shop.query('product', { kind: 'read-product', productId }, options);
     return product;
   }
 
   /** Finds a product by its SKU, ignoring case. */
   async find(sku: string, options: ReadOptions = {}): Promise<Product | undefined> {
+    checkArguments(arguments, { call: 'find()', effect: 'read', optionsAt: 1 });
     const { product } = await this.#shop.query('product', { kind: 'find-product', sku }, options);
     return product;
   }
@@ -65,6 +71,7 @@ export class ShopProducts {
     readonly products: readonly Product[];
     readonly more: boolean;
   }> {
+    checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 0 });
     const query = {
       kind: 'list-products',
       ...withoutUndefined({ after, limit, namePrefix, active }),
@@ -74,6 +81,11 @@ export class ShopProducts {
 
   /** Yields the matching products, sorted by id, page by page. */
   list(options: ProductListOptions = {}): AsyncGenerator<Product, void, undefined> {
-    return eachItem('products', (last?: Product) => this.page({ ...options, after: last?.productId ?? 0 }));
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    return eachItem(
+      'products',
+      (last?: Product) => this.page({ ...options, after: last?.productId ?? 0 }),
+      options.signal,
+    );
   }
 }

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { Role, ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
 import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
-import { pickOptions, CALL_OPTIONS } from '../calls/option-names.ts';
+import { CALL_OPTIONS, checkArguments, pickOptions } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -43,6 +43,7 @@ export class ShopUsers {
   }
 
   async register({ password, ...user }: NewUser, options: ShopCallOptions = {}): Promise<ShopReply<'user'>> {
+    checkArguments(arguments, { call: 'register()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     const command = withOwnFields({ kind: 'register-user' }, user);
     return this.#shop.command('user', { ...command, passwordHash: await hashPassword(password) }, options);
   }
@@ -53,13 +54,15 @@ export class ShopUsers {
     { password, ...change }: UserChange,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'user'>> {
+    checkArguments(arguments, { call: 'update()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
     const command = withOwnFields({ kind: 'update-user', userId }, change);
     const passwordHash = password === undefined ? {} : { passwordHash: await hashPassword(password) };
     return this.#shop.command('user', { ...command, ...passwordHash }, options);
   }
 
   /** Removes the user's personal data and ends the user's sessions. The orders remain, without their addresses. */
-  delete(userId: number, options: ShopCallOptions = {}): Promise<ShopReply<'user-deleted'>> {
+  async delete(userId: number, options: ShopCallOptions = {}): Promise<ShopReply<'user-deleted'>> {
+    checkArguments(arguments, { call: 'delete()', effect: 'destructive', optionsAt: 1, known: SHOP_OPTIONS });
     return this.#shop.command('user-deleted', { kind: 'delete-user', userId }, options);
   }
 
@@ -70,6 +73,7 @@ export class ShopUsers {
    * @param name - name or email address, ignoring case
    */
   async login(name: string, password: string, options: CallOptions = {}): Promise<User | undefined> {
+    checkArguments(arguments, { call: 'login()', effect: 'read', optionsAt: 2 });
     const call = timeLeft(options);
     const checked = await this.#check(name, password, call());
     return checked === undefined ? undefined : this.get(checked.userId, call());
@@ -80,6 +84,7 @@ export class ShopUsers {
     { name, password, label }: { readonly name: string; readonly password: string; readonly label?: string },
     options: ShopCallOptions = {},
   ): Promise<StartedSession | undefined> {
+    checkArguments(arguments, { call: 'startSession()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     const call = timeLeft(
       pickOptions(options, SHOP_OPTIONS, { call: 'startSession()', known: SHOP_OPTIONS }),
     );
@@ -96,34 +101,49 @@ export class ShopUsers {
     token: string,
     options: ReadOptions = {},
   ): Promise<Omit<StartedSession, 'token'> | undefined> {
+    checkArguments(arguments, { call: 'session()', effect: 'read', optionsAt: 1 });
     const query = { kind: 'read-session', tokenHash: hashOf(token) } as const;
     const { session, user } = await this.#shop.query('session', query, options);
     return session === undefined || user === undefined ? undefined : { session, user };
   }
 
   /** Extends a session to its full lifetime. */
-  renewSession(token: string, options: CallOptions = {}): Promise<ShopReply<'session'>> {
+  async renewSession(token: string, options: CallOptions = {}): Promise<ShopReply<'session'>> {
+    checkArguments(arguments, { call: 'renewSession()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     return this.#shop.command('session', { kind: 'renew-session', tokenHash: hashOf(token) }, options);
   }
 
   async sessions(userId: number, options: ReadOptions = {}): Promise<readonly ShopSession[]> {
+    checkArguments(arguments, { call: 'sessions()', effect: 'read', optionsAt: 1 });
     const { sessions } = await this.#shop.query('sessions', { kind: 'list-sessions', userId }, options);
     return sessions;
   }
 
-  endSession(
+  async endSession(
     userId: number,
     sessionId: number,
     options: CallOptions = {},
   ): Promise<ShopReply<'sessions-ended'>> {
+    checkArguments(arguments, {
+      call: 'endSession()',
+      effect: 'destructive',
+      optionsAt: 2,
+      known: SHOP_OPTIONS,
+    });
     return this.#shop.command('sessions-ended', { kind: 'end-session', userId, sessionId }, options);
   }
 
   /** Ends all sessions of a user, except for `keepSessionId`. */
-  endSessions(
+  async endSessions(
     userId: number,
     { keepSessionId, ...options }: CallOptions & { readonly keepSessionId?: number } = {},
   ): Promise<ShopReply<'sessions-ended'>> {
+    checkArguments(arguments, {
+      call: 'endSessions()',
+      effect: 'destructive',
+      optionsAt: 1,
+      known: SHOP_OPTIONS,
+    });
     const keep = keepSessionId === undefined ? {} : { keepSessionId };
     return this.#shop.command('sessions-ended', { kind: 'end-sessions', userId, ...keep }, options);
   }
@@ -136,6 +156,7 @@ export class ShopUsers {
     userId: number,
     options: CallOptions = {},
   ): Promise<ShopReply<'reset-issued'> & { readonly token: string }> {
+    checkArguments(arguments, { call: 'issueReset()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
     const token = newToken();
     const command = { kind: 'issue-reset', userId, tokenHash: hashOf(token) } as const;
     return { ...(await this.#shop.command('reset-issued', command, options)), token };
@@ -147,26 +168,37 @@ export class ShopUsers {
     password: string,
     options: CallOptions = {},
   ): Promise<ShopReply<'user'>> {
+    checkArguments(arguments, {
+      call: 'resetPassword()',
+      effect: 'write',
+      optionsAt: 2,
+      known: SHOP_OPTIONS,
+    });
     const passwordHash = await hashPassword(password);
     const command = { kind: 'reset-password', tokenHash: hashOf(token), passwordHash } as const;
     return this.#shop.command('user', command, options);
   }
 
   async get(userId: number, options: ReadOptions = {}): Promise<User | undefined> {
+    checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
     const { user } = await this.#shop.query('user', { kind: 'read-user', userId }, options);
     return user;
   }
 
   /** Finds a user by name, ignoring case. */
   async find(name: string, options: ReadOptions = {}): Promise<User | undefined> {
+    checkArguments(arguments, { call: 'find()', effect: 'read', optionsAt: 1 });
     const { user } = await this.#shop.query('user', { kind: 'find-user', name }, options);
     return user;
   }
 
   /** Lists all users, in the order of their registration. */
   list(options: ReadOptions = {}): AsyncGenerator<User, void, undefined> {
-    return eachItem('users', (last?: User) =>
-      this.#shop.query('users', { kind: 'list-users', after: last?.userId ?? 0 }, options),
+    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    return eachItem(
+      'users',
+      (last?: User) => this.#shop.query('users', { kind: 'list-users', after: last?.userId ?? 0 }, options),
+      options.signal,
     );
   }
 

@@ -1,12 +1,27 @@
 import type { ShopCommandRequest, ShopResult } from '../../core/machine/features/shop/shop-types.ts';
 import type { CommandsOf, DefinedMachine, ResultOf } from '../../core/machine/framework/define-machine.ts';
-import type { KvQueryResult, KvResult } from '../../core/machine/store/keys/kv-types.ts';
+import type { TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
+import type { Fence, KvQueryResult, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import type { Bytes } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
-import { checkOptionNames, pickOptions } from '../calls/option-names.ts';
+import {
+  checkArguments,
+  checkOptionNames,
+  isIterationCallback,
+  isOptions,
+  pickOptions,
+} from '../calls/option-names.ts';
 import { copyRequest } from '../copy-request.ts';
+import { checkRange } from '../kv/check-range.ts';
 import { PUT_OPERATION, RANGE_OPERATION } from '../kv/key-options.ts';
-import { deleteCommand, getQuery, putCommand, rangeQuery, toBounds } from '../kv/key-requests.ts';
+import {
+  deleteCommand,
+  deleteRangeCommand,
+  getQuery,
+  putCommand,
+  rangeQuery,
+  toBounds,
+} from '../kv/key-requests.ts';
 import { asDeleted, asPut } from '../kv/key-results.ts';
 import type {
   DeleteOptions,
@@ -18,7 +33,8 @@ import type {
   RangeOptions,
 } from '../kv/key-types.ts';
 import { KeyValue } from '../kv/key-value.ts';
-import type { CallOptions } from '../options.ts';
+import type { CallOptions, WriteOptions } from '../options.ts';
+import { fencedRequest } from './fenced-request.ts';
 
 /** One operation of a transaction, with a typed result. Created with `op`. */
 export interface Operation<Result> {
@@ -49,15 +65,19 @@ type OfKey<Options> = Omit<Options, keyof CallOptions>;
 /** Factories for the operations of a transaction. */
 export const op = {
   /** Reads a key; undefined if it does not exist. */
-  get: (key: Bytes): Operation<KeyValue | undefined> => ({
-    request: getQuery(key),
-    shape: (result) => {
-      const { entry } = result as KvQueryResult & { readonly kind: 'get' };
-      return entry === undefined ? undefined : KeyValue.of(entry);
-    },
-  }),
+  get(key: Bytes): Operation<KeyValue | undefined> {
+    checkArguments(arguments, { call: 'op.get()', effect: 'read', count: 1 });
+    return {
+      request: getQuery(key),
+      shape: (result) => {
+        const { entry } = result as KvQueryResult & { readonly kind: 'get' };
+        return entry === undefined ? undefined : KeyValue.of(entry);
+      },
+    };
+  },
 
-  put: (key: Bytes, value: Bytes, options: OfKey<PutOptions> = {}): Operation<PutResult> => {
+  put(key: Bytes, value: Bytes, options: OfKey<PutOptions> = {}): Operation<PutResult> {
+    checkArguments(arguments, { call: 'op.put()', effect: 'write', optionsAt: 2 });
     checkOptionNames(options, PUT_OPERATION);
     const command = putCommand(key, value, options);
     return {
@@ -66,7 +86,8 @@ export const op = {
     };
   },
 
-  delete: (key: Bytes, options: OfKey<DeleteOptions> = {}): Operation<DeleteResult> => {
+  delete(key: Bytes, options: OfKey<DeleteOptions> = {}): Operation<DeleteResult> {
+    checkArguments(arguments, { call: 'op.delete()', effect: 'destructive', optionsAt: 1 });
     checkOptionNames(options, { call: 'op.delete()', known: { previous: true, fence: true } });
     return {
       request: deleteCommand(key, options),
@@ -75,31 +96,40 @@ export const op = {
   },
 
   /** Reads the keys of a range in order. */
-  range: (
+  range(
     range: KeyRange,
     options: Pick<RangeOptions, 'limit' | 'reverse' | 'keysOnly'> = {},
-  ): Operation<RangeResult> => ({
-    request: rangeQuery(range, pickOptions(options, RANGE_OPERATION.known, RANGE_OPERATION)),
-    shape: (result) => {
-      const { entries, more } = result as KvQueryResult & { readonly kind: 'range' };
-      return { entries: entries.map(KeyValue.of), more };
-    },
-  }),
+  ): Operation<RangeResult> {
+    checkArguments(arguments, RANGE_OPERATION);
+    checkRange(range, RANGE_OPERATION);
+    return {
+      request: rangeQuery(range, pickOptions(options, RANGE_OPERATION.known, RANGE_OPERATION)),
+      shape: (result) => {
+        const { entries, more } = result as KvQueryResult & { readonly kind: 'range' };
+        return { entries: entries.map(KeyValue.of), more };
+      },
+    };
+  },
 
   /** Counts the keys of a range, up to a million. */
-  count: (range: KeyRange): Operation<number> => ({
-    request: { kind: 'range', ...toBounds(range), countOnly: true },
-    shape: (result) => (result as KvQueryResult & { readonly kind: 'range' }).count,
-  }),
+  count(range: KeyRange): Operation<number> {
+    const signature = { call: 'op.count()', effect: 'read', count: 1 } as const;
+    checkArguments(arguments, signature);
+    checkRange(range, signature);
+    return {
+      request: { kind: 'range', ...toBounds(range), countOnly: true },
+      shape: (result) => (result as KvQueryResult & { readonly kind: 'range' }).count,
+    };
+  },
 
   /** Deletes the keys of a range. If there are too many for one command, the transaction is rejected. */
-  deleteRange: (range: KeyRange): Operation<{ readonly deleted: number }> => {
-    const bounds = toBounds(range);
-    return {
-      request:
-        'prefix' in bounds ? { kind: 'delete-prefix', ...bounds } : { kind: 'delete-range', ...bounds },
-      shape: (result) => ({ deleted: (result as KvResult & { readonly kind: 'delete-range' }).deleted }),
-    };
+  deleteRange: deleteRange as {
+    // Two forms keep `ranges.map(op.deleteRange)` compiling, which passes a position second.
+    (
+      range: KeyRange,
+      options: Pick<WriteOptions, 'fence'> | undefined,
+    ): Operation<{ readonly deleted: number }>;
+    (range: KeyRange): Operation<{ readonly deleted: number }>;
   },
 
   /**
@@ -125,7 +155,36 @@ interface CommandMaker {
   (machine: string, command: object): Operation<unknown>;
 }
 
+function deleteRange(range: KeyRange, options?: Pick<WriteOptions, 'fence'>): Operation<unknown> {
+  const signature = { call: 'op.deleteRange()', effect: 'destructive', optionsAt: 1 } as const;
+  checkArguments(arguments, signature);
+  checkRange(range, signature, options);
+  const fence = fenceIn(options, signature.call, arguments);
+  const request = deleteRangeCommand(range);
+  if (fence === undefined) return { request, shape: asDeletedCount };
+  return {
+    request: fencedRequest(request, [fence], 'prefix' in request ? request.prefix : request.from),
+    shape: (result) => asDeletedCount((result as TxnResult & { readonly kind: 'txn' }).results[0]),
+  };
+}
+
+function asDeletedCount(result: unknown): { readonly deleted: number } {
+  return { deleted: (result as KvResult & { readonly kind: 'delete-range' }).deleted };
+}
+
+/** Returns the fence of a deletion that has no other option. */
+export function fenceIn(
+  options: Pick<WriteOptions, 'fence'> | undefined,
+  call: string,
+  given: IArguments,
+): Fence | undefined {
+  if (!isOptions(options) || isIterationCallback(given)) return undefined;
+  checkOptionNames<object>(options, { call, known: { fence: true } });
+  return options.fence;
+}
+
 function command(machine: string | { readonly name: string }, body: object): Operation<unknown> {
+  checkArguments(arguments, { call: 'op.command()', effect: 'write', count: 2 });
   const name = typeof machine === 'string' ? machine : machine.name;
   return { request: { kind: 'command', machine: name, body: copyRequest(body) }, shape: (result) => result };
 }

@@ -3,8 +3,11 @@ import { closedError } from '../../client/calls/call-outcome.ts';
 import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
 import {
+  ADMIN_QUERY_OPTIONS,
+  CALL_OPTIONS,
   checkCallOptions,
   checkChoice,
+  checkOptionNames,
   checkRequestOptions,
   READ_OPTIONS,
 } from '../../client/calls/option-names.ts';
@@ -132,12 +135,14 @@ export class MemoryChannel implements ClusterChannel {
     });
   }
 
-  adminChange<T>(request: AdminRequest): Promise<T> {
+  adminChange<T>(request: AdminRequest, options: CallOptions): Promise<T> {
+    checkRequestOptions(options, CALL_OPTIONS, 'cluster', () => request);
     const message = `an in-memory store has one member, and does not support ${request.kind}`;
     return Promise.reject(new StoreError('CHANGE_INVALID', message, { outcome: 'not-applied' }));
   }
 
-  async adminQuery<T>(_: AdminRequest, options: ReadOptions, shape: (reply: Reply) => T): Promise<T> {
+  async adminQuery<T>(request: AdminRequest, options: ReadOptions, shape: (reply: Reply) => T): Promise<T> {
+    checkRequestOptions(options, ADMIN_QUERY_OPTIONS, 'cluster', () => request);
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     checkChoice('consistency', options.consistency, CONSISTENCIES);
     const member = { id: 1, address: MEMORY_ADDRESS, incarnation: 'memory', role: 'voter' } as const;
@@ -168,10 +173,12 @@ export class MemoryChannel implements ClusterChannel {
   }
 
   async ready(options: CallOptions): Promise<void> {
+    checkOptionNames(options, { call: 'ready()', known: CALL_OPTIONS });
     if (this.#isInterrupted(options)) return this.#interrupt(options);
   }
 
   async probe(_: string, options: CallOptions): Promise<StatusProbe> {
+    checkOptionNames(options, { call: 'status()', known: CALL_OPTIONS });
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     const { id, timerFailures, ...status } = this.cluster.status;
     const alarms = timerFailures.map(

@@ -1,4 +1,7 @@
-/** A child process on the virtual platform. It calls each method of the client with one wrong argument or option at a time. */
+/**
+ * A child process on the virtual platform. It calls each method of the client with one wrong argument or option at a time.
+ * The value must change the request, cause a warning, or be refused, and must not disturb other calls.
+ */
 
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
@@ -6,12 +9,13 @@ import fc from 'fast-check';
 import { READ_OPTIONS, WATCH_OPTIONS, WRITE_OPTIONS } from '../../../src/client/calls/option-names.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { isObject } from '../../../src/lib/base/is-object.ts';
+import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
 import { CLIENT_ENTRY_POINTS, PARTS } from '../../stress/permissions/entry-points/client-entry-points.ts';
 import { VirtualCluster } from '../../support/virtual/virtual-cluster.ts';
 import { completesWithin } from '../../support/virtual/virtual-process.ts';
 import { World } from '../../support/virtual/world.ts';
-
-type Methods = Record<string, (...parameters: unknown[]) => unknown>;
+import { EXCEPTED_METHODS, type Methods } from './public-methods.ts';
+import { recordRequests } from './record-requests.ts';
 
 /** An argument, or one of its fields. */
 interface Slot {
@@ -23,6 +27,41 @@ interface Slot {
 const CHANNEL_OPTIONS = Object.keys({ ...READ_OPTIONS, ...WRITE_OPTIONS, ...WATCH_OPTIONS });
 /** No call can follow `close`. `requestNode` is internal, and passes its arguments to `node:http`. */
 const OMITTED: ReadonlySet<string> = new Set(['close', 'requestNode']);
+/** The arguments and options that need not show in a call's requests, by their reason and method. `*` is any. */
+const EXCEPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'it hashes a password on a real thread first, for which virtual time does not wait': {
+    'shop.users.register': '*',
+    'shop.users.login': '1',
+    'shop.users.startSession': '*',
+    'shop.users.resetPassword': '*',
+  },
+  'it takes effect only with data, a conflict or a later request, which the example lacks': {
+    mirror: 'decode',
+    migrate: 'fence onProgress',
+    transact: 'attemptsMax',
+    'kv.scan': 'snapshot',
+    'kv.list': 'snapshot',
+    'locks.break': 'fence',
+    'job().result': 'signal timeoutMs',
+    'workflow().result': 'signal timeoutMs',
+    'workflow().check': '0',
+    'workflow().history': 'limit',
+    'collection().update': '*',
+    'collection().updateMany': '*',
+    'collection().query': 'scanLimit',
+    'collections.changes': 'clusterId',
+  },
+  "its first argument is the caller's own data, which may have any fields": {
+    'collection().insert': '*',
+    'collection().upsert': '*',
+    'job().send': '0',
+    'gateway.apply': '*',
+    'members.join': '*',
+    'queue().acknowledge': '*',
+  },
+};
+/** Generated values that are also defaults, or arguments of the examples. */
+const USUAL_VALUES: ReadonlySet<string> = new Set(['true', 'Infinity', '[]', '1', '1n', '2', "'x'", "'y'"]);
 /** A call may wait for ever, as for a lock. */
 const WAIT_MS = 20;
 
@@ -42,6 +81,8 @@ const wrongValues: fc.Arbitrary<unknown> = fc.oneof(
 );
 
 const { seed, values } = JSON.parse(process.argv[2]!) as { readonly seed: number; readonly values: number };
+const warnings: string[] = [];
+process.emitWarning = (message) => void warnings.push(String(message));
 const report = { calls: 0, failures: [] as string[] };
 for (const entry of Object.keys(CLIENT_ENTRY_POINTS).filter((name) => !OMITTED.has(name))) {
   await checkMethod(entry, entry);
@@ -62,15 +103,27 @@ async function checkMethod(entry: string, method: string): Promise<void> {
       resolve: () => Promise.resolve([]),
     });
     await client.kv.put('other', '');
+    const requests = recordRequests(client.channel);
+    const observe = async (run: () => Promise<string | undefined>): Promise<string> => {
+      forgetWarnings();
+      requests.length = 0;
+      warnings.length = 0;
+      return JSON.stringify([await run(), requests, warnings]);
+    };
     for (const slot of await findSlots(client, entry, method)) {
       for (const value of fc.sample(wrongValues, { seed: seed + report.calls, numRuns: values })) {
         label = `${entry} with ${inspect(value)} at ${inspect(slot)} of ${method}`;
         report.calls++;
-        await call(client, entry, method, (parameters) => {
-          const { position, field } = slot;
-          parameters[position] =
-            field === undefined ? value : { ...(parameters[position] as object), [field]: value };
-        });
+        const usual = await observe(() => call(client, entry, method, () => undefined));
+        const odd = await observe(() =>
+          call(client, entry, method, (parameters) => {
+            const { position, field } = slot;
+            parameters[position] =
+              field === undefined ? value : { ...(parameters[position] as object), [field]: value };
+          }),
+        );
+        if (odd === usual && !isExcepted(entry, method, slot, value))
+          report.failures.push(`${label}: no effect`);
         await client.kv.get('other');
         assert(!events.includes('disconnected'), 'the connection was lost');
       }
@@ -104,13 +157,29 @@ async function findSlots(client: Client, entry: string, method: string): Promise
   ]);
 }
 
-/** Calls an entry point, whatever its result. `change` edits the arguments with which it calls `method`. */
+/** Whether a value may have no effect. */
+function isExcepted(entry: string, method: string, { position, field }: Slot, value: unknown): boolean {
+  const isAbsent =
+    !value ||
+    (isObject(value) && Object.getPrototypeOf(value) !== Array.prototype && inspect(value).endsWith('{}'));
+  // Such an entry point sends nothing. `odd-arguments.io.test.ts` checks the arguments that it ignores.
+  const isBuilder = typeof CLIENT_ENTRY_POINTS[entry] !== 'function';
+  const slots = Object.values(EXCEPTIONS).flatMap((each) => each[method]?.split(' ') ?? []);
+  const isNamed = slots.includes('*') || slots.includes(field ?? `${position}`);
+  // A server passes the same options to the shop's reads and writes.
+  if (field === 'actor') return true;
+  return (
+    isAbsent || USUAL_VALUES.has(inspect(value)) || isBuilder || isNamed || EXCEPTED_METHODS.includes(method)
+  );
+}
+
+/** Calls an entry point, and returns its error, if any. `change` edits the arguments with which it calls `method`. */
 async function call(
   client: Client,
   entry: string,
   method: string,
   change: (parameters: unknown[]) => void,
-): Promise<void> {
+): Promise<string | undefined> {
   const { part, name } = resolveMethod(client, method);
   const prototype = Object.getPrototypeOf(part) as Methods;
   const original = prototype[name]!;
@@ -125,10 +194,12 @@ async function call(
     if (isObject(result) && Symbol.asyncIterator in result)
       await (result as unknown as AsyncIterable<unknown>)[Symbol.asyncIterator]().next();
   };
+  let failure: string | undefined;
   await completesWithin(
     WAIT_MS,
-    run().catch(() => undefined),
+    run().catch((error: unknown) => void (failure = String(error))),
   );
+  return failure;
 }
 
 function resolveMethod(client: Client, method: string): { readonly part: Methods; readonly name: string } {

@@ -305,3 +305,31 @@ test.each([900, 5_000])(
     await until('the revocation', async () => (await store.locks.list()).length === 0);
   },
 );
+
+test('a closing client withdraws its waiting requests, and keeps its held locks', async () => {
+  const { cluster, client } = await setUp(1);
+  const leaving = clientOf(cluster.endpoints);
+  await client.locks.election('e').campaign('old');
+  const held = await leaving.locks.mutex('m').lock();
+  const campaign = leaving.locks
+    .election('e')
+    .campaign('gone')
+    .catch((error: unknown) => error);
+  await until('the candidate', async () => (await client.locks.get('e'))?.waiting === 1);
+  await leaving.close();
+  expect([await campaign, held.signal.aborted]).toMatchObject([{ code: 'CLOSED' }, true]);
+  expect(await client.locks.list()).toMatchObject([
+    { name: 'e', waiting: 0 },
+    { name: 'm', held: 1 },
+  ]);
+});
+
+test("in an outage, `tryLock` fails after the client's timeout, although its lease is still valid", async () => {
+  using _ = StoppedClock.ofClients();
+  const { cluster, client } = await setUp(1, { timeoutMs: 20, onConnection: () => undefined });
+  const mutex = client.locks.mutex('m');
+  const options = { ttlMs: 3_600_000 };
+  await (await mutex.lock(options)).release();
+  await cluster.close();
+  await expect(mutex.tryLock(options)).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' });
+});

@@ -40,5 +40,5 @@ export function scanSnapshot(
     } finally {
       stop.abort();
     }
-  });
+  }, options.signal);
 }

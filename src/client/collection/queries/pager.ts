@@ -326,6 +326,7 @@ export function selector(
 export function scanPages<Options extends QueryOptions, Document>(
   options: Options,
   query: (page: Options) => Promise<DocumentPage<Document>>,
+  signal?: AbortSignal,
 ): AsyncGenerator<Document, void, undefined> {
   let next: Options | undefined = {
     ...options,
@@ -338,5 +339,5 @@ export function scanPages<Options extends QueryOptions, Document>(
     const { documents, cursor } = await query(next.offset === undefined ? next : { ...next, limit: 1 });
     next = cursor === undefined ? undefined : { ...next, cursor, offset: undefined };
     return documents;
-  });
+  }, signal);
 }

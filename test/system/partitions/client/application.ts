@@ -82,7 +82,7 @@ export class Application {
     const id = this.context.nextId();
     const label = `${name} #${id}`;
     const startMs = performance.now();
-    const options = this.#optionsFor(rules);
+    const options = this.optionsFor(rules);
     const settle = this.checker.eventually('recovery', recoveryMs, () => `${label} is pending`);
     this.#pending.add(label);
     try {
@@ -163,7 +163,8 @@ export class Application {
       );
   }
 
-  #optionsFor({ timeoutMs = Infinity, bySignal = false }: Deadline): CallOptions {
+  /** Starts a deadline, and returns the options that enforce it. */
+  optionsFor({ timeoutMs = Infinity, bySignal = false }: Deadline): CallOptions {
     if (!bySignal) return { timeoutMs };
     const controller = new AbortController();
     this.process.run(() => controller.abort(), timeoutMs, 'timers');

@@ -56,7 +56,7 @@ const PARAMETERS: { [Kind in ActionKind]: Generators<Omit<Action<Kind>, 'kind'>>
   'watch-then-read': { options: oneOf(...FRESH_READS) },
   mirror: {},
   lease: { ttlMs },
-  lock: { method: oneOf('lock', 'lock', 'lock', 'tryLock'), ttlMs, holdMs },
+  lock: { method: oneOf('lock', 'run', 'lead', 'tryLock'), ttlMs, holdMs },
   observe: {},
   register: { ttlMs, holdMs, next: oneOf('stay', 'drain', 'drain', 'drain and pass', 'close') },
   view: { scope: oneOf('one service', 'all services') },

@@ -66,7 +66,7 @@ interface ActionParameters {
   'watch-then-read': { options: ReadOptions };
   mirror: object;
   lease: { ttlMs: number };
-  lock: { method: 'lock' | 'tryLock'; ttlMs: number; holdMs: number };
+  lock: { method: 'lock' | 'tryLock' | 'run' | 'lead'; ttlMs: number; holdMs: number };
   observe: object;
   register: { ttlMs: number; holdMs: number; next: 'stay' | 'drain' | 'drain and pass' | 'close' };
   view: { scope: 'one service' | 'all services' };

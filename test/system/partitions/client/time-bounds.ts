@@ -34,8 +34,8 @@ export const TIMER_SLACK_MS = 2;
 /** A call that gives up on a lock first withdraws its request. */
 export const LOCK_SLACK_MS: number = WITHDRAW_MS + TIMER_SLACK_MS;
 
-/** `close()` closes the session, and then the connection. */
-export const CLOSE_MS: number = SESSION_CLOSE_MS + CLOSE_TIMEOUT_MS + TIMER_SLACK_MS;
+/** `close()` withdraws its lock requests, closes the session, and then the connection. */
+export const CLOSE_MS: number = WITHDRAW_MS + SESSION_CLOSE_MS + CLOSE_TIMEOUT_MS + TIMER_SLACK_MS;
 /** Before that, a worker withdraws its request for jobs, and waits for its jobs and their outcomes. */
 export const WORKER_CLOSE_MS: number = 2 * WITHDRAW_MS + WORKER_STOP_MS + SETTLE_MS;
 /** A withdrawal or backoff that was in progress at `close()` has run out after this time. */

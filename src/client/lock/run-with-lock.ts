@@ -1,0 +1,71 @@
+import type { Fence } from '../../core/machine/store/keys/kv-types.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { onAbort } from '../../lib/process/on-abort.ts';
+import type { HeldLock } from './held-lock.ts';
+
+/** What a function gets while it holds a lock. Pass it as the options of a write to fence that write. */
+export interface LockScope {
+  /** Fencing token for writes. The cluster rejects them with LOCK_GONE once the lock is no longer held. */
+  readonly fence: Fence;
+  /** The number of the fencing token, for other databases. It increases with each new holder. */
+  readonly token: number;
+  /** Aborted when the lock is lost or released, when the client is closed, and when the caller's own signal aborts. */
+  readonly signal: AbortSignal;
+}
+
+/** A function that runs while a lock is held. It must stop once its `signal` is aborted. */
+export type LockedWork<Result> = (scope: LockScope) => Result | PromiseLike<Result>;
+
+/** A result, or the error that reports a lock which was lost before the work ended. */
+type Outcome<Result> =
+  | { readonly kind: 'done'; readonly result: Result }
+  | { readonly kind: 'lost'; readonly error: StoreError };
+
+/**
+ * Runs `work`, and then releases the lock. An error of `work` is thrown, unless the lock was lost before.
+ *
+ * @param signal - the caller's signal, which asks `work` to stop
+ * @param lost - the caller aborts it to give up the lock before `work` has ended
+ */
+export async function runWithLock<Result>(
+  held: HeldLock,
+  work: LockedWork<Result>,
+  signal: AbortSignal | undefined,
+  lost: AbortSignal = held.signal,
+): Promise<Outcome<Result>> {
+  const stop = new AbortController();
+  const sources = [...new Set([held.signal, lost, ...(signal === undefined ? [] : [signal])])];
+  const unlisteners = sources.map((source) => onAbort(source, () => stop.abort(source.reason)));
+  const isLost = (): boolean => held.signal.aborted || lost.aborted;
+  try {
+    // The lock may have been lost, or the caller may have aborted, since the grant.
+    if (isLost()) return lostOutcome(held, undefined);
+    if (signal?.aborted === true) throw abortedError(held.name, signal);
+    const result = await work({ fence: held.fence, token: held.token, signal: stop.signal });
+    return isLost() ? lostOutcome(held, undefined) : { kind: 'done', result };
+  } catch (error) {
+    if (isLost()) return lostOutcome(held, error);
+    throw error;
+  } finally {
+    for (const unlisten of unlisteners) unlisten();
+    stop.abort(new StoreError('LOCK_GONE', `the lock ${JSON.stringify(held.name)} was released`));
+    await held.release();
+  }
+}
+
+/** @throws StoreError BAD_REQUEST */
+export function checkWork(work: unknown, example: string): void {
+  if (typeof work === 'function') return;
+  throw new StoreError('BAD_REQUEST', 'the work must be a function', { advice: `Call it as in ${example}.` });
+}
+
+/** Returns the error of a lock call that its caller has aborted. */
+export function abortedError(name: string, signal: AbortSignal | undefined): StoreError {
+  const message = `lock ${JSON.stringify(name)}: the call was aborted`;
+  return new StoreError('ABORTED', message, { outcome: 'not-applied', cause: signal?.reason });
+}
+
+function lostOutcome({ name }: HeldLock, cause: unknown): Outcome<never> {
+  const message = `the lock ${JSON.stringify(name)} was lost before its work ended`;
+  return { kind: 'lost', error: new StoreError('LOCK_GONE', message, { outcome: 'unknown', cause }) };
+}

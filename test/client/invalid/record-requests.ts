@@ -1,0 +1,39 @@
+import { inspect } from 'node:util';
+import { LazyBody } from '../../../src/client/calls/call.ts';
+import type { ClusterChannel } from '../../../src/client/cluster-channel.ts';
+
+const SENDING = ['command', 'query', 'adminChange', 'adminQuery', 'watch', 'probe', 'ready'] as const;
+
+/** A call that a client has passed to its channel. */
+export interface RecordedRequest {
+  readonly method: (typeof SENDING)[number];
+  /** Its arguments as text, with the request's body. */
+  readonly text: string;
+  readonly isAborted: boolean;
+}
+
+/** Returns a list to which each later call of the channel is added. */
+export function recordRequests(channel: ClusterChannel): RecordedRequest[] {
+  const requests: RecordedRequest[] = [];
+  for (const method of SENDING) {
+    const send = channel[method].bind(channel) as (...given: unknown[]) => unknown;
+    const record = (...given: unknown[]): unknown => {
+      const hasBody = method === 'command' || method === 'query';
+      const shown = hasBody ? [given[0], bodyOf(given[1] as () => unknown), given[2]] : given.slice(0, 2);
+      const isAborted = given.some((each) => Object(each).signal?.aborted === true);
+      requests.push({ method, text: inspect(shown, { depth: 8 }), isAborted });
+      return send(...given);
+    };
+    Object.assign(channel, { [method]: record });
+  }
+  return requests;
+}
+
+function bodyOf(make: () => unknown): unknown {
+  try {
+    const body = make();
+    return body instanceof LazyBody ? body.make() : body;
+  } catch (error) {
+    return String(error);
+  }
+}
