@@ -16,10 +16,11 @@ import { ticket, tickets } from './collection/fixture.ts';
 import { clientOf, refusingEndpoint } from './fixture.ts';
 
 const LOCK = { fence: 'a lock' };
-const MEMBER_CHANGE = { fence: 'cluster member-change' };
 const RECEIVE = { fence: 'receive()', timeoutMs: 'receive()' };
 /** The options that a write ignores, each with the name that its warning gives the call. It honours all others. */
 const REPORTED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'locks.mutex().run': LOCK,
+  'locks.election().lead': LOCK,
   'locks.mutex().lock': LOCK,
   'locks.mutex().tryLock': LOCK,
   'locks.readWrite().read': LOCK,
@@ -29,21 +30,13 @@ const REPORTED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'locks.election().campaign': LOCK,
   'locks.barrier().hold': LOCK,
   'locks.barrier().wait': LOCK,
-  'past.compact': { fence: 'kvorum-past compact' },
-  'past.keep': { fence: 'kvorum-past keep' },
-  'past.erase': { fence: 'kvorum-past erase' },
-  'members.add': { fence: 'cluster join' },
-  'members.join': { fence: 'cluster join' },
-  'members.promote': MEMBER_CHANGE,
-  'members.demote': MEMBER_CHANGE,
-  'members.remove': MEMBER_CHANGE,
-  'members.replace': MEMBER_CHANGE,
-  'members.skipEntry': { fence: 'cluster skip-entry' },
-  'leader.transfer': { fence: 'cluster leader-transfer' },
   'queue().receive': RECEIVE,
   'queue().messages': RECEIVE,
   'job().work': { fence: 'work()', timeoutMs: 'work()', signal: 'work()' },
 };
+
+/** The writes that no transaction can hold, and `ready`, which changes no data. They refuse a fence. */
+const UNFENCED = /^(past\.|members\.(?!hold|release)|leader\.transfer|collection\(\)\.ready)/;
 
 /** The entry points of these methods only read. */
 const CALLS = {
@@ -154,8 +147,7 @@ async function checkOptions(name: string): Promise<void> {
   };
   const honours = {
     async fence() {
-      // `ready` changes no data, and refuses the option.
-      if (name === 'collection().ready') return expect(await fenced(true)).toBe('BAD_REQUEST');
+      if (UNFENCED.test(name)) return expect(await fenced(true)).toBe('BAD_REQUEST');
       expect([name, await fenced(false), await fenced(true)]).toEqual([
         name,
         'LOCK_GONE',

@@ -92,7 +92,7 @@ export class LeasesClient {
       renew: async (own) => (await this.#keepAlive([own], left()))[0] !== 0,
     });
     const lease = new Lease(obtained.id, ttlMs, obtained.sentMs, {
-      revoke: (own, call) => this.revoke(own, call),
+      revoke: (own, call) => this.#revoke(own, call),
       timeToLive: (own, call) => this.timeToLive(own, call),
       keys: (own, call) => this.keys(own, call),
       letGo: (own) => this.#releaseProcess(own),
@@ -116,6 +116,13 @@ export class LeasesClient {
     options: CallOptions = {},
   ): Promise<{ readonly existed: boolean; readonly keys: number }> {
     checkArguments(arguments, { call: 'revoke()', effect: 'destructive', optionsAt: 1 });
+    return this.#revoke(id, options);
+  }
+
+  async #revoke(
+    id: LeaseId,
+    options: CallOptions,
+  ): Promise<{ readonly existed: boolean; readonly keys: number }> {
     const command = { kind: 'revoke', id: toLeaseId(id) } as const;
     this.#releaseProcess(id);
     // Aborts the lease's signal first, since the holder must stop before the cluster can grant the same id again.

@@ -107,3 +107,14 @@ async function warningsOf(call: Call): Promise<readonly string[]> {
   await setImmediate();
   return warnings.map(({ message }) => message);
 }
+
+test.each([['SIGTERM', 15], [1, null], [{ kind: 'put', revision: 7 }]])(
+  'a lease is revoked by a listener that gets %o',
+  async (...given) => {
+    await using client = memoryStore({ time: 'virtual' });
+    captureWarnings();
+    const lease = await client.leases.grant({ ttlMs: 10_000 });
+    await Reflect.apply(Reflect.get(lease, 'revoke'), lease, given);
+    expect(await client.leases.list()).toEqual([]);
+  },
+);

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 import { clientOf, LEADERLESS, setUp, take } from '../fixture.ts';
@@ -332,4 +333,18 @@ test("in an outage, `tryLock` fails after the client's timeout, although its lea
   await (await mutex.lock(options)).release();
   await cluster.close();
   await expect(mutex.tryLock(options)).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' });
+});
+
+test('a TTL that is too short to be renewed causes one warning, and the call keeps trying', async () => {
+  const { cluster, client } = await setUp(1);
+  const warnings = captureWarnings();
+  await client.locks.mutex('m').lock();
+  const waiting = clientOf(cluster.endpoints).locks.mutex('m').lock({ ttlMs: 1 });
+  waiting.catch(() => undefined);
+  await until('the warning', () => warnings.length > 0);
+  const frames = cluster.seen.length;
+  await until('further attempts', () => cluster.seen.length > frames + 20);
+  expect(warnings).toMatchObject([
+    { code: 'KVORUM_TTL_TOO_SHORT', message: expect.stringContaining('1 ms') },
+  ]);
 });
