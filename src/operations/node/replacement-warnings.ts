@@ -1,4 +1,4 @@
-/** The warnings of a node that was started with `--replace`, and replaces nobody. */
+/** The warnings of a node that was started with `--replace`, and replaces no member. */
 
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { EventLog } from '../../node/event-log.ts';

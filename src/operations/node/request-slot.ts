@@ -5,7 +5,7 @@ import type { MemberSlot } from '../../wire/admin-frames.ts';
 import { warnOfMissingMember, warnOfRemainingMember } from './replacement-warnings.ts';
 
 /**
- * Asks the cluster to admit a node, and warns if that node will replace nobody although it names a member.
+ * Asks the cluster to admit a node, and warns if that node will replace no member although it names one.
  *
  * @param node - with `isRetry` if an earlier process may have sent the same request
  * @throws StoreError with the cluster's code if it refuses the node

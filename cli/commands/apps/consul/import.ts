@@ -71,7 +71,8 @@ async function putKeys(
   keys: readonly ExportedKey[],
   { keep: keeps = false }: ImportFlags,
 ): Promise<{ readonly kept: number; readonly replaced: number }> {
-  let [kept, replaced] = [0, 0];
+  let kept = 0;
+  let replaced = 0;
   await inParallel(keys, async ({ key, value, flags: bits }) => {
     const result = await store.change(async (tx) => {
       const former = await tx.get(key);

@@ -69,7 +69,8 @@ const SHIPPING_WAIT = { timeoutMs: 10_000, intervalMs: 200 } as const;
  */
 export async function runUndo(work: CliContext, given: string | undefined, flags: UndoFlags): Promise<void> {
   const { json = false, dryRun = false, onlyDeletions = false, machine: modules = [] } = flags;
-  const [subject, window] = [subjectOf(dryRun ? withDryRunClient(work) : work, flags), windowOf(flags)];
+  const subject = subjectOf(dryRun ? withDryRunClient(work) : work, flags);
+  const window = windowOf(flags);
   const identities = await identitiesOf(flags);
   await work.client.ready(work.call);
   const askedMs = performance.now();

@@ -36,7 +36,7 @@ export class OperatedCluster {
   readonly #world: World;
   readonly #installations = new Map<number, Installation>();
   #joins = 0;
-  /** The warnings that nobody is replaced, since the current step began. */
+  /** The warnings that no member is replaced, since the current step began. */
   #warnings: LogFields[] = [];
   readonly #log = {
     ...SILENT_LOG,
@@ -171,7 +171,7 @@ export class OperatedCluster {
     });
   }
 
-  /** Connects anew, like each command of an operator. */
+  /** Opens a new client, like each command of an operator. */
   async #withClient<Result>(act: (client: Client) => Promise<Result>): Promise<Result> {
     const endpoints = new Set(Array.from(this.#installations.values(), ({ host }) => addressOf(host)));
     await using client = connect([...endpoints], { operator: true, timeoutMs: TIMEOUT_MS });
