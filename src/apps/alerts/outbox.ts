@@ -107,7 +107,10 @@ export class Outbox {
     }
   }
 
-  /** Returns the message that can start first, and when. Among equals, it is the one that has been due the longest. */
+  /**
+   * Returns the message that can start first, and when. Among equals, it is the one with the fewest failures, so that
+   * rejected messages do not use up the retries, and then the one that has been due the longest.
+   */
   #nextAttempt(): { readonly queued: QueuedMessage; readonly startMs: number } | undefined {
     const blockedThreads = new Set(this.#sending);
     let next: { readonly queued: QueuedMessage; readonly startMs: number } | undefined;
@@ -115,7 +118,10 @@ export class Outbox {
     for (const queued of this.#waiting.values()) {
       const startMs = Math.max(queued.dueMs, heldUntilMs, queued.failures > 0 ? this.#nextRetryMs : 0);
       const isEarlier =
-        next === undefined || (startMs - next.startMs || queued.dueMs - next.queued.dueMs) < 0;
+        next === undefined ||
+        (startMs - next.startMs ||
+          queued.failures - next.queued.failures ||
+          queued.dueMs - next.queued.dueMs) < 0;
       if (isEarlier && !blockedThreads.has(queued.thread)) next = { queued, startMs };
       blockedThreads.add(queued.thread);
       heldUntilMs = queued.queuedMs + HOLD_BACK_MS;

@@ -145,6 +145,15 @@ test('a receiver that is down gets one retry per second, and every message when 
   expect(ids.filter((id) => receiver.outbox.has(id))).toEqual([]);
 });
 
+test('the retry of a message comes before those of messages that have failed more often', async () => {
+  using receiver = openOutbox((id, failures) => (id === 'good-begin' && failures > 0 ? ACCEPT : REJECT));
+  receiver.add(...Array.from({ length: 100 }, (_, at) => `${at}-begin`));
+  await vi.advanceTimersByTimeAsync(5 * MINUTE_MS);
+  receiver.add('good-begin');
+  await vi.advanceTimersByTimeAsync(DELAY_MS_MAX);
+  expect(receiver.outbox.has('good-begin')).toBe(false);
+});
+
 test('a receiver that hangs gets a limited number of messages at once, until the timeout of its channel', async () => {
   using receiver = openOutbox(() => HANG, { timeoutMs: 10 * MINUTE_MS });
   receiver.add(...Array.from({ length: 100 }, (_, at) => `${at}-begin`));
