@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { MAINTENANCE_MODE } from '../../core/machine/features/maintenance/maintenance-requests.ts';
 import { MEMBERS_KEY, VERSION_KEY } from '../../core/machine/framework/root-records.ts';
 import { SECRET_BYTES } from '../../core/machine/store/auth/auth-limits.ts';
 import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
@@ -27,9 +28,13 @@ const TRUSTS: ReadonlySet<string> = new Set([
  * - Sessions: no client can continue its session in another cluster.
  * - Gateway keys, by which services trust a gateway: gateways generate new keys, or bring their own.
  * - Earlier secrets, which let a node look up the old cluster's members.
+ * - Maintenance modes, since the new node may have the id of an old member.
  */
 const isLeftOut = ({ key }: BackupRecord): boolean =>
-  key.startsWith('registry/') || key.startsWith('sessions/') || TRUSTS.has(key);
+  key.startsWith('registry/') ||
+  key.startsWith('sessions/') ||
+  key.startsWith(`${MAINTENANCE_MODE}/`) ||
+  TRUSTS.has(key);
 
 /** Id of the restored cluster's first node, unless a removed member of the old cluster had this id. */
 const DEFAULT_NODE_ID: NodeId = 1;

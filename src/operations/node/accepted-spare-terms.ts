@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { diskError, systemCode } from '../../lib/files/disk-error.ts';
@@ -26,4 +26,9 @@ export function acceptedSpareTermsIn(directory: string): AcceptedSpareTerms {
         throw diskError(error, `writing ${path}`);
       }),
   };
+}
+
+/** Deletes the record at a start without `--spare`, so that adding the flag again counts as a change. */
+export function forgetSpareTermsIn(directory: string): Promise<void> {
+  return rm(join(directory, NAME), { force: true });
 }

@@ -3,7 +3,7 @@ import { replaceFile } from '../../lib/files/atomic-file.ts';
 import type { EventLog } from '../../node/event-log.ts';
 import { startNode } from '../../node/node.ts';
 import type { RunningNode } from '../../node/running-node.ts';
-import { acceptedSpareTermsIn } from './accepted-spare-terms.ts';
+import { acceptedSpareTermsIn, forgetSpareTermsIn } from './accepted-spare-terms.ts';
 import { discardBootstrapState, isLeftOut, resolveHosts } from './bootstrap-or-join.ts';
 import { identityOf } from './join.ts';
 import type { LaunchOptions } from './launch-options.ts';
@@ -74,5 +74,9 @@ async function seekRole(node: RunningNode, options: LaunchOptions, log: EventLog
     const { offerSpare } = await import('./offer-spare.ts');
     const accepted = acceptedSpareTermsIn(dir);
     void offerSpare(node, log, { dir, tls: tlsFrom(options), terms: { afterMs, dryRun }, accepted });
+  } else {
+    await forgetSpareTermsIn(dir).catch((error: unknown) =>
+      log.warn('spare flags not deleted', { message: errorMessage(error) }),
+    );
   }
 }

@@ -68,6 +68,28 @@ test('a restored backup becomes a new cluster without the members of the old one
   expect(await client.registry.lookup('api')).toMatchObject([{ id: 'api-1' }]);
 });
 
+test("a member's hold ends with a restore, but not with the recovery of that member", async () => {
+  await using disks = await Disks.create(4);
+  const [address = ''] = disks.addresses;
+  const node = await disks.start(1, { members: [{ id: 1, address }] });
+  await using client = connect(address, { timeoutMs: 60_000 });
+  await client.members.hold(1);
+  const restored = await restoreBackup(Readable.from([await backupFrom(address)]), disks.directory(9));
+  await client.close();
+  await node.stop();
+  const recovered = await recoverDirectory(disks.directory(1), () => true);
+  const holdsIn = async (directory: string, { clusterId }: NewClusterIdentity): Promise<unknown> => {
+    const started = await disks.start(1, { clusterId, members: [], directory, address });
+    await using later = connect(address, { timeoutMs: 60_000 });
+    const holds = await later.members.holds();
+    await later.close();
+    await started.stop();
+    return holds;
+  };
+  expect(await holdsIn(disks.directory(9), restored)).toEqual([]);
+  expect(await holdsIn(disks.directory(1), recovered!)).toMatchObject([{ id: 1 }]);
+});
+
 test('a recovered node keeps its id and the services, unless its cluster had removed it', async () => {
   await using disks = await Disks.create(4);
   const members = disks.addresses.slice(0, 3).map((address, at) => ({ id: at + 1, address }));

@@ -1,6 +1,8 @@
 /** Automatic replacement of a permanently lost node by a spare. */
 
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { SteadyLoad } from '../../../bench/measure/steady-load.ts';
 import { connect } from '../../../src/client/client.ts';
@@ -55,14 +57,8 @@ test('no call fails while a spare replaces a node that was killed', async () => 
 test('a restart with the same flags does not undo the withdrawal of a spare, but new flags apply', async () => {
   await using cluster = await ProcessCluster.start(3);
   const { local, endpoints } = cluster;
-  const place = [
-    '--dir',
-    temporaryDirectory(),
-    '--join',
-    endpoints.join(','),
-    '--port',
-    String(await local.freePort()),
-  ];
+  const directory = temporaryDirectory();
+  const place = ['--dir', directory, '--join', endpoints.join(','), '--port', String(await local.freePort())];
   await using client = connect(endpoints, { timeoutMs: TIMEOUT_MS });
   /** Runs the node until it logs the event, and returns the spares. */
   const runUntil = async (event: string, after: string): Promise<unknown> => {
@@ -78,5 +74,14 @@ test('a restart with the same flags does not undo the withdrawal of a spare, but
   expect(await runUntil('spare', '1h')).toMatchObject([{ afterMs: 3_600_000 }]);
   await client.spares.withdraw(4);
   expect(await runUntil('spare flags unchanged', '1h')).toEqual([]);
+  expect(await runUntil('spare', '2h')).toMatchObject([{ afterMs: 7_200_000 }]);
+
+  // After a start without the flag, the same flags are a change.
+  await client.spares.withdraw(4);
+  const plain = launch(['node', ...place]);
+  onTestFinished(() => void plain.kill('SIGKILL'));
+  await until('the flags are forgotten', () => !existsSync(join(directory, 'spare.json')));
+  plain.kill('SIGKILL');
+  await once(plain, 'exit');
   expect(await runUntil('spare', '2h')).toMatchObject([{ afterMs: 7_200_000 }]);
 });
