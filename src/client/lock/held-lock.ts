@@ -12,8 +12,12 @@ export interface LockHost {
   hold?(): () => void;
   /** Calls `listener` on each subsequent state change of a request. */
   listen(token: number, listener: LockStateListener): void;
-  /** Releases a lock, or withdraws a waiting request. Resolves once the cluster has done so, or once the lease has ended. */
-  release(name: string, token: number): Promise<void>;
+  /**
+   * Releases a lock, or withdraws a waiting request. Resolves once the cluster has done so, or once the lease has ended.
+   *
+   * @param onGone - called if the cluster no longer had the request
+   */
+  release(name: string, token: number, onGone?: () => void): Promise<void>;
 }
 
 /**
@@ -33,6 +37,7 @@ export class HeldLock implements AsyncDisposable {
   readonly #lost = new AbortController();
   readonly #releaseProcess: (() => void) | undefined;
   #released: Promise<void> | undefined;
+  #wasGone = false;
 
   /** @param key - lock name as a binary string */
   constructor(session: LockHost, name: string, key: string, token: number) {
@@ -57,9 +62,16 @@ export class HeldLock implements AsyncDisposable {
     return this.#lost.signal;
   }
 
+  /** @internal Whether the release has found the lock already broken or revoked. The signal may not have shown that yet. */
+  get wasGone(): boolean {
+    return this.#wasGone;
+  }
+
   /** Releases the lock. Resolves once the next waiter can acquire it, or once the lease has ended. */
   release(): Promise<void> {
-    this.#released ??= this.#session.release(this.fence.lock, this.token).finally(this.#releaseProcess);
+    this.#released ??= this.#session
+      .release(this.fence.lock, this.token, () => (this.#wasGone = true))
+      .finally(this.#releaseProcess);
     return this.#released;
   }
 

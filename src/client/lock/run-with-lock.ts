@@ -37,20 +37,21 @@ export async function runWithLock<Result>(
   const sources = [...new Set([held.signal, lost, ...(signal === undefined ? [] : [signal])])];
   const unlisteners = sources.map((source) => onAbort(source, () => stop.abort(source.reason)));
   const isLost = (): boolean => held.signal.aborted || lost.aborted;
-  try {
+  const run = async (): Promise<Result> => {
     // The lock may have been lost, or the caller may have aborted, since the grant.
-    if (isLost()) return lostOutcome(held, undefined);
-    if (signal?.aborted === true) throw abortedError(held.name, signal);
-    const result = await work({ fence: held.fence, token: held.token, signal: stop.signal });
-    return isLost() ? lostOutcome(held, undefined) : { kind: 'done', result };
-  } catch (error) {
-    if (isLost()) return lostOutcome(held, error);
-    throw error;
-  } finally {
-    for (const unlisten of unlisteners) unlisten();
-    stop.abort(new StoreError('LOCK_GONE', `the lock ${JSON.stringify(held.name)} was released`));
-    await held.release();
-  }
+    if (isLost() || signal?.aborted === true) throw abortedError(held.name, signal);
+    return work({ fence: held.fence, token: held.token, signal: stop.signal });
+  };
+  const [ended] = await Promise.allSettled([run()]);
+  const wasLost = isLost();
+  for (const unlisten of unlisteners) unlisten();
+  stop.abort(new StoreError('LOCK_GONE', `the lock ${JSON.stringify(held.name)} was released`));
+  await held.release();
+  // A fenced write can fail before the notification of the loss arrives.
+  if (wasLost || held.wasGone)
+    return lostOutcome(held, ended.status === 'rejected' ? ended.reason : undefined);
+  if (ended.status === 'rejected') throw ended.reason;
+  return { kind: 'done', result: ended.value };
 }
 
 /** @throws StoreError BAD_REQUEST */

@@ -348,3 +348,16 @@ test('a TTL that is too short to be renewed causes one warning, and the call kee
     { code: 'KVORUM_TTL_TOO_SHORT', message: expect.stringContaining('1 ms') },
   ]);
 });
+
+test('`lead` campaigns again if its work learns of the loss before the notification arrives', async () => {
+  const { cluster, client } = await setUp(1);
+  const other = clientOf(cluster.endpoints);
+  let runs = 0;
+  const led = client.locks.election('e').lead('me', async ({ fence }) => {
+    if (++runs === 2) return 'done';
+    cluster.node(1).dropsNextEvents = true;
+    await other.locks.break('e');
+    return other.kv.put('a', '', { fence });
+  });
+  expect(await led).toBe('done');
+});
