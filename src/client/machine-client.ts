@@ -135,7 +135,8 @@ export function watchTarget(machine: string, keys: WatchKeys): WatchTarget {
     from: start,
     to: end,
   } = keys as Partial<Record<'key' | 'prefix' | 'from' | 'to', Bytes>>;
-  const known = 'prefix' in keys ? { prefix } : 'key' in keys ? { key } : { from: start, to: end };
+  const known =
+    'prefix' in keys ? { prefix: true } : 'key' in keys ? { key: true } : { from: true, to: true };
   checkIgnoredFields({ key, prefix, from: start, to: end }, 'its keys', {
     call: 'watch()',
     effect: 'read',

@@ -157,6 +157,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   }
 
   return(): Promise<IteratorResult<Event, undefined>> {
+    this.#stopIfAborted();
     this.#buffer.clear();
     this.end(undefined);
     this.#failure = undefined;

@@ -66,6 +66,19 @@ test('`take` returns no backlog after an abort', async () => {
   expect(watch.nextRevision).toBe(revision);
 });
 
+test('`nextRevision` follows the last event if the reader leaves its loop after an abort', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const stop = new AbortController();
+  const watch = client.watch({ key: 'a', signal: stop.signal });
+  const first = await client.kv.put('a', '1');
+  const second = await client.kv.put('a', '2');
+  await until('the backlog', () => watch.nextRevision === second.revision + 1);
+  expect((await watch.next()).value?.revision).toBe(first.revision);
+  stop.abort();
+  await watch.return();
+  expect(watch.nextRevision).toBe(second.revision);
+});
+
 type Open = (client: Client, options: { readonly signal: AbortSignal }) => AsyncIterator<unknown>;
 
 test.each<[string, Open]>([

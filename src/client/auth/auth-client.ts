@@ -21,7 +21,13 @@ import { identityOf } from '../../lib/tls/identity.ts';
 import { createJoinToken } from '../../lib/tls/join-token.ts';
 import { readCertificates } from '../../lib/tls/read-pem.ts';
 import { expectOk } from '../access/request-node.ts';
-import { checkArguments, checkOptionNames, checkSettings, isOptions } from '../calls/option-names.ts';
+import {
+  checkArguments,
+  checkOptionNames,
+  checkSettings,
+  isOptions,
+  refuseConditionsIn,
+} from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -332,8 +338,12 @@ export class AuthClient {
   ): Promise<AuthReply<'done'>> {
     const spec = { call: 'a user', known: { password: true, roles: true, active: true } };
     // A new user without any known field is still created.
-    if (isNew && isOptions(change)) checkOptionNames<object>(change, spec);
-    else checkSettings(change, spec);
+    if (isNew && isOptions(change)) {
+      refuseConditionsIn(change, spec.call);
+      checkOptionNames<object>(change, spec);
+    } else {
+      checkSettings(change, spec);
+    }
     const { password, roles, active }: UserChange = change;
     if (password !== undefined && password !== null && typeof password !== 'string')
       throw new StoreError('BAD_REQUEST', 'a password must be a string, or null to remove it', {

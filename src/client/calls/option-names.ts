@@ -74,6 +74,8 @@ export type Signature = {
   readonly effect: Effect;
   /** The options, or at least the conditions and bounds among them. By default, a write honours only `fence`. */
   readonly known?: object;
+  /** Whether `known` has all options, so that the check also warns about any other. Otherwise the method or its channel does. */
+  readonly listsAll?: boolean;
   /** Whether the method needs no argument and often serves as a listener, which gets an exit code or a result. */
   readonly isListener?: boolean;
   /** What to do instead of passing a refused callback or field. */
@@ -99,7 +101,7 @@ export interface OptionSpec<Options> {
  * | a function                | refuse | refuse | refuse      |
  * | a number or a date        | warn   | refuse | refuse      |
  * | a name of `CONDITIONS`    | warn   | refuse | refuse      |
- * | a string or a list        | warn   | warn   | refuse      |
+ * | a string, list or pattern | warn   | warn   | refuse      |
  * | a name of `BOUNDS`        | warn   | warn   | refuse      |
  *
  * @throws StoreError BAD_REQUEST
@@ -124,7 +126,15 @@ export function checkArguments(given: ArrayLike<unknown>, signature: Signature):
 }
 
 /** Like `checkArguments`, for a method that returns a promise, but is too frequent to be `async`. */
-export function rejectArguments(given: ArrayLike<unknown>, signature: Signature): Promise<never> | undefined {
+export function rejectArguments(
+  given: ArrayLike<unknown>,
+  signature: Signature & { readonly optionsAt: number },
+): Promise<never> | undefined {
+  // This much is inlined, so that a call without options does not even allocate its `arguments`.
+  return given.length <= signature.optionsAt ? undefined : rejectionOf(given, signature);
+}
+
+function rejectionOf(given: ArrayLike<unknown>, signature: Signature): Promise<never> | undefined {
   try {
     checkArguments(given, signature);
     return undefined;
@@ -242,7 +252,7 @@ export function pickOptions<Options extends object, Name extends string>(
 ): Pick<Options, Name & keyof Options> {
   if (spec !== undefined) checkOptionNames(options, spec);
   const picked: Partial<Options> = {};
-  for (const name in options) if (Object.hasOwn(names, name)) picked[name] = options[name];
+  for (const name in options) if (isListed(names, name)) picked[name] = options[name];
   return picked as Options;
 }
 
@@ -283,11 +293,11 @@ export function checkCallOptions(options: {
 /** Whether a value can be options: a plain object, or an instance of a class such as a held lock. */
 export function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {
   if (!isObject(value)) return false;
-  if (Object.getPrototypeOf(value) === Object.prototype) return true;
+  if (value.constructor === Object) return true;
   return !isList(value) && !types.isDate(value) && !types.isPromise(value) && !types.isRegExp(value);
 }
 
-/** Refuses the harmful ones among a method's unknown options. The method or its channel warns about the others. */
+/** Refuses the harmful ones among a method's unknown options. */
 function checkOptions(
   options: Readonly<Record<string, unknown>>,
   given: ArrayLike<unknown>,
@@ -295,12 +305,12 @@ function checkOptions(
 ): void {
   const { call, effect, known = WRITE_OPTIONS } = signature;
   for (const name in options) {
-    if (FLAGS.has(name) && options[name]) checkChoice(name, options[name], [true, false]);
-    if (
-      isUnknown(options, name, known) &&
-      isHarmfulToIgnore(options, name, effect, argumentsBefore(given, options))
-    )
+    const value = options[name];
+    if (value && value !== true && FLAGS.has(name)) checkChoice(name, value, [true, false]);
+    if (!isUnknown(options, name, known)) continue;
+    if (isHarmfulToIgnore(options, name, effect, argumentsBefore(given, options)))
       throw wouldIgnore(call, `the option ${JSON.stringify(name)}`, REMOVE_ADVICE);
+    if (signature.listsAll === true) warn(name, call, known);
   }
 }
 
@@ -337,7 +347,7 @@ function reportValue(value: unknown, at: number, signature: Signature): void {
   // `Array.from` passes a position there, and `process.on` the number of a signal.
   const isNumber =
     typeof value === 'bigint' || types.isDate(value) || (typeof value === 'number' && at !== 1);
-  const isSelection = typeof value === 'string' || isList(value);
+  const isSelection = typeof value === 'string' || isList(value) || types.isRegExp(value);
   if (
     (isNumber && effect !== 'read' && signature.isListener !== true) ||
     (isSelection && effect === 'destructive')
@@ -370,8 +380,13 @@ function invalid(message: string, advice?: string): StoreError {
 }
 
 function isUnknown(options: object, name: string, known: object): boolean {
-  if (Object.hasOwn(known, name) || (options as Record<string, unknown>)[name] === undefined) return false;
+  if (isListed(known, name) || (options as Record<string, unknown>)[name] === undefined) return false;
   return !((name === 'name' || name === 'token') && isHeldLock(options));
+}
+
+/** `Object.hasOwn` would cost a put with options a tenth more. */
+function isListed(known: object, name: string): boolean {
+  return (known as Record<string, unknown>)[name] === true;
 }
 
 /** Whether the options are a held lock or a copy of one, whose other fields only describe its `fence`. */

@@ -22,10 +22,11 @@ const FILTER = {
   modRevisionMax: true,
 } as const;
 
-export const PUT: OptionSpec<PutOptions> & Signature = {
+export const PUT: OptionSpec<PutOptions> & Signature & { readonly optionsAt: number } = {
   call: 'put()',
   effect: 'write',
   optionsAt: 2,
+  listsAll: true,
   known: { ...WRITE_OPTIONS, ...PUT_FIELDS },
 };
 export const COMPARE_AND_SET: typeof PUT = { ...PUT, call: 'compareAndSet()', optionsAt: 3 };
@@ -33,17 +34,19 @@ export const PUT_OPERATION: OptionSpec<Omit<PutOptions, keyof CallOptions>> = {
   call: 'a put in a transaction',
   known: PUT_FIELDS,
 };
-export const DELETE: OptionSpec<DeleteOptions> & Signature = {
+export const DELETE: OptionSpec<DeleteOptions> & Signature & { readonly optionsAt: number } = {
   call: 'delete()',
   effect: 'destructive',
   optionsAt: 1,
+  listsAll: true,
   known: { ...WRITE_OPTIONS, previous: true },
 };
 export const COMPARE_AND_DELETE: typeof DELETE = { ...DELETE, call: 'compareAndDelete()', optionsAt: 2 };
-export const GET: OptionSpec<RevisionOptions> & Signature = {
+export const GET: OptionSpec<RevisionOptions> & Signature & { readonly optionsAt: number } = {
   call: 'get()',
   effect: 'read',
   optionsAt: 1,
+  listsAll: true,
   known: AT_REVISION,
 };
 export const RANGE: OptionSpec<RangeOptions> & Signature = {

@@ -58,7 +58,7 @@ test('the Consul API', async () => {
     const url = new URL('/v1/kv/a', agent.server.url);
     await forAllBodies(async (value, split) => {
       expect(await send('PUT', url, value, split)).toMatch(/^200 true/);
-      expect(await (await fetch(`${url}?raw`)).text()).toBe(value);
+      expect(await (await fetch(`${url.href}?raw`)).text()).toBe(value);
     });
     await agent.stop();
   } finally {
