@@ -42,9 +42,9 @@ export const READ_TARGETS: readonly unknown[] = ['leader', 'any', 'nearest'];
  */
 const CONDITIONS = setOf(`
   fence lock dryRun dry_run dryrun modRevision
-  if ifAbsent ifExists ifHeld ifMatch ifMissing ifModRevision ifNoneMatch ifNotExists ifPresent ifRevision ifRevisions
-  ifUnchanged ifValue ifVersion onlyIf condition cas compare expect expected expectedRevision expectedValue expectedVersion
-  prevExist prevIndex prevValue nx NX xx XX`);
+  if ifAbsent ifExists ifHeld ifLocked ifMatch ifMissing ifModRevision ifNoneMatch ifNotExists ifPresent ifRev
+  ifRevision ifRevisions ifUnchanged ifValue ifVersion onlyIf condition cas compare expect expected
+  expectedRevision expectedValue expectedVersion prevExist prevIndex prevValue nx NX xx XX`);
 
 /** Names with which callers select fewer records. A destructive write also refuses those that it does not honour. */
 const BOUNDS = setOf(`
@@ -147,6 +147,8 @@ function rejectionOf(given: ArrayLike<unknown>, signature: Signature): Promise<n
 export function isIterationCallback(given: ArrayLike<unknown>): boolean {
   if (given.length !== 3) return false;
   const all = given[2];
+  // Asking `types` about the options of each put would be slow.
+  if (!isObject(all) || all.constructor === Object) return false;
   if (Array.isArray(all)) return typeof given[1] === 'number' && Object.is(all[given[1]], given[0]);
   return (types.isSet(all) || types.isMap(all)) && all.has(given[1]);
 }

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { MAINTENANCE_MODE } from '../../core/machine/features/maintenance/maintenance-requests.ts';
 import { MEMBERS_KEY, VERSION_KEY } from '../../core/machine/framework/root-records.ts';
 import { SECRET_BYTES } from '../../core/machine/store/auth/auth-limits.ts';
 import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
@@ -33,7 +32,7 @@ const TRUSTS: ReadonlySet<string> = new Set([
 const isLeftOut = ({ key }: BackupRecord): boolean =>
   key.startsWith('registry/') ||
   key.startsWith('sessions/') ||
-  key.startsWith(`${MAINTENANCE_MODE}/`) ||
+  key.startsWith('kvorum-hold/') ||
   TRUSTS.has(key);
 
 /** Id of the restored cluster's first node, unless a removed member of the old cluster had this id. */

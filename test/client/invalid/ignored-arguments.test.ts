@@ -41,6 +41,7 @@ test.each<[string, Call]>([
   ],
   ['would ignore the field "dryRun"', ({ auth }) => auth.addUser('a', { roles: ['admin'], dryRun: true })],
   ['would ignore argument 2, which is a RegExp', ({ kv }) => kv.deletePrefix('log/', /old$/)],
+  ['would ignore "too" in its range, which has no end', ({ kv }) => kv.deleteRange({ from: 'a', too: 'b' })],
   ['touch() needs a TTL', ({ kv }) => kv.touch('a', { ttlMs: undefined })],
   ['a quota has no field "keyMax": did you mean "keysMax"?', ({ quotas }) => quotas.set('a', { keyMax: 1 })],
   ['a quota must be an object, not a number', ({ quotas }) => quotas.set('a', 100)],
