@@ -5,6 +5,7 @@ import type { InstanceDescription } from '../../../../src/client/registry-client
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { eitherSignal } from '../../../../src/lib/process/either-signal.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
+import { isIdTaken } from '../../../../src/service/registry/is-id-taken.ts';
 import { abortWhenReplaced } from '../../../connection/abort-on-stop.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
@@ -43,10 +44,7 @@ export async function keepRegistered(
   if (!clusterReplaced.aborted) await registration?.close({ timeoutMs: flags.timeout });
 }
 
-/**
- * Registers the instance again once its id is free or critical. A draining successor still runs. Returns undefined if
- * the signal is aborted first.
- */
+/** Registers the instance again once its id is not taken. Returns undefined if the signal is aborted first. */
 async function reclaim(
   { client: { registry } }: CliContext,
   description: InstanceDescription & { readonly id: string },
@@ -56,8 +54,7 @@ async function reclaim(
   let hasWarned = false;
   while (!signal.aborted) {
     try {
-      const instances = await registry.lookup(service, { signal });
-      if (!instances.some((each) => each.id === id && each.status !== 'critical')) {
+      if (!(await isIdTaken(registry, description, { signal }))) {
         // This call is not aborted, since the caller must deregister whatever it registers.
         const registration = await registry.register(description);
         note(`the other process is gone; ${service}/${id} is registered again`);

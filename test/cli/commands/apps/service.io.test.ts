@@ -76,6 +76,27 @@ test.for(['SIGTERM', 'SIGKILL'] as const)(
   },
 );
 
+test('register --keep takes its registration back from a draining successor, as join does', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const { endpoints } = cluster;
+  await using client = connect(endpoints);
+  await cluster.leader();
+  const one = start(['service', 'add', 'api', '127.0.0.1:80', '--id', 'one', '--ttl', '1s', '--keep'], {
+    endpoints,
+  });
+  await until('the first registration', () => one.stderr().includes('until Ctrl-C'));
+  await using successor = await client.registry.register({
+    service: 'api',
+    id: 'one',
+    address: '127.0.0.1',
+    port: 81,
+  });
+  await successor.report('draining');
+  await until('the first again', async () => (await client.registry.lookup('api'))[0]?.port === 80);
+  one.process.kill('SIGTERM');
+  expect(await one.ended).toMatchObject({ status: 0 });
+});
+
 test('register --keep exits on Ctrl-C, and a watch reports when the instance joins and leaves', async () => {
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
