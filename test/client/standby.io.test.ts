@@ -194,6 +194,20 @@ test('standby connections do not keep a process alive, but one that is taken int
   expect((await exited).stdout).toBe('1\n');
 });
 
+test('unref() closes a pending standby dial, which could keep the process alive, and starts no other', async () => {
+  const { cluster } = await setUp(2);
+  cluster.voters = [1, 2];
+  cluster.node(2).silent = true;
+  const patience = { handshakeTimeoutMs: HOUR_MS, silenceMaxMs: HOUR_MS };
+  const client = clientOf([cluster.node(1).address], { ...STANDBY, ...patience });
+  await client.ready();
+  await until('the dial', () => hellos(cluster)[1] === 1);
+  client.unref();
+  await until('its end', () => cluster.node(2).connections === 0);
+  await outlastDelay();
+  expect(hellos(cluster)).toEqual([1, 1]);
+});
+
 test('the option must be a boolean', () => {
   expect(() => connect('127.0.0.1:1', { standby: 'false' as never })).toThrow(
     'standby must be true or false',

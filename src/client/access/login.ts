@@ -59,13 +59,17 @@ export class Login implements Credentials {
   #login: Promise<LoggedIn> | undefined;
   /** Time at which the login must be renewed, or until which a rejection is cached. */
   #untilMs = Infinity;
+  /** The opener of the last login, while that is pending. */
+  #pendingAt: OpenSocket | undefined;
 
   constructor(user: string, password: string) {
     this.#request = { user, password };
   }
 
   async authorization(endpoint: string, open: OpenSocket): Promise<string> {
-    if (wallMs() >= this.#untilMs) this.#login = undefined;
+    // The node of a standby dial may have stalled, which must not delay the search for the leader.
+    const overtakes = this.#pendingAt?.isStandby === true && open.isStandby !== true;
+    if (overtakes || wallMs() >= this.#untilMs) this.#login = undefined;
     this.#login ??= this.#logIn(endpoint, open);
     return `Bearer ${(await this.#login).token}`;
   }
@@ -78,6 +82,7 @@ export class Login implements Credentials {
 
   async #logIn(endpoint: string, open: OpenSocket): Promise<LoggedIn> {
     this.#untilMs = Infinity;
+    this.#pendingAt = open;
     const startMs = wallMs();
     try {
       const login = await logIn(endpoint, open, this.#request);
@@ -87,6 +92,8 @@ export class Login implements Credentials {
       const isFinal = error instanceof StoreError && !error.retryable;
       this.#untilMs = isFinal ? wallMs() + REFUSAL_CACHE_MS : 0;
       throw error;
+    } finally {
+      if (this.#pendingAt === open) this.#pendingAt = undefined;
     }
   }
 }
