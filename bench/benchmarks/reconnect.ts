@@ -21,6 +21,8 @@ const FULL = {
   settleMs: INSTANCE_TTL_DEFAULT_MS + 2_000,
 };
 const QUICK = { clients: 6, users: 1, standbyMs: 0, idleMs: 1, outageMs: 0, settleMs: 0 };
+/** Two to find the leader, and one for the standby connection to each follower. */
+const RESTART_HANDSHAKES_MAX = 4;
 const PROCESSES = 2;
 const KEY = 'bench/version';
 const TIMEOUT_MS = 180_000;
@@ -38,7 +40,12 @@ export function reconnectBenchmark(other?: BuiltCommit & { readonly name: string
     bars:
       other === undefined
         ? [
-            { figure: 'restartHandshakes', wants: 'at most', bar: 2, unit: 'per client' },
+            {
+              figure: 'restartHandshakes',
+              wants: 'at most',
+              bar: RESTART_HANDSHAKES_MAX,
+              unit: 'per client',
+            },
             { figure: 'critical', wants: 'at most', bar: 0, unit: 'instances' },
           ]
         : [
@@ -99,10 +106,8 @@ async function measure(
     const crashCritical = critical.size;
     await cluster.killAll();
     await sleep(outageMs);
-    const { restartMs = NaN, restartHandshakes: all = NaN } = await recover('restart', () => cluster.start());
-    // Standby connections are opened later, and are no part of the return.
-    const restartHandshakes = all - (await countStandby(admin, endpoints)) / clients;
-    return { ...crash, crashCritical, restartMs, restartHandshakes, critical: critical.size, ...idle };
+    const restart = await recover('restart', () => cluster.start());
+    return { ...crash, crashCritical, ...restart, critical: critical.size, ...idle };
   } finally {
     for (const child of fleet) child.kill('SIGKILL');
     await cluster.killAll();
@@ -122,13 +127,8 @@ async function measureFollower(
   return {
     followerCpuMsPerSecond: ((exactCpuSeconds([pid]) - beforeSeconds) * 1e6) / idleMs,
     followerRssMib: usageOf([pid])?.rssMib ?? NaN,
-    followerStandby: await countStandby(admin, [address]),
+    followerStandby: (await admin.status(address)).counts['standbyConnections'] ?? 0,
   };
-}
-
-async function countStandby(admin: Client, endpoints: readonly string[]): Promise<number> {
-  const statuses = await Promise.all(endpoints.map((endpoint) => admin.status(endpoint)));
-  return statuses.reduce((total, { counts }) => total + (counts['standbyConnections'] ?? 0), 0);
 }
 
 /** Returns a growing set of the instances that turn critical. */
