@@ -3,13 +3,16 @@
  * it. The caller may then retry any method (RFC 9110, section 15.5.20).
  */
 
-import { isJoined } from '../lib/base/join-metadata.ts';
+import { takesTarget } from '../lib/base/join-metadata.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
 import type { Instance } from './balancing/instance.ts';
 
 /** Request header: `service/host:port`, as registered. The name of a service is ASCII, and has no slash. */
 export const TARGET_FIELD = 'x-kvorum-target';
-/** Response header that distinguishes the refusal from an application's own 421. No handler has seen the request. */
+/**
+ * Response header that repeats the refused target. A caller believes only its own target, which no handler gets to see,
+ * so an application's own 421, or one that it relays, causes no retry.
+ */
 export const MISDIRECTED_FIELD = 'x-kvorum-misdirected';
 export const MISDIRECTED_STATUS = 421;
 export const MISDIRECTED_REASON = 'another service has taken over its address';
@@ -22,10 +25,19 @@ const TARGETS = new WeakMap<Instance, string>();
 /** Returns the value of `TARGET_FIELD`; undefined if the instance's server may not know the service's name. */
 export function targetOf(instance: Instance): string | undefined {
   const known = TARGETS.get(instance);
-  if (known !== undefined || instance.service === undefined || !isJoined(instance.meta)) return known;
+  if (known !== undefined || instance.service === undefined || !takesTarget(instance.meta)) return known;
   const target = formatTarget(instance.service, instance);
   TARGETS.set(instance, target);
   return target;
+}
+
+/**
+ * Returns whether the instance's server has refused a request before any handler.
+ *
+ * @param marker - the response's `MISDIRECTED_FIELD`
+ */
+export function isRefusedBy(instance: Instance, marker: string | undefined): boolean {
+  return marker !== undefined && marker === targetOf(instance);
 }
 
 export function formatTarget(service: string, address: Address): string {

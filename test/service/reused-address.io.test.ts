@@ -1,8 +1,11 @@
 /** A server that has inherited another service's address refuses that service's requests, and callers retry them. */
 
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { type IncomingMessage, request as sendRequest } from 'node:http';
+import { type IncomingMessage, request as sendRequest, type Server } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Client, connect } from '../../src/client/client.ts';
@@ -20,6 +23,7 @@ import { cases } from '../support/cases.ts';
 import { listen, urlOf } from './fixture.ts';
 import { clientOf, startEcho } from './grpc-fixture.ts';
 
+const PACKAGE = new URL('../../dist/package/service.js', import.meta.url);
 const POST = { method: 'POST', body: 'x' };
 const HOUR_MS = 3_600_000;
 
@@ -62,9 +66,26 @@ async function startGrpc(service: string): Promise<Service> {
 }
 
 /** Registers what a crashed instance of a service would have left at a successor's address. */
-async function leaveRegistration(service: string, { place }: Service): Promise<void> {
-  const meta = (await client.registry.lookup(service))[0]?.meta ?? { keepAliveMs: '75000' };
+async function leaveRegistration(service: string, { name, place }: Service): Promise<void> {
+  const [model] = [...(await client.registry.lookup(service)), ...(await client.registry.lookup(name))];
+  const { meta } = model!;
   await client.registry.registerOnce({ service, ...place, meta, ttlMs: HOUR_MS });
+}
+
+function addressOf(server: Server): string {
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** Starts a reverse proxy that passes on all headers, in both directions. */
+function startProxy(to: Server, onRequest?: () => void): Promise<Server> {
+  return listen((request, response) => {
+    onRequest?.();
+    const { method, headers } = request;
+    const onward = sendRequest(`http://${addressOf(to)}`, { method, headers }, (reply) =>
+      reply.pipe(response.writeHead(reply.statusCode!, reply.headers)),
+    );
+    request.pipe(onward);
+  });
 }
 
 function callerOf(service: string): RemoteService {
@@ -163,5 +184,100 @@ test.for([
     headers: { ...more, [TARGET_FIELD]: `gone/${url.host}` },
   });
   const [response] = (await once(request.end(), 'response')) as [IncomingMessage];
-  expect(response.resume()).toMatchObject({ statusCode: 421, headers: { [MISDIRECTED_FIELD]: '1' } });
+  expect(response.resume()).toMatchObject({
+    statusCode: 421,
+    headers: { [MISDIRECTED_FIELD]: `gone/${url.host}` },
+  });
+});
+
+test.for(['this release', '0.21'])(
+  'a handler of %s that passes its headers to a service behind the same ingress runs once',
+  async (release) => {
+    let runs = 0;
+    const users = await listen((_, response) => response.end('users'));
+    const web = await startProxy(users, () => runs++);
+    const address = addressOf(await startProxy(web));
+    const service = `web of ${release}`;
+    const { place } = await joinServer(users, { service: 'users', address });
+    const meta = { keepAliveMs: '75000', tells: 'requests figures' };
+    if (release === '0.21') await client.registry.registerOnce({ service, ...place, meta, ttlMs: HOUR_MS });
+    else await joinServer(web, { service, address });
+    expect(await (await callerOf(service).fetch('/', POST)).text()).toBe('users');
+    expect(runs).toBe(1);
+  },
+);
+
+test.for(['http1', 'h2'] as const)(
+  'no view of the %s headers shows a handler the target',
+  async (protocol) => {
+    const service = `hidden-${protocol}`;
+    const server =
+      protocol === 'http1'
+        ? await listen(({ headers, rawHeaders, headersDistinct }, response) =>
+            response.end(JSON.stringify([headers, rawHeaders, headersDistinct])),
+          )
+        : createHttp2Server(({ headers, rawHeaders }, response) =>
+            response.end(JSON.stringify([headers, rawHeaders])),
+          ).listen(0, '127.0.0.1');
+    await joinServer(server, { service, protocol });
+    const { url } = await startGateway({ services: { [service]: [] } }, { client });
+    const response = await fetch(`${url}/${service}`);
+    expect(response.status).toBe(200);
+    expect(await response.text()).not.toContain(`${service}/127.0.0.1`);
+  },
+);
+
+test('a refusal of another target that a handler relays is an ordinary response', async () => {
+  let runs = 0;
+  const server = await listen((_, response) => {
+    runs++;
+    response.writeHead(421, { [MISDIRECTED_FIELD]: 'other/127.0.0.1:1' }).end();
+  });
+  await joinServer(server, { service: 'relay' });
+  const { url } = await startGateway({ services: { relay: [] } }, { client });
+  // Unlike `fetch`, which repeats a request after any 421, this client sends it once.
+  const request = sendRequest(`${url}/relay`, { method: 'POST', agent: false });
+  const [response] = (await once(request.end('x'), 'response')) as [IncomingMessage];
+  expect([response.resume().statusCode, runs]).toEqual([421, 1]);
+  expect((await callerOf('relay').fetch('/', POST)).status).toBe(421);
+});
+
+test.for([true, false])(
+  'a proxy whose address another service advertises, with sharesAddress: %s',
+  async (sharesAddress) => {
+    const warnings: string[] = [];
+    const onWarning = ({ code, message }: NodeJS.ErrnoException): void =>
+      void (code === 'KVORUM_MISDIRECTED' && warnings.push(message));
+    process.on('warning', onWarning);
+    onTestFinished(() => void process.off('warning', onWarning));
+    const service = `api-${sharesAddress}`;
+    const api = await listen((_, response) => response.end('api'));
+    const edge = await startProxy(api);
+    await joinServer(edge, { service: 'edge', ...(sharesAddress && { sharesAddress }) });
+    await joinServer(api, { service, address: addressOf(edge) });
+    const remote = callerOf(service);
+    const results = await resultsOf(() => remote.fetch('/').catch(() => 'refused'));
+    expect(results).toEqual([sharesAddress ? 'api' : 'refused']);
+    expect(warnings).toEqual(sharesAddress ? [] : [expect.stringContaining('sharesAddress: true')]);
+  },
+);
+
+test("a worker of node:cluster accepts another worker's service, unless it declares the address its own", async () => {
+  const script = `import { createServer } from 'node:http';
+    import { join } from ${JSON.stringify(PACKAGE)};
+    for (const options of [{}, { sharesAddress: false }]) {
+      const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
+      const service = await join(server, { store: ${JSON.stringify(cluster.endpoints)}, service: 'shop', noticeMs: 1, ...options });
+      const host = '127.0.0.1:' + service.place.port;
+      const { status } = await fetch('http://' + host, { headers: { '${TARGET_FIELD}': 'cart/' + host } });
+      console.log(String(status));
+      await service.close();
+    }
+    process.exit();`;
+  const primary = `import cluster from 'node:cluster';
+    cluster.setupPrimary({ exec: 'worker', execArgv: ['--input-type=module', '--eval', process.argv[1]] });
+    cluster.fork();`;
+  const exited = promisify(execFile)(process.execPath, ['--input-type=module', '--eval', primary, script]);
+  onTestFinished(() => void exited.child.kill());
+  expect((await exited).stdout).toBe('200\n421\n');
 });

@@ -23,6 +23,7 @@ import type { Fields, ResponseHead } from '../message.ts';
 import { canStream, StatusReader } from '../rpc.ts';
 import type { ExchangeFailure } from '../sockets/instance-link.ts';
 import {
+  isRefusedBy,
   MISDIRECTED_FIELD,
   MISDIRECTED_REASON,
   MISDIRECTED_STATUS,
@@ -156,7 +157,10 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     const call = this.#call;
     const choice = this.#choice;
     if (choice === undefined) return;
-    if (head.status === MISDIRECTED_STATUS && fieldValue(head.fields, MISDIRECTED_FIELD) !== undefined) {
+    if (
+      head.status === MISDIRECTED_STATUS &&
+      isRefusedBy(choice.instance, fieldValue(head.fields, MISDIRECTED_FIELD))
+    ) {
       this.#exchange?.abort();
       return this.onFailure('unreachable', MISDIRECTED_REASON);
     }

@@ -2,11 +2,13 @@
 export const KEEP_ALIVE_FIELD = 'keepAliveMs';
 /** Metadata field with the space-separated names of the reports that an instance serves about itself. */
 export const REPORTS_FIELD = 'tells';
+/** Word in `REPORTS_FIELD` by which a joined server asks callers to name the target of each request. */
+export const TARGET_WORD = 'target';
 
 /**
- * Whether a server has registered itself, and so knows the name of its service. Any other registration may be an alias.
- * Releases before 0.22 set neither field for HTTP/2 with TLS.
+ * Whether a server has registered itself, knows the name of its service, and hides a request's target from its handlers.
+ * Any other registration may be an alias. A server of a release before 0.22 could pass the target on, and relay a refusal.
  */
-export function isJoined(meta: Readonly<Record<string, string>>): boolean {
-  return meta[KEEP_ALIVE_FIELD] !== undefined || meta[REPORTS_FIELD] !== undefined;
+export function takesTarget(meta: Readonly<Record<string, string>>): boolean {
+  return meta[REPORTS_FIELD]?.split(' ').includes(TARGET_WORD) === true;
 }

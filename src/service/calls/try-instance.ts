@@ -3,7 +3,12 @@ import type { SecureContext } from 'node:tls';
 import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import type { Choice } from '../../http/balancing/choice.ts';
 import type { Result } from '../../http/balancing/result.ts';
-import { MISDIRECTED_FIELD, MISDIRECTED_REASON, MISDIRECTED_STATUS } from '../../http/target-field.ts';
+import {
+  isRefusedBy,
+  MISDIRECTED_FIELD,
+  MISDIRECTED_REASON,
+  MISDIRECTED_STATUS,
+} from '../../http/target-field.ts';
 import { eitherSignal } from '../../lib/process/either-signal.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import { describeTlsFailure } from '../../lib/tls/describe-tls-failure.ts';
@@ -43,7 +48,10 @@ export async function tryInstance(
     const scheme = instance.meta['scheme'] === 'https' ? 'https' : 'http';
     const url = `${scheme}://${formatHostPort(instance.address, instance.port)}${path}`;
     const response = await fetch(url, { ...init, signal: either, ...(dispatcher && { dispatcher }) });
-    if (response.status !== MISDIRECTED_STATUS || !response.headers.has(MISDIRECTED_FIELD))
+    if (
+      response.status !== MISDIRECTED_STATUS ||
+      !isRefusedBy(instance, response.headers.get(MISDIRECTED_FIELD) ?? undefined)
+    )
       return { result: response.status, response };
     await response.body?.cancel();
     return { result: 'unreachable', error: new MisdirectedError(MISDIRECTED_REASON) };

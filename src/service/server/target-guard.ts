@@ -18,12 +18,14 @@ import type { HostPort } from '../registry/reachable-address.ts';
 export interface JoinedServices {
   readonly names: readonly string[];
   readonly address: { readonly place: HostPort };
+  /** Whether other services may be registered at the address on purpose. */
+  readonly sharesAddress: boolean;
 }
 
 /** A server may be joined several times, even by different copies of the library. */
 const JOINS = shareAcrossCopies('joinsByServer', new WeakMap<object, Set<JoinedServices>>());
-const REFUSAL_HEADERS = { [MISDIRECTED_FIELD]: '1', 'cache-control': 'no-store' };
-const REFUSAL_HEAD = `HTTP/1.1 ${MISDIRECTED_STATUS} Misdirected Request\r\n${MISDIRECTED_FIELD}: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`;
+/** A refusal repeats the target, and a lenient parser lets characters through that a response must not contain. */
+const PRINTABLE = /^[ -~]+$/;
 
 /** Refuses the requests that are meant for a service which had the server's address earlier, before any handler. */
 export class TargetGuard {
@@ -31,6 +33,7 @@ export class TargetGuard {
   readonly #own: JoinedServices;
   /** The last target that named these services. Nearly every request repeats it. */
   #accepted: string | undefined;
+  #hasWarned = false;
 
   constructor(server: object, own: JoinedServices) {
     this.#joins = getOrInsert(JOINS, server, () => new Set<JoinedServices>()).add(own);
@@ -60,27 +63,35 @@ export class TargetGuard {
       case 'checkContinue':
       case 'checkExpectation': {
         const [request, response] = args as [IncomingMessage, ServerResponse];
-        if (!this.#isMisdirected(request.headers)) return false;
+        const target = this.#check(request.headers, request.rawHeaders);
+        if (target === undefined) return false;
         // The connection stays open, since a reset could overtake the response while the caller sends its body.
         PROCESS_BOUNDARY.run(request.socket, () =>
-          response.writeHead(MISDIRECTED_STATUS, REFUSAL_HEADERS).end(),
+          response.writeHead(MISDIRECTED_STATUS, refusalHeaders(target)).end(),
         );
         return true;
       }
       case 'upgrade': {
         const [request, socket] = args as [IncomingMessage, Duplex];
-        if (!this.#isMisdirected(request.headers)) return false;
+        const target = this.#check(request.headers, request.rawHeaders);
+        if (target === undefined) return false;
         // Node's server no longer handles the errors of this socket, or closes it.
-        socket.on('error', () => socket.destroy()).end(REFUSAL_HEAD, () => socket.destroy());
+        socket.on('error', () => socket.destroy()).end(refusalHead(target), () => socket.destroy());
         return true;
       }
       case 'stream': {
-        const [stream, headers] = args as [ServerHttp2Stream, IncomingHttpHeaders];
-        if (!this.#isMisdirected(headers)) return false;
+        const [stream, headers, , rawHeaders] = args as [
+          ServerHttp2Stream,
+          IncomingHttpHeaders,
+          number,
+          string[]?,
+        ];
+        const target = this.#check(headers, rawHeaders);
+        if (target === undefined) return false;
         stream.on('error', () => undefined).resume();
         if (stream.closed || stream.destroyed) return true;
         PROCESS_BOUNDARY.run(stream, () =>
-          stream.respond({ ':status': MISDIRECTED_STATUS, ...REFUSAL_HEADERS }, { endStream: true }),
+          stream.respond({ ':status': MISDIRECTED_STATUS, ...refusalHeaders(target) }, { endStream: true }),
         );
         return true;
       }
@@ -89,15 +100,56 @@ export class TargetGuard {
     }
   }
 
-  /** A target with another address is accepted, since a service may pass on the headers of its own request. */
-  #isMisdirected({ [TARGET_FIELD]: target }: IncomingHttpHeaders): boolean {
-    if (typeof target !== 'string' || target === this.#accepted) return false;
+  /** Returns the request's target if it is misdirected. Otherwise hides the target from the handlers. */
+  #check(headers: IncomingHttpHeaders, rawHeaders: string[] = []): string | undefined {
+    const target = headers[TARGET_FIELD];
+    if (typeof target !== 'string' || target === '') return undefined;
+    if (!this.#isMisdirected(target)) {
+      clearTarget(headers, rawHeaders);
+      return undefined;
+    }
+    if (!this.#hasWarned) warnOfRefusal(target);
+    this.#hasWarned = true;
+    return target;
+  }
+
+  /** A target with another address is accepted, since a proxy that has not joined may pass on the headers of a request. */
+  #isMisdirected(target: string): boolean {
+    if (target === this.#accepted) return false;
     const here = [...this.#joins].find(({ address }) => target.endsWith(targetSuffix(address.place)));
-    if (here === undefined) return false;
-    const isOwn = [...this.#joins].some(({ names }) =>
-      names.some((name) => formatTarget(name, here.address.place) === target),
+    if (here === undefined || !PRINTABLE.test(target)) return false;
+    const isOwn = [...this.#joins].some(
+      ({ names, sharesAddress }) =>
+        sharesAddress || names.some((name) => formatTarget(name, here.address.place) === target),
     );
     if (isOwn) this.#accepted = target;
     return !isOwn;
   }
+}
+
+/**
+ * A handler that passed the target on could get a refusal of it and relay that, and the caller would run the handler
+ * again. The header stays with an empty value, since Node has counted the raw headers for `headersDistinct`.
+ */
+function clearTarget(headers: IncomingHttpHeaders, rawHeaders: string[]): void {
+  headers[TARGET_FIELD] = '';
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at];
+    if (name?.length === TARGET_FIELD.length && name.toLowerCase() === TARGET_FIELD) rawHeaders[at + 1] = '';
+  }
+}
+
+function refusalHeaders(target: string): Record<string, string> {
+  return { [MISDIRECTED_FIELD]: target, 'cache-control': 'no-store' };
+}
+
+function refusalHead(target: string): string {
+  return `HTTP/1.1 ${MISDIRECTED_STATUS} Misdirected Request\r\n${MISDIRECTED_FIELD}: ${target}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`;
+}
+
+function warnOfRefusal(target: string): void {
+  process.emitWarning(
+    `refused a request for ${target}, which is not a service of this server. That is expected after a crash of that service. If it shares this address on purpose, pass \`sharesAddress: true\` to this server's join()`,
+    { code: 'KVORUM_MISDIRECTED' },
+  );
 }
