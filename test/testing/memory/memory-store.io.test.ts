@@ -128,7 +128,7 @@ test('calls with their own option sets warn about unknown options, and still wor
   await leases.keepAlive(lease.id, { timeoutSeconds: 1 } as object);
   const decode = { decode: () => 1, from: 'any' };
   await store.mirror('a', decode).close();
-  await auth.addRole('a', { reads: ['kv:a'] } as object);
+  await auth.addRole('a', { reads: ['kv:a'], write: [] } as object);
   await auth.addUser('a', { role: 'a' } as object);
   await expect.poll(() => warnings.length).toBe(8);
   expect(warnings.map(({ message }) => message.replace(', so it has no effect', ''))).toEqual([
