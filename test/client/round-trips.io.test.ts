@@ -101,6 +101,8 @@ test('no operation takes more round trips than the manual states', async () => {
     const { clusterVersion, protocol } = cluster.nodes.get(leader)!.status();
     return clusterVersion === protocol;
   });
+  // A client's survey for the nearest node skips a follower that lacks the cluster's number.
+  await cluster.untilNumbered();
   // For clients, only distance takes time.
   using clock = StoppedClock.ofClients();
   network.onStep = () => clock.advance(1);
