@@ -56,6 +56,7 @@ export async function runAborted(options: AbortedOptions): Promise<AbortedResult
     const measure = async (until: number): Promise<ProcessResourceUsage> => {
       await crowd.sendUntil(until);
       await untilUnused(instances);
+      await untilStandbyConnected(place);
       return idleResourceUsage(gateway);
     };
     const before = await measure(options.warmUp);
@@ -128,6 +129,15 @@ async function untilUnused(instances: readonly Instance[]): Promise<void> {
   await waitUntil({ what: 'the end of all connections', timeoutMs: TIMEOUT_MS }, async () => {
     const open = await Promise.all(instances.map((instance) => instance.connections()));
     return open.every((count) => count === 0) ? true : undefined;
+  });
+}
+
+/** Waits until the gateway has opened its standby connection to each follower, some seconds after its start. */
+async function untilStandbyConnected({ cluster }: GatewayDeployment): Promise<void> {
+  await waitUntil({ what: "the gateway's standby connections", timeoutMs: TIMEOUT_MS }, async () => {
+    const reports = await cluster.report();
+    const connected = reports.filter(({ status }) => (status?.counts['standbyConnections'] ?? 0) > 0);
+    return connected.length >= cluster.ids.length - 1 ? true : undefined;
   });
 }
 
