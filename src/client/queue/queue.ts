@@ -16,6 +16,7 @@ import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';
+import { warnOnce } from '../../lib/process/warn-once.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
 import {
   checkArguments,
@@ -252,6 +253,13 @@ export class Queue {
   /** Reads a message without receiving it; undefined if there is none with this id. */
   async get(id: number, options: ReadOptions = {}): Promise<ListedMessage | undefined> {
     checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
+    if (!Number.isSafeInteger(id) || id < 1)
+      warnOnce(
+        "a queue's get() finds nothing unless the id is a positive integer: convert text with Number()",
+        {
+          code: 'KVORUM_UNKNOWN_OPTION',
+        },
+      );
     const query = { kind: 'messages', queue: this.#key, after: Math.max(0, id - 1), limit: 1 } as const;
     const { messages } = expectKind((await this.#machine.query(query, options)).result, 'messages');
     return messages.map(decodeListed).find((message) => message.id === id);

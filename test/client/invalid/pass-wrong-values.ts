@@ -46,9 +46,13 @@ const EXCEPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'workflow().result': 'signal timeoutMs',
     'workflow().check': '0',
     'workflow().history': 'limit',
+    'workflow().list': 'limit',
+    'queue().history': 'limit',
+    'queue().list': 'limit',
     'collection().update': '*',
     'collection().updateMany': '*',
     'collection().query': 'scanLimit',
+    'collection().watch': 'filter',
     'collections.changes': 'clusterId',
   },
   "its first argument is the caller's own data, which may have any fields": {
@@ -161,7 +165,10 @@ async function findSlots(client: Client, entry: string, method: string): Promise
 function isExcepted(entry: string, method: string, { position, field }: Slot, value: unknown): boolean {
   const isAbsent =
     !value ||
-    (isObject(value) && Object.getPrototypeOf(value) !== Array.prototype && inspect(value).endsWith('{}'));
+    (isObject(value) && Object.getPrototypeOf(value) !== Array.prototype && inspect(value).endsWith('{}')) ||
+    (isObject(value) &&
+      value.constructor === Object &&
+      Object.values(value).every((each) => each === undefined));
   // Such an entry point sends nothing. `odd-arguments.io.test.ts` checks the arguments that it ignores.
   const isBuilder = typeof CLIENT_ENTRY_POINTS[entry] !== 'function';
   const slots = Object.values(EXCEPTIONS).flatMap((each) => each[method]?.split(' ') ?? []);
