@@ -256,9 +256,7 @@ export class Queue {
     if (!Number.isSafeInteger(id) || id < 1)
       warnOnce(
         "a queue's get() finds nothing unless the id is a positive integer: convert text with Number()",
-        {
-          code: 'KVORUM_UNKNOWN_OPTION',
-        },
+        { code: 'KVORUM_UNKNOWN_OPTION' },
       );
     const query = { kind: 'messages', queue: this.#key, after: Math.max(0, id - 1), limit: 1 } as const;
     const { messages } = expectKind((await this.#machine.query(query, options)).result, 'messages');
