@@ -1,9 +1,10 @@
-import type { ServiceInstance } from '../core/machine/features/registry/registry-types.ts';
 /**
  * An instance serves reports about itself to internal callers at `/_kvorum/NAME`, and advertises the report names in
  * its metadata. Instances of earlier releases, and applications that do not use `join`, advertise no reports, so they
  * are not queried.
  */
+
+import type { ServiceInstance } from '../core/machine/features/registry/registry-types.ts';
 import { REPORTS_FIELD } from '../lib/base/join-metadata.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
 
