@@ -20,6 +20,13 @@ const OPTIONS = {
   types: ['node'],
 };
 
+/** Options under which the compiler accepts only TypeScript that Node.js runs by stripping its types. */
+export const STRIPPABLE: object = {
+  erasableSyntaxOnly: true,
+  verbatimModuleSyntax: true,
+  rewriteRelativeImportExtensions: true,
+};
+
 /** Creates a new project in an empty directory, as a reader would: with the package and a strict compiler. */
 export function createProject(directory: string): void {
   writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');

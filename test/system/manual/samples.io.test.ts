@@ -14,8 +14,8 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
 import { createInstalledProject, runIn } from '../package/installed.ts';
-import { compile } from './project.ts';
-import { type Sample, SAMPLES, setPort, writeSample } from './samples.ts';
+import { compile, STRIPPABLE } from './project.ts';
+import { RUNS_TYPESCRIPT, type Sample, SAMPLES, setPort, writeSample } from './samples.ts';
 
 const directory = temporaryDirectory();
 const project = join(directory, 'project');
@@ -40,6 +40,11 @@ function write(folder: string, nodes: readonly number[]): WrittenSamples {
     return path;
   });
   return { endpoints, paths };
+}
+
+/** Returns the path that runs the sample with this file name. */
+function pathOf(name: string): string {
+  return present(withStore.paths[SAMPLES.findIndex(({ file }) => file === name)], `the manual has ${name}`);
 }
 
 /** Starts a sample's process. Returns it together with the port that it listens on, if any. */
@@ -80,8 +85,8 @@ beforeAll(async () => {
   const first = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   withStore = write('with-store', [first, first + 1, first + 2]);
   withoutStore = write('without-store', away.ports);
-  expect(compile(project, { noEmit: false })).toEqual([]);
-  await npx('cluster', 'start', '--detach', '--port', String(first), '--machine', './counter.js');
+  expect(compile(project, { ...STRIPPABLE, noEmit: RUNS_TYPESCRIPT })).toEqual([]);
+  await npx('cluster', 'start', '--detach', '--port', String(first), '--machine', pathOf('counter.ts'));
 });
 
 afterAll(async () => {
@@ -150,6 +155,10 @@ test.each([
   ['sim', '--test', './counter-simulation.js', '--seed', '1', '--seconds', '10'],
 ])('npx kvorum %s %s accepts the file from the manual', async (...words) => {
   expect(await npx(...words)).not.toBe('');
+});
+
+test('`migrate` accepts the migrations of the manual', async () => {
+  expect(await npx('migrate', pathOf('migrations.ts'), '--dry-run')).toContain('001-cents');
 });
 
 const linesOf = (text: string): readonly string[] => text.split('\n');

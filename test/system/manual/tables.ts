@@ -1,4 +1,5 @@
 import { EXIT_MEANINGS, EXIT_STATUS } from '../../../cli/output/exit-status.ts';
+import { PROCESS_ROLES } from '../../../cluster/site/site-roles.ts';
 import { NODE_EXIT_MEANINGS } from '../../../cluster/supervisor/program-kinds.ts';
 import { ALERT_RULES } from '../../../src/apps/alerts/conditions/condition-table.ts';
 import { ENDPOINTS } from '../../../src/apps/consul/http/endpoints.ts';
@@ -18,7 +19,7 @@ import {
 } from './command-reference.ts';
 import { gatewayReference } from './gateway-reference.ts';
 import { apiLimits, fixedLimits, gatewayLimits, nodeLimits } from './limits-reference.ts';
-import { type Row, table } from './markdown.ts';
+import { fenced, type Row, table } from './markdown.ts';
 import { metricsReference } from './metrics-reference.ts';
 
 /** Tables that pages generate from the code, by the name in their markers. */
@@ -46,6 +47,8 @@ export const TABLES: Readonly<Record<string, () => string | Promise<string>>> = 
   metrics: metricsReference,
   nodeLimits,
   problems,
+  'role/alerts': () => roleCommands('alerts'),
+  'role/backups': () => roleCommands('backups'),
 };
 
 function alerts(): string {
@@ -69,6 +72,16 @@ function commandTable(
     does,
   ]);
   return table([heading, 'Description'], rows);
+}
+
+/** Renders the commands that create the role of one of Kvorum's processes, and a user and a token for the process. */
+function roleCommands(role: keyof typeof PROCESS_ROLES): string {
+  const commands = [
+    `npx kvorum role add ${role} ${PROCESS_ROLES[role]}`,
+    `npx kvorum user add ${role} --role ${role} --no-password`,
+    `npx kvorum token add ${role} > ${role}.token`,
+  ];
+  return `${fenced('sh', commands.join('\n'))}\n`;
 }
 
 function consul(): string {

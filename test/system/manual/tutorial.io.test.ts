@@ -1,7 +1,7 @@
 /** Runs the tutorial's application: its tests, under `kvorum dev`, and on three hosts with TLS and RBAC. */
 
 import { once } from 'node:events';
-import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
@@ -9,33 +9,16 @@ import { text as readAll } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
 import { present } from '../../../src/lib/base/assert.ts';
-import { PROGRAM, type Running, startNode } from '../../cli/run-cli.ts';
+import { type Running, startNode } from '../../cli/run-cli.ts';
 import { setUp } from '../../client/fixture.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { until } from '../../support/until.ts';
-import { runIn } from '../package/installed.ts';
 import { codeBlocks, ROOT, TUTORIAL } from './pages.ts';
+import { shellIn } from './shell-in.ts';
 import { createTutorialProject, startDev, startParent } from './tutorial-project.ts';
 
 const DEPLOY = 'src/docs/start/deploy.md';
 const TAXI = JSON.stringify({ person: 'ann', purpose: 'Taxi', cents: 2350 });
-
-type Type = (page: string, text: string, edit?: (lines: string) => string) => Promise<string>;
-
-/** Returns a function that runs the first block of commands on a page that contains a text. */
-function shellIn(cwd: string, variables: Readonly<Record<string, string>> = {}): Type {
-  const bin = join(cwd, 'bin');
-  mkdirSync(bin);
-  writeFileSync(join(bin, 'kvorum'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`);
-  chmodSync(join(bin, 'kvorum'), 0o700);
-  const own = { XDG_CONFIG_HOME: cwd, XDG_CONFIG_DIRS: cwd, KVORUM_TIMEOUT: '60s' };
-  const env = { PATH: `${bin}:${process.env['PATH']}`, ...own, ...variables };
-  return (page, text, edit = String) => {
-    const block = codeBlocks(page).find((each) => each.language === 'sh' && each.text.includes(text));
-    const lines = edit(present(block, `${page} has ${text}`).text).replaceAll('npx kvorum', 'kvorum');
-    return runIn(cwd, 'sh', ['-ec', lines], { env });
-  };
-}
 
 /** Reads server-sent events until one contains a text. */
 async function untilEvent(events: AsyncIterable<Uint8Array>, text: string): Promise<void> {
@@ -69,6 +52,42 @@ test('under `kvorum dev`, a claim waits across a restart, and its approval reach
   expect((await fetch(`${url}/claims/${id}/approved`, { method: 'POST' })).status).toBe(202);
   await untilEvent(present(live.body ?? undefined, 'there is a body'), '"status":"approved"');
   expect((await fetch(`${url}/claims/${id}/rejected`, { method: 'POST' })).status).toBe(409);
+});
+
+/** Lets a claim wait under the tutorial's code, approves it under the code in `new`, and prints its status. */
+const DEPLOYMENT = `
+import { memoryStore } from 'kvorum/testing';
+import * as before from './expenses.js';
+import { claims } from './model.js';
+import * as after from './new/expenses.js';
+const store = memoryStore({ time: 'virtual' });
+const worker = before.startWorker(store);
+const { id } = await before.submit(store, ${TAXI});
+await store.runDueJobs();
+await worker.close();
+after.startWorker(store);
+const isAccepted = await after.decide(store, id, 'approved');
+await store.runDueJobs();
+console.log(isAccepted, (await store.collection(claims).get(id)).status);
+await store.close();`;
+
+test.each([
+  ['is not settled if a step is added without', 'true', 'true waiting\n'],
+  ['is settled if a step is added with', 'run.version >= 2', 'true approved\n'],
+])('a waiting claim %s the guard of the tutorial', async (_, guard, stdout) => {
+  const cwd = createTutorialProject();
+  const block = codeBlocks(TUTORIAL).find(({ text }) => text.startsWith('if (run.version >= 2)'));
+  const step = present(block, 'the tutorial adds a step').text.replace('run.version >= 2', guard);
+  const edit = (file: string, before: string, added: string): void =>
+    writeFileSync(
+      join(cwd, 'new', file),
+      readFileSync(join(cwd, file), 'utf8').replace(before, added + before),
+    );
+  mkdirSync(join(cwd, 'new'));
+  edit('model.js', 'signals:', 'version: 2, ');
+  edit('expenses.js', 'const status =', step);
+  writeFileSync(join(cwd, 'deployment.js'), DEPLOYMENT);
+  expect(await startNode(['deployment.js'], { cwd }).ended).toMatchObject({ status: 0, stdout });
 });
 
 test('at shutdown, the server closes live queries, and completes other requests', async () => {

@@ -26,7 +26,8 @@ interface ExampleOrder {
 export function printWhatToTry(cluster: LocalCluster, flags: StartFlags): void {
   printConsulHint(cluster);
   printEtcdHint(cluster);
-  note(`\nThe cluster is ready at ${cluster.endpoints.join(', ')}. Try it in another terminal:`);
+  const terminal = flags.detach === true ? 'this or another terminal' : 'another terminal';
+  note(`\nThe cluster is ready at ${cluster.endpoints.join(', ')}. Try it in ${terminal}:`);
   const kvorum = printTerminalSetup();
   if (!isDefaultCluster(cluster)) note(`  ${exportCommand('KVORUM_ENDPOINTS', cluster.endpoints.join(','))}`);
   // No line has a comment, which an interactive zsh would pass on as arguments.
