@@ -7,6 +7,7 @@ const COMMAND: Input = {
   kind: 'command',
   caller: 1,
   command: { machine: 'kv', session: undefined, body: {} },
+  by: 'internal',
 };
 
 function after(...turns: readonly (readonly Input[])[]): SerialLoadDetector {

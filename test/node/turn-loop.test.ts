@@ -81,7 +81,7 @@ test('commands wait while the disk has many pending state writes', async () => {
   const command = { machine: 'kv', body: { kind: 'delete', key: 'a' }, session: undefined };
   const stateWrites = vi.spyOn(DiskWriter.prototype, 'stateWrites', 'get').mockReturnValue(4);
   onTestFinished(() => stateWrites.mockRestore());
-  expect(await turns({ kind: 'command', caller: 1, command }, TICK)).toStrictEqual(['tick']);
+  expect(await turns({ kind: 'command', caller: 1, command, by: 'internal' }, TICK)).toStrictEqual(['tick']);
   stateWrites.mockReturnValue(3);
   expect(await turns(TICK)).toStrictEqual(['tick command']);
 });
@@ -91,7 +91,7 @@ test('while new connections have priority, commands wait and heartbeats continue
   const command = { machine: 'kv', body: { kind: 'delete', key: 'a' }, session: undefined };
   const hasPriority = vi.spyOn(AcceptGate.prototype, 'hasPriority', 'get').mockReturnValue(true);
   onTestFinished(() => hasPriority.mockRestore());
-  expect(await turns({ kind: 'command', caller: 1, command }, TICK)).toStrictEqual([]);
+  expect(await turns({ kind: 'command', caller: 1, command, by: 'internal' }, TICK)).toStrictEqual([]);
   expect(await turns(TICK, TICK)).toStrictEqual(['tick tick tick']);
   hasPriority.mockReturnValue(false);
   expect(await turns()).toStrictEqual(['command']);
@@ -106,6 +106,7 @@ test('while connections wait, commands run in small batches', async () => {
     kind: 'command',
     caller: at + 1,
     command,
+    by: 'internal',
   }));
   const [first = ''] = await turns(...commands);
   expect(first.split(' ')).toHaveLength(16);
@@ -135,7 +136,12 @@ test.each([
     const put = { kind: 'put', key: 'a', value: new Uint8Array(1) } as const;
     const body = writes === 1 ? put : packBatch(Array.from({ length: writes }, () => put));
     for (let caller = 1; caller <= count; caller++)
-      loop.push({ kind: 'command', caller, command: { machine: 'kv', body, session: undefined } });
+      loop.push({
+        kind: 'command',
+        caller,
+        command: { machine: 'kv', body, session: undefined },
+        by: 'internal',
+      });
     loop.runNow();
     expect(turns).toEqual([taken]);
   },

@@ -83,7 +83,7 @@ test('a stopping service first completes its in-flight responses', async () => {
 test('a service does not wait for the pipelined requests of a disconnected client', async () => {
   let reached = 0;
   const server = await listen(() => reached++);
-  const shared = { isReady: () => true, metrics: undefined };
+  const shared = { isReady: () => true, metrics: undefined, refusalOf: () => undefined };
   const routes = new BuiltInRoutes({ ...shared, isLost: () => false });
   const interceptor = new HttpInterceptor(server, { ...shared, routes, noticeMs: 0 });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -100,8 +100,9 @@ test('a service suspended during shutdown still serves the requests that arrived
   const server = await listen((_, response) => response.end('in time'));
   let isStopping = false;
   const isReady = (): boolean => !isStopping;
-  const routes = new BuiltInRoutes({ isLost: () => false, isReady, metrics: undefined });
-  const interceptor = new HttpInterceptor(server, { routes, metrics: undefined, isReady, noticeMs: 20 });
+  const shared = { isReady, metrics: undefined, refusalOf: () => undefined };
+  const routes = new BuiltInRoutes({ ...shared, isLost: () => false });
+  const interceptor = new HttpInterceptor(server, { ...shared, routes, noticeMs: 20 });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const request = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n';
   const known = new PlainClient(url).send(request);

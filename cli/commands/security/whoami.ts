@@ -2,6 +2,7 @@ import { text } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { expectOk } from '../../../src/client/access/request-node.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
+import { isSystemUser } from '../../../src/lib/base/is-system-user.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import type { Whoami } from '../../../src/node/auth/whoami-route.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
@@ -28,7 +29,7 @@ export function addWhoamiCommand(parent: Command): void {
       `by       ${CREDENTIAL_LABELS[by]}${endsAt === undefined ? '' : ` until ${formatTimestamp(Date.parse(endsAt))}`}`,
     );
     // A name that starts with `*` denotes a node, or an operator who can read a node's disk. Both have full access.
-    const others = user.startsWith('*') ? 'none are needed: you have full access' : 'none';
+    const others = isSystemUser(user) ? 'none are needed: you have full access' : 'none';
     note(`roles    ${roles.join(', ') || others}`);
     note(`auth     ${mode}: ${AUTH_MODE_DESCRIPTIONS[mode]}`);
   });

@@ -30,8 +30,8 @@ import { plainAddress } from './proxy/trusted-proxies.ts';
 import { RequestLog } from './traffic/request-log.ts';
 
 export interface GatewayOptions extends CertificateOptions, ServeOptions {
-  /** Decides which requests are allowed. By default, all are. */
-  readonly guard?: Guard;
+  /** Decides which requests are allowed. */
+  readonly guard: Guard;
   readonly stickyCookies?: StickyCookies;
   /** Returns the guard's metrics, for `/metrics`. */
   readonly guardMetrics?: () => readonly Metric[];
@@ -78,15 +78,13 @@ const HOST = '127.0.0.1';
 
 const REPORT_NAMES: readonly string[] = [REQUESTS_REPORT, METRICS_REPORT];
 
-const ALLOW_ALL: Guard = { admit: () => Promise.resolve({ kind: 'admitted', headers: {} }) };
-
 /**
  * Serves the routes of the configuration.
  *
  * @throws StoreError PORT_IN_USE, CONFIG_INVALID
  */
 export async function serveGateway(options: GatewayOptions): Promise<Gateway> {
-  const { client, settings, guard = ALLOW_ALL, stickyCookies, log, onCertificateFault } = options;
+  const { client, settings, guard, stickyCookies, log, onCertificateFault } = options;
   const limits = { ...PROXY_LIMITS, ...options.limits };
   const cache = options.keep === undefined ? undefined : await InstanceCache.open(options.keep);
   const certificates = new GatewayCertificates(options);

@@ -28,9 +28,6 @@ const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 /** Maximum length of a path parameter. It fits the longest SKU, even with every character encoded as `%xx`. */
 const PARAMETER_LENGTH_MAX = 600;
 
-/** A request whose body takes longer than this many ms is authorized again, since its sender chooses the delay. */
-const ADMISSION_MS = 100;
-
 /** Routes requests to their handlers. Every error becomes a JSON problem response. */
 export class HttpApp {
   readonly #options: HttpAppOptions;
@@ -89,10 +86,12 @@ export class HttpApp {
       },
     };
     let caller = await route.gate.admit(request, call);
+    // The sender chooses when the rest of a body arrives, and may have lost its access by then.
+    const isBodyPending = hasBody && !request.complete;
     const name = route.gate.nameOf?.(caller);
     if (name !== undefined) call.actor = name;
     const body = hasBody ? await readBody(request, limits.bodyBytesMax) : {};
-    if (hasBody && performance.now() - sinceMs > ADMISSION_MS) caller = await route.gate.admit(request, call);
+    if (isBodyPending) caller = await route.gate.admit(request, call);
     const query = new URLSearchParams(url.split('?').slice(1).join('?'));
     const input = check.check({ path: found.path, query, headers: request.headers, body });
     // The cast is safe, since the input was validated against the route's schema.

@@ -7,7 +7,7 @@ export function auditRoute(trail: Pick<AuditTrail, 'read'>): HttpRoute {
   return {
     path: '/audit',
     methods: ['GET'],
-    part: 'audit',
+    access: { kind: 'permission', may: 'read', part: 'audit' },
     answer: ({ url = '/' }) => {
       const filter = readFilter(new URL(url, 'http://node').searchParams);
       if (typeof filter === 'string') return refusal(400, 'BAD_REQUEST', filter);

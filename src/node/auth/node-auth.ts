@@ -99,9 +99,10 @@ export class NodeAuth {
   async refuse(
     request: IncomingMessage,
     caller: Caller,
-    { part, writes = false }: HttpRoute,
+    { access }: HttpRoute,
   ): Promise<NodeHttpResponse | undefined> {
-    if (part === undefined) return undefined;
+    if (access.kind === 'public') return undefined;
+    const { may, part } = access;
     const verdict = DIAGNOSTIC_PARTS.includes(part)
       ? await this.admit(request, caller)
       : await this.admitIfCurrent(request, caller);
@@ -110,7 +111,7 @@ export class NodeAuth {
       const answer = refusal(status, code, message);
       return status === 401 ? { ...answer, headers: { 'www-authenticate': 'Bearer' } } : answer;
     }
-    const message = this.authenticator.refuse(verdict.principal, writes ? 'write' : 'read', part);
+    const message = this.authenticator.refuse(verdict.principal, may, part);
     return message === undefined ? undefined : refusal(403, 'DENIED', message);
   }
 }

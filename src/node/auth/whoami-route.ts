@@ -34,6 +34,7 @@ export function whoamiRoute({ clusterId, records, admit }: WhoamiSource): HttpRo
   return {
     path: '/whoami',
     methods: ['GET', 'HEAD'],
+    access: { kind: 'public', reason: 'it authenticates its caller, and describes no other user' },
     answer: async (request) => {
       const verdict = await admit(request);
       const space = records()?.space(AUTH);

@@ -54,7 +54,12 @@ export function backupRoute({
     if (underWay >= backupsMax) return refusal(503, 'TOO_BUSY', `${underWay} backups are in progress`);
     return { status: 200, body: undefined, stream: counted() };
   };
-  return { path: '/backup', methods: ['POST'], answer };
+  return {
+    path: '/backup',
+    methods: ['POST'],
+    access: { kind: 'permission', may: 'read', part: 'backup' },
+    answer,
+  };
 }
 
 /** Throttles a backup stream to `bytesPerSecond`, so that the backup does not delay client requests. */

@@ -45,7 +45,12 @@ export function logRoute(source: LogSource): HttpRoute {
       return refusal(410, 'REVISION_COMPACTED', `this node has compacted its log up to entry ${base.index}`);
     return { status: 200, body: undefined, stream: Readable.from([readLogChunk(source, replica, after)]) };
   };
-  return { path: '/backup/log', methods: ['POST'], answer };
+  return {
+    path: '/backup/log',
+    methods: ['POST'],
+    access: { kind: 'permission', may: 'read', part: 'backup' },
+    answer,
+  };
 }
 
 /** Encodes the applied entries after an index, which the replica's log must still contain. */

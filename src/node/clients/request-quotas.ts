@@ -9,6 +9,7 @@ import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import { type QuotaState, readQuotas } from '../../core/machine/store/quota/quota-records.ts';
 import { QUOTAS, type RequestQuota } from '../../core/machine/store/quota/quota-requests.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
+import { isSystemUser } from '../../lib/base/is-system-user.ts';
 import type { QuotaRefusals } from '../metrics/quota-refusals.ts';
 
 /** Rejection of a request that exceeds its rate limit. */
@@ -52,8 +53,7 @@ export class RequestQuotas {
     if (tree === undefined) return undefined;
     const quotas = readQuotas(tree.space(QUOTAS));
     // Users whose names start with `*` are exempt: they are the cluster's own nodes and its operator.
-    if (quotas.requests.length === 0 || user.startsWith('*') || !countsTowardsQuota(request))
-      return undefined;
+    if (quotas.requests.length === 0 || isSystemUser(user) || !countsTowardsQuota(request)) return undefined;
     this.#follow(quotas, readAuth(tree.space(AUTH)), nowMs);
     const buckets = this.#ofUser(tree, user);
     const empty = buckets.find((bucket) => !bucket.hasToken(nowMs));

@@ -16,7 +16,12 @@ import { readBody } from './read-body.ts';
  * @param setCut - undefined unless fault injection is allowed
  */
 export function faultsRoute(setCut: ((cut: Cut) => void) | undefined): HttpRoute {
-  return { path: '/faults', methods: ['POST'], answer: (request) => faults(request, setCut) };
+  return {
+    path: '/faults',
+    methods: ['POST'],
+    access: { kind: 'permission', may: 'write', part: 'faults' },
+    answer: (request) => faults(request, setCut),
+  };
 }
 
 async function faults(

@@ -5,15 +5,17 @@ import type { ErrorReason } from '../../lib/base/error-reason.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import { isHttp1, OTHER_VERSION } from '../../lib/process/is-http-1.ts';
 
+/** Who may use a route: callers with an RBAC permission for a part of the admin API, or everyone. */
+export type RouteAccess =
+  | { readonly kind: 'permission'; readonly may: 'read' | 'write'; readonly part: string }
+  | { readonly kind: 'public'; readonly reason: string };
+
 /** Handles HTTP requests to one path of a node's port. */
 export interface HttpRoute {
   /** Matched exactly against the request's path, without its query. */
   readonly path: string;
   readonly methods: readonly string[];
-  /** Name of the admin API part for which the caller needs an RBAC permission. Absent if the route is public. */
-  readonly part?: string;
-  /** Whether the caller needs write permission for `part`, and not only read permission. */
-  readonly writes?: boolean;
+  readonly access: RouteAccess;
   /** Whether even a POST only reads, and has no body, so that another node may relay it. */
   readonly isReadOnly?: boolean;
   /** Returns a reduced response for callers without the permission. If absent, such callers are rejected. */

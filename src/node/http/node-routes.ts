@@ -40,14 +40,19 @@ export function nodeRoutes(dependencies: NodeRoutesDependencies): readonly HttpR
   const { status, notReady, metrics, setCut, backups, logins, observed, audit, certificates } = dependencies;
   return [
     { ...jsonRoute('/health', 'status', status), brief: () => ({ status: 200, body: { running: true } }) },
-    { path: '/ready', methods: READ, answer: () => readiness(notReady()) },
+    {
+      path: '/ready',
+      methods: READ,
+      access: { kind: 'public', reason: 'load balancers have no credentials' },
+      answer: () => readiness(notReady()),
+    },
     jsonRoute('/status', 'status', status),
     jsonRoute('/stages', 'metrics', () => metrics.stages.report()),
     jsonRoute('/figures', 'metrics', () => dependencies.recentMetrics.report()),
-    { ...metricsRoute(dependencies), part: 'metrics' },
-    { ...faultsRoute(setCut), part: 'faults', writes: true },
-    { ...backupRoute(backups), part: 'backup', isReadOnly: true },
-    { ...logRoute(backups), part: 'backup', isReadOnly: true },
+    metricsRoute(dependencies),
+    faultsRoute(setCut),
+    { ...backupRoute(backups), isReadOnly: true },
+    { ...logRoute(backups), isReadOnly: true },
     loginRoute(logins),
     whoamiRoute(dependencies.callers),
     auditRoute(audit),
@@ -61,7 +66,12 @@ export function nodeRoutes(dependencies: NodeRoutesDependencies): readonly HttpR
 
 /** Returns a route that responds with the result of `read`, to callers who may read `part`. */
 function jsonRoute(path: string, part: string, read: () => unknown): HttpRoute {
-  return { path, methods: READ, part, answer: () => ({ status: 200, body: read() }) };
+  return {
+    path,
+    methods: READ,
+    access: { kind: 'permission', may: 'read', part },
+    answer: () => ({ status: 200, body: read() }),
+  };
 }
 
 function readiness(reason: string | undefined): NodeHttpResponse {
@@ -73,5 +83,10 @@ function readiness(reason: string | undefined): NodeHttpResponse {
 function webSocketRoute(path: string): HttpRoute {
   const answer = refusal(426, 'BAD_REQUEST', `${path} speaks WebSocket`);
   const headers = { upgrade: 'websocket', connection: 'upgrade' };
-  return { path, methods: METHODS, answer: () => ({ ...answer, headers }) };
+  return {
+    path,
+    methods: METHODS,
+    access: { kind: 'public', reason: 'it only asks for an upgrade' },
+    answer: () => ({ ...answer, headers }),
+  };
 }

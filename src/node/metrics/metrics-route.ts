@@ -29,6 +29,7 @@ export function metricsRoute(source: MetricsSource): HttpRoute {
   return {
     path: '/metrics',
     methods: ['GET', 'HEAD'],
+    access: { kind: 'permission', may: 'read', part: 'metrics' },
     answer: async () => ({
       status: 200,
       body: undefined,

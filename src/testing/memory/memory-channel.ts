@@ -130,6 +130,7 @@ export class MemoryChannel implements ClusterChannel {
         body,
         consistency,
         maxStaleMs,
+        by: 'internal',
       }));
       return tracedShape(resultOf(reply));
     });
@@ -243,6 +244,7 @@ export class MemoryChannel implements ClusterChannel {
       kind: 'command',
       caller,
       command: { machine, session: stamp, body },
+      by: 'internal',
     }));
     if (reply.kind !== 'error' || reply.code !== 'SESSION_EXPIRED') return resultOf(reply);
     if (this.#session === session) this.#session = undefined;
@@ -252,7 +254,12 @@ export class MemoryChannel implements ClusterChannel {
   async #openSession(): Promise<number> {
     const body = { kind: 'open', ttlMs: SESSION_TTL_MS };
     const command = { machine: 'sessions', session: undefined, body };
-    const reply = await this.cluster.request((caller) => ({ kind: 'command', caller, command }));
+    const reply = await this.cluster.request((caller) => ({
+      kind: 'command',
+      caller,
+      command,
+      by: 'internal',
+    }));
     return (resultOf(reply).result as { readonly id: number }).id;
   }
 
@@ -261,7 +268,7 @@ export class MemoryChannel implements ClusterChannel {
     if (frame.kind !== 'watch') return;
     const { kind, request, fromRevision, ...selection } = frame;
     if (this.cluster.root.machines.includes(frame.machine))
-      return this.cluster.submit({ kind, watch: request, selection, fromRevision });
+      return this.cluster.submit({ kind, watch: request, selection, fromRevision, by: 'internal' });
     const message = `no state machine ${JSON.stringify(frame.machine)} runs here`;
     queueMicrotask(() => this.#watches.onEnded(request, 'UNKNOWN_MACHINE', message));
   }

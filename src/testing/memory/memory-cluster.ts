@@ -113,7 +113,12 @@ export class MemoryCluster {
   restart(machines: readonly AnyMachine[]): void {
     const root = this.#rootOf(machines);
     // A command without a session has no effect, but carries the log time over to the next start.
-    this.submit({ kind: 'command', caller: 0, command: { machine: MACHINES, session: undefined, body: {} } });
+    this.submit({
+      kind: 'command',
+      caller: 0,
+      command: { machine: MACHINES, session: undefined, body: {} },
+      by: 'internal',
+    });
     const tree = new RecordTree(this.#replica.records.range('', undefined), PACKING);
     const replica = replicaFor(root, tree, this.#replica.applied);
     const { outdatedModule } = replica.status();

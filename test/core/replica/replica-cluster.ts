@@ -362,7 +362,7 @@ export class ReplicaCluster {
   ): ReplicaReply {
     const caller = ++this.#caller;
     const { leader } = this;
-    this.give(leader, { kind: 'command', caller, command: { machine, session, body } });
+    this.give(leader, { kind: 'command', caller, command: { machine, session, body }, by: 'internal' });
     return leader.replies.find((reply) => reply.caller === caller)!;
   }
 
@@ -392,7 +392,7 @@ export class ReplicaCluster {
   ): ReplicaReply | undefined {
     const caller = ++this.#caller;
     const body = { kind: 'get', key };
-    this.give(node, { kind: 'query', caller, machine: 'kv', body, consistency, maxStaleMs });
+    this.give(node, { kind: 'query', caller, machine: 'kv', body, consistency, maxStaleMs, by: 'internal' });
     return node.replies.find((reply) => reply.caller === caller);
   }
 

@@ -7,7 +7,7 @@ test('a put returns its revision, and can be read and watched at every node', ()
   const cluster = started();
   const watcher = cluster.node(2);
   const selection = { machine: 'kv', key: 'a', prefix: false };
-  cluster.give(watcher, { kind: 'watch', watch: 1, selection, fromRevision: undefined });
+  cluster.give(watcher, { kind: 'watch', watch: 1, selection, fromRevision: undefined, by: 'internal' });
   const id = cluster.open();
   expect(cluster.command('kv', put('a'), { id, sequence: 1, ackedBelow: 1 })).toMatchObject({
     kind: 'result',
@@ -39,7 +39,7 @@ test('a partitioned leader serves no linearizable read, and its commands have an
   cluster.cut.add(old.replica.status().id);
   expect(cluster.query(old, 'a', 'linearizable')).toBeUndefined();
   const command = { machine: 'kv', session: { id, sequence: 1, ackedBelow: 1 }, body: put('a') };
-  cluster.give(old, { kind: 'command', caller: 1_000, command });
+  cluster.give(old, { kind: 'command', caller: 1_000, command, by: 'internal' });
   cluster.tick(60);
   expect(old.replies).toContainEqual(expect.objectContaining({ caller: 1_000, code: 'LEADERSHIP_LOST' }));
   expect(old.replies.at(-1)).toMatchObject({ kind: 'error' });
@@ -164,7 +164,13 @@ test('a scheduled message is delivered after an outage, although log time stood 
   const message = { kind: 'send', queue: 'q', body: new Uint8Array(), delayMs: 3_600_000, dueWallMs };
   cluster.command('kvorum-queue', message, session);
   const selection = { machine: 'kvorum-queue', key: 'rq', prefix: false };
-  cluster.give(cluster.leader, { kind: 'watch', watch: 1, selection, fromRevision: undefined });
+  cluster.give(cluster.leader, {
+    kind: 'watch',
+    watch: 1,
+    selection,
+    fromRevision: undefined,
+    by: 'internal',
+  });
   cluster.tick(20);
   expect(cluster.leader.watches).toMatchObject([{ kind: 'started' }]);
   cluster.sleep(3_602_000);
@@ -259,8 +265,8 @@ test('a command or query whose deadline has passed is refused, and changes nothi
   const query = { machine: 'kv', body: { kind: 'get', key: 'a' }, consistency: 'linearizable' } as const;
   const { leader, nowMs } = cluster;
   const ask = (deadlineMs: number): readonly (() => readonly ReplicaReply[])[] => [
-    cluster.ask(leader, (caller) => ({ kind: 'command', caller, command, deadlineMs })),
-    cluster.ask(leader, (caller) => ({ kind: 'query', caller, ...query, deadlineMs })),
+    cluster.ask(leader, (caller) => ({ kind: 'command', caller, command, deadlineMs, by: 'internal' })),
+    cluster.ask(leader, (caller) => ({ kind: 'query', caller, ...query, deadlineMs, by: 'internal' })),
   ];
   const late = ask(nowMs);
   expect(late.flatMap((replies) => replies())).toMatchObject([{ code: 'TOO_BUSY' }, { code: 'TOO_BUSY' }]);

@@ -49,7 +49,14 @@ test('the status names a query of a custom state machine that blocks the node', 
   const work = (machine: string, kind: string, ms: number): void => {
     const sinceMs = slow.nowMs();
     nowMs += ms;
-    const asked: QueryInput = { kind: 'query', caller: 1, machine, body: { kind }, consistency: 'stale' };
+    const asked: QueryInput = {
+      kind: 'query',
+      caller: 1,
+      machine,
+      body: { kind },
+      consistency: 'stale',
+      by: 'internal',
+    };
     slow.worked(asked, sinceMs);
   };
   work('kv', 'range', 500);

@@ -143,8 +143,7 @@ async function start(flags: StartFlags): Promise<void> {
         : followSettingsFile(file));
       const guard = createGuard({
         client,
-        table: () => settings.table,
-        source: settings,
+        settings,
         keep: beside('keys'),
         onProblem: note,
       });
@@ -174,7 +173,7 @@ async function start(flags: StartFlags): Promise<void> {
         onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
       });
       if (json) printJson({ url: gateway.url });
-      else if (settings.isUnknown === true) note(`gateway: waiting for its configuration on ${gateway.url}`);
+      else if (settings.isUnknown) note(`gateway: waiting for its configuration on ${gateway.url}`);
       else note(`gateway: ${settings.table.routes.length} routes on ${gateway.url}`);
       reporter.follow(gateway, settings, file);
       await gateway.closed;
@@ -210,10 +209,7 @@ class GatewayEventReporter {
     clearInterval(this.#timer);
   }
 
-  #poll(
-    { problem, isUnknown = false, isDenied: areKeysRefused = false }: SettingsSource,
-    failure: unknown,
-  ): void {
+  #poll({ problem, isUnknown, isDenied: areKeysRefused }: SettingsSource, failure: unknown): void {
     if (problem !== undefined && problem !== this.#problem)
       note(
         isUnknown

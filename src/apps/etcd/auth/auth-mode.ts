@@ -7,6 +7,7 @@ import type { ConnectedClient, NodeStatus } from '../../../client/cluster/cluste
 import { EDGE_SERVICE } from '../../../core/machine/features/registry/registry-requests.ts';
 import { ADMIN, ANONYMOUS } from '../../../core/machine/store/auth/auth-requests.ts';
 import type { AuthUser } from '../../../core/machine/store/auth/auth-types.ts';
+import { isSystemUser } from '../../../lib/base/is-system-user.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
@@ -120,7 +121,7 @@ function isAnonymousServer({ name, user }: ConnectedClient): boolean {
 
 function hasRole(user: string, users: readonly AuthUser[]): boolean {
   // Nodes and holders of the operator token have every permission.
-  if (user.startsWith('*')) return true;
+  if (isSystemUser(user)) return true;
   const found = users.find(({ name }) => name === user);
   return found?.active === true && found.roles.some((role) => role !== PUBLIC_ROLE);
 }

@@ -24,12 +24,14 @@ import { findFallbackToken } from './token-locations.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
+/** The live configuration's issuers, consumers and `sharedKey`, and whether it can be trusted. A `SettingsSource` has both. */
+export interface GuardSettings extends Pick<SettingsSource, 'isUnknown' | 'isDenied'> {
+  readonly table: CallerSettings;
+}
+
 export interface GuardOptions {
   readonly client: Client;
-  /** Returns the issuers, consumers and `sharedKey` of the live configuration. A `RouteTable` satisfies this type. */
-  readonly table: () => CallerSettings;
-  /** Says whether that configuration can be trusted. By default, it can. */
-  readonly source?: Pick<SettingsSource, 'isUnknown' | 'isDenied'>;
+  readonly settings: GuardSettings;
   /** File that persists the gateway's signing keys, so that it can start without the store. */
   readonly keep?: string;
   /** Called with each non-fatal problem in the configuration or the environment. */
@@ -68,7 +70,7 @@ interface CheckResults {
 }
 
 class RouteGuard implements GatewayGuard {
-  readonly #table: () => CallerSettings;
+  readonly #settings: GuardSettings;
   readonly #sessions: ShopSessionCache;
   readonly #callers: CallerAuthenticator;
   readonly #revocations: CredentialRevocations;
@@ -78,18 +80,18 @@ class RouteGuard implements GatewayGuard {
   readonly #hasRules = new WeakMap<GatewayRoute, boolean>();
   readonly stickyCookies: SealedStickyCookies;
 
-  constructor({ client, table, source, keep, onProblem = warn }: GuardOptions) {
-    this.#table = table;
+  constructor({ client, settings, keep, onProblem = warn }: GuardOptions) {
+    this.#settings = settings;
     this.#revocations = new CredentialRevocations(client, (digest) => {
       this.prepare();
       return this.#callers.hasKey(digest);
     });
     this.#sessions = new ShopSessionCache(client, SERVER_LIMITS.sessionsKnownMax, this.#revocations);
-    this.#callers = new CallerAuthenticator(this.#sessions, onProblem, () => source?.isDenied === true);
+    this.#callers = new CallerAuthenticator(this.#sessions, onProblem, () => settings.isDenied);
     this.#limits = new RateLimits(client);
     this.#keys = new KeyRotator(client, {
       file: keep,
-      isShared: () => (source?.isUnknown === true ? undefined : table().sharedKey !== false),
+      isShared: () => (settings.isUnknown ? undefined : settings.table.sharedKey !== false),
     });
     this.stickyCookies = new SealedStickyCookies(this.#keys);
   }
@@ -176,7 +178,7 @@ class RouteGuard implements GatewayGuard {
   }
 
   prepare(): void {
-    this.#callers.use(this.#table());
+    this.#callers.use(this.#settings.table);
   }
 
   /**
@@ -210,7 +212,7 @@ class RouteGuard implements GatewayGuard {
   }
 
   #find(request: HttpRequest, route: GatewayRoute): Promise<AuthenticatedCaller> {
-    this.#callers.use(this.#table());
+    this.#callers.use(this.#settings.table);
     const call = { timeoutMs: Math.min(route.timeoutMs, SERVER_LIMITS.storeMs) };
     return this.#callers.find(request, route.guards.auth, call, findFallbackToken(request, route));
   }

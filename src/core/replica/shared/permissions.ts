@@ -6,6 +6,7 @@ import {
   explainDenial,
 } from '../../machine/root/auth/authorize.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
+import type { Requester } from './input.ts';
 
 /** A request that would have been denied, recorded while permissions are only observed and not enforced. */
 export interface ObservedDenial extends Principal {
@@ -30,13 +31,9 @@ export class Permissions {
     return [...this.#observed.values()];
   }
 
-  /**
-   * Checks RBAC permissions: returns why the user may not make the request; undefined if it is allowed.
-   *
-   * @param by - the user; undefined for the node's own requests
-   */
-  refuse(tree: RecordTree, by: Principal | undefined, wanted: AccessRequest): string | undefined {
-    if (by === undefined) return undefined;
+  /** Checks RBAC permissions: returns why the user may not make the request; undefined if it is allowed. */
+  refuse(tree: RecordTree, by: Requester, wanted: AccessRequest): string | undefined {
+    if (by === 'internal') return undefined;
     const mode = authMode(tree);
     if (mode === 'off') return undefined;
     const lack = missingPermission(tree, by.user, wanted);

@@ -15,7 +15,8 @@ export function answerDryRun(
 ): DryRunResult {
   const checked = commands.map((each) => {
     const command = { ...each, session: undefined };
-    return checkCommand(CHECKS.dryRun, { kind: 'command', caller: 0, command }, parts, tree);
+    // The query has passed its own check of permissions.
+    return checkCommand(CHECKS.dryRun, { kind: 'command', caller: 0, command, by: 'internal' }, parts, tree);
   });
   const { root, random, raft } = parts;
   return {

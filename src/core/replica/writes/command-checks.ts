@@ -157,7 +157,7 @@ function isAuthorized(
   input: CommandInput,
 ): Checked {
   const { by } = input;
-  if (by === undefined) return command;
+  if (by === 'internal') return command;
   const mode = authMode(tree);
   // An observed denial counts once.
   if (mode !== 'on' && staged.has(input)) return command;

@@ -131,7 +131,13 @@ export class SimulatedJobRunner implements WatchReader {
     const connection = ++this.#connections;
     const selection = { machine: 'kvorum-queue', key: `w${JOBS}${orderedKey(this.#waiter)}`, prefix: false };
     const fromRevision = this.#after + 1;
-    this.#world.tell(this.#node, { kind: 'watch', watch: this.#watch, selection, fromRevision });
+    this.#world.tell(this.#node, {
+      kind: 'watch',
+      watch: this.#watch,
+      selection,
+      fromRevision,
+      by: 'internal',
+    });
     this.#later(this.#random.integer(1, CONNECTION_MAX_MS), () => {
       if (connection === this.#connections) this.#listen();
     });

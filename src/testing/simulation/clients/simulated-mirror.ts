@@ -143,6 +143,7 @@ class SimulatedMirror implements WatchReader {
       watch: this.#watch,
       selection: SELECTION,
       fromRevision,
+      by: 'internal',
     });
     const lastsMs = this.#random.integer(1, isUp ? CONNECTION_MAX_MS : RETRY_DELAY_MAX_MS);
     this.#world.events.after(lastsMs * 1_000, () => {

@@ -92,7 +92,7 @@ export class Watcher implements WatchReader {
       watch: this.#watch,
       selection: this.#selection,
       fromRevision,
-      ...(this.#guard !== undefined && { by: this.#guard.by }),
+      by: this.#guard?.by ?? 'internal',
     };
     const connected = this.#dependencies.tell(this.#node, input);
     if (connected && resumes) marks.count('watch resumed');

@@ -155,7 +155,7 @@ function mustAcceptCommands(world: World, machine: string): void {
   while (!isTaken() && world.events.nowUs < untilUs) {
     const { leader } = world;
     if (leader !== undefined) {
-      const makeInput = (caller: number): Input => ({ kind: 'command', caller, command });
+      const makeInput = (caller: number): Input => ({ kind: 'command', caller, command, by: 'internal' });
       world.requests.ask(leader.id, call, makeInput, (reply) => (last = reply));
     }
     world.runUntil(isTaken, electionMs);

@@ -114,7 +114,12 @@ export class ProgressChecker {
 
 /** Sends a node a small write that needs no session. */
 export function sendProbe(world: World, id: NodeId, onReply: (reply: ReplicaReply) => void): void {
-  world.requests.ask(id, PROBE, (caller) => ({ kind: 'command', caller, command: COMMAND }), onReply);
+  world.requests.ask(
+    id,
+    PROBE,
+    (caller) => ({ kind: 'command', caller, command: COMMAND, by: 'internal' }),
+    onReply,
+  );
 }
 
 const ignore = (): void => undefined;

@@ -108,7 +108,13 @@ export class ManualCalls {
     this.#world.readers.push(reader);
     const watch = this.#world.requests.newWatchId(reader);
     const selection = { machine: 'kv', key, prefix: false };
-    const isDelivered = this.#world.tell(node, { kind: 'watch', watch, selection, fromRevision: undefined });
+    const isDelivered = this.#world.tell(node, {
+      kind: 'watch',
+      watch,
+      selection,
+      fromRevision: undefined,
+      by: 'internal',
+    });
     if (!isDelivered) end(`node ${node} is down`);
   }
 

@@ -3,6 +3,7 @@ import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-setti
 import { serveGateway, type GatewayOptions } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { checkSettings } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
 import { LiveSettings } from '../../../../src/apps/gateway/settings/live-settings.ts';
+import { ALLOW_ALL } from '../allow-all.ts';
 
 /** Starts a gateway from a configuration as users write it. Returns its URL. */
 export async function startBySettings(
@@ -11,7 +12,7 @@ export async function startBySettings(
 ): Promise<string> {
   const settings = new LiveSettings(checkSettings(written, 'test'), { isFile: true }, () => undefined);
   const limits = { noticeMs: 1, lateRequestMs: 1, drainMs: 1_000, ...options.limits };
-  const gateway = await serveGateway({ signals: false, ...options, limits, settings });
+  const gateway = await serveGateway({ guard: ALLOW_ALL, signals: false, ...options, limits, settings });
   onTestFinished(() => gateway.close());
   return gateway.url;
 }

@@ -51,7 +51,13 @@ export async function startGate(
   const problems: string[] = [];
   const guard = createGuard({
     client,
-    table: () => gate.settings,
+    settings: {
+      get table() {
+        return gate.settings;
+      },
+      isUnknown: false,
+      isDenied: false,
+    },
     ...(keep !== undefined && { keep }),
     onProblem: (problem) => problems.push(problem),
   });

@@ -8,6 +8,7 @@ import { checkSettings } from '../../../../src/apps/gateway/settings/checking/ch
 import { LiveSettings } from '../../../../src/apps/gateway/settings/live-settings.ts';
 import { memoryStore } from '../../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../../support/cases.ts';
+import { ALLOW_ALL } from '../allow-all.ts';
 import { PlainClient, startInstance } from '../proxy/gateway-fixture.ts';
 
 const SERVICES = ['a', 'b', 'auth'] as const;
@@ -73,7 +74,12 @@ test("no header that any route treats as verified reaches that service with the 
     ),
   );
   const settings = new LiveSettings({}, { isFile: true }, () => undefined);
-  const gateway = await serveGateway({ signals: false, limits: { noticeMs: 1, lateRequestMs: 1 }, settings });
+  const gateway = await serveGateway({
+    guard: ALLOW_ALL,
+    signals: false,
+    limits: { noticeMs: 1, lateRequestMs: 1 },
+    settings,
+  });
   onTestFinished(() => gateway.close());
   const seen = { verified: 0, passedOn: 0 };
   const property = fc.asyncProperty(

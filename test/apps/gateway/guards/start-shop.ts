@@ -12,12 +12,13 @@ export async function startShop(client: Client, settings: GatewaySettings, log?:
   const shop = await serveShop({ client, signals: false, noticeMs: 1 });
   onTestFinished(() => shop.close());
   const table = compileSettings(settings, { revision: 1 });
-  const guard = createGuard({ client, table: () => table });
+  const trusted = { table, isUnknown: false, isDenied: false };
+  const guard = createGuard({ client, settings: trusted });
   const gateway = await serveGateway({
     client,
     guard,
     stickyCookies: guard.stickyCookies,
-    settings: { table, onChange: () => () => undefined, problem: undefined, close: () => undefined },
+    settings: { ...trusted, onChange: () => () => undefined, problem: undefined, close: () => undefined },
     signals: false,
     limits: { noticeMs: 1 },
     log,

@@ -30,7 +30,7 @@ const userOf = (authority: KeyedCertificate, name: string, more: object = {}): K
  * @param closesConnections - whether it also checks its open connections periodically, which needs the store
  */
 async function start({ closesConnections = true } = {}) {
-  const live: { table: CallerSettings } = { table: {} };
+  const live = { table: {} as CallerSettings, isUnknown: false, isDenied: false };
   const folder = temporaryDirectory();
   const clientCa = `${folder}/clients.pem`;
   writeFileSync(clientCa, CLIENTS.cert);
@@ -49,7 +49,7 @@ async function start({ closesConnections = true } = {}) {
   const { cluster, client } = await setUp(1);
   cluster.wallMs = Date.now;
   const certificate = writeCertificate(folder, 'a', { hosts: [HOST] });
-  const guard = createGuard({ client, table: () => live.table });
+  const guard = createGuard({ client, settings: live });
   onTestFinished(() => guard.close());
   const gateway = await startWithSettings(document, {
     certificate,

@@ -11,6 +11,7 @@ import {
 } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { probe } from '../../../support/probe.ts';
 import { until } from '../../../support/until.ts';
+import { ALLOW_ALL } from '../allow-all.ts';
 
 export const TIMEOUT_MS = 60_000;
 
@@ -63,6 +64,8 @@ export function tableOf(settings: TestSettings): RouteTable {
 export class ChangingSettings {
   table: RouteTable;
   problem: string | undefined;
+  readonly isUnknown = false;
+  readonly isDenied = false;
   readonly #actions = new Set<() => void>();
 
   constructor(settings: TestSettings) {
@@ -91,7 +94,13 @@ export async function startGateway(
 ): Promise<Gateway> {
   const source = settings instanceof ChangingSettings ? settings : new ChangingSettings(settings);
   const limits = { noticeMs: 1, lateRequestMs: 1, drainMs: 1_000, ...options.limits };
-  const gateway = await serveGateway({ signals: false, ...options, limits, settings: source });
+  const gateway = await serveGateway({
+    guard: ALLOW_ALL,
+    signals: false,
+    ...options,
+    limits,
+    settings: source,
+  });
   onTestFinished(() => gateway.close());
   return gateway;
 }

@@ -7,6 +7,7 @@ import { type Client, connect } from '../../../../src/client/client.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
+import { ALLOW_ALL } from '../allow-all.ts';
 
 const TIMEOUT_MS = 60_000;
 const WAIT = { what: 'the settings', timeoutMs: TIMEOUT_MS };
@@ -80,7 +81,13 @@ test('a gateway is not ready until it knows its configuration, which may be that
   await cluster.stop(1);
   const keepInstances = `${keep}.instances`;
   const settings = await followSettings(client, { keep, keepInstances, startMs: 1 });
-  const gateway = await serveGateway({ client, settings, signals: false, limits: { noticeMs: 0 } });
+  const gateway = await serveGateway({
+    guard: ALLOW_ALL,
+    client,
+    settings,
+    signals: false,
+    limits: { noticeMs: 0 },
+  });
   const statuses = () =>
     Promise.all(
       ['/livez', '/metrics', '/readyz', '/readyz?verbose', '/a'].map(

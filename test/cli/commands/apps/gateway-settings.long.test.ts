@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { followSettings } from '../../../../src/apps/gateway/settings/follow-settings.ts';
+import { ALLOW_ALL } from '../../../apps/gateway/allow-all.ts';
 import { until } from '../../../support/until.ts';
 import { start } from '../../run-cli.ts';
 import { createSettingsFixture } from './gateway/settings-fixture.ts';
@@ -183,7 +184,13 @@ test('plan and rollback also list changes outside the routes', async () => {
 test('apply waits until all gateways use the configuration, and lists those that do not', async () => {
   const { client, gateway, write } = await createSettingsFixture();
   const settings = await followSettings(client);
-  const served = await serveGateway({ client, settings, signals: false, limits: { noticeMs: 1 } });
+  const served = await serveGateway({
+    guard: ALLOW_ALL,
+    client,
+    settings,
+    signals: false,
+    limits: { noticeMs: 1 },
+  });
   try {
     await until(
       'the gateway in the registry',

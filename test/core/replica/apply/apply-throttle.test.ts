@@ -99,7 +99,7 @@ test('a read or watch at a follower makes it apply all entries immediately', () 
   write();
   expect(cluster.query(follower, 'key-4', 'linearizable')).toMatchObject({ kind: 'result', revision: 5 });
   const selection = { machine: 'kv', key: '', prefix: true };
-  cluster.give(follower, { kind: 'watch', watch: 1, selection, fromRevision: undefined });
+  cluster.give(follower, { kind: 'watch', watch: 1, selection, fromRevision: undefined, by: 'internal' });
   for (let more = 0; more < APPLY_ENTRIES_MIN / 2; more++) {
     write();
     expect(lag()).toBe(0);
@@ -162,7 +162,9 @@ test('many small commands on a large document are applied over several turns', (
   const commands = Array.from({ length: 80 }, (_, at) => merge(2 + at, { at }));
   cluster.give(
     leader,
-    ...commands.map((command, at) => ({ kind: 'command', caller: 1_000 + at, command }) as const),
+    ...commands.map(
+      (command, at) => ({ kind: 'command', caller: 1_000 + at, command, by: 'internal' }) as const,
+    ),
   );
   expect(leader.replica.applied.index - first).toBe(80);
   expect(Math.max(...applied)).toBeGreaterThan(8);
@@ -181,7 +183,7 @@ function repliesByTurn(cluster: ReplicaCluster, machine: string, bodies: readonl
   };
   const commands = bodies.map((body, at) => {
     const command = { machine, session: { id, sequence: at + 1, ackedBelow: 1 }, body };
-    return { kind: 'command', caller: 1_000 + at, command } as const;
+    return { kind: 'command', caller: 1_000 + at, command, by: 'internal' } as const;
   });
   cluster.give(leader, ...commands);
   return answered;

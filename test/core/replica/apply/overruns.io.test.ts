@@ -114,7 +114,7 @@ class Parcels {
 
   input(caller: number, machine: string, body: unknown): Input {
     const session = { id: this.#session, sequence: ++this.#sequence, ackedBelow: 1 };
-    return { kind: 'command', caller, command: { machine, session, body } };
+    return { kind: 'command', caller, command: { machine, session, body }, by: 'internal' };
   }
 
   send(machine: string, body: unknown): ReplicaReply | undefined {

@@ -46,6 +46,7 @@ function statesIn(cluster: ReplicaCluster): readonly unknown[] {
       body,
       consistency: 'stale',
       maxStaleMs: undefined,
+      by: 'internal',
     }))();
     const { indexes } = (reply as { result: { status: CollectionStatus } }).result.status;
     return [

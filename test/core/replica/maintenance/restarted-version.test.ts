@@ -21,7 +21,12 @@ function restartAll(cluster: ReplicaCluster): TestNode {
 }
 
 function submit(cluster: ReplicaCluster, node: TestNode, machine: string, body: unknown) {
-  cluster.turn(node, { kind: 'command', caller: 0, command: { machine, session: undefined, body } });
+  cluster.turn(node, {
+    kind: 'command',
+    caller: 0,
+    command: { machine, session: undefined, body },
+    by: 'internal',
+  });
   return node.replies.findLast(({ caller }) => caller === 0);
 }
 

@@ -53,7 +53,7 @@ test('a nearly full store compacts old events on every node at the same entry', 
   const { leader } = cluster;
   const send = sender(cluster);
   const selection = { machine: 'kv', key: '', prefix: true };
-  cluster.give(leader, { kind: 'watch', watch: 1, selection, fromRevision: undefined });
+  cluster.give(leader, { kind: 'watch', watch: 1, selection, fromRevision: undefined, by: 'internal' });
   cluster.give(leader, { kind: 'watch-pause', watch: 1 });
   for (let at = 0; at < 200; at++) expect(send(put('k'))).toBeUndefined();
   for (const { stateBytes, compactedRevision } of statuses(cluster)) {

@@ -76,7 +76,13 @@ test('a watch for previous records is refused while a member runs an earlier rel
   const selection = { machine: 'kv', key: '', prefix: true, previous: true };
   let sequence = 0;
   const watch = (): WatchOutput | undefined => {
-    cluster.give(node, { kind: 'watch', watch: ++sequence, selection, fromRevision: undefined });
+    cluster.give(node, {
+      kind: 'watch',
+      watch: ++sequence,
+      selection,
+      fromRevision: undefined,
+      by: 'internal',
+    });
     cluster.command('kv', put('k'), { id: session, sequence, ackedBelow: sequence });
     cluster.tick(10);
     return node.watches.at(-1);

@@ -39,7 +39,7 @@ function run(replica: Replica, from: number, to: number, first: readonly Input[]
     const put = { kind: 'put', key: `k${turn}`, value: new Uint8Array(1_000), previous: false };
     const command = { machine: 'kv', body: put, session: undefined };
     const inputs: Input[] = [{ kind: 'tick' }, ...next];
-    if (turn % 10 === 0) inputs.push({ kind: 'command', caller: turn, command });
+    if (turn % 10 === 0) inputs.push({ kind: 'command', caller: turn, command, by: 'internal' });
     const output = replica.turn(inputs, { monotonicMs: turn, wallMs: turn });
     next = output.write === undefined ? [] : [{ kind: 'written', write: output.write.id }];
     if (!output.syncState) continue;
@@ -82,7 +82,11 @@ function stepsAt(diskSpace: DiskCapacity): number {
       session === undefined
         ? { machine: 'sessions', body: { kind: 'open', ttlMs: 60_000 }, session: undefined }
         : { machine: 'kv', body: put, session: { id: session.id, sequence: turn, ackedBelow: turn } };
-    const inputs: readonly Input[] = [{ kind: 'tick' }, { kind: 'command', caller: turn, command }, ...next];
+    const inputs: readonly Input[] = [
+      { kind: 'tick' },
+      { kind: 'command', caller: turn, command, by: 'internal' },
+      ...next,
+    ];
     const output = replica.turn(inputs, { monotonicMs: turn, wallMs: turn });
     next = output.write === undefined ? [] : [{ kind: 'written', write: output.write.id }];
     for (const reply of output.replies)

@@ -11,7 +11,8 @@ test('dry runs that arrive together are all answered, in successive turns', () =
   cluster.give(
     leader,
     ...callers.map(
-      (caller) => ({ kind: 'query', caller, machine: MACHINES, body, consistency: 'stale' }) as const,
+      (caller) =>
+        ({ kind: 'query', caller, machine: MACHINES, body, consistency: 'stale', by: 'internal' }) as const,
     ),
   );
   cluster.tick(2);

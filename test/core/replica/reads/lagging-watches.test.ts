@@ -28,7 +28,10 @@ class Watches {
   open(key: string, fromRevision: number, previous = false): void {
     const selection = { machine: 'kv', key, prefix: true, previous, progress: true };
     this.reached.push(fromRevision - 1);
-    this.hub.open({ kind: 'watch', watch: this.events.push([]) - 1, selection, fromRevision }, this.#history);
+    this.hub.open(
+      { kind: 'watch', watch: this.events.push([]) - 1, selection, fromRevision, by: 'internal' },
+      this.#history,
+    );
   }
 
   /** Returns the work of reading in this turn. */

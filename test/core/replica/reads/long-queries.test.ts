@@ -22,7 +22,7 @@ const LIMITS: LongQueryLimits = {
 const ALL: KvQueryRequest = { kind: 'range', prefix: '' };
 
 function staleQuery(caller: number, body: unknown): QueryInput {
-  return { kind: 'query', caller, machine: 'kv', body, consistency: 'stale' };
+  return { kind: 'query', caller, machine: 'kv', body, consistency: 'stale', by: 'internal' };
 }
 
 /** A store of 100 keys, and queries to it that run over several turns. */

@@ -4,7 +4,7 @@ import { members, put, type ReplicaCluster, started, type TestNode } from '../re
 
 function watch(id: number): Input {
   const selection = { machine: 'kv', key: 'a', prefix: false };
-  return { kind: 'watch', watch: id, selection, fromRevision: undefined };
+  return { kind: 'watch', watch: id, selection, fromRevision: undefined, by: 'internal' };
 }
 
 function putKey(cluster: ReplicaCluster): void {

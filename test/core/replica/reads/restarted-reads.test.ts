@@ -17,7 +17,13 @@ function restartAlone(cluster: ReplicaCluster, node: TestNode): void {
 
 function watchOn(cluster: ReplicaCluster, node: TestNode): unknown {
   const selection = { machine: 'kv', key: 'a', prefix: false };
-  cluster.give(node, { kind: 'watch', watch: node.watches.length + 1, selection, fromRevision: undefined });
+  cluster.give(node, {
+    kind: 'watch',
+    watch: node.watches.length + 1,
+    selection,
+    fromRevision: undefined,
+    by: 'internal',
+  });
   return node.watches.at(-1);
 }
 
@@ -79,7 +85,14 @@ test('a received snapshot is served only once it is stored, since a crash would 
 
   const body = { kind: 'get', key: 'k1' };
   const replies = (['stale', 'linearizable'] as const).map((consistency) =>
-    cluster.ask(node, (caller) => ({ kind: 'query', caller, machine: 'kv', body, consistency })),
+    cluster.ask(node, (caller) => ({
+      kind: 'query',
+      caller,
+      machine: 'kv',
+      body,
+      consistency,
+      by: 'internal',
+    })),
   );
   cluster.tick(2);
   expect(replies.flatMap((read) => read())).toEqual([]);

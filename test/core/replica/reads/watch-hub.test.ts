@@ -4,6 +4,7 @@ import type { StoreEvent } from '../../../../src/core/machine/framework/command.
 import type { EventsRead, EventsWanted } from '../../../../src/core/machine/store/history/read-events.ts';
 import type { HistorySource } from '../../../../src/core/replica/reads/history-source.ts';
 import { WatchHub } from '../../../../src/core/replica/reads/watch-hub.ts';
+import { type Requester } from '../../../../src/core/replica/shared/input.ts';
 
 const limits = { watchesMax: 6, watchBytesPerTurnMax: 4 };
 
@@ -20,8 +21,8 @@ class History implements HistorySource {
   /** Number of events that the hub has read. */
   wanted = 0;
 
-  refuse(by: { readonly user: string } | undefined): string | undefined {
-    return by !== undefined && this.denied.has(by.user) ? `${by.user} may not read this` : undefined;
+  refuse(by: Requester): string | undefined {
+    return by !== 'internal' && this.denied.has(by.user) ? `${by.user} may not read this` : undefined;
   }
 
   get revision(): number {
@@ -55,7 +56,10 @@ interface OpenOptions {
 
 function open(hub: WatchHub, history: History, key: string, options: OpenOptions = {}): void {
   const { prefix = false, from, watch = 1 } = options;
-  hub.open({ kind: 'watch', watch, selection: { machine: 'kv', key, prefix }, fromRevision: from }, history);
+  hub.open(
+    { kind: 'watch', watch, selection: { machine: 'kv', key, prefix }, fromRevision: from, by: 'internal' },
+    history,
+  );
 }
 
 /** Returns the revisions that a watch receives until there are no more. */
@@ -274,7 +278,7 @@ test('a watch that requests progress notifications is notified of each revision,
   const hub = new WatchHub(limits);
   const history = new History();
   const selection = { machine: 'kv', key: 'a', prefix: false, progress: true };
-  hub.open({ kind: 'watch', watch: 1, selection, fromRevision: 1 }, history);
+  hub.open({ kind: 'watch', watch: 1, selection, fromRevision: 1, by: 'internal' }, history);
   history.put('b', 'a', 'b', 'b', 'a', 'b');
   const seen: number[] = [];
   do {
@@ -319,7 +323,7 @@ test('one message reports the progress of all watches without events', () => {
   const history = new History();
   for (const [at, key] of ['a', 'b', 'c'].entries()) {
     const selection = { machine: 'kv', key, prefix: false, progress: true };
-    hub.open({ kind: 'watch', watch: at + 1, selection, fromRevision: undefined }, history);
+    hub.open({ kind: 'watch', watch: at + 1, selection, fromRevision: undefined, by: 'internal' }, history);
   }
   hub.deliver(history);
   history.put('b');
@@ -335,8 +339,8 @@ test('a watch for previous records is canceled immediately if the history no lon
   history.put('a', 'a', 'a');
   history.wholeRevision = 2;
   const selection = { machine: 'kv', key: 'a', prefix: false, previous: true };
-  hub.open({ kind: 'watch', watch: 1, selection, fromRevision: 2 }, history);
-  hub.open({ kind: 'watch', watch: 2, selection, fromRevision: 3 }, history);
+  hub.open({ kind: 'watch', watch: 1, selection, fromRevision: 2, by: 'internal' }, history);
+  hub.open({ kind: 'watch', watch: 2, selection, fromRevision: 3, by: 'internal' }, history);
   open(hub, history, 'a', { watch: 3, from: 2 });
   const outputs = hub.deliver(history);
   expect(outputs).toContainEqual(

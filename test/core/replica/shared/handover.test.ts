@@ -19,6 +19,7 @@ function ask(
     kind: 'command',
     caller,
     command: { machine: 'kv', session: { id: session, sequence, ackedBelow: 1 }, body: put('a') },
+    by: 'internal',
   }));
 }
 
@@ -85,6 +86,7 @@ test('no command fails in a transfer, since each is applied or safely sent to th
     kind: 'command',
     caller,
     command: { machine: 'kv', session: { id: session, sequence, ackedBelow: 1 }, body: put(`k${sequence}`) },
+    by: 'internal',
   });
   const first = cluster.turn(old, command(901, 1));
   const begun = cluster.turn(old, { kind: 'transfer', caller: 902, to: idOf(to) }, command(903, 2));

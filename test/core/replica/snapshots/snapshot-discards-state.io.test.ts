@@ -15,7 +15,7 @@ function receiving(prepare: (behind: TestNode) => void = () => undefined): {
   const id = cluster.open();
   write(cluster, id, 1, 20);
   cluster.tick(10);
-  cluster.give(behind, { kind: 'watch', watch: 1, selection: ALL, fromRevision: undefined });
+  cluster.give(behind, { kind: 'watch', watch: 1, selection: ALL, fromRevision: undefined, by: 'internal' });
   cluster.cut.add(behind.replica.status().id);
   write(cluster, id, 21, 600);
   cluster.cut.clear();
@@ -72,10 +72,15 @@ test('a follower that stops during a snapshot does not store its discarded state
 test('during a snapshot, stale reads wait and watches move to the leader', () => {
   const { cluster, behind } = receiving();
   expect(behind.watches.at(-1)).toMatchObject({ kind: 'ended', watch: 1, code: 'NOT_LEADER' });
-  cluster.give(behind, { kind: 'watch', watch: 2, selection: ALL, fromRevision: undefined });
+  cluster.give(behind, { kind: 'watch', watch: 2, selection: ALL, fromRevision: undefined, by: 'internal' });
   expect(behind.watches.at(-1)).toMatchObject({ kind: 'ended', watch: 2, code: 'NOT_LEADER' });
   const query = { kind: 'query', machine: 'kv', body: { kind: 'get', key: 'key-1' } } as const;
-  const replies = cluster.ask(behind, (caller) => ({ ...query, caller, consistency: 'stale' }));
+  const replies = cluster.ask(behind, (caller) => ({
+    ...query,
+    caller,
+    consistency: 'stale',
+    by: 'internal',
+  }));
   expect(replies()).toEqual([]);
   cluster.tick(100);
   expect(replies()).toHaveLength(1);
@@ -86,7 +91,7 @@ test('long queries during a snapshot are served from a complete state, or not at
   let caller = 1_000_000;
   const asked = (): Input => {
     const body = { kind: 'range', ...range };
-    return { kind: 'query', caller: caller++, machine: 'kv', body, consistency: 'stale' };
+    return { kind: 'query', caller: caller++, machine: 'kv', body, consistency: 'stale', by: 'internal' };
   };
   const { cluster, behind } = receiving((node) => {
     const run = node.run.bind(node);

@@ -47,7 +47,7 @@ function largestStep(protocols: readonly number[], { isBusy = false, idleTicks =
         body: { kind: 'describe', collection },
         consistency: 'stale',
       } as const;
-      const [reply] = cluster.ask(node, (caller) => ({ kind: 'query', caller, ...query }))();
+      const [reply] = cluster.ask(node, (caller) => ({ kind: 'query', caller, ...query, by: 'internal' }))();
       return (reply as { readonly result: { readonly status: CollectionStatus } }).result.status.indexes[0]!;
     });
   let largest = 0;

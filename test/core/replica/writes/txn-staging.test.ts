@@ -66,7 +66,13 @@ class Writers {
   ): CommandInput {
     const caller = ++this.#last;
     const session = id === undefined ? undefined : { id, sequence: caller - 1_000, ackedBelow: 1 };
-    const input = { kind: 'command', caller, command: { machine, session, body }, ...more } as const;
+    const input = {
+      kind: 'command',
+      caller,
+      command: { machine, session, body },
+      by: 'internal',
+      ...more,
+    } as const;
     this.#sent.push(...this.cluster.turn(this.leader, input));
     return input;
   }

@@ -25,12 +25,7 @@ export async function startGuardedGateway(
     keepInstances: `${folder}/instances`,
     startMs,
   });
-  const guard = createGuard({
-    client,
-    table: () => settings.table,
-    source: settings,
-    keep: `${folder}/keys`,
-  });
+  const guard = createGuard({ client, settings, keep: `${folder}/keys` });
   const gateway = await serveGateway({
     client,
     settings,

@@ -11,6 +11,7 @@ import { PUBLIC_KEYS_STORE_KEY } from '../../../../src/lib/base/gateway-store-ke
 import { publicKeyOf, signCallerHeaders } from '../../../../src/service/caller.ts';
 import { keysText } from '../../../../src/service/shared-keys.ts';
 import { cheapHash, SERVICE_KEY } from '../../../apps/shop/shop-fixture.ts';
+import { StoppedClock } from '../../../support/stopped-clock.ts';
 import { until } from '../../../support/until.ts';
 import { accessTo, type App, type AppAccess, appStates, checkApp, startFilled } from './app-states.ts';
 import { bearer, type Caller, type Callers } from './callers.ts';
@@ -254,13 +255,14 @@ test('a page of events is filtered by the role that its reader has after the rea
   expect(text).not.toContain(MARKER);
 });
 
-test('a request whose body arrives after a demotion is refused', async () => {
+test('a request whose body arrives after a demotion is refused, however soon', async () => {
   const { client, open, ada, demote } = await startWithAdmin();
   const { users } = client.shop;
   const read = users.session.bind(users);
-  let admittedMs = Infinity;
-  users.session = (...given) => read(...given).finally(() => (admittedMs = performance.now()));
-  const body = until('an old admission', () => performance.now() > admittedMs + 100)
+  using _ = StoppedClock.ofServers();
+  let isAdmitted = false;
+  users.session = (...given) => read(...given).finally(() => (isAdmitted = true));
+  const body = until('the admission', () => isAdmitted)
     .then(demote)
     .then(() => ({ role: 'admin' }));
   expect((await open(ada, 'PATCH /v1/users/me', body).finish()).status).toBe(403);

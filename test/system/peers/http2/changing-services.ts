@@ -4,6 +4,7 @@ import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-setti
 import { type Gateway, serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { LiveSettings } from '../../../../src/apps/gateway/settings/live-settings.ts';
 import { createAuthority, issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import { ALLOW_ALL } from '../../../apps/gateway/allow-all.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { type Instance, startCrashing, startEcho, type StartInstance, startWeb } from './instances.ts';
 
@@ -88,7 +89,13 @@ export class ChangingServices implements AsyncDisposable {
     await services.#publish();
     const limits = { noticeMs: 1, lateRequestMs: 1, drainMs: 1_000 };
     const settings = services.#settings;
-    services.#gateway = await serveGateway({ settings, signals: false, certificate, limits });
+    services.#gateway = await serveGateway({
+      guard: ALLOW_ALL,
+      settings,
+      signals: false,
+      certificate,
+      limits,
+    });
     return services;
   }
 

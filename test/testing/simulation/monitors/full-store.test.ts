@@ -18,7 +18,7 @@ const EMPTY: SpaceInfo = { isFull: false, diskSpace: 'ample' };
 /** Checks the response to one command. No reply means that the node accepted it. */
 function check(machine: string, kind: string, isRefused: boolean, space: SpaceInfo): void {
   const command = { machine, session: undefined, body: { kind } };
-  const inputs: readonly Input[] = [{ kind: 'command', caller: 1, command }];
+  const inputs: readonly Input[] = [{ kind: 'command', caller: 1, command, by: 'internal' }];
   const refusal: ReplicaReply = {
     kind: 'error',
     caller: 1,

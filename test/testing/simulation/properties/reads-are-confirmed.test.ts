@@ -7,7 +7,14 @@ import { ReadsAreConfirmed } from '../../../../src/testing/simulation/properties
 import { entry, log, raft, turn } from './synthetic.ts';
 
 const leading: RaftInspection = raft(1, { role: 'leader', term: 4, entries: log(1, 4), commitIndex: 2 });
-const query: Input = { kind: 'query', caller: 7, machine: 'kv', body: null, consistency: 'linearizable' };
+const query: Input = {
+  kind: 'query',
+  caller: 7,
+  machine: 'kv',
+  body: null,
+  consistency: 'linearizable',
+  by: 'internal',
+};
 const envelope = { from: 1, to: 2, term: 4 };
 const round = (readRound: number): Message => ({
   kind: 'heartbeat-request',

@@ -19,6 +19,7 @@
 import { binaryText, displayText, orderedKey, textKey } from '../../../../lib/base/binary-string.ts';
 import { isIssuedBefore } from '../../../../lib/base/certificate-revocation.ts';
 import { PUBLIC_KEYS_STORE_KEY } from '../../../../lib/base/gateway-store-keys.ts';
+import { isSystemUser } from '../../../../lib/base/is-system-user.ts';
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
 import { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
@@ -191,7 +192,7 @@ export class AuthState {
   }
 
   permissionsOfUser(user: string): PermissionSet {
-    if (user.startsWith(NODES)) return ALL_PERMISSIONS;
+    if (isSystemUser(user)) return ALL_PERMISSIONS;
     const known = this.#permissions.get(user);
     if (known !== undefined) return known;
     const found = getUser(this.#records, user);
@@ -207,8 +208,6 @@ export class AuthState {
 
 const NO_PERMISSIONS: PermissionSet = new PermissionSet([]);
 const ALL_PERMISSIONS: PermissionSet = new PermissionSet([{ machine: EVERYTHING, may: 'own', from: '' }]);
-/** Node names start with this character; user names never do. */
-const NODES = '*';
 
 /** Returns the given roles and all roles that they include, transitively. */
 export function rolesWithin(records: ReadRecords, roles: readonly string[]): ReadonlySet<string> {
