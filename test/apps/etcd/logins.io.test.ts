@@ -1,10 +1,12 @@
 import { request as httpRequest } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { GRPC_CODES } from '../../../src/apps/etcd/calls/etcd-error.ts';
 import { serveEtcd } from '../../../src/apps/etcd/serve-etcd.ts';
 import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { GuardedCluster, tokenOf } from '../../node/guarded-cluster.ts';
 import { until } from '../../support/until.ts';
+import { RawCaller, request, waitForOutcome } from './raw-caller.ts';
 
 const HOUR_MS = 3_600_000;
 const ANN = { user: 'ann', password: 'secret-of-ann' };
@@ -173,4 +175,56 @@ test('a user reads its own roles, built-in roles are listed only if held, and a 
     'server',
   ]);
   expect((await etcd.post('lease/keepalive', { ID: 1 }, tokenOf('nobody'))).status).toBe(401);
+});
+
+/** Opens a watch stream, and resolves once its watch is created or refused. */
+async function openWatch(url: string, token: string) {
+  const stream = new RawCaller(url).open('Watch/Watch', { token });
+  const outcome = waitForOutcome(stream.on('trailers', () => stream.end()));
+  let text = '';
+  stream.on('data', (bytes: Buffer) => (text += bytes.toString('latin1')));
+  const create = () =>
+    stream.write(request('WatchRequest', { create_request: { key: Buffer.from('app/one') } }));
+  create();
+  await until('the response', () => text !== '');
+  return { outcome, create, shows: (part: string) => until(part, () => text.includes(part)) };
+}
+
+test('the end of a login fails a watch stream as unavailable, and only a new login resumes it', async () => {
+  const { root, url, logIn } = await start();
+  const first = await logIn();
+  const watch = await openWatch(url, first);
+  await root.auth.rotateSecret();
+  expect(await watch.outcome).toMatchObject({ code: GRPC_CODES.unavailable });
+  await (await openWatch(url, first)).shows('invalid auth token');
+
+  const second = await logIn();
+  const resumed = await openWatch(url, second);
+  await root.kv.put('app/one', 'after the rotation');
+  await resumed.shows('after the rotation');
+  await root.auth.updateUser(ANN.user, { password: 'another one' });
+  expect(await resumed.outcome).toMatchObject({ code: GRPC_CODES.unavailable });
+  await (await openWatch(url, second)).shows('invalid auth token');
+});
+
+test('a missing permission or a deleted token cancels a watch', async () => {
+  const { root, url, logIn } = await start();
+  const { token, id } = Object(await root.auth.createToken(ANN.user));
+  const [byToken, byLogin] = [await openWatch(url, token), await openWatch(url, await logIn())];
+  await root.auth.revokeToken(id);
+  await byToken.shows('invalid auth token');
+  await root.auth.updateUser(ANN.user, { roles: ['server'] });
+  await byLogin.shows('permission denied');
+});
+
+test('a watch that is added after the end of a login fails its stream as unavailable too', async () => {
+  const { root, url, logIn, post } = await start();
+  const token = await logIn();
+  const stream = await openWatch(url, token);
+  await root.auth.updateUser(ANN.user, { roles: ['server'] });
+  await stream.shows('permission denied');
+  await root.auth.rotateSecret();
+  await until('the refusal', async () => (await post('kv/range', { key: KEY }, token)).status === 401);
+  stream.create();
+  expect(await stream.outcome).toMatchObject({ code: GRPC_CODES.unavailable });
 });

@@ -1,7 +1,9 @@
 import { KEY_BYTES_MAX } from '../../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
+import { LOGIN_TOKEN } from '../../../lib/passwords/login-claims.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
+import { EtcdError } from '../calls/etcd-error.ts';
 import { etcdErrorOf } from '../calls/store-errors.ts';
 import { whenAvailable } from '../calls/when-available.ts';
 import type { Draft, Message } from '../messages/messages.ts';
@@ -16,6 +18,7 @@ const COMPACTED = 'etcdserver: mvcc: required revision has been compacted';
 const TOO_LONG = `etcdserver: a key has at most ${KEY_BYTES_MAX} bytes`;
 const TAKEN_ID = 'mvcc: duplicate watch ID provided on the WatchStream';
 const NO_KEYS = 'mvcc: watcher range is empty';
+const LOGIN_ENDED = 'the login has ended: log in again, and resume the watches';
 const WATCH_LIMIT_ADVICE =
   'watch a prefix instead of many keys, or raise the limit with `kvorum node --limit`';
 
@@ -34,6 +37,8 @@ export class WatchStream {
   #progressSent: Promise<void> | undefined;
   #isRequesting = false;
   #isRequestedAgain = false;
+  /** Whether a watch was created, so that the stream's credentials were valid once. */
+  #hasWatched = false;
 
   /** @param onFailure - called if the stream cannot continue */
   constructor(
@@ -43,7 +48,10 @@ export class WatchStream {
   ) {
     this.#context = context;
     this.#send = send;
-    this.#onFailure = onFailure;
+    this.#onFailure = (error) =>
+      onFailure(
+        this.#isEndOfLogin(error) ? new EtcdError('unavailable', LOGIN_ENDED, { cause: error }) : error,
+      );
   }
 
   async handle(request: Message<'WatchRequest'>): Promise<void> {
@@ -76,6 +84,7 @@ export class WatchStream {
     try {
       if (!isKnown) revision = await this.#revisionAt(request.key);
     } catch (error) {
+      if (this.#isEndOfLogin(error)) return this.#onFailure(error);
       if (!(error instanceof StoreError && error.code === 'DENIED')) throw error;
       return this.#refuse(this.#reasonOf(error), seen);
     }
@@ -92,6 +101,7 @@ export class WatchStream {
       onProgress: () => this.#reportProgress(),
     });
     this.#watches.set(id, watch);
+    this.#hasWatched = true;
     const drained = this.#respond(revision, { watch_id: id, created: true });
     watch.run().catch((error: unknown) => this.#failWatch(watch, error, revision));
     await drained;
@@ -120,7 +130,8 @@ export class WatchStream {
    * reconnects.
    */
   #failWatch(watch: StreamedWatch, error: unknown, revision: Revision): void {
-    if (!(error instanceof StoreError) || !PERMANENT_ERRORS.has(error.code)) return this.#onFailure(error);
+    if (!(error instanceof StoreError) || !PERMANENT_ERRORS.has(error.code) || this.#isEndOfLogin(error))
+      return this.#onFailure(error);
     this.#watches.delete(watch.id);
     void this.#respond(revision, {
       watch_id: watch.id,
@@ -130,6 +141,16 @@ export class WatchStream {
       compact_revision: error.code === 'REVISION_COMPACTED' ? (error.compactedRevision ?? revision) + 1 : 0,
     });
     this.#reportProgress();
+  }
+
+  /**
+   * Whether an error means that the nodes no longer accept the login with which this stream has watched. The stream then
+   * fails as unavailable, after which etcd's clients log in again and resume. One that presents the same login again is
+   * refused on its new stream, so it does not loop.
+   */
+  #isEndOfLogin(error: unknown): boolean {
+    const isLogin = this.#context.credentials.token.startsWith(LOGIN_TOKEN);
+    return this.#hasWatched && isLogin && etcdErrorOf(error, true)?.code === 'unauthenticated';
   }
 
   /** Handles a progress request. Requests that arrive while one is being handled share a single further response. */
