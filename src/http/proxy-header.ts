@@ -7,8 +7,10 @@ export type ProxyHeader =
       readonly kind: 'complete';
       /** Size of the header. The client's own bytes follow it. */
       readonly bytes: number;
-      /** The client's IP address, not yet validated or normalized. Undefined if the header names none, as in a health check. */
+      /** The client's IP address, not yet validated or normalized. Undefined if the header names none. */
       readonly address: string | undefined;
+      /** Whether the connection is the sender's own, such as a health check. Only version 2 can say so. */
+      readonly isLocal: boolean;
     };
 
 /** Maximum size of a version 2 header, including its extensions, which are skipped. */
@@ -42,7 +44,7 @@ function readText(start: string): ProxyHeader {
   if (end < 0) return start.length < TEXT_BYTES_MAX ? INCOMPLETE : invalid('is too long');
   const match = TEXT.exec(start.slice(0, end));
   if (match === null) return invalid('is malformed');
-  return { kind: 'complete', bytes: end + 2, address: match[1] ?? match[2] };
+  return { kind: 'complete', bytes: end + 2, address: match[1] ?? match[2], isLocal: false };
 }
 
 function readBinary(bytes: Buffer): ProxyHeader {
@@ -55,7 +57,7 @@ function readBinary(bytes: Buffer): ProxyHeader {
   if (command === PROXY && (family >> 4 > 3 || (family & 15) > 2))
     return invalid('has an unknown address family');
   if (command === LOCAL || (family !== TCP4 && family !== TCP6))
-    return { kind: 'complete', bytes: size, address: undefined };
+    return { kind: 'complete', bytes: size, address: undefined, isLocal: command === LOCAL };
   const addresses = bytes.subarray(BINARY_FIXED_BYTES, size);
   // Two addresses and two ports.
   if (addresses.length < (family === TCP4 ? 12 : 36)) return invalid('is truncated');
@@ -63,7 +65,7 @@ function readBinary(bytes: Buffer): ProxyHeader {
     family === TCP4
       ? addresses.subarray(0, 4).join('.')
       : addresses.toString('hex', 0, 16).replaceAll(/.{4}(?!$)/g, '$&:');
-  return { kind: 'complete', bytes: size, address };
+  return { kind: 'complete', bytes: size, address, isLocal: false };
 }
 
 function invalid(problem: string): ProxyHeader {

@@ -12,9 +12,12 @@ export interface ProxyProtocolOptions {
   readonly onFault: (error: Error, address: string) => void;
 }
 
+/** The `remoteAddress` of a proxied client without an IP address, in the words of RFC 7239. No network contains it. */
+export const UNKNOWN_ADDRESS = 'unknown';
+
 /**
  * Makes a server read the PROXY protocol header of connections from load balancers. The socket's `remoteAddress` is
- * then the client's. Call this function after `acceptTls`, so that the header is read before the TLS handshake.
+ * then the client's, or `UNKNOWN_ADDRESS`. Call this function after `acceptTls`, so that the header is read before the TLS handshake.
  */
 export function acceptProxyProtocol(server: Server, options: ProxyProtocolOptions): void {
   const emit = server.emit.bind(server) as (event: string | symbol, ...facts: unknown[]) => boolean;
@@ -75,6 +78,8 @@ function awaitHeader(socket: Socket, { timeMs, onFault }: ProxyProtocolOptions, 
         family: version === 4 ? 'ipv4' : 'ipv6',
       });
       Object.defineProperty(socket, 'remoteAddress', { value: address });
+    } else if (!header.isLocal) {
+      Object.defineProperty(socket, 'remoteAddress', { value: UNKNOWN_ADDRESS });
     }
     socket.off('data', take).off('end', close).off('error', close).pause();
     if (bytes.length > header.bytes) socket.unshift(bytes.subarray(header.bytes));

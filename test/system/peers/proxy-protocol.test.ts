@@ -82,7 +82,7 @@ test.each(['send-proxy', 'send-proxy-v2'])(
 test('a listed load balancer must send a valid header, and nobody else can', async () => {
   const [listed, other] = await Promise.all([start('127.0.0.0/8'), start('192.0.2.1')]);
   expect(await ask(listed, HEADER + REQUEST)).toMatch(/\r\n2001:db8::1$/);
-  expect(await ask(listed, `PROXY UNKNOWN\r\n${REQUEST}`)).toMatch(/\r\n127\.0\.0\.1$/);
+  expect(await ask(listed, `PROXY UNKNOWN\r\n${REQUEST}`)).toMatch(/\r\nunknown$/);
   expect(await ask(listed, REQUEST)).toBe('');
   expect(await ask(listed, `PROXY TCP4 1.2.3 1.2.3.4 1 1\r\n${REQUEST}`)).toBe('');
   expect(await ask(listed, `PROXY ${'x'.repeat(200)}`)).toBe('');

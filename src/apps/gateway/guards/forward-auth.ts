@@ -14,6 +14,7 @@ import type {
 } from '../../../http/forwarding/forwarder.ts';
 import type { BodySink, ServerCall } from '../../../http/forwarding/server-call.ts';
 import type { Fields, RequestHead, ResponseHead } from '../../../http/message.ts';
+import { UNKNOWN_ADDRESS } from '../../../http/sockets/proxy-protocol.ts';
 import { canonicalName, changeHeaders, isCredential, isListed } from '../filters/header-rules.ts';
 import { clientUri, expandRules } from '../filters/header-variables.ts';
 import type { ForwardAuthRules, GatewayInstance, GatewayRoute } from '../gateway-route.ts';
@@ -114,7 +115,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     // Authentication services decide by host and address. So they get the host by which the request was routed and the
     // verified address, even if a trusted proxy has passed on a client's own `X-Forwarded-Host` or `X-Forwarded-For`.
     const forwardedHost = `${normalizeHost(authority)}${/:\d+$/.exec(authority)?.[0] ?? ''}`;
-    const forwardedFor = facts.isKnown ? facts.address : 'unknown';
+    const forwardedFor = facts.isKnown ? facts.address : UNKNOWN_ADDRESS;
     const verified = { ...facts, forwardedHost, forwardedFor, forwardedPrefix: '' };
     const own = serviceHeaders(
       keepFields(call.head.fields, (name) => !this.#isWithheld(name)),

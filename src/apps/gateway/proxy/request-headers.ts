@@ -2,6 +2,7 @@ import { fieldNameOf, PROXY_CONTROLLED_FIELDS } from '../../../http/field-names.
 import { DEADLINE_FIELDS } from '../../../http/forwarding/call-deadline.ts';
 import type { ServerCall } from '../../../http/forwarding/server-call.ts';
 import type { Fields } from '../../../http/message.ts';
+import { UNKNOWN_ADDRESS } from '../../../http/sockets/proxy-protocol.ts';
 import { withStrongTags } from '../filters/compressed-head.ts';
 import { canonicalName, isListed } from '../filters/header-rules.ts';
 import type { RequestIds } from './request-ids.ts';
@@ -46,7 +47,7 @@ export function clientInfoOf(call: ServerCall, trusted: TrustedProxies, ids: Req
   if (!trusted.has(peer)) {
     return {
       address: peer,
-      isKnown: true,
+      isKnown: peer !== UNKNOWN_ADDRESS,
       requestId: ids.next(),
       forwardedFor: peer,
       proto: ownProto,
