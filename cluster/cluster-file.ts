@@ -97,7 +97,10 @@ export class ClusterDirectory {
     return join(this.#nodePath(id), 'data');
   }
 
-  /** Returns the newest operator token in these nodes' data directories; undefined if there is none. */
+  /**
+   * Returns the operator token that most of these nodes' data directories have, or else the newest; undefined if there is
+   * none. The newest file alone may be that of a node that crashed before it stored a rotation, and has not caught up yet.
+   */
   operatorToken(...ids: readonly NodeId[]): string | undefined {
     const files = ids.flatMap((id) => {
       const path = join(this.dataPath(id), OPERATOR_FILE);
@@ -107,7 +110,10 @@ export class ClusterDirectory {
         return []; // Authentication is not enabled yet.
       }
     });
-    return files.toSorted((one, other) => other.writtenMs - one.writtenMs)[0]?.token;
+    const count = (token: string): number => files.filter((file) => file.token === token).length;
+    return files.toSorted(
+      (one, other) => count(other.token) - count(one.token) || other.writtenMs - one.writtenMs,
+    )[0]?.token;
   }
 
   logPath(id: NodeId): string {

@@ -4,6 +4,7 @@ import type { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { Permissions } from '../../../src/core/replica/shared/permissions.ts';
 import { type CheckedCertificate, Authenticator } from '../../../src/node/auth/authenticator.ts';
 import { knownCertificate } from '../../../src/node/auth/known-certificate.ts';
+import { operatorToken } from '../../../src/node/auth/login-tokens.ts';
 import { builtInMachines } from '../../../src/node/built-in-machines.ts';
 import { Store } from '../../core/machine/store.ts';
 import { GuardedCluster, headersOf } from '../guarded-cluster.ts';
@@ -43,6 +44,46 @@ test('a node without its records admits no new caller, but keeps the callers tha
   records = tree;
   expect(await authenticator.admit(ada)).toHaveProperty('principal');
   expect(await authenticator.admit({ ...ada, authorization: undefined })).not.toHaveProperty('isUnsure');
+});
+
+test('a node that applies a rotation late gives the holders of its file time to read the new operator token', async () => {
+  const store = new Store(builtInMachines()).upgrade();
+  const secret = new Uint8Array(32);
+  store.run('kvorum-auth', { kind: 'rotate-secret', secret });
+  let wallMs = Date.now() + 3_600_000;
+  const start = (): Authenticator => {
+    const authenticator = new Authenticator({
+      clusterId: 'test',
+      records: () => store.tree,
+      permissions: () => new Permissions(),
+      catchUp: () => Promise.resolve(true),
+      clusterWallMs: () => wallMs,
+    });
+    authenticator.follow(store.tree);
+    return authenticator;
+  };
+  const late = start();
+  store.run('kvorum-auth', { kind: 'rotate-secret', secret: new Uint8Array(32).fill(1) });
+  late.follow(store.tree);
+  const old = { authorization: `Bearer ${operatorToken(secret)}`, certificate: undefined, address: '::1' };
+  expect(await late.admit(old)).toHaveProperty('isUnsure', true);
+  expect(await start().admit(old)).toHaveProperty('isUnsure', false);
+  wallMs += 3_000;
+  late.follow(store.tree);
+  expect(await late.admit(old)).toHaveProperty('isUnsure', false);
+});
+
+test('a node without a checker of permissions refuses its admin API', () => {
+  const authenticator = new Authenticator({
+    clusterId: 'test',
+    records: guardedRecords,
+    permissions: () => undefined,
+    catchUp: () => Promise.resolve(true),
+    clusterWallMs: () => 0,
+  });
+  expect(authenticator.refuse({ user: 'ada', address: '::1' }, 'read', 'backup')).toContain(
+    'try another one',
+  );
 });
 
 test('a certificate issued before its user was deleted, or before a revocation, is no longer valid', async () => {

@@ -1,6 +1,6 @@
 /** A local cluster with authentication enabled. The owner of its directory needs no login. */
 
-import { writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { kvorum } from './command.ts';
@@ -29,4 +29,33 @@ test('a local cluster can be repaired, partitioned and enlarged while authentica
   await statusWhere('four nodes that answer', ({ nodes }) => {
     return nodes.length === 4 && nodes.every(({ role }) => role !== undefined);
   });
+});
+
+test('a local cluster starts although its nodes have not stored a rotation, and ignores a token that only one has', async () => {
+  const start = () => cluster('start', '--detach', '--json', '--port', own.port);
+  const dataOf = (id: number) => join(own.dir, `n${id}`, 'data');
+  const [password, file] = [join(own.dir, 'password'), join(dataOf(1), 'operator-token')];
+  const { endpoints } = JSON.parse((await start()).stdout);
+  const at = ['--endpoints', endpoints.join(','), '--timeout', '20s'];
+  writeFileSync(password, 'open\n');
+  await kvorum('auth', 'enable', '--admin', 'ann', '--password-file', password, ...at);
+  await cluster('stop');
+  const replaced = readFileSync(file, 'utf8');
+  for (const id of [1, 2, 3])
+    cpSync(join(dataOf(id), 'state'), join(own.dir, `state-${id}`), { recursive: true });
+  await start();
+  expect(await kvorum('auth', 'rotate-secret', '--yes', '--token-file', file, ...at)).toMatchObject({
+    status: 0,
+  });
+  await cluster('stop');
+  for (const id of [1, 2, 3]) {
+    rmSync(join(dataOf(id), 'state'), { recursive: true });
+    renameSync(join(own.dir, `state-${id}`), join(dataOf(id), 'state'));
+  }
+  expect(await start()).toMatchObject({ status: 0 });
+
+  // A node that restarts from such a state writes the replaced token until it has caught up.
+  await cluster('kill', '1');
+  writeFileSync(file, replaced);
+  expect(await cluster('add')).toMatchObject({ status: 0 });
 });

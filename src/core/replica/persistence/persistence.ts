@@ -1,4 +1,5 @@
-import { getEarlierSecrets } from '../../machine/store/auth/auth-records.ts';
+import { equalBytes } from '../../../lib/base/equal-bytes.ts';
+import { getSecret } from '../../machine/store/auth/auth-records.ts';
 import { AUTH } from '../../machine/store/auth/auth-requests.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
@@ -32,11 +33,13 @@ export class Persistence {
   readonly logCompactor: LogCompactor;
   readonly purger: Purger;
   readonly #parts: PersistenceDependencies;
-  #secretReplacedMs: number | undefined;
+  /** The cluster's secret at the last tick. */
+  #secret: Uint8Array | undefined;
 
   constructor(parts: PersistenceDependencies, restored: Restored) {
     const { config, raft, root, snapshots, receiver, tree } = parts;
     this.#parts = parts;
+    this.#secret = getSecret(restored.tree.space(AUTH));
     this.stateWrites = new StateWrites(config, restored.applied);
     const logCompactor = new LogCompactor(config, raft, snapshots, tree, root.builtIn);
     this.logCompactor = logCompactor;
@@ -51,10 +54,10 @@ export class Persistence {
     const tree = this.#parts.tree();
     this.purger.tick(tree);
     // After a crash, a node accepts the operator token of its stored state, so that must not be a replaced one.
-    const [earlier] = getEarlierSecrets(tree.space(AUTH));
-    if (earlier !== undefined && earlier.replacedWallMs !== this.#secretReplacedMs)
-      this.logCompactor.requestSync();
-    this.#secretReplacedMs = earlier?.replacedWallMs;
+    const secret = getSecret(tree.space(AUTH));
+    if (secret === undefined || (this.#secret !== undefined && equalBytes(secret, this.#secret))) return;
+    this.#secret = secret;
+    this.logCompactor.requestSync();
   }
 
   /**
