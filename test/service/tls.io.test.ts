@@ -51,7 +51,6 @@ test('a service can require client certificates that are not revoked, except for
   const service = await startService({ service: 'a', store, tls }, (_, response) => response.end('hello'));
   const { port } = service.place;
   const ann = issueCertificate(CA, { identity: { kind: 'user', name: 'ann' } });
-  const issuedMs = Date.now();
   expect(await requestSecurely(port, '127.0.0.1', ann)).toMatchObject({ status: 200, body: 'hello' });
   expect(await requestSecurely(port, '127.0.0.1')).toMatchObject({
     status: 401,
@@ -62,7 +61,6 @@ test('a service can require client certificates that are not revoked, except for
   expect((await fetch(`${urlOf(service)}/_kvorum/requests`)).status).toBe(401);
 
   await store.auth.addUser('ann');
-  await until('a later second', () => Date.now() > issuedMs + 1_000);
   await store.auth.revokeCertificates('ann');
   expect(await requestSecurely(port, '127.0.0.1', ann)).toMatchObject({
     status: 401,

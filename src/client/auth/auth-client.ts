@@ -13,8 +13,11 @@ import type {
 } from '../../core/machine/store/auth/auth-types.ts';
 import { formatPermission } from '../../core/machine/store/auth/permission-names.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { SECOND_MS } from '../../lib/base/time-units.ts';
+import { unlessCode } from '../../lib/base/unless-code.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { hashPassword } from '../../lib/passwords/password.ts';
+import { sleep } from '../../lib/process/retry.ts';
 import { hasHolder, subjectHashOf } from '../../lib/tls/certificate-parts.ts';
 import { subjectOf } from '../../lib/tls/certificate-problem.ts';
 import { identityOf } from '../../lib/tls/identity.ts';
@@ -303,10 +306,20 @@ export class AuthClient {
     return this.#command('token', command, options);
   }
 
-  /** Revokes all certificates issued to a user so far. Certificates issued later are valid. */
+  /**
+   * Revokes all certificates issued to a user so far. Those issued after the call has returned are valid.
+   *
+   * A certificate states its issue time in whole seconds, so the call revokes at once, and again a second later.
+   * `timeoutMs` applies to each of the two. A caller whom the first locks out skips the second.
+   */
   async revokeCertificates(user: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
     checkArguments(arguments, { call: 'revokeCertificates()', effect: 'destructive', optionsAt: 1 });
-    return this.#command('done', { kind: 'end-certificates', user }, options);
+    const revoke = (): Promise<AuthReply<'done'>> =>
+      this.#command('done', { kind: 'end-certificates', user }, options);
+    const first = await revoke();
+    if (first.kind === 'refused') return first;
+    await sleep(SECOND_MS, { signal: options.signal });
+    return (await unlessCode(revoke(), 'DENIED')) ?? first;
   }
 
   /** Revokes a token. Connections that use it are closed soon afterwards. */

@@ -112,9 +112,7 @@ test('a revoked certificate is refused', async () => {
   const { ask, client } = await start();
   await client.auth.addUser('ann');
   const ann = userOf(CLIENTS, 'ann');
-  const issuedMs = Date.now();
   expect(await ask(ann)).toEqual([200, 'ann']);
-  await until('a later second', () => Date.now() > issuedMs + 1_000);
   await client.auth.revokeCertificates('ann');
   expect(await ask(ann)).toEqual([401, expect.stringContaining('was revoked')]);
 });

@@ -54,7 +54,6 @@ test('a certificate names its user with --client-cert-auth, and its revocation c
   const flags = ['--tls-cert', cert, '--tls-key', key, '--tls-client-ca', join(folder, 'ca.pem')];
   const options = { endpoints: cluster.endpoints, env: { KVORUM_TOKEN: own } };
   const ann = writeCertificate(folder, 'ann', { identity: { kind: 'user', name: 'ann' } });
-  const issuedMs = Date.now();
   const [mapped, shared] = await Promise.all([
     serve([...flags, '--client-cert-auth'], options),
     serve(flags, options),
@@ -75,7 +74,6 @@ test('a certificate names its user with --client-cert-auth, and its revocation c
     clientOf(cluster.endpoints, { token: own, onBehalfOf: '*operator' }).kv.get('c'),
   ).rejects.toMatchObject({ code: 'DENIED' });
 
-  await until('a later second', () => Date.now() > issuedMs + 1_000);
   await clientOf(cluster.endpoints, { token: boss }).auth.revokeCertificates('ann');
   await until('open connections to close', () => asAnn.session.destroyed && asServer.session.destroyed);
   const later = [callerAt(mapped.url), callerAt(shared.url)];

@@ -16,9 +16,6 @@ export interface Callers {
   endAccess(): Promise<void>;
 }
 
-/** Certificates count as revoked if they were issued at least this long before the revocation. */
-const CERTIFICATE_PRECISION_MS = 1_000;
-
 /** Creates a user of each kind, with a token and a certificate. Two lose each kind of access: one `used`, one `unused`. */
 export async function createCallers({ auth }: Client, authority: TestAuthority): Promise<Callers> {
   const neighbours = ['kv:other/', 'registry:other', 'queue:other', 'collection:other'];
@@ -39,15 +36,13 @@ export async function createCallers({ auth }: Client, authority: TestAuthority):
   const timings = ['used', 'unused'];
   for (const timing of timings)
     for (const end of ['revoked', 'disabled', 'demoted']) await add(`${timing}-${end}`, 'formerly');
-  const issuedMs = Date.now();
   await add('neighbour', 'never', 'neighbour');
   await add('valid', 'always');
   const endAccess = async (): Promise<void> => {
-    await until('the next second', () => Date.now() > issuedMs + CERTIFICATE_PRECISION_MS);
+    await Promise.all(timings.map((timing) => auth.revokeCertificates(`${timing}-revoked`)));
     for (const timing of timings) {
       await auth.updateUser(`${timing}-disabled`, { active: false });
       await auth.updateUser(`${timing}-demoted`, { roles: ['neighbour'] });
-      await auth.revokeCertificates(`${timing}-revoked`);
       for (const { id } of await auth.tokens({ user: `${timing}-revoked` })) await auth.revokeToken(id);
     }
   };

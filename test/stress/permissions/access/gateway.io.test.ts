@@ -75,11 +75,9 @@ async function createCredentials({ admin, authority }: DisturbedCluster) {
       { name: `${name} session`, entitled, token },
     );
   }
-  const issuedMs = Date.now();
   const endAccess = async () => {
     for (const userId of userIds) await admin.shop.users.endSessions(userId);
-    await until('the next second', () => Date.now() > issuedMs + 1_000);
-    for (const name of FORMER) await admin.auth.revokeCertificates(name);
+    await Promise.all(FORMER.map((name) => admin.auth.revokeCertificates(name)));
   };
   return { callers, endAccess };
 }

@@ -162,12 +162,12 @@ test('a revocation closes the streams of its credential, and no others', async (
         await until(`${name} at ${server}`, () => shows(stream, MARKER));
       holders.push({ name, way, credential, streams });
     }
-  const [issuedMs, count] = [Date.now(), responses.length];
+  const issuedMs = Date.now();
+  const count = responses.length;
   const logout = open['gateway']!(holders.find(({ way }) => way === 'logOut')!.credential, 'POST /logout');
-  await until(
-    'the logout, and the next second',
-    () => responses.length > count && Date.now() > issuedMs + 1_000,
-  );
+  await until('the logout', () => responses.length > count);
+  // The deletion of a user spares the certificates of its own second.
+  await until('the next second', () => Date.now() > issuedMs + 1_000);
   await cluster.stop(1);
   await cluster.heal();
 

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import type { KeyedCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import { clientOf } from '../../../client/fixture.ts';
+import { createServerToken } from './callers.ts';
+import { DisturbedCluster } from './disturbed-cluster.ts';
+
+test('a revocation ends the certificates from just before it, and none from just after it', async () => {
+  const cluster = await DisturbedCluster.start(1);
+  const { admin, authority, ca } = cluster;
+  await createServerToken(admin);
+  await cluster.enableAuth();
+  const connect = (certificate: KeyedCertificate) =>
+    clientOf(admin.endpoints, { tls: { ca, ...certificate }, onConnection: () => undefined });
+  const check = async (name: string): Promise<void> => {
+    await admin.auth.addUser(name, { roles: ['admin'] });
+    const before = authority.user(name);
+    await admin.auth.revokeCertificates(name);
+    const holder = connect(authority.user(name));
+    await expect(connect(before).kv.put('key', '')).rejects.toMatchObject({ code: 'DENIED' });
+    await holder.kv.put('key', '');
+
+    // A user may revoke the certificate with which it is connected.
+    await admin.auth.revokeCertificates('other');
+    expect(await holder.auth.revokeCertificates(name)).toEqual({ kind: 'done' });
+    await expect(holder.kv.put('key', '')).rejects.toMatchObject({ code: 'DENIED' });
+  };
+  await Promise.all(['ann', 'bob'].map(check));
+});
