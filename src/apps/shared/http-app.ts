@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { performance } from 'node:perf_hooks';
 import createRouter from 'find-my-way';
 import type { CallOptions } from '../../client/options.ts';
+import { StoreError } from '../../lib/base/errors.ts';
 import { nameRoute } from '../../service/name-route.ts';
 import { currentContext } from '../../service/request-context.ts';
 import { InputValidator, withFieldErrors } from './input-validator.ts';
@@ -17,6 +18,8 @@ export interface HttpAppOptions {
   readonly limits: ServerLimits;
   /** Called with each unexpected error (a bug) and the id of its request. */
   readonly onBug: (error: unknown, requestId: string | undefined) => void;
+  /** Called when the cluster refuses the server's own credentials, or they lack a permission. */
+  readonly onDenied: (error: StoreError) => void;
 }
 
 interface Endpoint {
@@ -62,6 +65,7 @@ export class HttpApp {
       if (left.signal.aborted || response.destroyed) return;
       const problem = withFieldErrors(problemOf(error, { changes }), request);
       if (problem.code === 'internal') this.#options.onBug(problem.cause ?? error, requestId);
+      if (error instanceof StoreError && error.code === 'DENIED') this.#options.onDenied(error);
       if (response.headersSent) response.destroy();
       else sendProblem(response, problem, requestId);
     }

@@ -82,13 +82,17 @@ export class Problem extends Error {
   }
 }
 
-/** Store error codes that stop occurring once all nodes, or this server, have restarted, so a retry may succeed. */
+/**
+ * Store error codes that stop occurring once all nodes, or this server, have restarted or got new credentials, so a retry
+ * may succeed.
+ */
 const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'DENIED',
   'VERSION_UNSUPPORTED',
   'CLUSTER_MISMATCH',
 ]);
 
-/** Converts any error to a problem. */
+/** Converts any error of a server that acts with its own credentials to a problem. */
 export function problemOf(error: unknown, { changes }: { readonly changes: boolean }): Problem {
   if (error instanceof Problem) return error;
   if (!(error instanceof StoreError)) return new Problem('internal', 'the request failed', { cause: error });

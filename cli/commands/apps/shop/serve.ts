@@ -52,6 +52,7 @@ async function serve(
       ...httpServerOptions(flags),
       policy: flags,
       serviceKey: context().env['KVORUM_SHOP_KEY'],
+      onDenied: ({ message }) => note(`shop: the cluster refuses this server's credentials: ${message}`),
       onLoginFailed: (name, requestId) =>
         note(`login of ${JSON.stringify(name)} failed: request ${requestId}`),
     });

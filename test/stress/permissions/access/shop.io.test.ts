@@ -144,7 +144,8 @@ async function serve({ connect, token, timeoutMs }: AppAccess) {
     serviceKey: SERVICE_KEY,
     signals: false,
     noticeMs: 1,
-    onBug: (error) => logged.push(error),
+    onBug: (error) => expect.soft(error).toBeUndefined(),
+    onDenied: (error) => logged.push(error),
   });
   onTestFinished(() => server.close());
   const open = (caller: ShopCaller, line: string, body?: unknown): OpenRequest => {
@@ -287,5 +288,6 @@ test('a shop that may no longer watch sessions trusts no cached one, and logs th
   await admin.auth.updateUser('server', { roles: ['weak'] });
   await stream.finish();
   expect(String(logged)).toContain('shop:');
-  expect((await findUsers()).status).toBe(500);
+  const { status, text } = await findUsers();
+  expect([status, JSON.parse(text)]).toMatchObject([503, { code: 'unavailable', retryable: true }]);
 });
