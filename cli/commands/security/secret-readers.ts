@@ -5,7 +5,11 @@ import { PAGE_MAX } from '../../../src/core/machine/store/auth/auth-limits.ts';
 import { AUTH_REQUESTS } from '../../../src/core/machine/store/auth/auth-requests.ts';
 import type { AuthRole } from '../../../src/core/machine/store/auth/auth-types.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { GATEWAY_SECRETS } from '../../../src/lib/base/gateway-store-keys.ts';
+import {
+  GATEWAY_KEY_PREFIX,
+  GATEWAY_SECRETS,
+  TRUST_STORE_KEYS,
+} from '../../../src/lib/base/gateway-store-keys.ts';
 import type { CliContext } from '../../connection/data-command.ts';
 import { noteWarning } from '../../output/output.ts';
 
@@ -13,7 +17,7 @@ import { noteWarning } from '../../output/output.ts';
 const INTENDED = ['admin', 'gateway'];
 
 /**
- * Warns of each of these custom roles that can read the gateways' private keys.
+ * Warns of each of these custom roles that can read the gateways' private keys, or replace the keys that services trust.
  *
  * @param known - stands in for the cluster's roles if the caller cannot list them
  */
@@ -31,15 +35,29 @@ export async function warnOfSecretReaders(
     if (error instanceof StoreError) return known;
     throw error;
   });
-  const direct = roles.filter(({ rights }) => rights.some(readsSecrets)).map(({ name }) => name);
-  const readers = new Set([...INTENDED, ...direct]);
-  for (const reader of readers)
-    for (const role of roles) if (role.roles.includes(reader)) readers.add(role.name);
-  for (const name of names.filter((each) => readers.has(each) && !INTENDED.includes(each)))
+  const readers = rolesWith(readsSecrets, roles);
+  const writers = rolesWith(writesTrustedKeys, roles);
+  for (const name of names.filter((each) => !INTENDED.includes(each))) {
+    if (!readers.has(name) && !writers.has(name)) continue;
+    const power = readers.has(name)
+      ? `read the gateways' private keys under ${GATEWAY_SECRETS}`
+      : `replace the gateways' signing keys under ${GATEWAY_KEY_PREFIX}`;
     noteWarning(
-      `the role ${name} can read the gateways' private keys under ${GATEWAY_SECRETS}, so its users can impersonate ` +
+      `the role ${name} can ${power}, so its users can impersonate ` +
         'a gateway. Unless it is for gateways or administrators, limit it to prefixes such as kv:app/',
     );
+  }
+}
+
+/** Returns the names of the roles that have such a permission, also through the roles that they include. */
+function rolesWith(
+  matches: (permission: Permission) => boolean,
+  roles: readonly AuthRole[],
+): ReadonlySet<string> {
+  const direct = roles.filter(({ rights }) => rights.some(matches)).map(({ name }) => name);
+  const names = new Set([...INTENDED, ...direct]);
+  for (const name of names) for (const role of roles) if (role.roles.includes(name)) names.add(role.name);
+  return names;
 }
 
 function readsSecrets({ machine, may, from, to }: Permission): boolean {
@@ -47,4 +65,9 @@ function readsSecrets({ machine, may, from, to }: Permission): boolean {
   return (
     from.startsWith(GATEWAY_SECRETS) || (from < GATEWAY_SECRETS && (to === undefined || to > GATEWAY_SECRETS))
   );
+}
+
+function writesTrustedKeys({ machine, may, from, to }: Permission): boolean {
+  if (may === 'read' || (machine !== 'kv' && machine !== '*')) return false;
+  return TRUST_STORE_KEYS.some((key) => from <= key && (to === undefined || key < to));
 }

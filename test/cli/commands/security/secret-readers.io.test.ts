@@ -14,12 +14,12 @@ async function setUp() {
   const warnedBy = async (line: string, ...flags: string[]): Promise<readonly string[]> => {
     const { status, stderr } = await run([...line.split(' '), ...flags], { endpoints });
     expect({ status, stderr }).toMatchObject({ status: 0 });
-    return stderr.match(/\S+(?= can read the gateways' private keys)/g) ?? [];
+    return stderr.match(/\S+(?= can (read|replace) the gateways' \w+ keys)/g) ?? [];
   };
   return { client: clientOf(endpoints), warnedBy };
 }
 
-test("commands warn of custom roles that can read the gateways' private keys", async () => {
+test("commands warn of custom roles that can read or replace the gateways' keys", async () => {
   const { client, warnedBy } = await setUp();
   const rights = [{ machine: 'kv', may: 'read', from: 'a', to: 'z' }];
   await client.machine('kvorum-auth').command({ kind: 'put-role', name: 'range', isNew: true, rights });
@@ -29,11 +29,17 @@ test("commands warn of custom roles that can read the gateways' private keys", a
     'role add auditor --read everything --json': ['auditor'],
     'role add edge --include gateway': ['edge'],
     'role add nested --include edge': ['nested'],
-    'role add app --include service --write kv --read kv:app/ --read kv:kvorum/jobs/ --read lock': [],
+    'role add app --include service --write kv:app/ --read kv:app/ --read kv:kvorum/jobs/ --read lock': [],
+    'role add writer --write kv': ['writer'],
+    'role add deputy --include writer': ['deputy'],
+    'role add private --write kv:kvorum/gateway/secrets/keys': ['private'],
+    'role add public --write kv:kvorum/gateway/public-keys': ['public'],
+    'role add shared --own kv:kvorum/gateway/keys': ['shared'],
+    'role add verifier --read kv:kvorum/gateway/public-keys --write kv:kvorum/gateway/key --write lock': [],
     'user add ann --no-password --role admin --role app --role nested': ['nested'],
     'user grant ann gateway': [],
     'user grant ann range': ['range'],
-    'role list': ['acme', 'all', 'auditor', 'edge', 'nested', 'range'],
+    'role list': 'acme all auditor deputy edge nested private public range shared writer'.split(' '),
     'role add app --replace --yes --read kv:k*': ['app'],
   };
   for (const [line, roles] of Object.entries(expected))
