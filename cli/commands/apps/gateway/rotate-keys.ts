@@ -39,7 +39,7 @@ export function addRotateKeysCommand(parent: Command): void {
       });
     for (const address of unconfirmed)
       printWarning(
-        `the gateway at ${address} has not confirmed the switch: it is cut off, or older than 0.21`,
+        `the gateway at ${address} has not confirmed the switch: it is down, cut off, or older than 0.21`,
       );
     note(`The old keys were retired at ${formatTimestamp(retiredMs)}.`);
     note(`Services that reach the cluster refuse them by ${formatTimestamp(refusedMs)}.`);

@@ -75,17 +75,28 @@ function usableKey(): SharedKey {
   return { ...newKey(), madeMs: Date.now() - 10 * PROPAGATION_MS };
 }
 
+/**
+ * Returns the gateways that have neither confirmed nor deregistered. It waits only for those that pass their health
+ * check, since the others may have crashed.
+ */
 function waitForGateways(
   client: Client,
   old: ReadonlySet<string>,
   call: CallOptions,
 ): Promise<readonly ServiceInstance[]> {
   const endMs = performance.now() + SWITCH_MS;
+  let behind: readonly ServiceInstance[] = [];
   return poll({ delayMs: LOOKUP_INTERVAL_MS, signal: call.signal }, async () => {
-    const gateways = await client.registry.lookup(GATEWAY_NAME, { ...call, passingOnly: true });
-    const behind = gateways.filter(
-      ({ meta }) => meta['signingKeys']?.split(',').some((id) => old.has(id)) ?? true,
+    const gateways = await client.registry.lookup(GATEWAY_NAME, call);
+    // The registry removes a critical gateway after a while, although one that is cut off still runs.
+    const expired = behind.filter(
+      ({ id, status }) => status === 'critical' && !gateways.some((each) => each.id === id),
     );
-    return behind.length === 0 || performance.now() >= endMs ? behind : undefined;
+    behind = [
+      ...expired,
+      ...gateways.filter(({ meta }) => meta['signingKeys']?.split(',').some((id) => old.has(id)) ?? true),
+    ];
+    const isAwaited = behind.some(({ status }) => status === 'passing');
+    return !isAwaited || performance.now() >= endMs ? behind : undefined;
   });
 }
