@@ -4,7 +4,7 @@ import { GuardedCluster, headersOf, tokenOf } from '../../node/guarded-cluster.t
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { refusingPorts } from '../../support/refusing-ports.ts';
 import { until } from '../../support/until.ts';
-import { ITEMS, startApi } from './api-fixture.ts';
+import { APP, ITEMS, startApi } from './api-fixture.ts';
 
 test("the nodes authorize each request by its caller's token, and records belong to its user", async () => {
   await using guarded = await GuardedCluster.start(1, {
@@ -36,6 +36,25 @@ test("the nodes authorize each request by its caller's token, and records belong
   for (const headers of [{}, headersOf('nobody')]) expect((await insert(headers)).status).toBe(401);
   await auth.deleteUser('ann');
   expect((await insert(ann)).status).toBe(401);
+});
+
+test('a signal needs only write permission, and only a reader learns of an unknown or ended run', async () => {
+  await using guarded = await GuardedCluster.start(1, { sender: [], reader: [] });
+  await using api = await startApi(guarded.cluster.address(1), { token: tokenOf('root') });
+  const { auth } = api.client;
+  await auth.setRole('sender', { write: ['queue:approval'] });
+  await auth.setRole('reader', { read: ['queue:approval'] });
+  const runs = api.client.workflow(APP.approval);
+  for (const id of ['open', 'ended']) await runs.start({ n: 1 }, { id });
+  await runs.cancel('ended');
+  const signal = async (user: string, id: string) => {
+    const line = `POST /v1/workflows/approval/runs/${id}/signals/decided`;
+    return (await api.request(line, { data: { by: user } }, headersOf(user))).status;
+  };
+  for (const id of ['open', 'ended', 'unknown']) expect(await signal('sender', id)).toBe(202);
+  expect(await signal('reader', 'open')).toBe(403);
+  expect(await signal('root', 'unknown')).toBe(404);
+  await until('the end of the run', async () => (await signal('root', 'ended')) === 409);
 });
 
 test('a watch whose token is revoked advises a valid token', async () => {

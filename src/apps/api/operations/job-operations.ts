@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { type TOptional, type TUnsafe, Type } from 'typebox';
 import { toBinary } from '../../../client/bytes.ts';
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import { retryAfterMs } from '../../../client/jobs/job-failure.ts';
 import { resultKey } from '../../../client/jobs/job-result.ts';
 import { JOB_VISIBILITY_TIMEOUT_MS } from '../../../client/jobs/job-run.ts';
@@ -165,7 +166,10 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
       );
       if (started.some((run) => run.workflow === workflow && run.id === id)) return;
       // A run that ends after this read leaves the signal unread, as may happen to any accepted signal.
-      const { state } = await queryRun(attempt, 'outcome', workflow, id);
+      const outcome = await ifAllowed(queryRun(attempt, 'outcome', workflow, id));
+      // A signal needs only write permission, so its sender may not learn whether the run exists.
+      if (outcome === undefined) return;
+      const { state } = outcome;
       if (state === undefined) throw noRunProblem(id);
       if (ENDED.includes(state)) throw new Problem('run-ended', `the run's state is ${state}`);
     },
