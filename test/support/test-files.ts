@@ -99,6 +99,7 @@ export const DAILY: readonly string[] = [
   'test/stress/nemesis/workloads/documents.io.test.ts',
   'test/stress/permissions/access/dashboard.io.test.ts',
   'test/stress/permissions/access/etcd-api.io.test.ts',
+  'test/stress/permissions/access/leaked-files.io.test.ts',
   'test/stress/permissions/access/leaks.io.test.ts',
   'test/stress/permissions/access/revocations.io.test.ts',
   'test/stress/permissions/entry-points/cli-entry-points.io.test.ts',

@@ -1,6 +1,6 @@
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { createGunzip } from 'node:zlib';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../../../src/client/client.ts';
 import {
   PRIVATE_KEYS_STORE_KEY,
@@ -21,8 +21,8 @@ import { startService, urlOf } from '../../../service/fixture.ts';
 import { PROTOCOL_19 } from '../../../support/protocols.ts';
 import { until } from '../../../support/until.ts';
 import { createServerToken } from './callers.ts';
-import { DisturbedCluster } from './disturbed-cluster.ts';
 import { consumersOf, keyOf, startGuardedGateway } from './guarded-gateway.ts';
+import { commandsUnder } from './manual-steps.ts';
 import { OpenRequest } from './open-request.ts';
 
 const LOGIN = { user: 'ann', password: 'correct horse' };
@@ -170,9 +170,8 @@ test("after the manual's steps, a leaked backup opens nothing, and no entitled c
     }
   };
   const followManual = async () => {
-    const [, section] = readFileSync('src/docs/operations/security.md', 'utf8').split('## After a leak');
-    for (const [, line] of section!.split('```')[1]!.matchAll(/^npx kvorum ([^#\n]+)/gm))
-      expect((await kvorum(line!.trim())).stderr).not.toContain('not confirmed');
+    for (const line of commandsUnder("Replace the cluster's secrets"))
+      expect((await kvorum(line)).stderr).not.toContain('not confirmed');
     await admin.kv.put('done', '');
   };
   await Promise.all([work(), followManual().finally(() => done.abort()), events]);
@@ -190,16 +189,4 @@ test("after the manual's steps, a leaked backup opens nothing, and no entitled c
   for (const headers of [unknown, { ...unknown, [`${CALLER_HEADER}-signature`]: 'unknown.a' }])
     await identify(urlOf(service), headers);
   expect(await forgedIds()).toEqual(['', '']);
-});
-
-test('a node stores a new secret without delay, so that a crash does not bring the old operator token back', async () => {
-  const cluster = await DisturbedCluster.start(1, { stateWriteTicks: 1e9 });
-  await createServerToken(cluster.admin);
-  await cluster.enableAuth();
-  const { state } = cluster.nodes.directories.get(1)!;
-  const [write, sync] = [vi.spyOn(state, 'write'), vi.spyOn(state, 'sync')];
-  const { appliedIndex } = cluster.nodes.nodes.get(1)!.status();
-  await cluster.admin.auth.rotateSecret();
-  await until('the sync', () => sync.mock.calls.length > 0);
-  expect(write.mock.lastCall?.[1].index).toBeGreaterThan(appliedIndex);
 });
