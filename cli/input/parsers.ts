@@ -3,16 +3,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { TIMER_MS_MAX } from '../../src/lib/base/cap-timer-delays.ts';
 import { errorMessage } from '../../src/lib/base/errors.ts';
-import { DAY_MS } from '../../src/lib/base/time-units.ts';
-import {
-  describeDurations,
-  type DurationRule,
-  durationWithin,
-  readDuration,
-} from '../../src/lib/text/duration.ts';
+import { describeDurations, type DurationRule, durationWithin } from '../../src/lib/text/duration.ts';
 import { readSize, SIZES } from '../../src/lib/text/size.ts';
-import { parseTimestamp } from '../../src/lib/text/timestamp.ts';
-import { printWarning } from '../output/output.ts';
 
 export const PORT_MAX = 65_535;
 
@@ -24,18 +16,6 @@ export const parseTime: (text: string) => number = timeParser({ min: 1 });
 
 /** Parses a duration that may also be 0, for a delay that users can disable. */
 export const parsePause: (text: string) => number = timeParser({ min: 0 });
-
-/** Flags that select a time range, in ms since the Unix epoch. */
-export interface PeriodFlags {
-  readonly since?: number;
-  readonly until?: number;
-}
-
-/** Relative day names, mapped to their number of days before today. Days start at midnight UTC. */
-const DAYS: ReadonlyMap<string, number> = new Map([
-  ['today', 0],
-  ['yesterday', 1],
-]);
 
 /** Creates a parser for durations within the range of `rule`. A bare number means seconds, unless `rule.plain` is set. */
 export function timeParser(rule: DurationRule): (text: string) => number {
@@ -106,56 +86,6 @@ export function flagParser<Value>(parse: (text: string) => Value): (text: string
       throw new InvalidArgumentError(errorMessage(error));
     }
   };
-}
-
-/** Adds `--since` and `--until`. */
-export function addPeriodFlags(command: Command): Command {
-  return command
-    .option('--since <time>', 'from this time on: 2h, 2026-01-31 or 2026-01-31T12:00Z', parseStart)
-    .option('--until <time>', 'up to this time, or to the end of this day', parseEnd)
-    .hook('preAction', () => {
-      const { since = 0, until = Infinity } = command.opts<PeriodFlags>();
-      if (since > until) printWarning('--since is later than --until, so nothing matches');
-    });
-}
-
-/** Whether a timestamp is within the range that the flags select. */
-export function isWithin({ since = 0, until = Infinity }: PeriodFlags, timeMs: number): boolean {
-  return timeMs >= since && timeMs <= until;
-}
-
-/** Parses the start of a time range: a timestamp, a day (UTC), or a duration ago, such as `2h`. */
-export function parseStart(text: string): number {
-  if (text.trim().toLowerCase() === 'now') return Date.now();
-  const daysAgo = DAYS.get(text.trim().toLowerCase());
-  if (daysAgo !== undefined) return (Math.floor(Date.now() / DAY_MS) - daysAgo) * DAY_MS;
-  // Lower-case the text for backward compatibility: the first release with this flag read `90M` as minutes.
-  const ago = text.toLowerCase().replace(/ ago\s*$/, '');
-  // Do not read a bare 0 as "0 seconds ago": some users mean the beginning of time.
-  const agoMs = Number(ago) === 0 ? undefined : readDuration(ago);
-  const timeMs = agoMs === undefined ? readTimestamp(text) : Math.max(0, Math.round(Date.now() - agoMs));
-  if (timeMs !== undefined) return timeMs;
-  throw new InvalidArgumentError(
-    'It must be a day such as 2026-01-31, a time such as 2026-01-31T12:00Z, or 2h.',
-  );
-}
-
-/** Parses a point in time. */
-export function parseMoment(text: string): number {
-  const timeMs = readTimestamp(text);
-  if (timeMs !== undefined) return timeMs;
-  throw new InvalidArgumentError('It must be a time such as 2026-01-31T12:00Z.');
-}
-
-/** Parses the end of a time range. A date without a time means the end of that day. */
-export function parseEnd(text: string): number {
-  const isDay = /^(?:\d{4}-\d\d-\d\d|today|yesterday)$/i.test(text.trim());
-  return parseStart(text) + (isDay ? DAY_MS - 1 : 0);
-}
-
-/** Also accepts an offset in whole hours, as PostgreSQL prints it: `2026-01-31 13:00:00+01`. */
-function readTimestamp(text: string): number | undefined {
-  return parseTimestamp(text.trim().replace(/:[\d.,]+ ?[+-]\d\d$/, '$&:00'));
 }
 
 /** Parses a size such as `64k` or `1.5GiB` into bytes. */

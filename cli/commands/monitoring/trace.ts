@@ -12,7 +12,8 @@ import type { HandledRequest, RequestSummary } from '../../../src/service/reques
 import { barOf, requestTree, type TreeRow } from '../../../src/service/requests/request-tree.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
-import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../input/parsers.ts';
+import { parseWhole } from '../../input/parsers.ts';
+import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.ts';
 import { notFound } from '../../output/failure.ts';
 import { formatTable, note, print, printJson } from '../../output/output.ts';
 import { printSentences } from '../../output/print-sentences.ts';

@@ -209,7 +209,11 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
     title: 'The payment is recorded differently',
     advice: 'Check the reference and the amount.',
   },
-  'payment-state': { status: 409, title: 'The payment is final', advice: READ_AGAIN },
+  'payment-state': {
+    status: 409,
+    title: 'The payment is final',
+    advice: 'A later state has overtaken this report. Acknowledge it, and do not retry.',
+  },
   'refund-limit': {
     status: 409,
     title: 'More than can be refunded',

@@ -128,7 +128,10 @@ export class ShopOrders {
     return this.#shop.command('order', { kind: 'pay-order', orderId, ...payment }, others);
   }
 
-  /** Records a payment provider's report. An order is paid once its total is captured. Overpayments are due for a refund. */
+  /**
+   * Records a payment provider's report. Reports with one reference count once, and the furthest state wins. An order is
+   * paid once the shop holds its price, and an overpayment is due for a refund.
+   */
   async recordPayment(
     orderId: number,
     payment: PaymentReport,
@@ -143,7 +146,10 @@ export class ShopOrders {
     return this.#shop.command('order', withOwnFields({ kind: 'record-payment', orderId }, payment), options);
   }
 
-  /** Records a refund. The refunds of an order never add up to more than was captured. */
+  /**
+   * Records a refund: a provider's report if it has a `reference`, and otherwise your own decision, which counts each
+   * time. Rejected as `refund-limit` if it exceeds what was captured and not yet refunded.
+   */
   async refund(
     orderId: number,
     refund: NewRefund,
@@ -153,7 +159,7 @@ export class ShopOrders {
     return this.#shop.command('order', withOwnFields({ kind: 'refund-order', orderId }, refund), options);
   }
 
-  /** Reports whether a pending refund succeeded. */
+  /** Reports whether a refund succeeded. From cluster version 21, a refund that is done can still fail. */
   async settleRefund(
     orderId: number,
     refundId: number,

@@ -26,11 +26,20 @@ test('all unsettled money needs attention, with its amount, whichever orders are
   const shipped = await pay(125);
   await orders.confirm(shipped);
   await orders.refund(shipped, { amountMinor: 10, pending: true });
+  const lost = await pay(100);
+  await orders.confirm(lost);
+  await orders.recordPayment(lost, {
+    provider: 'card',
+    reference: `${lost}`,
+    amountMinor: 100,
+    state: 'failed',
+  });
   const { stuck } = await firstData<ShopData>(followShop, client, 'state=paid');
   expect(stuck.map(({ reason, amountMinor }) => `${reason}: ${amountMinor}`)).toEqual([
     'the order is only partly paid: 70',
     'a payment is authorised, and not captured: 100',
     'a refund is due: 15',
     'a refund is pending: 10',
+    'a capture has failed, so the customer owes money: 100',
   ]);
 });

@@ -2,118 +2,129 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { heldMinor } from '../../../src/core/machine/features/shop/money.ts';
+import { heldMinor, unsettledAmounts } from '../../../src/core/machine/features/shop/money.ts';
 import { cases } from '../../support/cases.ts';
+import { providerHistories, type Report, TOTAL_MINOR, UNIT_MINOR } from './provider-histories.ts';
 import { type Reply, SERVICE_KEY, TestShop } from './shop-fixture.ts';
 
-interface Report {
-  readonly reference: string;
-  readonly amountMinor: number;
-  readonly state: 'authorised' | 'captured' | 'voided' | 'pending' | 'done' | 'failed';
-}
-
-const TOTAL_MINOR = 100;
-
-const payment = fc.record({
-  amountMinor: fc.constantFrom(40, 60, TOTAL_MINOR),
-  state: fc.constantFrom('captured', 'captured', 'captured', 'authorised', 'voided'),
-  refunds: fc.array(
-    fc.record({ share: fc.constantFrom(0.3, 1), state: fc.constantFrom('pending', 'done', 'failed') }),
-    { maxLength: 3 },
-  ),
-});
-
-type Payments = readonly (typeof payment extends fc.Arbitrary<infer Value> ? Value : never)[];
-
-/** Returns what the provider reports, and the amount that it holds in the end. */
-function provide(payments: Payments): { readonly reports: Report[]; readonly balanceMinor: number } {
-  const reports: Report[] = [];
-  const report = (amountMinor: number, ...states: readonly Report['state'][]): void => {
-    const reference = `r${reports.length}`;
-    reports.push(...states.map((state) => ({ reference, amountMinor, state })));
-  };
-  let balanceMinor = 0;
-  for (const { amountMinor, state, refunds } of payments) {
-    report(amountMinor, 'authorised', state);
-    if (state !== 'captured') continue;
-    let leftMinor: number = amountMinor;
-    for (const refund of refunds) {
-      const refundMinor = Math.ceil(leftMinor * refund.share);
-      report(refundMinor, 'pending', refund.state);
-      if (refund.state !== 'failed') leftMinor -= refundMinor;
-    }
-    balanceMinor += leftMinor;
-  }
-  return { reports, balanceMinor };
-}
-
-const history = fc
-  .array(payment, { minLength: 1, maxLength: 3 })
-  .map(provide)
-  .chain(({ reports, balanceMinor }) => {
-    const steps = [...reports, ...reports, 'close' as const];
-    return fc.record({
-      balanceMinor: fc.constant(balanceMinor),
-      steps: fc.shuffledSubarray(steps, { minLength: steps.length }),
-      closing: fc.constantFrom('cancel', 'confirm'),
+const history = fc.constantFrom('open', 'cancelled', 'shipped').chain((fate) =>
+  providerHistories(fate === 'shipped').chain(({ reports, balances }) =>
+    fc.record({
+      fate: fc.constant(fate),
+      balances: fc.constant(balances),
+      steps: fc.subarray([...reports]).chain((again) => {
+        const steps = [...reports, ...again, ...(fate === 'cancelled' ? (['cancel'] as const) : [])];
+        return fc.shuffledSubarray(steps, { minLength: steps.length });
+      }),
       // A duplicate that is more than a day late finds its idempotency key expired.
       areKeysExpired: fc.boolean(),
-    });
-  });
+    }),
+  ),
+);
 
-async function deliver(shop: TestShop, orderId: number, report: Report, key: string): Promise<Reply> {
-  const { amountMinor, state } = report;
+function post(shop: TestShop, orderId: number, report: Report, key = ''): Promise<Reply> {
+  const { of, amountMinor, state, authorisation, units = 0 } = report;
   const reference = `${orderId}-${report.reference}`;
-  const path = `/v1/orders/${orderId}`;
-  const post = (kind: string, fields: object): Promise<Reply> =>
-    shop.request(`POST ${path}/${kind}`, {
-      token: SERVICE_KEY,
-      headers: { 'idempotency-key': `${reference}-${state}-${key}` },
-      body: { reference, amount: { amountMinor, currency: 'EUR' }, ...fields },
-    });
-  if (['authorised', 'captured', 'voided'].includes(state))
-    return post('payments', { provider: 'card', state });
-  const reply = await post('refunds', { pending: state !== 'done' });
-  if (state !== 'failed' || reply.status !== 200) return reply;
-  const { id } = reply.body.refunds.find((each: Report) => each.reference === reference);
-  return shop.request(`PATCH ${path}/refunds/${id}`, { token: SERVICE_KEY, body: { state } });
+  const fields =
+    of === 'payment'
+      ? { provider: 'card', state, authorisation: authorisation && `${orderId}-${authorisation}` }
+      : {
+          pending: state === 'pending',
+          failed: state === 'failed',
+          restock: units === 0 ? [] : [{ sku: 'mug', quantity: units }],
+        };
+  return shop.request(`POST /v1/orders/${orderId}/${of}s`, {
+    token: SERVICE_KEY,
+    headers: { 'idempotency-key': `${reference}-${state}-${amountMinor}-${key}` },
+    body: { reference, amount: { amountMinor, currency: 'EUR' }, ...fields },
+  });
 }
 
-test("the money that the shop holds ends equal to the provider's", async () => {
+test("all amounts of an order end equal to the provider's balances", async () => {
   await using shop = await TestShop.start();
   const { token } = await shop.user('ada');
-  await shop.product('mug', 1e6, TOTAL_MINOR);
-  const body = { lines: [{ sku: 'mug', quantity: 1 }] };
-  const property = fc.asyncProperty(history, async ({ balanceMinor, steps, closing, areKeysExpired }) => {
+  await shop.product('mug', 1e6, UNIT_MINOR);
+  const body = { lines: [{ sku: 'mug', quantity: TOTAL_MINOR / UNIT_MINOR }] };
+  const close = (id: number, verb: string) =>
+    shop.request(`POST /v1/orders/${id}/${verb}`, { token: SERVICE_KEY });
+  const property = fc.asyncProperty(history, async ({ fate, balances, steps, areKeysExpired }) => {
     const { id } = (await shop.request('POST /v1/orders?checkout=true', { token, body })).body;
+    const firstMinor = fate === 'shipped' ? TOTAL_MINOR : 0;
+    if (fate === 'shipped') {
+      await post(shop, id, { of: 'payment', reference: 'first', amountMinor: firstMinor, state: 'captured' });
+      await close(id, 'confirm');
+    }
     const waiting = new Map(steps.entries());
     for (let before = Infinity; waiting.size < before;) {
       before = waiting.size;
       for (const [at, step] of waiting) {
-        const reply = await (step === 'close'
-          ? shop.request(`POST /v1/orders/${id}/${closing}`, { token: SERVICE_KEY })
-          : deliver(shop, id, step, areKeysExpired ? String(at) : ''));
-        if (reply.status === 200) waiting.delete(at);
-        else expect(reply.body.code).toBe(step === 'close' ? 'not-paid' : 'refund-limit');
+        const reply = await (step === 'cancel'
+          ? close(id, step)
+          : post(shop, id, step, areKeysExpired ? `${at}` : ''));
+        // The handler acknowledges a report that a later state has overtaken, and lets the provider retry the others.
+        if (reply.status === 200 || reply.body.code === 'payment-state') waiting.delete(at);
+        else expect(reply.body.code).toBe('refund-limit');
       }
     }
+    expect([...waiting.values()]).toEqual([]);
     const order = (await shop.client.shop.orders.get(id))!;
-    expect(heldMinor(order)).toBe(balanceMinor);
-    if (closing === 'cancel') expect(order.refundDueMinor ?? 0).toBe(balanceMinor);
-    else if (balanceMinor >= TOTAL_MINOR) expect(order.state).toBe('confirmed');
-    if (closing === 'confirm' && !order.refunds?.some(({ state }) => state === 'failed'))
-      expect(order.refundDueMinor ?? 0).toBe(Math.max(0, balanceMinor - TOTAL_MINOR));
+    const unsettled = (wanted: string): number =>
+      unsettledAmounts(order).reduce(
+        (sum, [kind, amountMinor]) => (kind === wanted ? sum + amountMinor : sum),
+        0,
+      );
+    const balanceMinor = firstMinor + balances.heldMinor;
+    const priceMinor = fate === 'cancelled' ? 0 : TOTAL_MINOR - UNIT_MINOR * balances.returnedUnits;
+    expect({
+      held: heldMinor(order),
+      due: order.refundDueMinor ?? 0,
+      open: unsettled('authorised'),
+      returned: order.lines![0]!.returned ?? 0,
+    }).toEqual({
+      held: balanceMinor,
+      due: Math.max(0, balanceMinor - priceMinor),
+      open: balances.openMinor,
+      returned: balances.returnedUnits,
+    });
+    if (fate !== 'open') expect(unsettled('unpaid')).toBe(Math.max(0, -balanceMinor));
+    // If the total was captured but is no longer held, the state depends on the order of the reports.
+    else if (balanceMinor >= TOTAL_MINOR) expect(order.state).toBe('paid');
+    else if (balances.capturedMinor < TOTAL_MINOR) expect(order.state).toBe('created');
   });
-  const steps = (['captured', 'done', 'captured'] as const).map((state, at) => ({
-    reference: `r${at}`,
-    amountMinor: TOTAL_MINOR,
-    state,
-  }));
-  const overtaken = {
-    balanceMinor: TOTAL_MINOR,
-    steps: [...steps, 'close' as const],
-    closing: 'confirm' as const,
-    areKeysExpired: false,
-  };
-  await fc.assert(property, { numRuns: cases(60), examples: [[overtaken]] });
+  await fc.assert(property, { numRuns: cases(60) });
+});
+
+test('a failed refund needs its reference, and a refund without one can fail after it was done', async () => {
+  await using shop = await TestShop.start();
+  const { token } = await shop.user('ada');
+  await shop.product('mug', 1, TOTAL_MINOR);
+  const lines = [{ sku: 'mug', quantity: 1 }];
+  const { id } = (await shop.request('POST /v1/orders?checkout=true', { token, body: { lines } })).body;
+  await post(shop, id, {
+    of: 'payment',
+    reference: 'c',
+    authorisation: 'p',
+    amountMinor: 100,
+    state: 'captured',
+  });
+  const amount = { amountMinor: 30, currency: 'EUR' };
+  const refund = (fields: object, key: string) =>
+    shop.request(`POST /v1/orders/${id}/refunds`, {
+      token: SERVICE_KEY,
+      headers: { 'idempotency-key': key },
+      body: { amount, ...fields },
+    });
+  expect((await refund({}, 'a')).body).toMatchObject({
+    payments: [{ authorisation: `${id}-p` }],
+    refunds: [{ state: 'done', credit: amount }],
+  });
+  expect(await refund({ failed: true }, 'b')).toMatchObject({
+    status: 400,
+    body: { detail: expect.stringContaining('needs its reference') },
+  });
+  const { body } = await shop.request(`PATCH /v1/orders/${id}/refunds/1`, {
+    token: SERVICE_KEY,
+    body: { state: 'failed' },
+  });
+  expect(body.refunds).toEqual([{ id: 1, amount, state: 'failed', recordedAt: expect.any(String) }]);
 });

@@ -12,7 +12,7 @@ import { createRoot } from '../../../src/core/machine/root/root.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { FIRST_VERSION, PROTOCOL_6 } from '../../../src/lib/base/version.ts';
-import { PROTOCOL_11, PROTOCOL_13 } from '../../support/protocols.ts';
+import { PROTOCOL_11, PROTOCOL_13, PROTOCOL_19, PROTOCOL_20 } from '../../support/protocols.ts';
 
 const NAMES = ['ada', 'bob', 'Ada', 'eve', 'BOB'];
 const PASSWORD_HASH = {
@@ -42,7 +42,8 @@ function drawLater(random: SeededRandom, userId: number, reference: string): rea
   ];
 }
 
-function drawCommand(random: SeededRandom, isFirst: boolean): object {
+function drawCommand(random: SeededRandom, clusterVersion: number): object {
+  const isFirst = clusterVersion < PROTOCOL_6;
   const name = random.pick(NAMES);
   const email = `${random.pick(NAMES)}@example.org`;
   const id = random.integer(3, IDS);
@@ -74,8 +75,41 @@ function drawCommand(random: SeededRandom, isFirst: boolean): object {
   ]);
 }
 
+/** Draws the commands of a shop whose orders get many reports of money. Every twentieth entry places an order. */
+function drawMoney(random: SeededRandom, clusterVersion: number, index: number): object {
+  if (index === 3)
+    return { kind: 'register-user', name: 'ada', email: 'a@example.org', passwordHash: PASSWORD_HASH };
+  if (index === 4) return { kind: 'add-product', name: 'Cup', priceMinor: 10, stock: 100_000 };
+  const lines = [{ productId: 4, quantity: 10 }];
+  if (index % 20 === 5) return { kind: 'place-order', userId: 3, lines };
+  const orderId = index - ((index - 5) % 20);
+  const amountMinor = random.pick([10, 40, 60, 100]);
+  const reference = `${orderId}-${random.integer(1, 4)}`;
+  const state = random.pick(['captured', 'captured', 'authorised', 'voided']);
+  const payment = { kind: 'record-payment', orderId, provider: 'p', reference, state, amountMinor };
+  const refund = {
+    kind: 'refund-order',
+    orderId,
+    amountMinor,
+    pending: random.chance(0.6),
+    ...(random.chance(0.3) && { restock: [{ productId: 4, quantity: 2 }] }),
+    ...(clusterVersion >= PROTOCOL_20 && random.chance(0.6) && { reference: `r${amountMinor}` }),
+  };
+  const outcome = {
+    kind: 'settle-refund',
+    orderId,
+    refundId: random.integer(1, 3),
+    succeeded: random.chance(0.4),
+  };
+  const transition = {
+    kind: random.pick(['confirm-order', 'confirm-order', 'pay-order', 'cancel-order']),
+    orderId,
+  };
+  return random.pick([payment, payment, refund, refund, outcome, transition]);
+}
+
 /** Applies randomly drawn commands, and returns a fingerprint of all results and records. */
-function replay(clusterVersion: number): string {
+function replay(clusterVersion: number, draw: typeof drawMoney): string {
   const random = new SeededRandom(7);
   const root = createRoot([shop]);
   const tree = new RecordTree();
@@ -87,7 +121,7 @@ function replay(clusterVersion: number): string {
   apply(1, 'clock', { raiseTo: clusterVersion });
   apply(2, 'sessions', { kind: 'open', ttlMs: 3_600_000 });
   for (let sequence = 1; sequence <= COMMANDS; sequence++) {
-    const parsed = root.parseCommand('shop', drawCommand(random, clusterVersion < PROTOCOL_6));
+    const parsed = root.parseCommand('shop', draw(random, clusterVersion, 2 + sequence));
     if (parsed.kind !== 'parsed') throw new Error(parsed.message);
     apply(2 + sequence, 'shop', parsed.value, { id: 2, sequence, ackedBelow: sequence });
   }
@@ -96,10 +130,15 @@ function replay(clusterVersion: number): string {
 }
 
 test('commands of earlier versions give the same records and results as in their release', () => {
-  expect([FIRST_VERSION, PROTOCOL_6, PROTOCOL_11, PROTOCOL_13].map(replay)).toEqual([
-    '57b9ded25a3d3ff8',
-    'a9912ec72257e641',
-    '326a8fafa206d5c2',
-    'ce5eec967ffc4f70',
+  expect(
+    [FIRST_VERSION, PROTOCOL_6, PROTOCOL_11, PROTOCOL_13].map((version) => replay(version, drawCommand)),
+  ).toEqual(['57b9ded25a3d3ff8', 'a9912ec72257e641', '326a8fafa206d5c2', 'ce5eec967ffc4f70']);
+});
+
+test('reports of money give the same records and results as in release 0.21', () => {
+  expect([PROTOCOL_6, PROTOCOL_19, PROTOCOL_20].map((version) => replay(version, drawMoney))).toEqual([
+    '4dc9cf9681255bb0',
+    'fafc52c200d25433',
+    'be5d5b2733961ab1',
   ]);
 });

@@ -16,8 +16,15 @@ interface Flags extends DataFlags {
   readonly force?: boolean;
 }
 
-/** Returns the text of a CSV file, and the number of its records. */
-type Exporter = (work: CliContext, format: FormatOptions) => Promise<readonly [text: string, count: number]>;
+/** The text of a CSV file, and how many records it has. */
+export interface CsvExport {
+  readonly text: string;
+  /** What the records are, such as `products`. */
+  readonly records: string;
+  readonly count: number;
+}
+
+type Exporter = (work: CliContext, format: FormatOptions) => Promise<CsvExport>;
 
 /** File mode of the export: the usual default, so that other users can read it like any other saved file. */
 const MODE = 0o666;
@@ -28,7 +35,7 @@ comma, such as German, spreadsheets expect --separator ";" instead. Prices then 
 Text that a spreadsheet would change, such as 00123 or =1+1, is written as the formula ="00123".`;
 
 /** Gives a command the argument, flags and action of a CSV export. */
-export function addCsvExport(command: Command, records: 'products' | 'orders', read: Exporter): void {
+export function addCsvExport(command: Command, read: Exporter): void {
   command
     .argument('[file]', 'file to write; - writes to standard output', '-')
     .addOption(
@@ -49,12 +56,12 @@ export function addCsvExport(command: Command, records: 'products' | 'orders', r
       context().stdout.write((await exported(read, work, flags)).bytes);
       return;
     }
-    const write = async (output: FileHandle): Promise<number> => {
-      const { bytes, count } = await exported(read, work, flags);
-      await output.writeFile(bytes);
-      return count;
+    const write = async (output: FileHandle): Promise<CsvExport> => {
+      const csv = await exported(read, work, flags);
+      await output.writeFile(csv.bytes);
+      return csv;
     };
-    const count = await writeOutputFile(file, write, { force: flags.force, mode: MODE });
+    const { records, count } = await writeOutputFile(file, write, { force: flags.force, mode: MODE });
     printDone(flags, { file, [records]: count }, `exported ${count} ${records} to ${file}`);
   });
 }
@@ -63,9 +70,9 @@ async function exported(
   read: Exporter,
   work: CliContext,
   flags: Flags,
-): Promise<{ readonly bytes: Uint8Array; readonly count: number }> {
+): Promise<CsvExport & { readonly bytes: Uint8Array }> {
   const separator = flags.separator === 'tab' ? '\t' : flags.separator;
   const { decimal = separator === ';' ? ',' : '.' } = flags;
-  const [text, count] = await read(work, { separator, decimal });
-  return { bytes: encodeList(text, flags.encoding), count };
+  const csv = await read(work, { separator, decimal });
+  return { ...csv, bytes: encodeList(csv.text, flags.encoding) };
 }

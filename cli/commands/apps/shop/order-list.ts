@@ -1,25 +1,21 @@
 import { type Command, Option } from 'commander';
-import { formatOrders } from '../../../../src/apps/shop/csv/format-orders.ts';
 import type { Client } from '../../../../src/client/client.ts';
-import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { ReadOptions } from '../../../../src/client/options.ts';
-import { allItems, eachItem } from '../../../../src/client/paged-items.ts';
+import { eachItem } from '../../../../src/client/paged-items.ts';
 import type {
-  ArchiveFile,
   Order,
   OrderFilter,
   OrderPosition,
   OrderState,
 } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
-import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { warnIfIgnored } from '../../../input/ignored-flags.ts';
-import { addPeriodFlags, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
-import { printJson, printWarning } from '../../../output/output.ts';
-import { addCsvExport } from './csv-export.ts';
+import { parseWhole } from '../../../input/parsers.ts';
+import { addPeriodFlags, type PeriodFlags } from '../../../input/period.ts';
+import { printJson } from '../../../output/output.ts';
 import { userIdOf, namingOption } from './named-records.ts';
 import { printOrders } from './rows.ts';
-import { readCurrency } from './shop-catalog.ts';
 
 const ORDER_STATES: readonly OrderState[] = ['cart', 'created', 'paid', 'confirmed', 'cancelled'];
 
@@ -62,39 +58,12 @@ export function addListOrdersCommand(parent: Command): void {
   });
 }
 
-/** Adds `kvorum shop order export`. */
-export function addExportOrdersCommand(parent: Command): void {
-  const summary = 'Export the orders created in a period to CSV, with totals, payments and refunds';
-  const command = dataCommand(parent, 'export', summary, [
-    'npx kvorum shop order export january.csv --since 2026-01-01 --until 2026-01-31',
-  ]);
-  addCsvExport(addPeriodFlags(command), 'orders', async (work, format) => {
-    const { client, call } = work;
-    const filter = filterOf(command.opts<ListFlags>());
-    const orders: Order[] = [];
-    for await (const order of ordersOfAll(client, filter, { ...call, newest: false })) orders.push(order);
-    if ((await ifAllowed(mayBeArchived(work, filter))) !== false)
-      printWarning('archived orders of this period are not exported; see npx kvorum shop order archives');
-    return [formatOrders(orders, { ...format, currency: await readCurrency(work) }), orders.length];
-  });
-}
-
-async function mayBeArchived({ client, call }: CliContext, filter: OrderFilter): Promise<boolean> {
-  const { orders } = client.shop;
-  const { fromWallMs = 0, untilWallMs = Infinity } = filter;
-  // Unlike the list of files, a lookup needs no further permission.
-  if ((await orders.lookup(1, call)).archivedIds === undefined) return false;
-  const files = await allItems('files', (last?: ArchiveFile) =>
-    orders.archives({}, { ...call, after: last?.sequence ?? 0 }),
-  );
-  const hasUnlisted = files[0]?.sequence !== 1;
-  return (
-    hasUnlisted ||
-    files.some(({ createdWallMs: { first, last } }) => last >= fromWallMs && first < untilWallMs)
-  );
-}
-
-function filterOf({ state, since: fromWallMs, until }: ListFlags): OrderFilter {
+/** Returns the filter for the orders that were created in a period. */
+export function filterOf({
+  state,
+  since: fromWallMs,
+  until,
+}: Pick<ListFlags, 'state' | 'since' | 'until'>): OrderFilter {
   return withoutUndefined({ state, fromWallMs, untilWallMs: until === undefined ? undefined : until + 1 });
 }
 
@@ -113,7 +82,8 @@ async function* ordersOf(
   }
 }
 
-async function* ordersOfAll(
+/** Yields the orders of all users that match a filter, page by page. */
+export async function* ordersOfAll(
   client: Client,
   filter: OrderFilter,
   { newest, ...call }: ReadOptions & { readonly newest: boolean },

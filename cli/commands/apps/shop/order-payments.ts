@@ -3,8 +3,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Command, Option } from 'commander';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { ShopOrders } from '../../../../src/client/shop/shop-orders.ts';
+import { PAYMENT_STATES, REFUND_STATES } from '../../../../src/core/machine/features/shop/money.ts';
 import type { NewRefund } from '../../../../src/core/machine/features/shop/order-types.ts';
-import type { PaymentState, Order } from '../../../../src/core/machine/features/shop/shop-types.ts';
+import type { PaymentState, Order, Refund } from '../../../../src/core/machine/features/shop/shop-types.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { badUsage } from '../../../output/failure.ts';
@@ -42,10 +44,9 @@ function addPayCommand(parent: Command): void {
   });
 }
 
-const PAYMENT_STATES: readonly PaymentState[] = ['authorised', 'captured', 'voided'];
-
 interface RecordPaymentFlags extends DataFlags {
   readonly state: PaymentState;
+  readonly authorisation?: string;
 }
 
 function addRecordPaymentCommand(parent: Command): void {
@@ -56,6 +57,7 @@ function addRecordPaymentCommand(parent: Command): void {
     [
       'npx kvorum shop order record-payment 31 bank 2026-8812 25.00',
       'npx kvorum shop order record-payment 31 cards ch_81 2500 --state authorised',
+      'npx kvorum shop order record-payment 31 cards cp_82 1000 --authorisation ch_81',
     ],
   )
     .argument('<amount>', `amount, ${PRICE_HELP}`, parsePrice)
@@ -63,7 +65,8 @@ function addRecordPaymentCommand(parent: Command): void {
       new Option('--state <state>', 'state of the payment; only captured payments pay an order')
         .choices(PAYMENT_STATES)
         .default('captured'),
-    );
+    )
+    .option('--authorisation <reference>', 'reference of the authorisation that this capture uses up');
   onCluster(
     command,
     async (
@@ -75,17 +78,14 @@ function addRecordPaymentCommand(parent: Command): void {
       flags: RecordPaymentFlags,
     ) => {
       const orderId = parseId(id);
-      const payment = { provider, reference, amountMinor: await toMinor(work, amount), state: flags.state };
+      const { state, authorisation } = flags;
+      const amountMinor = await toMinor(work, amount);
+      const payment = { provider, reference, amountMinor, state, ...withoutUndefined({ authorisation }) };
       const order = await recordOnce(work, orderId, flags, () =>
         work.client.shop.orders.recordPayment(orderId, payment, work.call),
       );
       if (order === undefined) return;
-      await printMovement(
-        order,
-        { ...payment, what: `recorded as ${flags.state} a payment of` },
-        flags,
-        work,
-      );
+      await printMovement(order, { ...payment, what: `recorded as ${state} a payment of` }, flags, work);
     },
   );
 }
@@ -108,6 +108,8 @@ async function recordOnce(
 }
 
 interface RefundFlags extends PayFlags {
+  readonly providerReference?: string;
+  readonly state: Refund['state'];
   readonly reason?: string;
   readonly restock?: readonly SkuLine[];
 }
@@ -116,11 +118,21 @@ function addRefundCommand(parent: Command): void {
   const command = dataCommand(parent, 'refund <order-id>', 'Record a refund for an order', [
     'npx kvorum shop order refund 31 12.50 --reference credit-204',
     'npx kvorum shop order refund 31 1250 --reason broken --restock mug-1',
+    'npx kvorum shop order refund 31 12.50 --provider-reference re_91 --restock mug-1',
   ])
     .argument('<amount>', `amount, ${PRICE_HELP}`, parsePrice)
     .option(
       '--reference <text>',
-      'identifies the refund, so that repeating the command within 24 hours has no effect',
+      'your own name for the refund, so that repeating the command within 24 hours has no effect; it is not stored',
+    )
+    .option(
+      '--provider-reference <id>',
+      "the provider's ID of the refund, so that it counts once if the provider reports it too",
+    )
+    .addOption(
+      new Option('--state <state>', 'state of the refund; pending and failed need --provider-reference')
+        .choices(REFUND_STATES)
+        .default('done'),
     )
     .option('--reason <text>', 'reason for the refund')
     .option(
@@ -136,17 +148,26 @@ function addRefundCommand(parent: Command): void {
     ({ restock }) => restock === undefined,
   );
   onCluster(command, async (work, id: string, amount: TypedPrice, flags: RefundFlags) => {
-    const { reason, restock, reference } = flags;
+    const { reason, restock, reference, providerReference, state } = flags;
+    if (state !== 'done' && providerReference === undefined)
+      throw badUsage(`--state ${state} needs --provider-reference, which identifies the refund`);
     const orderId = parseId(id);
     const refund = {
       amountMinor: await toMinor(work, amount),
-      ...(reason !== undefined && { reason }),
+      ...withoutUndefined({ reason, reference: providerReference }),
+      ...(state === 'pending' && { pending: true }),
+      ...(state === 'failed' && { failed: true }),
       ...(restock !== undefined && { restock: await namedLines(work, restock, flags) }),
     };
     const record = () => refundOnce(work, orderId, refund, reference);
     const order = await recordOnce(work, orderId, flags, record, 'it already has this refund');
-    if (order !== undefined)
-      await printMovement(order, { ...refund, what: 'recorded a refund of' }, flags, work);
+    // The provider may already have reported a later state.
+    const stored = order?.refunds?.find(
+      (each) => providerReference !== undefined && each.reference === providerReference,
+    );
+    const recorded = stored?.state ?? state;
+    const what = recorded === 'done' ? 'recorded a refund of' : `recorded as ${recorded} a refund of`;
+    if (order !== undefined) await printMovement(order, { ...refund, what }, flags, work);
   });
 }
 

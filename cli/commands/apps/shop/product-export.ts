@@ -13,9 +13,10 @@ export function addExportProductsCommand(parent: Command): void {
     'npx kvorum shop product export products.csv --separator ";"',
     'npx kvorum shop product export | head',
   ]);
-  addCsvExport(command, 'products', async (work, format) => {
+  addCsvExport(command, async (work, format) => {
     const { products, ...shop } = await readShopCatalog(work);
-    return [formatProducts(products, { ...format, ...shop }), products.length];
+    const text = formatProducts(products, { ...format, ...shop });
+    return { text, records: 'products', count: products.length };
   });
   command.addHelpText('after', HELP);
 }

@@ -26,7 +26,8 @@ import { accessOf } from '../../../connection/access-flags.ts';
 import { connectTo } from '../../../connection/connect-to.ts';
 import type { DataFlags } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { collect, parseStart, parseWhole } from '../../../input/parsers.ts';
+import { collect, parseWhole } from '../../../input/parsers.ts';
+import { parseStart } from '../../../input/period.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { note, printJson, printWarning } from '../../../output/output.ts';
 

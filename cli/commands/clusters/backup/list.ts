@@ -17,7 +17,8 @@ import {
   type CliContext,
 } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
+import { parseWhole } from '../../../input/parsers.ts';
+import { addPeriodFlags, isWithin, type PeriodFlags } from '../../../input/period.ts';
 import { fitColumns } from '../../../output/fit-columns.ts';
 import { formatRecoverable } from '../../../output/format-recoverable.ts';
 import { formatTime, note, printJson, printTable } from '../../../output/output.ts';

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type CliContext, dataCommand, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags } from '../../../input/confirm.ts';
-import { parseEnd, parseStart } from '../../../input/parsers.ts';
+import { parseEnd, parseStart } from '../../../input/period.ts';
 import { machineOption } from './backup-source.ts';
 import { addIdentityFlag } from './key-flags.ts';
 import { adoptOption } from './lineage-flags.ts';

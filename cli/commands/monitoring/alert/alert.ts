@@ -10,14 +10,8 @@ import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../.
 import { findMember } from '../../../connection/find-member.ts';
 import { checkDryRun } from '../../../connection/run-change.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
-import {
-  addPeriodFlags,
-  isWithin,
-  parseTime,
-  parseWhole,
-  type PeriodFlags,
-  timeOption,
-} from '../../../input/parsers.ts';
+import { parseTime, parseWhole, timeOption } from '../../../input/parsers.ts';
+import { addPeriodFlags, isWithin, type PeriodFlags } from '../../../input/period.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { formatTime, note, print, printDone, printJson } from '../../../output/output.ts';

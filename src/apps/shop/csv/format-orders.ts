@@ -1,24 +1,38 @@
 import { paymentsOf, sumMinor } from '../../../core/machine/features/shop/money.ts';
-import type { Order } from '../../../core/machine/features/shop/shop-types.ts';
+import type { Order, Payment, Refund } from '../../../core/machine/features/shop/shop-types.ts';
+import type { TimeZone } from '../../../lib/calendar/time-zone.ts';
 import { timestampText } from '../../../lib/text/timestamp.ts';
 import { type FormatOptions, formatPrice } from './format-products.ts';
 import { formatCsvRow, toSpreadsheetText } from './spreadsheet-text.ts';
 
-/** Formats orders as CSV (RFC 4180), one row each. Times are in UTC. */
-export function formatOrders(orders: readonly Order[], format: FormatOptions): string {
-  const { separator, decimal, currency = 'EUR' } = format;
+/** How an export of orders writes its amounts and times. */
+export interface OrderFormat extends FormatOptions {
+  /** Zone of the printed times; UTC if undefined. */
+  readonly timeZone?: TimeZone | undefined;
+}
+
+/** A payment or refund, with the order that it belongs to. */
+type Movement = Pick<Order, 'orderId' | 'userId'> &
+  (({ readonly kind: 'payment' } & Payment) | ({ readonly kind: 'refund' } & Refund));
+
+/** The function that gives each column's cell, by heading. */
+type Columns<Row> = Readonly<Record<string, (row: Row) => string>>;
+
+/** Formats orders as CSV (RFC 4180), one row each. */
+export function formatOrders(orders: readonly Order[], format: OrderFormat): string {
+  const { decimal, currency = 'EUR' } = format;
   const money = (minor = 0): string => formatPrice(minor, currency, decimal);
   const list = (items: NonNullable<Order['payments'] | Order['refunds']>): string => {
     const texts = items.map((item) => {
       const name = `${'provider' in item ? item.provider : ''} ${item.reference ?? ''}`.trim();
-      return `${name} ${item.state} ${money(item.amountMinor)} at ${timestampText(item.recordedWallMs)}`.trim();
+      return `${name} ${item.state} ${money(item.amountMinor)} at ${timeText(item.recordedWallMs, format)}`.trim();
     });
     return toSpreadsheetText(texts.join(' | '));
   };
-  const columns: Readonly<Record<string, (order: Order) => string>> = {
+  const columns: Columns<Order> = {
     order: ({ orderId }) => toSpreadsheetText(String(orderId)),
     user: ({ userId }) => toSpreadsheetText(String(userId)),
-    created: ({ createdWallMs }) => timestampText(createdWallMs),
+    created: ({ createdWallMs }) => timeText(createdWallMs, format),
     state: ({ state }) => state,
     currency: () => currency,
     shipping: ({ shippingMinor }) => money(shippingMinor),
@@ -31,6 +45,48 @@ export function formatOrders(orders: readonly Order[], format: FormatOptions): s
     payments: (order) => list(paymentsOf(order)),
     refunds: ({ refunds = [] }) => list(refunds),
   };
-  const rows = orders.map((order) => Object.values(columns).map((cellOf) => cellOf(order)));
-  return [Object.keys(columns), ...rows].map((row) => formatCsvRow(row, separator)).join('');
+  return formatRows(orders, columns, format);
+}
+
+/** Returns the payments and refunds of an order. */
+export function movementsOf(order: Order): readonly Movement[] {
+  const { orderId, userId, refunds = [] } = order;
+  return [
+    ...paymentsOf(order).map((payment) => ({ ...payment, kind: 'payment' as const, orderId, userId })),
+    ...refunds.map((refund) => ({ ...refund, kind: 'refund' as const, orderId, userId })),
+  ];
+}
+
+/** Formats payments and refunds as CSV (RFC 4180), one row each. The column `net` adds up to the money that has moved. */
+export function formatMovements(movements: readonly Movement[], format: OrderFormat): string {
+  const { decimal, currency = 'EUR' } = format;
+  const money = (minor: number): string => formatPrice(minor, currency, decimal);
+  const text = (given = ''): string => toSpreadsheetText(given);
+  const columns: Columns<Movement> = {
+    order: ({ orderId }) => text(String(orderId)),
+    user: ({ userId }) => text(String(userId)),
+    recorded: ({ recordedWallMs }) => timeText(recordedWallMs, format),
+    kind: ({ kind }) => kind,
+    state: ({ state }) => state,
+    currency: () => currency,
+    amount: ({ amountMinor }) => money(amountMinor),
+    net: ({ state, amountMinor }) => {
+      if (state === 'done' && amountMinor > 0) return `-${money(amountMinor)}`;
+      return money(state === 'captured' ? amountMinor : 0);
+    },
+    provider: (movement) => (movement.kind === 'payment' ? text(movement.provider) : ''),
+    reference: ({ reference }) => text(reference),
+    authorisation: (movement) => (movement.kind === 'payment' ? text(movement.authorisation) : ''),
+    reason: (movement) => (movement.kind === 'refund' ? text(movement.reason) : ''),
+  };
+  return formatRows(movements, columns, format);
+}
+
+function formatRows<Row>(rows: readonly Row[], columns: Columns<Row>, { separator }: OrderFormat): string {
+  const cells = rows.map((row) => Object.values(columns).map((cellOf) => cellOf(row)));
+  return [Object.keys(columns), ...cells].map((row) => formatCsvRow(row, separator)).join('');
+}
+
+function timeText(timeMs: number, { timeZone }: OrderFormat): string {
+  return timestampText(timeZone?.wallClockMs(timeMs) ?? timeMs);
 }

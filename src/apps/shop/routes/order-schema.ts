@@ -1,5 +1,10 @@
 import { type Static, type TSchema, Type } from 'typebox';
-import { withRefunded } from '../../../core/machine/features/shop/money.ts';
+import {
+  creditOf,
+  PAYMENT_STATES,
+  REFUND_STATES,
+  withRefunded,
+} from '../../../core/machine/features/shop/money.ts';
 import type { Order, OrderLine, Payment, Refund } from '../../../core/machine/features/shop/shop-types.ts';
 import { ID, MONEY, PRICE, STRICT, TIME } from '../field-schemas.ts';
 
@@ -20,7 +25,10 @@ const payment = Type.Object(
     provider: Type.String(),
     reference: Type.String(),
     amount: MONEY,
-    state: Type.Enum(['authorised', 'captured', 'voided']),
+    state: Type.Enum([...PAYMENT_STATES]),
+    authorisation: Type.Optional(
+      Type.String({ description: 'Reference of the authorisation that this capture uses up' }),
+    ),
     recordedAt: TIME,
   },
   STRICT,
@@ -32,7 +40,8 @@ const refund = Type.Object(
     amount: MONEY,
     reference: Type.Optional(Type.String()),
     reason: Type.Optional(Type.String()),
-    state: Type.Enum(['pending', 'done', 'failed']),
+    state: Type.Enum([...REFUND_STATES]),
+    credit: Type.Optional(MONEY),
     recordedAt: TIME,
   },
   STRICT,
@@ -121,7 +130,7 @@ function lineBody(
 }
 
 function paymentBody(
-  { provider, reference, amountMinor, state, recordedWallMs }: Payment,
+  { provider, reference, amountMinor, state, authorisation, recordedWallMs }: Payment,
   currency: string,
 ): Static<typeof payment> {
   return {
@@ -129,20 +138,21 @@ function paymentBody(
     reference,
     amount: { amountMinor, currency },
     state,
+    ...(authorisation !== undefined && { authorisation }),
     recordedAt: timeOf(recordedWallMs),
   };
 }
 
-function refundBody(
-  { refundId, amountMinor, reference, reason, state, recordedWallMs }: Refund,
-  currency: string,
-): Static<typeof refund> {
+function refundBody(stored: Refund, currency: string): Static<typeof refund> {
+  const { refundId, amountMinor, reference, reason, state, recordedWallMs } = stored;
+  const creditMinor = creditOf(stored);
   return {
     id: refundId,
     amount: { amountMinor, currency },
     ...(reference !== undefined && { reference }),
     ...(reason !== undefined && { reason }),
     state,
+    ...(creditMinor > 0 && { credit: { amountMinor: creditMinor, currency } }),
     recordedAt: timeOf(recordedWallMs),
   };
 }

@@ -1,4 +1,5 @@
 import { Type } from 'typebox';
+import { PAYMENT_STATES } from '../../../core/machine/features/shop/money.ts';
 import {
   PAYMENT_REFERENCE_LENGTH_MAX,
   PROVIDER_LENGTH_MAX,
@@ -10,6 +11,8 @@ import { changeOrder, changeProblems } from '../order-steps.ts';
 import type { ShopDependencies } from '../shop-dependencies.ts';
 import { ORDER } from './order-schema.ts';
 
+const REFERENCE = { maxLength: PAYMENT_REFERENCE_LENGTH_MAX, pattern: '^[\\x21-\\x7e]+$' };
+
 const PAYMENT = Type.Object(
   {
     provider: Type.String({
@@ -18,14 +21,21 @@ const PAYMENT = Type.Object(
       description: 'the name of the payment provider: letters a to z, digits, dots, dashes and underscores',
     }),
     reference: Type.String({
-      maxLength: PAYMENT_REFERENCE_LENGTH_MAX,
-      pattern: '^[\\x21-\\x7e]+$',
+      ...REFERENCE,
       description: "the provider's reference for the payment or refund: ASCII characters without spaces",
     }),
     amount: MONEY,
-    state: Type.Enum(['authorised', 'captured', 'voided'], {
-      description: 'Only captured payments pay for an order',
+    state: Type.Enum([...PAYMENT_STATES], {
+      description:
+        'Only captured payments pay for an order. A capture that the provider takes back is failed',
     }),
+    authorisation: Type.Optional(
+      Type.String({
+        ...REFERENCE,
+        description:
+          'the reference of the authorisation that this capture uses up: ASCII characters without spaces',
+      }),
+    ),
   },
   STRICT,
 );
@@ -38,6 +48,11 @@ const REFUND = Type.Object(
     restock: Type.Optional(LINES),
     pending: Type.Optional(
       Type.Boolean({ description: 'Whether the provider has not confirmed the refund yet' }),
+    ),
+    failed: Type.Optional(
+      Type.Boolean({
+        description: 'Whether the refund with this reference has failed, even after it was done',
+      }),
     ),
   },
   STRICT,
@@ -105,7 +120,7 @@ export function refundRoutes(shop: ShopDependencies): readonly Route[] {
       ...common,
       method: 'PATCH',
       path: '/v1/orders/{id}/refunds/{refundId}',
-      summary: 'Report the outcome of a pending refund',
+      summary: 'Report the outcome of a refund',
       parameters: { id: ID, refundId: ID },
       headers: MATCH_HEADERS,
       body: Type.Object({ state: Type.Enum(['done', 'failed']) }, STRICT),

@@ -82,6 +82,7 @@ export const SITUATIONS: readonly string[] = [
   'reservation ended',
   'late payment brought an order back',
   'money due for a refund',
+  'capture failed',
   'refund failed',
   'order of several products',
   'login ended',

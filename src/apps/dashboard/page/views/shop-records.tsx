@@ -1,6 +1,7 @@
 /** The shop's users, and the details of one user or order. */
 
 import { type ComponentChildren, Fragment, type JSX } from 'preact';
+import { creditOf, lostMinor } from '../../../../core/machine/features/shop/money.ts';
 import type { Order, OrderLine } from '../../../../core/machine/features/shop/order-types.ts';
 import type { FoundUsers, ShopData } from '../../sources/shop-data.ts';
 import { DataTable } from '../data-table.tsx';
@@ -111,11 +112,16 @@ export function SelectedOrder({
 function Payments({ order, money }: { readonly order: Order; readonly money: Money }): JSX.Element {
   const { payments = [], refunds = [] } = order;
   const rows = [
-    ...payments.map((payment) => ({ ...payment, name: `${payment.provider} ${payment.reference}` })),
+    ...payments.map((payment) => ({
+      ...payment,
+      name: `${payment.provider} ${payment.reference}`,
+      detail: payment.authorisation === undefined ? '' : `of authorisation ${payment.authorisation}`,
+    })),
     ...refunds.map((refund) => ({
       ...refund,
       name: `refund ${refund.reference ?? refund.refundId} ${refund.reason ?? ''}`,
       amountMinor: -refund.amountMinor,
+      detail: creditOf(refund) === 0 ? '' : `lowers the price by ${money(creditOf(refund))}`,
     })),
   ];
   return (
@@ -127,6 +133,7 @@ function Payments({ order, money }: { readonly order: Order; readonly money: Mon
         { title: 'Reference', cellOf: ({ name }) => name },
         { title: 'State', cellOf: ({ state }) => state },
         { title: 'Amount', kind: 'number', cellOf: ({ amountMinor }) => money(amountMinor) },
+        { title: 'Details', cellOf: ({ detail }) => detail },
         { title: 'Recorded', kind: 'optional', cellOf: ({ recordedWallMs }) => timeText(recordedWallMs) },
       ]}
       keepsOrder
@@ -144,6 +151,7 @@ function orderFacts(order: Order, userName: string | undefined, money: Money): F
     Shipping: formatIfSet(order.shippingMinor, money),
     Tax: formatIfSet(order.taxMinor, money),
     'Refund due': formatIfSet(order.refundDueMinor, money),
+    Unpaid: lostMinor(order) === 0 ? undefined : money(lostMinor(order)),
     Payment: order.paymentReference,
     Address: order.address && Object.values(order.address).join(', '),
     Created: timeText(order.createdWallMs),

@@ -1,10 +1,22 @@
-/** Amounts that are still owed for an order, or due to be refunded. */
+/**
+ * The amounts that follow from an order's payments and refunds. The shop holds what was captured, minus the refunds that
+ * have not failed. Whatever it holds above the order's price is due for a refund.
+ *
+ * Orders of all cluster versions pass through these functions, so their results for earlier records must not change.
+ */
+
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { At } from '../../framework/machine.ts';
 import { RESERVE_MS, RESERVE_MS_MAX } from './shop-limits.ts';
-import type { Order, Payment, Refund } from './shop-types.ts';
+import type { Order, Payment, PaymentState, Refund } from './shop-types.ts';
 
 type Unsettled = readonly [kind: 'due' | 'pending' | 'authorised' | 'unpaid', amountMinor: number];
+
+/** States of a payment. Of two reports about one payment, the one whose state comes later in this list counts. */
+export const PAYMENT_STATES: readonly PaymentState[] = ['authorised', 'voided', 'captured', 'failed'];
+
+/** States of a refund. Of two reports about one refund, the one whose state comes later in this list counts. */
+export const REFUND_STATES: readonly Refund['state'][] = ['pending', 'done', 'failed'];
 
 /** Provider name for payments recorded by the `pay-order` command. Their references need not be unique. */
 export const MANUAL_PROVIDER = 'manual';
@@ -28,7 +40,7 @@ export function paymentsOf({
   ];
 }
 
-/** Returns the amount that was captured and not refunded. */
+/** Returns the amount that was captured and not refunded. It is negative if a capture fails after its refund. */
 export function heldMinor(order: Order): number {
   const { refunds = [] } = order;
   return sumMinor(paymentsOf(order), 'captured') - sumMinor(refunds, 'done') - sumMinor(refunds, 'pending');
@@ -42,36 +54,70 @@ export function sumMinor<Item extends Payment | Refund>(
   return items.reduce((sum, each) => (each.state === state ? sum + each.amountMinor : sum), 0);
 }
 
-/**
- * Returns the amount that the shop may keep: `totalMinor` minus the `waivedMinor` of all refunds that have not
- * failed, or 0 for a cart or a cancelled order.
- */
-export function owedMinor({ state, totalMinor, refunds = [] }: Order): number {
-  if (state === 'cart' || state === 'cancelled') return 0;
-  let owed = totalMinor;
-  for (const { state: refund, waivedMinor } of refunds) if (refund !== 'failed') owed -= waivedMinor;
-  return owed;
+/** Whether an order has been paid, and has not been cancelled. */
+export function isSold({ state }: Order): boolean {
+  return state === 'paid' || state === 'confirmed';
 }
 
-/** Returns the amounts that still await a refund, its outcome, a capture, or the rest of a payment. */
+/** Returns the price, which the shop may keep: the total minus the refunds' credits, or 0 for a cart or a cancelled order. */
+export function owedMinor({ state, totalMinor, refunds = [] }: Order): number {
+  if (state === 'cart' || state === 'cancelled') return 0;
+  return Math.max(
+    0,
+    refunds.reduce((left, refund) => left - creditOf(refund), totalMinor),
+  );
+}
+
+/** Returns by how much a refund lowers the price now. Returned items stay returned even if their refund fails. */
+export function creditOf({ state, restocked, creditMinor, waivedMinor }: Refund): number {
+  if (state !== 'failed') return creditMinor ?? waivedMinor;
+  return restocked === true ? (creditMinor ?? 0) : 0;
+}
+
+/** Returns the amounts that still await a refund, its outcome, a capture, or a payment. */
 export function unsettledAmounts(order: Order): readonly Unsettled[] {
-  const { state, totalMinor, refundDueMinor, payments = [], refunds = [] } = order;
+  const { refundDueMinor, refunds = [] } = order;
   const amounts: Unsettled[] = refundDueMinor === undefined ? [] : [['due', refundDueMinor]];
-  for (const each of [...refunds, ...payments])
-    if (each.state === 'pending' || each.state === 'authorised') amounts.push([each.state, each.amountMinor]);
-  const covered = coveredMinor(order);
-  if (state === 'created' && covered > 0 && covered < totalMinor)
-    amounts.push(['unpaid', totalMinor - covered]);
+  for (const { state, amountMinor } of refunds) if (state === 'pending') amounts.push([state, amountMinor]);
+  for (const openMinor of openAuthorisations(order)) amounts.push(['authorised', openMinor]);
+  const unpaidMinor = Math.max(lostMinor(order), uncoveredMinor(order));
+  if (unpaidMinor > 0) amounts.push(['unpaid', unpaidMinor]);
   return amounts;
 }
 
-/** Whether an order may be archived: it is closed, no refund is due or pending, and no payment awaits its capture. */
+/** Whether an order may be archived: it is closed, and has no unsettled amount. */
 export function isSettled(order: Order): boolean {
   return (order.state === 'confirmed' || order.state === 'cancelled') && unsettledAmounts(order).length === 0;
 }
 
+/** Returns what the customer owes because captures failed after the shop had shipped the order, or had refunded them. */
+export function lostMinor(order: Order): number {
+  const { state, totalMinor } = order;
+  const missingMinor = state === 'confirmed' ? totalMinor - sumMinor(paymentsOf(order), 'captured') : 0;
+  return Math.max(0, missingMinor, -heldMinor(order));
+}
+
+/** Returns the rest of the price, for an order that is only partly paid or authorised. */
+function uncoveredMinor(order: Order): number {
+  if (order.state !== 'created') return 0;
+  const covered = coveredMinor(order);
+  return covered > 0 ? Math.max(0, owedMinor(order) - covered) : 0;
+}
+
 function coveredMinor(order: Order): number {
-  return heldMinor(order) + sumMinor(paymentsOf(order), 'authorised');
+  return openAuthorisations(order).reduce((sum, openMinor) => sum + openMinor, heldMinor(order));
+}
+
+/** Returns what is left of each authorisation that is not voided, and that the captures which name it have not used up. */
+function openAuthorisations({ payments = [] }: Order): readonly number[] {
+  return payments.flatMap(({ provider, reference, state, amountMinor }) => {
+    if (state !== 'authorised') return [];
+    const captures = payments.filter(
+      (each) => each.provider === provider && each.authorisation === reference,
+    );
+    const openMinor = amountMinor - sumMinor(captures, 'captured') - sumMinor(captures, 'failed');
+    return openMinor > 0 || captures.length === 0 ? [openMinor] : [];
+  });
 }
 
 /** Returns the order with `refundDueMinor` updated. The field is absent if no refund is due. */
@@ -101,11 +147,11 @@ export function withPaymentStatus(order: Order, { wallMs, clusterVersion }: At):
   });
 }
 
-/** Extends an existing reservation for as long as the captured and authorised amounts cover the total. */
+/** Extends an existing reservation for as long as the captured and authorised amounts cover the price. */
 export function withPaymentDeadline(order: Order, at: At): Order {
   const { state, deadlineMs, previousDeadlineMs } = order;
   if (at.clusterVersion < SINCE.moneyReports || state !== 'created' || deadlineMs === undefined) return order;
-  const isCovered = coveredMinor(order) >= order.totalMinor;
+  const isCovered = coveredMinor(order) >= owedMinor(order);
   if (isCovered && previousDeadlineMs === undefined)
     return { ...withTimeout(order, RESERVE_MS_MAX, at), previousDeadlineMs: deadlineMs };
   if (!isCovered && previousDeadlineMs !== undefined)
@@ -134,5 +180,5 @@ export function withRefunded(order: Order): Order {
   if (order.refunds?.some(({ state, amountMinor }) => state !== 'failed' && amountMinor > 0) !== true)
     return order;
   const held = heldMinor(order);
-  return held >= order.totalMinor ? order : { ...order, refunded: held === 0 ? 'fully' : 'partly' };
+  return held >= order.totalMinor ? order : { ...order, refunded: held <= 0 ? 'fully' : 'partly' };
 }

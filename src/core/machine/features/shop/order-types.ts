@@ -1,6 +1,9 @@
 /** Orders of the shop, and the commands that change them. Money is in minor units (cents). */
 
-/** cart → created → paid → confirmed; cart, created or paid → cancelled. Queries return carts only on explicit request. */
+/**
+ * cart → created → paid → confirmed; cart, created or paid → cancelled; paid → created if a capture fails. Queries return
+ * carts only on explicit request.
+ */
 export type OrderState = 'cart' | 'created' | 'paid' | 'confirmed' | 'cancelled';
 
 /** One product and its quantity in an order. */
@@ -19,8 +22,11 @@ export interface OrderLine {
 /** Address as the customer entered it. The shop does not interpret it. */
 export type DeliveryAddress = Readonly<Record<string, string>>;
 
-/** Transitions: authorised → captured or voided. Only captured payments count towards paying an order. */
-export type PaymentState = 'authorised' | 'captured' | 'voided';
+/**
+ * A payment's state only advances, in the order authorised, voided, captured, failed. Only captured payments pay for an
+ * order. `failed` is for a capture that the provider takes back, not for a declined attempt; it needs cluster version 21.
+ */
+export type PaymentState = 'authorised' | 'captured' | 'voided' | 'failed';
 
 /** A payment as its provider reports it. Provider and reference together identify one payment in the whole shop. */
 export interface PaymentReport {
@@ -30,6 +36,11 @@ export interface PaymentReport {
   readonly reference: string;
   readonly amountMinor: number;
   readonly state: PaymentState;
+  /**
+   * For a capture that has its own reference: the reference of the authorisation that it uses up, in part or in full.
+   * Needs cluster version 21.
+   */
+  readonly authorisation?: string;
 }
 
 export interface Payment extends PaymentReport {
@@ -44,11 +55,16 @@ export interface Refund {
   readonly reason?: string;
   /** Reference that the provider gave the refund. It is unique within the order. */
   readonly reference?: string;
-  /** Set on a refund with a reference once one of its reports has returned items to the stock. */
+  /** Set once the refund, or one of its reports, has returned items to the stock. */
   readonly restocked?: true;
   /** State of the refund. The amount of a `pending` refund already counts as refunded; that of a `failed` one does not. */
   readonly state: 'pending' | 'done' | 'failed';
-  /** Part of the refund that reduces the amount owed for the order, such as the price of returned items. */
+  /**
+   * Amount by which the refund lowers the order's price, such as the value of returned items. It no longer applies if the
+   * refund fails, unless `restocked` is set. Absent in records from before cluster version 21.
+   */
+  readonly creditMinor?: number;
+  /** Part of the refund that does not return an overpayment. The shop derives it, and later reports can change it. */
   readonly waivedMinor: number;
   /** Wall-clock time of the last change, in ms since 1970. */
   readonly recordedWallMs: number;
@@ -72,7 +88,7 @@ export interface Order {
   readonly paymentReference?: string;
   /** Wall-clock time at which the order was created, in ms since 1970. */
   readonly createdWallMs: number;
-  /** Wall-clock time at which the order was paid, in ms since 1970. */
+  /** Wall-clock time at which the order was paid, in ms since 1970. Removed if a failed capture makes the order `created` again. */
   readonly paidWallMs?: number;
   /** Wall-clock time at which the order was confirmed or cancelled, in ms since 1970. */
   readonly closedWallMs?: number;
@@ -152,8 +168,13 @@ export interface NewRefund {
   readonly reference?: string;
   /** Items of a confirmed order that are returned to the stock. */
   readonly restock?: readonly WantedLine[];
-  /** Whether the provider has yet to confirm the refund. Report the outcome later with `settleRefund`. */
+  /** Whether the provider has yet to confirm the refund. Report the outcome later under the same reference, or with `settleRefund`. */
   readonly pending?: boolean;
+  /**
+   * Whether the refund with this `reference` has failed, even if it was reported as done. It takes precedence over
+   * `pending`. Needs cluster version 21.
+   */
+  readonly failed?: boolean;
 }
 
 /** The commands of the first release. Their orders have one line, and their reservations never expire. */
@@ -186,7 +207,7 @@ export type OrderCommand =
    * a payment that arrives after the order is closed, becomes due for a refund.
    */
   | ({ readonly kind: 'record-payment'; readonly orderId: number } & PaymentReport)
-  /** Records a refund. All refunds of an order together never exceed what was captured. */
+  /** Records a refund. The refunds of an order that have not failed never exceed what was ever captured. */
   | ({ readonly kind: 'refund-order'; readonly orderId: number } & NewRefund)
   | {
       readonly kind: 'settle-refund';
@@ -209,6 +230,6 @@ export interface OrderFilter {
   readonly untilWallMs?: number;
   /** True selects only orders with a refund due; false selects only orders without one. */
   readonly refundDue?: boolean;
-  /** True selects the orders and carts with a due or pending refund, an authorisation or a partial payment, sorted by id. */
+  /** True selects the orders and carts with a due or pending refund, an open authorisation or an unpaid rest, sorted by id. */
   readonly unsettled?: boolean;
 }

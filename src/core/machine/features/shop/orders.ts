@@ -4,11 +4,14 @@ import type { Records } from '../../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { unknownOrder } from './archive/archive-orders.ts';
 import { checkout, createOrder, openCart, placeOrder, setLine } from './carts.ts';
-import { withRefundDue, withoutDeadline } from './money.ts';
+import * as frozen from './frozen/money-reports.ts';
+import { canRevive } from './money-change.ts';
+import { MANUAL_PROVIDER, withRefundDue, withoutDeadline } from './money.ts';
 import { applyOrderChange, orderEvent, unchanged } from './order-change.ts';
 import { release, sell } from './order-lines.ts';
 import { linesOf, readOrder, removeOrder } from './order-records.ts';
-import { canRevive, payOrder, recordPayment, refundOrder, settleRefund } from './payments.ts';
+import { payOrder, recordPayment } from './payments.ts';
+import { refundOrder, settleRefund } from './refunds.ts';
 import { refuse } from './refusal.ts';
 import type { Order, OrderCommand, OrderState, ShopRefusal, ShopResult } from './shop-types.ts';
 import { readUser } from './users.ts';
@@ -18,8 +21,9 @@ type CommandOf<Kind> = Extract<OrderCommand, { readonly kind: Kind }>;
 /**
  * Applies a command to the orders.
  *
- * The valid transitions are cart → created → paid → confirmed, and cart, created or paid → cancelled. If a transition
- * changes a product's stock counters, both changes happen in the same log entry.
+ * The valid transitions are cart → created → paid → confirmed, and cart, created or paid → cancelled. A failed capture
+ * takes a paid order back to created. If a transition changes a product's stock counters, both changes happen in the same
+ * log entry.
  */
 export function applyOrderCommand(records: Records, command: OrderCommand, at: At): Applied<ShopResult> {
   switch (command.kind) {
@@ -39,6 +43,7 @@ type Step = Exclude<OrderCommand, { readonly kind: 'create-order' | 'open-cart' 
 function applyToOrder(records: Records, command: Step, at: At): Applied<ShopResult> {
   const order = readOrder(records, command.orderId);
   if (order === undefined) return unknownOrder(records, command.orderId);
+  const isFrozen = at.clusterVersion < SINCE.revisedOutcomes;
   switch (command.kind) {
     case 'set-line':
       return setLine(records, order, command, at);
@@ -47,11 +52,11 @@ function applyToOrder(records: Records, command: Step, at: At): Applied<ShopResu
     case 'confirm-receipt':
       return confirmReceipt(records, order, at);
     case 'record-payment':
-      return recordPayment(records, order, command, at);
+      return (isFrozen ? frozen.recordPayment : recordPayment)(records, order, command, at);
     case 'refund-order':
-      return refundOrder(records, order, command, at);
+      return (isFrozen ? frozen.refundOrder : refundOrder)(records, order, command, at);
     case 'settle-refund':
-      return settleRefund(records, order, command, at);
+      return (isFrozen ? frozen.settleRefund : settleRefund)(records, order, command, at);
     case 'checkout':
     case 'pay-order':
     case 'confirm-order':
@@ -130,7 +135,13 @@ function isDuplicatePayment(
   command: OrderCommand,
   at: At,
 ): boolean {
-  if (command.kind !== 'pay-order' || (state !== 'paid' && state !== 'confirmed')) return false;
+  if (command.kind !== 'pay-order') return false;
+  // A failed capture leaves an order unpaid although it has manual payments. A late retry must not count them again.
+  const isRecorded = payments?.some(
+    ({ provider, reference }) => provider === MANUAL_PROVIDER && reference === command.paymentReference,
+  );
+  if (isRecorded === true && payments?.some((payment) => payment.state === 'failed') === true) return true;
+  if (state !== 'paid' && state !== 'confirmed') return false;
   if (payments?.length === 0) return true;
   const isKnown = command.paymentReference !== undefined && command.paymentReference === paymentReference;
   return isKnown && at.clusterVersion >= SINCE.payments;

@@ -120,7 +120,7 @@ export type ShopRefusal =
   | 'price-changed'
   /** This provider and reference are already recorded for another order, or with another amount. */
   | 'payment-taken'
-  /** The payment cannot move from its current state to the requested one. */
+  /** The payment or refund is already in a later state than the reported one. */
   | 'payment-state'
   /** The refund exceeds the captured amount not yet refunded, or returns more units than were sold. */
   | 'refund-limit'

@@ -1,4 +1,5 @@
 import type { ArchiveCommand, Order } from '../../../../core/machine/features/shop/shop-types.ts';
+import { authorisedIn, heldIn } from './money-balances.ts';
 import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**
@@ -54,7 +55,10 @@ export class OrdersAreArchivedOnce implements ShopRule {
   }
 }
 
-function isOutstanding({ refundDueMinor = 0, payments = [], refunds = [] }: Order): boolean {
-  const states = [...payments, ...refunds].map(({ state }) => state);
-  return refundDueMinor > 0 || states.includes('authorised') || states.includes('pending');
+function isOutstanding(order: Order): boolean {
+  const { state, totalMinor, refundDueMinor = 0, payments = [], refunds = [] } = order;
+  if (refundDueMinor > 0 || authorisedIn(order) > 0 || refunds.some((refund) => refund.state === 'pending'))
+    return true;
+  if (!payments.some((payment) => payment.state === 'failed')) return false;
+  return heldIn(order) < 0 || (state === 'confirmed' && heldIn({ ...order, refunds: [] }) < totalMinor);
 }

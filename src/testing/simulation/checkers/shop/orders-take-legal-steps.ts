@@ -4,14 +4,14 @@ import { type Change, claimAt, type ShopRule, type ShopStep } from './shop-step.
 
 /**
  * Legal state transitions of an order. A cancelled order can become paid only if it was cancelled by the expiry of
- * its reservation, and a late payment arrives.
+ * its reservation, and a late payment arrives. A paid order is created again only if a capture fails.
  */
 const NEXT: Readonly<Record<OrderState | 'none', readonly (OrderState | 'none')[]>> = {
   // A free order is paid immediately.
   none: ['cart', 'created', 'paid'],
   cart: ['created', 'paid', 'cancelled', 'none'],
   created: ['paid', 'cancelled'],
-  paid: ['confirmed', 'cancelled'],
+  paid: ['created', 'confirmed', 'cancelled'],
   // A closed order leaves the store when it is archived.
   confirmed: ['none'],
   cancelled: ['paid', 'none'],
@@ -24,9 +24,10 @@ const REACHES: Readonly<Partial<Record<ShopCommand['kind'], readonly OrderState[
   'open-cart': ['cart'],
   checkout: ['created', 'paid'],
   'pay-order': ['paid'],
-  'record-payment': ['paid'],
+  'record-payment': ['created', 'paid'],
   // A failed refund leaves money in the order, which may be enough to pay it.
   'settle-refund': ['paid'],
+  'refund-order': ['paid'],
   'confirm-order': ['confirmed'],
   'cancel-order': ['cancelled'],
 };
@@ -58,9 +59,11 @@ function checkStep(step: ShopStep, { before, after }: Change<Order>): void {
   const hasExpired = after?.cancelledBy === 'expiry' && before?.cancelledBy !== 'expiry';
   if (after === undefined || hasExpired) return;
   claimAt(command !== undefined && REACHES[command.kind]?.includes(after.state) === true, step, what);
+  if (from === 'paid' && to === 'created')
+    claimAt(command?.kind === 'record-payment' && command.state === 'failed', step, what);
   claimAt(from !== 'cancelled' || before?.cancelledBy === 'expiry', step, what);
   if (from === 'cancelled' && step.version >= SINCE.moneyReports)
-    claimAt(step.shop.users.has(after.userId) && command?.kind !== 'settle-refund', step, what);
+    claimAt(step.shop.users.has(after.userId) && command?.kind.includes('refund') !== true, step, what);
 }
 
 /** Returns the entry's command, if it was accepted and concerns this order. */

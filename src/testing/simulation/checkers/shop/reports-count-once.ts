@@ -12,6 +12,8 @@ export class ReportsCountOnce implements ShopRule {
   readonly #owners = new Map<string, number>();
   /** Reports that were accepted. */
   readonly #seen = new Set<string>();
+  /** Payments that were reported as failed, which overtakes a report of their capture. */
+  readonly #failed = new Set<string>();
 
   check(step: ShopStep): void {
     for (const { orderId } of archivedIn(step))
@@ -19,12 +21,14 @@ export class ReportsCountOnce implements ShopRule {
     const { asked, first } = step;
     if (asked?.command.kind !== 'record-payment') return;
     const { command, result } = asked;
-    const { orderId, provider, reference, state, amountMinor } = command;
+    const { orderId, provider, reference, state, amountMinor, authorisation } = command;
     const name = `${provider}/${reference}`;
-    const isKnown = this.#seen.has(`${name}/${state}/${amountMinor}/${orderId}`);
+    const report = `${name}/${state}/${amountMinor}/${authorisation}/${orderId}`;
+    const isKnown = this.#seen.has(report);
     if (result.kind === 'refused') {
       if (result.archived === true) return;
-      const isRefused = isKnown && result.reason !== 'key-reused' && state === 'captured';
+      const isOvertaken = result.reason === 'payment-state' && this.#failed.has(`${name}/${orderId}`);
+      const isRefused = isKnown && result.reason !== 'key-reused' && state === 'captured' && !isOvertaken;
       claimAt(!isRefused, step, () => `a second report of payment ${name} is refused as ${result.reason}`);
       return;
     }
@@ -33,8 +37,9 @@ export class ReportsCountOnce implements ShopRule {
     const owner = this.#owners.get(name) ?? orderId;
     claimAt(owner === orderId, step, () => `payment ${name} of order ${owner} also pays order ${orderId}`);
     this.#owners.set(name, orderId);
+    if (state === 'failed') this.#failed.add(`${name}/${orderId}`);
     if (isKnown) checkUnchanged(step, command);
-    else if (first === undefined) this.#seen.add(`${name}/${state}/${amountMinor}/${orderId}`);
+    else if (first === undefined) this.#seen.add(report);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { Order } from '../../../../core/machine/features/shop/shop-types.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
+import { authorisedIn, creditsIn, heldIn } from './money-balances.ts';
 import { claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 const RESERVE_MS = 900_000;
@@ -45,7 +46,13 @@ export class ReservationsExpire implements ShopRule {
     const wasReserved = orders.some(
       ({ before }) => before?.orderId === orderId && before.state === 'created',
     );
-    if (wasReserved && REPORTS.includes(command.kind)) this.#followPayments(step, result.order);
+    // A failed capture gives a paid order a new reservation.
+    const wasPaid = orders.some(({ before }) => before?.orderId === orderId && before.state === 'paid');
+    if (wasPaid) {
+      this.#expiries.set(orderId, timeMs + RESERVE_MS);
+      this.#previous.delete(orderId);
+    }
+    if ((wasReserved || wasPaid) && REPORTS.includes(command.kind)) this.#followPayments(step, result.order);
     if (command.kind !== 'checkout' && command.kind !== 'place-order') return;
     const isKept = wasReserved && command.reserveMs === undefined && version >= SINCE.keptReservations;
     const earliestMs = isKept ? (this.#expiries.get(orderId) ?? Infinity) : 0;
@@ -57,15 +64,12 @@ export class ReservationsExpire implements ShopRule {
     if (isKept || !wasReserved) this.#followPayments(step, result.order);
   }
 
-  #followPayments(
-    step: ShopStep,
-    { orderId, totalMinor, deadlineMs, payments = [], refunds = [] }: Order,
-  ): void {
-    const [endMs, previousMs] = [this.#expiries.get(orderId), this.#previous.get(orderId)];
+  #followPayments(step: ShopStep, order: Order): void {
+    const { orderId, totalMinor, deadlineMs } = order;
+    const endMs = this.#expiries.get(orderId);
+    const previousMs = this.#previous.get(orderId);
     if (step.version < SINCE.moneyReports || endMs === undefined) return;
-    let missing = totalMinor;
-    for (const { state, amountMinor } of payments) if (state !== 'voided') missing -= amountMinor;
-    for (const { state, amountMinor } of refunds) if (state !== 'failed') missing += amountMinor;
+    const missing = Math.max(0, totalMinor - creditsIn(order)) - heldIn(order) - authorisedIn(order);
     if (missing <= 0 && previousMs === undefined) {
       this.#previous.set(orderId, endMs);
       this.#expiries.set(orderId, step.timeMs + EXTENDED_MS);

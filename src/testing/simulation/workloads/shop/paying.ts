@@ -6,8 +6,9 @@ import type { ShopChannel } from './shop-channel.ts';
 const PROVIDER = 'bank';
 
 type Report = Extract<ShopCommand, { readonly kind: 'record-payment' }>;
+type Outcome = Pick<Report, 'state'> & Partial<Report>;
 
-/** Reports the payment of an order. Some payments are partial or too large, and some are recorded manually. */
+/** Reports the payment of an order. Some payments are partial, too large or manual, and some are captured in parts, or fail. */
 export function reportPayment(channel: ShopChannel, random: Random, submit: Submit, order: Order): void {
   const { orderId, totalMinor } = order;
   if (random.chance(0.2)) {
@@ -23,14 +24,26 @@ export function reportPayment(channel: ShopChannel, random: Random, submit: Subm
   ]);
   const reference = `r${channel.fresh()}`;
   const report = { kind: 'record-payment', orderId, provider: PROVIDER, reference, amountMinor } as const;
-  const states = random.pick<readonly Report['state'][]>([
-    ['captured'],
-    ['captured', 'captured'],
-    ['authorised', 'captured'],
-    ['captured', 'authorised'],
-    ['authorised', 'voided'],
+  const captured = { state: 'captured' } as const;
+  const authorised = { state: 'authorised' } as const;
+  const parcel = (part: number): Outcome => ({
+    ...captured,
+    reference: `${reference}-${part}`,
+    authorisation: reference,
+    amountMinor: Math.ceil(amountMinor / 2),
+  });
+  const outcomes = random.pick<readonly Outcome[]>([
+    [captured],
+    [captured],
+    [captured, captured],
+    [authorised, captured],
+    [captured, authorised],
+    [authorised, { state: 'voided' }],
+    [captured, { state: 'failed' }],
+    [authorised, { ...authorised, amountMinor: amountMinor + 50 }, parcel(1)],
+    [parcel(1), authorised, parcel(2)],
   ]);
-  for (const state of states) channel.send(random, submit, { ...report, state });
+  for (const outcome of outcomes) channel.send(random, submit, { ...report, ...outcome });
 }
 
 /** Repeats a payment report that the shop has already seen, possibly altered or assigned to another order. */
@@ -54,13 +67,14 @@ export function repeatReport(channel: ShopChannel, random: Random, submit: Submi
     {},
     { state: 'captured' },
     { state: 'voided' },
+    { state: 'failed' },
     { amountMinor: amountMinor + 1 },
     { orderId: random.pick(channel.orders).orderId },
   ]);
   channel.send(random, submit, { ...report, ...change });
 }
 
-/** Refunds an order. Some refunds are asynchronous, some restock units, and some repeat a reference. */
+/** Refunds an order. Some refunds are asynchronous, some restock units, some repeat a reference, and some fail later. */
 export function refund(channel: ShopChannel, random: Random, submit: Submit, order: Order): void {
   const { orderId, totalMinor, refundDueMinor = totalMinor, lines = [] } = order;
   const pending = random.chance(0.5);
@@ -76,7 +90,10 @@ export function refund(channel: ShopChannel, random: Random, submit: Submit, ord
   const named = orderId % 2 === 0 ? { reference: `re${amountMinor}` } : {};
   const command = { kind: 'refund-order', orderId, amountMinor, pending, ...back, ...named } as const;
   channel.send(random, submit, command, (result) => {
-    if (result.kind === 'order' && pending) settleRefund(channel, random, submit, result.order);
+    if (result.kind !== 'order') return;
+    if ('reference' in named && random.chance(0.4))
+      channel.send(random, submit, { ...command, failed: true });
+    else if (pending) settleRefund(channel, random, submit, result.order);
   });
 }
 

@@ -227,39 +227,3 @@ test("an import's preview names the reserved units", async () => {
   const { stdout } = await shop('product import - --dry-run --json', count);
   expect(JSON.parse(stdout).products).toMatchObject([{ restock: 3, reserved: 3 }]);
 });
-
-test("a period's orders are exported with their payments and refunds, and no cell is a formula", async () => {
-  const { cluster, client } = await setUp(1);
-  const { endpoints } = cluster;
-  const { orders } = client.shop;
-  const shop = (line: string, ...more: string[]) =>
-    run(['shop', ...line.split(' '), ...more], { endpoints, input: 'secret' });
-  await shop('user add ada ada@example.org');
-  await shop('product add Mug --price 12.50 --stock 5 --sku mug');
-  const { orderId, userId } = JSON.parse((await shop('order place ada mug --json')).stdout);
-  await orders.checkout(orderId, { shippingMinor: 490 });
-  await orders.pay(orderId, { paymentReference: 'a;b' });
-  await orders.refund(orderId, { amountMinor: 100, reference: '=1+1' });
-  await orders.confirm(orderId);
-  const { stdout, stderr } = await shop(
-    'order export --separator ; --encoding windows-1252 --until 2100-01-01',
-  );
-  expect(stderr).toBe('');
-  expect(stdout.replaceAll(/\d{4}-\S+ [\d:]{8}/g, 'T').split('\r\n')).toEqual([
-    'order;user;created;state;currency;shipping;tax;total;captured;refunded;refund pending;refund due;payments;refunds',
-    `${orderId};${userId};T;confirmed;EUR;4,90;0,00;17,40;17,40;1,00;0,00;0,00;"manual a;b captured 17,40 at T";"=""=1+1 done 1,00 at T"""`,
-    '',
-  ]);
-  const file = join(temporaryDirectory(), 'orders.csv');
-  expect(JSON.parse((await shop('order export --since 2100-01-01 --json', file)).stdout)).toEqual({
-    file,
-    orders: 0,
-  });
-  await orders.archive(
-    { fileId: 'a', host: 'h', path: 'p', sha256: '0'.repeat(64) },
-    (await orders.find()).orders,
-  );
-  expect((await shop('order export')).stderr).toContain('archived orders of this period');
-  expect((await shop('order export --since 2100-01-01')).stderr).toBe('');
-  expect((await shop('order export --since 1h --until 2h')).stderr).toContain('later than --until');
-});

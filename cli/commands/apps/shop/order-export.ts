@@ -1,0 +1,118 @@
+import type { Command } from 'commander';
+import {
+  formatMovements,
+  formatOrders,
+  movementsOf,
+  type OrderFormat,
+} from '../../../../src/apps/shop/csv/format-orders.ts';
+import { ifAllowed } from '../../../../src/client/if-allowed.ts';
+import { allItems } from '../../../../src/client/paged-items.ts';
+import type {
+  ArchiveFile,
+  Order,
+  OrderFilter,
+} from '../../../../src/core/machine/features/shop/shop-types.ts';
+import { type CliContext, dataCommand } from '../../../connection/data-command.ts';
+import {
+  addZonedPeriodFlags,
+  isWithin,
+  type PeriodFlags,
+  readZonedPeriod,
+  type ZonedPeriodFlags,
+} from '../../../input/period.ts';
+import { note, printWarning } from '../../../output/output.ts';
+import { addCsvExport, type CsvExport } from './csv-export.ts';
+import { filterOf, ordersOfAll } from './order-list.ts';
+import { readCurrency } from './shop-catalog.ts';
+
+interface ExportFlags extends ZonedPeriodFlags {
+  readonly movements?: boolean;
+}
+
+const SEE_ARCHIVES = 'see npx kvorum shop order archives';
+
+/** Adds `kvorum shop order export`. */
+export function addExportOrdersCommand(parent: Command): void {
+  const summary = 'Export the orders, or the payments and refunds, of a period to CSV';
+  const command = dataCommand(parent, 'export', summary, [
+    'npx kvorum shop order export january.csv --since 2026-01-01 --until 2026-01-31',
+    'npx kvorum shop order export february.csv --movements --since 2026-02-01 --until 2026-02-28 --time-zone Europe/Berlin',
+  ]);
+  let period: PeriodFlags = {};
+  addZonedPeriodFlags(command)
+    .option(
+      '--movements',
+      'write one row for each payment and refund whose latest state was recorded in the period',
+    )
+    .hook('preAction', () => {
+      period = readZonedPeriod(command.opts<ExportFlags>());
+    });
+  addCsvExport(command, async (cli, given) => {
+    const { movements, timeZone } = command.opts<ExportFlags>();
+    const format = { ...given, currency: await readCurrency(cli), timeZone };
+    const exported = await (movements === true ? exportMovements : exportOrders)(cli, period, format);
+    note(`times are in ${timeZone?.name ?? 'UTC'}`);
+    return exported;
+  });
+}
+
+/** Exports the orders that were created in a period, oldest first. */
+async function exportOrders(cli: CliContext, period: PeriodFlags, format: OrderFormat): Promise<CsvExport> {
+  const orders = await readRows(cli, filterOf(period), (order) => [order]);
+  const { since = 0, until = Infinity } = period;
+  if (await mayBeArchived(cli, ({ createdWallMs: { first, last } }) => last >= since && first <= until))
+    printWarning(`archived orders of this period are not exported; ${SEE_ARCHIVES}`);
+  const sorted = orders.toSorted((one, other) => one.createdWallMs - other.createdWallMs);
+  return { text: formatOrders(sorted, format), records: 'orders', count: sorted.length };
+}
+
+/** Exports the payments and refunds whose latest state was recorded in a period, oldest first. */
+async function exportMovements(
+  cli: CliContext,
+  period: PeriodFlags,
+  format: OrderFormat,
+): Promise<CsvExport> {
+  // An order of any age can have a refund in the period, and a cart can be paid before it is created as an order.
+  const movements = await readRows(cli, {}, (order) =>
+    movementsOf(order).filter(({ recordedWallMs }) => isWithin(period, recordedWallMs)),
+  );
+  // The cluster does not keep the time of an archived order's last payment or refund.
+  if (await mayBeArchived(cli, ({ archivedWallMs }) => archivedWallMs >= (period.since ?? 0)))
+    printWarning(
+      `archived orders are not exported, even if they had a payment or refund in this period; ${SEE_ARCHIVES}`,
+    );
+  const sorted = movements.toSorted((one, other) => one.recordedWallMs - other.recordedWallMs);
+  return { text: formatMovements(sorted, format), records: 'movements', count: sorted.length };
+}
+
+/** Returns the rows of the orders that match a filter, and of the matching carts that have payments. */
+async function readRows<Row>(
+  { client, call }: CliContext,
+  filter: OrderFilter,
+  rowsOf: (order: Order) => readonly Row[],
+): Promise<readonly Row[]> {
+  const rows = new Map<number, readonly Row[]>();
+  // Carts come first, so that one which becomes an order meanwhile is replaced, and not missed.
+  for (const each of [{ ...filter, state: 'cart' } as const, filter])
+    for await (const order of ordersOfAll(client, each, { ...call, newest: false })) {
+      const found = order.state === 'cart' && order.payments === undefined ? [] : rowsOf(order);
+      if (found.length > 0) rows.set(order.orderId, found);
+      else rows.delete(order.orderId);
+    }
+  return [...rows.values()].flat();
+}
+
+/** Whether an archive file may hold rows of the export. True if the caller may not list the files. */
+async function mayBeArchived(
+  { client, call }: CliContext,
+  mayHoldRows: (file: ArchiveFile) => boolean,
+): Promise<boolean> {
+  const { orders } = client.shop;
+  // Unlike the list of files, a lookup needs no further permission.
+  if ((await orders.lookup(1, call)).archivedIds === undefined) return false;
+  const files = await ifAllowed(
+    allItems('files', (last?: ArchiveFile) => orders.archives({}, { ...call, after: last?.sequence ?? 0 })),
+  );
+  // The cluster lists only the newest files.
+  return files?.[0]?.sequence !== 1 || files.some(mayHoldRows);
+}

@@ -1,0 +1,127 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { expectKind } from '../../../../../src/client/machine-client.ts';
+import { setUp } from '../../../../client/fixture.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { until } from '../../../../support/until.ts';
+import { run } from '../../../run-cli.ts';
+
+/** Starts a shop with an order for one mug at 12.50. */
+async function prepare() {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  const shop = (line: string, ...more: string[]) =>
+    run(['shop', ...line.split(' '), ...more], { endpoints, input: 'secret' });
+  await shop('user add ada ada@example.org');
+  await shop('product add Mug --price 12.50 --stock 5 --sku mug');
+  const { orderId, userId } = JSON.parse((await shop('order place ada mug --json')).stdout);
+  const rows = async (flags: string) => {
+    const { stdout } = await shop(`order export --encoding windows-1252 ${flags}`);
+    return stdout.split('\r\n').slice(1, -1);
+  };
+  return { shop, rows, orders: client.shop.orders, orderId, userId };
+}
+
+test('a refund that staff enter and the provider reports counts once, and can fail', async () => {
+  const { shop, orders, orderId } = await prepare();
+  await shop(`order record-payment ${orderId} card cp_1 12.50 --authorisation au_1`);
+  await orders.confirm(orderId);
+  const refund = `order refund ${orderId} 12.50`;
+  await shop(`${refund} --provider-reference re_1 --state pending --restock mug`);
+  await orders.refund(orderId, { amountMinor: 1250, reference: 're_1' });
+  expect((await shop(`${refund} --provider-reference re_1`)).stderr).toContain('it already has this refund');
+  expect((await orders.get(orderId))?.refunds).toMatchObject([{ reference: 're_1', state: 'done' }]);
+  expect(await shop(`${refund} --state failed`)).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('needs --provider-reference'),
+  });
+  expect((await shop(`${refund} --provider-reference re_1 --state failed`)).stderr).toMatch(
+    /recorded as failed a refund of 12\.50 EUR .* a refund of 12\.50 EUR is due/,
+  );
+  await shop(`order record-payment ${orderId} card cp_1 12.50 --state failed`);
+  const { stderr } = await shop(`order show ${orderId}`);
+  expect(stderr).toMatch(/payment .* failed .* card cp_1 \(of authorisation au_1\)/);
+  expect(stderr).toMatch(/refund .* failed .* re_1 \(lowers the price by 12\.50 EUR\)/);
+  expect(stderr).toContain('12.50 EUR is unpaid');
+});
+
+test("a period's orders are exported with their payments and refunds, and no cell is a formula", async () => {
+  const { shop, orders, orderId, userId } = await prepare();
+  await orders.checkout(orderId, { shippingMinor: 490 });
+  await orders.pay(orderId, { paymentReference: 'a;b' });
+  await orders.refund(orderId, { amountMinor: 100, reference: '=1+1' });
+  await orders.confirm(orderId);
+  const { stdout, stderr } = await shop(
+    'order export --separator ; --encoding windows-1252 --until 2100-01-01',
+  );
+  expect(stderr).toBe('times are in UTC\n');
+  expect(stdout.replaceAll(/\d{4}-\S+ [\d:]{8}/g, 'T').split('\r\n')).toEqual([
+    'order;user;created;state;currency;shipping;tax;total;captured;refunded;refund pending;refund due;payments;refunds',
+    `${orderId};${userId};T;confirmed;EUR;4,90;0,00;17,40;17,40;1,00;0,00;0,00;"manual a;b captured 17,40 at T";"=""=1+1 done 1,00 at T"""`,
+    '',
+  ]);
+  const file = join(temporaryDirectory(), 'orders.csv');
+  expect(JSON.parse((await shop('order export --since 2100-01-01 --json', file)).stdout)).toEqual({
+    file,
+    orders: 0,
+  });
+  await orders.archive(
+    { fileId: 'a', host: 'h', path: 'p', sha256: '0'.repeat(64) },
+    (await orders.find()).orders,
+  );
+  expect((await shop('order export')).stderr).toContain('archived orders of this period');
+  expect((await shop('order export --since 2100-01-01')).stderr).toBe('times are in UTC\n');
+  expect((await shop('order export --movements --since 1h')).stderr).toContain(
+    'archived orders are not exported',
+  );
+});
+
+test('each payment and refund is in the export of the period in which its latest state was recorded', async () => {
+  const { shop, rows, orders, orderId, userId } = await prepare();
+  const { payments } = expectKind(await orders.pay(orderId), 'order').order;
+  const paidMs = payments![0]!.recordedWallMs;
+  await orders.refund(orderId, { amountMinor: 100, reference: '=1', reason: 'late', pending: true });
+  const last = new Date((await orders.get(orderId))!.refunds![0]!.recordedWallMs);
+  await until('a later time', async () => {
+    const { order } = expectKind(await orders.openCart(userId), 'order');
+    return order.createdWallMs > last.getTime();
+  });
+  await orders.refund(orderId, { amountMinor: 100, reference: '=1' });
+  const withoutTimes = (lines: readonly string[]) =>
+    lines.map((line) => line.replace(/\d{4}-\S+ [\d:]{8}/, 'T'));
+  const earlier = await rows(`--movements --until ${last.toISOString()}`);
+  expect(withoutTimes(earlier)).toEqual([
+    `${orderId},${userId},T,payment,captured,EUR,12.50,12.50,manual,,,`,
+  ]);
+  const later = await rows(`--movements --since ${new Date(last.getTime() + 1).toISOString()}`);
+  expect(withoutTimes(later)).toEqual([`${orderId},${userId},T,refund,done,EUR,1.00,-1.00,,"=""=1""",,late`]);
+
+  const inTokyo = new Date(paidMs + 9 * 3_600_000).toISOString();
+  const day = inTokyo.slice(0, 10);
+  const zoned = await shop(`order export --movements --since ${day} --until ${day} --time-zone asia/tokyo`);
+  expect(zoned.stderr).toBe('times are in Asia/Tokyo\n');
+  expect(zoned.stdout).toContain(`,${day} ${inTokyo.slice(11, 19)},payment,`);
+});
+
+test('a cart is exported only if it has payments', async () => {
+  const { rows, orders, orderId, userId } = await prepare();
+  await orders.openCart(userId);
+  const cartId = expectKind(await orders.openCart(userId), 'order').order.orderId;
+  await orders.recordPayment(cartId, { provider: 'card', reference: 'a', amountMinor: 5, state: 'captured' });
+  const idsIn = async (flags: string) => (await rows(flags)).map((row) => Number(row.split(',')[0]));
+  expect([await idsIn('--since 1h'), await idsIn('--movements')]).toEqual([[orderId, cartId], [cartId]]);
+});
+
+test('reversed dates are refused before the file is replaced, and an empty period is not', async () => {
+  const { shop } = await prepare();
+  const file = join(temporaryDirectory(), 'orders.csv');
+  writeFileSync(file, 'good');
+  for (const flags of ['--since 1h --until 2h', '--since 2026-02-02 --until 2026-01-31', '--time-zone Mars'])
+    expect(await shop(`order export --force ${flags}`, file)).toMatchObject({ status: 2 });
+  expect(readFileSync(file, 'utf8')).toBe('good');
+  expect(await shop('order export --force --since today --until yesterday', file)).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('exported 0 orders'),
+  });
+});
