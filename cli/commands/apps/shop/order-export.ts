@@ -62,7 +62,9 @@ async function exportOrders(cli: CliContext, period: PeriodFlags, format: OrderF
   const { since = 0, until = Infinity } = period;
   if (await mayBeArchived(cli, ({ createdWallMs: { first, last } }) => last >= since && first <= until))
     printWarning(`archived orders of this period are not exported; ${SEE_ARCHIVES}`);
-  const sorted = orders.toSorted((one, other) => one.createdWallMs - other.createdWallMs);
+  const sorted = orders.toSorted(
+    (one, other) => one.createdWallMs - other.createdWallMs || one.orderId - other.orderId,
+  );
   return { text: formatOrders(sorted, format), records: 'orders', count: sorted.length };
 }
 
@@ -81,7 +83,9 @@ async function exportMovements(
     printWarning(
       `archived orders are not exported, even if they had a payment or refund in this period; ${SEE_ARCHIVES}`,
     );
-  const sorted = movements.toSorted((one, other) => one.recordedWallMs - other.recordedWallMs);
+  const sorted = movements.toSorted(
+    (one, other) => one.recordedWallMs - other.recordedWallMs || one.orderId - other.orderId,
+  );
   return { text: formatMovements(sorted, format), records: 'movements', count: sorted.length };
 }
 

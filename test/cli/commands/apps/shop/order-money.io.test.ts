@@ -4,13 +4,16 @@ import { expect, test } from 'vitest';
 import { expectKind } from '../../../../../src/client/machine-client.ts';
 import { setUp } from '../../../../client/fixture.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
-import { until } from '../../../../support/until.ts';
 import { run } from '../../../run-cli.ts';
 
-/** Starts a shop with an order for one mug at 12.50. */
+/** Starts a shop with an order for one mug at 12.50, half an hour before February begins in Berlin. */
 async function prepare() {
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
+  const setClock = (time: string): void => {
+    cluster.wallMs = () => Date.parse(time);
+  };
+  setClock('2026-01-31T22:30Z');
   const shop = (line: string, ...more: string[]) =>
     run(['shop', ...line.split(' '), ...more], { endpoints, input: 'secret' });
   await shop('user add ada ada@example.org');
@@ -20,7 +23,7 @@ async function prepare() {
     const { stdout } = await shop(`order export --encoding windows-1252 ${flags}`);
     return stdout.split('\r\n').slice(1, -1);
   };
-  return { shop, rows, orders: client.shop.orders, orderId, userId };
+  return { shop, rows, setClock, orders: client.shop.orders, orderId, userId };
 }
 
 test('a refund that staff enter and the provider reports counts once, and can fail', async () => {
@@ -72,36 +75,33 @@ test("a period's orders are exported with their payments and refunds, and no cel
   );
   expect((await shop('order export')).stderr).toContain('archived orders of this period');
   expect((await shop('order export --since 2100-01-01')).stderr).toBe('times are in UTC\n');
-  expect((await shop('order export --movements --since 1h')).stderr).toContain(
+  expect((await shop('order export --movements --since 2026-01-31')).stderr).toContain(
     'archived orders are not exported',
   );
 });
 
 test('each payment and refund is in the export of the period in which its latest state was recorded', async () => {
-  const { shop, rows, orders, orderId, userId } = await prepare();
-  const { payments } = expectKind(await orders.pay(orderId), 'order').order;
-  const paidMs = payments![0]!.recordedWallMs;
+  const { shop, rows, setClock, orders, orderId, userId } = await prepare();
+  await orders.pay(orderId);
   await orders.refund(orderId, { amountMinor: 100, reference: '=1', reason: 'late', pending: true });
-  const last = new Date((await orders.get(orderId))!.refunds![0]!.recordedWallMs);
-  await until('a later time', async () => {
-    const { order } = expectKind(await orders.openCart(userId), 'order');
-    return order.createdWallMs > last.getTime();
-  });
+  setClock('2026-01-31T22:59:59.999Z');
+  await orders.refund(orderId, { amountMinor: 1, reference: 'last' });
+  setClock('2026-01-31T23:00Z');
   await orders.refund(orderId, { amountMinor: 100, reference: '=1' });
-  const withoutTimes = (lines: readonly string[]) =>
-    lines.map((line) => line.replace(/\d{4}-\S+ [\d:]{8}/, 'T'));
-  const earlier = await rows(`--movements --until ${last.toISOString()}`);
-  expect(withoutTimes(earlier)).toEqual([
-    `${orderId},${userId},T,payment,captured,EUR,12.50,12.50,manual,,,`,
+  const zone = '--time-zone europe/berlin';
+  const january = `--since 2026-01-01 --until 2026-01-31 ${zone}`;
+  expect(await rows(`--movements ${january}`)).toEqual([
+    `${orderId},${userId},2026-01-31 23:30:00,payment,captured,EUR,12.50,12.50,manual,,,`,
+    `${orderId},${userId},2026-01-31 23:59:59,refund,done,EUR,0.01,-0.01,,last,,`,
   ]);
-  const later = await rows(`--movements --since ${new Date(last.getTime() + 1).toISOString()}`);
-  expect(withoutTimes(later)).toEqual([`${orderId},${userId},T,refund,done,EUR,1.00,-1.00,,"=""=1""",,late`]);
-
-  const inTokyo = new Date(paidMs + 9 * 3_600_000).toISOString();
-  const day = inTokyo.slice(0, 10);
-  const zoned = await shop(`order export --movements --since ${day} --until ${day} --time-zone asia/tokyo`);
-  expect(zoned.stderr).toBe('times are in Asia/Tokyo\n');
-  expect(zoned.stdout).toContain(`,${day} ${inTokyo.slice(11, 19)},payment,`);
+  expect(await rows(`--movements --since 2026-02-01 --until 2026-02-28 ${zone}`)).toEqual([
+    `${orderId},${userId},2026-02-01 00:00:00,refund,done,EUR,1.00,-1.00,,"=""=1""",,late`,
+  ]);
+  expect(await rows('--movements --since 2026-02-01')).toEqual([]);
+  expect(await shop(`order export ${january}`)).toMatchObject({
+    stdout: expect.stringMatching(/,2026-01-31 23:30:00,paid,.* at 2026-02-01 00:00:00/),
+    stderr: 'times are in Europe/Berlin\n',
+  });
 });
 
 test('a cart is exported only if it has payments', async () => {
@@ -110,7 +110,10 @@ test('a cart is exported only if it has payments', async () => {
   const cartId = expectKind(await orders.openCart(userId), 'order').order.orderId;
   await orders.recordPayment(cartId, { provider: 'card', reference: 'a', amountMinor: 5, state: 'captured' });
   const idsIn = async (flags: string) => (await rows(flags)).map((row) => Number(row.split(',')[0]));
-  expect([await idsIn('--since 1h'), await idsIn('--movements')]).toEqual([[orderId, cartId], [cartId]]);
+  expect([await idsIn('--since 2026-01-31'), await idsIn('--movements')]).toEqual([
+    [orderId, cartId],
+    [cartId],
+  ]);
 });
 
 test('reversed dates are refused before the file is replaced, and an empty period is not', async () => {
