@@ -1,7 +1,5 @@
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { setUp } from '../../../../client/fixture.ts';
-import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { runAtTerminal } from '../../../at-terminal.ts';
 import { run } from '../../../run-cli.ts';
 
