@@ -5,9 +5,10 @@ import { Endpoints } from './action-button.tsx';
 import { HealthMark } from './health-mark.tsx';
 import type { PageState } from './live-state.ts';
 import { filterIn } from './page-filter.ts';
-import { urlWith, goTo, type PageLocation, serverQueryOf } from './page-location.ts';
+import { urlWith, type PageLocation, serverQueryOf } from './page-location.ts';
+import { SearchControls } from './search-controls.tsx';
 import type { View } from './views/view.ts';
-import { VIEWS, viewNamed } from './views/views.ts';
+import { VIEW_GROUPS, viewNamed } from './views/views.ts';
 
 export interface AppProps {
   readonly shown: PageState;
@@ -44,7 +45,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
       <header>
         <Brand />
         {cluster !== undefined && (
-          <span class="cluster">
+          <span class="cluster" title={cluster}>
             cluster <strong>{cluster}</strong>
           </span>
         )}
@@ -54,7 +55,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
         <Headline summary={shown.summary} isConnected={isConnected} />
         <div class="controls toolbar">
           <h2>{view.title}</h2>
-          {!isOneItem && <Filter place={place} hasHealth={view.hasHealth && !place.has('collection')} />}
+          {!isOneItem && <SearchControls view={view} place={place} />}
           <button
             type="button"
             aria-pressed={isPaused}
@@ -109,48 +110,24 @@ function Headline({
 function Navigation({ current, hasSql }: { readonly current: View; readonly hasSql: boolean }): JSX.Element {
   return (
     <nav aria-label="Views">
-      {VIEWS.filter(({ name }) => hasSql || name !== 'sql').map(({ name, title }) => (
-        <a
-          key={name}
-          href={urlWith(new URLSearchParams(), { view: name })}
-          aria-current={name === current.name ? 'page' : undefined}
-        >
-          {title}
-        </a>
+      {Object.entries(VIEW_GROUPS).map(([group, views]) => (
+        <div key={group} role="group" aria-label={group}>
+          <span aria-hidden="true">{group}</span>
+          <div>
+            {views
+              .filter(({ name }) => hasSql || name !== 'sql')
+              .map(({ name, title }) => (
+                <a
+                  key={name}
+                  href={urlWith(new URLSearchParams(), { view: name })}
+                  aria-current={name === current.name ? 'page' : undefined}
+                >
+                  {title}
+                </a>
+              ))}
+          </div>
+        </div>
       ))}
     </nav>
-  );
-}
-
-function Filter({
-  place,
-  hasHealth,
-}: {
-  readonly place: PageLocation;
-  readonly hasHealth: boolean;
-}): JSX.Element {
-  const { text, onlyWrong } = filterIn(place);
-  const change = (changes: Readonly<Record<string, string>>): void =>
-    goTo(urlWith(place, { ...changes, cursor: undefined, skip: undefined }), { replaces: true });
-  return (
-    <>
-      <input
-        type="search"
-        aria-label="Filter"
-        placeholder="Filter"
-        value={text}
-        onInput={({ currentTarget }) => change({ q: currentTarget.value })}
-      />
-      {hasHealth && (
-        <label>
-          <input
-            type="checkbox"
-            checked={onlyWrong}
-            onChange={({ currentTarget }) => change({ only: currentTarget.checked ? 'wrong' : '' })}
-          />{' '}
-          Only problems
-        </label>
-      )}
-    </>
   );
 }

@@ -29,6 +29,8 @@ export interface DataTableProps<Row> {
   readonly scope?: string;
   /** Says what a search on the server has covered. */
   readonly coverage?: string;
+  /** Shown in place of the rows if there are none. */
+  readonly empty?: string;
   /** CSS class of the table. `grid` keeps each row on one line, and scrolls. */
   readonly kind?: 'grid';
   /** Returns the unique key of a row. */
@@ -52,6 +54,7 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
   total = rows.length,
   scope = total > rows.length ? `the first of ${countText(total)}` : '',
   coverage = '',
+  empty = 'There is nothing to show.',
   kind: tableKind,
   keyOf,
   columns,
@@ -95,9 +98,7 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
           ))}
         </tbody>
       </table>
-      {found.length === 0 && (
-        <p class="empty">{rows.length === 0 ? 'None.' : 'Nothing matches the filter.'}</p>
-      )}
+      {found.length === 0 && <p class="empty">{rows.length === 0 ? empty : 'Nothing matches the filter.'}</p>}
       {more > 0 && (
         <button type="button" onClick={() => setLimit(limit + ROWS_PER_STEP)}>
           Show {Math.min(ROWS_PER_STEP, more)} more of {more}

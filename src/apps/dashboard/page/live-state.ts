@@ -10,6 +10,8 @@ export interface PageState {
   readonly nodes: readonly NodeRow[];
   /** Services sorted by name. The array keeps its identity until a service changes. */
   readonly services: readonly ServiceRow[];
+  /** Whether the complete list of services has arrived, and is empty. */
+  readonly hasNoServices: boolean;
   readonly unserved: readonly UnservedRow[];
   /** Entries committed per second in the recent past, newest last. */
   readonly rates: readonly number[];
@@ -30,6 +32,7 @@ export class LiveState {
   #sorted: readonly ServiceRow[] | undefined;
   /** Service rows received since an `anew` event. The page shows the previous rows until this list is complete. */
   #incoming: Map<string, ServiceRow> | undefined;
+  #hasListedServices = false;
   #rates: readonly number[] = [];
   #parts: PageState['parts'] = {};
   #counted: { readonly commitIndex: number; readonly atMs: number } | undefined;
@@ -49,6 +52,7 @@ export class LiveState {
       this.#parts = { ...this.#parts, [name]: applyChange(this.#parts[name], change) };
     if (more && this.#incoming !== undefined) return;
     if (rows !== this.#services || services.length + gone.length > 0) this.#sorted = undefined;
+    this.#hasListedServices ||= this.#incoming !== undefined;
     this.#services = rows;
     this.#incoming = undefined;
   }
@@ -77,6 +81,7 @@ export class LiveState {
       summary: this.#summary,
       nodes: this.#nodes,
       services: this.#sorted,
+      hasNoServices: this.#hasListedServices && this.#sorted.length === 0,
       unserved: this.#unserved,
       rates: this.#rates,
       parts: this.#parts,

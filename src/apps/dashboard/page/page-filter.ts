@@ -1,5 +1,5 @@
 import type { Health } from '../dashboard-update.ts';
-import type { PageLocation } from './page-location.ts';
+import { type PageLocation, urlWith } from './page-location.ts';
 
 /** Selects the rows that the page shows. The filter is stored in the URL, so that a view can be shared. */
 export interface PageFilter {
@@ -11,6 +11,11 @@ export interface PageFilter {
 
 export function filterIn(place: PageLocation): PageFilter {
   return { text: place.get('q') ?? '', onlyWrong: place.get('only') === 'wrong' };
+}
+
+/** Returns the page's URL with another filter, which starts at the first page of rows. */
+export function urlWithFilter(place: PageLocation, changes: Readonly<Record<string, string>>): string {
+  return urlWith(place, { ...changes, cursor: undefined, skip: undefined });
 }
 
 /** Whether a row passes the filter. */

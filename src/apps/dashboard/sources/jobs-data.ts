@@ -39,8 +39,6 @@ export interface QueueRow {
   /** `warning` if jobs have failed or keep failing, or if a scheduled run was missed. */
   readonly health: Health;
   readonly counts: Readonly<Record<MessageState, number>>;
-  /** Number of jobs that are neither running nor failed. */
-  readonly waiting: number;
   readonly isPaused: boolean;
   /** How long the oldest job has been ready, in whole units such as `3 h`; empty if no job is ready. */
   readonly oldest: string;

@@ -62,7 +62,6 @@ function rowOf(summary: ScannedQueue): QueueRow {
     name,
     health: isFine ? 'fine' : 'warning',
     counts,
-    waiting: counts.ready + counts.delayed + counts.behind,
     isPaused: isPaused || summary.pausedUntilWallMs !== undefined,
     oldest: oldestWallMs === undefined ? '' : coarseDuration(nowMs - oldestWallMs),
     schedule,

@@ -14,6 +14,8 @@ export interface RequestsData {
   readonly requests: readonly RequestSummary[];
   /** Gateways that did not respond, each with the reason. */
   readonly silent: readonly string[];
+  /** Whether the registry has no gateway. */
+  readonly hasNoGateway: boolean;
   /** Trace of the selected request, or false if none is selected (JSON cannot carry `undefined`). */
   readonly followed: TracedRequest | false;
 }

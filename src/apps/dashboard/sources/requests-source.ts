@@ -1,4 +1,5 @@
 import type { RegistryClient } from '../../../client/registry-client.ts';
+import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
 import { findRequest, lastRequests } from '../../../service/requests/find-requests.ts';
 import { requestTree } from '../../../service/requests/request-tree.ts';
 import { truncateNote } from '../view/truncate-note.ts';
@@ -16,11 +17,13 @@ export const followRequests: ViewSource = (context) => {
   const id = context.query.get('id') ?? '';
   // Reading a trace queries all processes, so it is done only once.
   let followed: TracedRequest | false = false;
-  return polled(POLL_INTERVAL_MS, async ({ client }): Promise<RequestsData> => {
+  return polled(POLL_INTERVAL_MS, async ({ client, signal }): Promise<RequestsData> => {
     if (id !== '' && followed === false) followed = await readTrace(id, client.registry);
     const { requests, silent } = await lastRequests(client.registry, REQUESTS_MAX);
+    const gateways = await client.registry.lookup(GATEWAY_NAME, { signal, consistency: 'stale' });
     return {
       requests,
+      hasNoGateway: gateways.length === 0,
       silent: silent
         .slice(0, SILENT_MAX)
         .map(({ instance, reason }) => truncateNote(`${instance}: ${reason}`)),

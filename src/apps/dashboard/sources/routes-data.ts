@@ -33,6 +33,8 @@ export interface RoutesData {
   readonly total: number;
   /** Number of gateways that read their configuration from a file instead of from the store. */
   readonly byFile: number;
+  /** Whether the registry has no gateway; false if the viewer may not read it. */
+  readonly hasNoGateway: boolean;
   /** The viewer's test request, or false if there is none (JSON cannot carry `undefined`). */
   readonly tried: TriedRequest | false;
 }

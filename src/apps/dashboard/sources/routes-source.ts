@@ -1,6 +1,7 @@
 import type { ReadOptions } from '../../../client/options.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { responseTimeoutsOf } from '../../../service/gateway-metadata.ts';
+import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
 import type { RouteExplanation } from './gateway-guide.ts';
 import { orNothing } from './or-nothing.ts';
 import type { RoutesData, TriedRequest } from './routes-data.ts';
@@ -10,8 +11,6 @@ const POLL_INTERVAL_MS = 1_000;
 const ROUTES_MAX = 2_000;
 /** Maximum number of instances listed for a test request. */
 const INSTANCES_MAX = 50;
-/** Service name under which gateways register. */
-const GATEWAYS = 'kvorum-gateway';
 
 /** Polls the routes of the live configuration, and explains the routing of the request in the `try` parameter. */
 export const followRoutes: ViewSource = (context) => {
@@ -20,7 +19,7 @@ export const followRoutes: ViewSource = (context) => {
     const call = { signal, consistency: 'stale' } as const;
     const [live = { revision: 0, document: '{}' }, gateways] = await Promise.all([
       client.gateway.read(call),
-      orNothing(client.registry.lookup(GATEWAYS, call)),
+      orNothing(client.registry.lookup(GATEWAY_NAME, call)),
     ]);
     const { revision, document } = live;
     const defaultsMs = responseTimeoutsOf(gateways ?? []);
@@ -31,7 +30,7 @@ export const followRoutes: ViewSource = (context) => {
     }
     const { routes, total } = known;
     const byFile = (gateways ?? []).filter(({ meta }) => meta['config'] === 'file').length;
-    return { revision, routes, total, byFile, tried: await tried() };
+    return { revision, routes, total, byFile, hasNoGateway: gateways?.length === 0, tried: await tried() };
 
     async function tried(): Promise<TriedRequest | false> {
       const [, method = 'GET', address = ''] =

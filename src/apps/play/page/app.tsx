@@ -79,14 +79,14 @@ function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
     () => node && <NodeControls nodes={nodes} cuts={cuts} node={node} onAction={doIt} />,
     [nodes, cuts, node, doIt],
   );
+  const narration = useMemo(() => <StoryList story={story} />, [story]);
   const lists = useMemo(
     () => (
       <div class="lists">
-        <StoryList story={story} />
         <ActionList actions={deeds} done={done} send={send} />
       </div>
     ),
-    [story, deeds, done, send],
+    [deeds, done, send],
   );
   const results = useMemo(() => <CallList nodes={nodes} cuts={cuts} calls={calls} />, [nodes, cuts, calls]);
   const { begin, progress } = followed;
@@ -106,9 +106,14 @@ function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
     <div class="board">
       <div class="stage">
         <InvariantStatus view={view} story={story} send={send} />
-        <LessonStep followed={followed} view={view} />
+        <LessonStep followed={followed} view={view} onAction={doIt} />
         <TimeBar clock={clock} nowMs={nowMs} send={send} />
-        <Picture view={view} time={time} chosen={node?.id ?? 1} onChoose={setChosen} onAction={doIt} />
+        <div class="scene">
+          <div>
+            <Picture view={view} time={time} chosen={node?.id ?? 1} onChoose={setChosen} onAction={doIt} />
+          </div>
+          {narration}
+        </div>
         {typed}
       </div>
       <div class="side">

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { type Lesson, stepText } from '../../../testing/simulation/play/lessons/lesson.ts';
 import { LESSONS } from '../../../testing/simulation/play/lessons/lessons.ts';
 import type { PlayView } from '../../../testing/simulation/play/play-view.ts';
+import { CallResult } from './run-lists.tsx';
 import type { Send } from './send-play-command.ts';
 import { useIsNarrow } from './use-is-narrow.ts';
 import type { FollowedLesson } from './use-lesson.ts';
@@ -43,23 +44,18 @@ export function Lessons({ current, onBegin, send }: LessonsProps): JSX.Element {
 /** Shows the text of the current step and the button for the next one, or outside a lesson what to try first. */
 export function LessonStep({
   followed: { progress, begin, next, end },
-  view: { setup, nowMs, nodes, failure },
+  view,
+  onAction,
 }: {
   readonly followed: FollowedLesson;
   /** The run being shown, which may no longer be the lesson's run. */
   readonly view: Omit<PlayView, 'deeds'>;
+  readonly onAction: (text: string) => void;
 }): JSX.Element | null {
+  const { setup, nowMs, nodes, failure } = view;
   if (progress === undefined || progress.lesson.setup.seed !== setup.seed)
     return setup.bug !== undefined || failure !== undefined ? null : (
-      <section class="card hint line" aria-label="First steps">
-        <p>
-          <strong>Press Put</strong> to write a key. Then <strong>click a link</strong> between two nodes to
-          cut it, or click the leader and kill it.
-        </p>
-        <button type="button" onClick={() => LESSONS[0] && begin(LESSONS[0])}>
-          First&nbsp;lesson
-        </button>
-      </section>
+      <FirstSteps view={view} onAction={onAction} onBegin={begin} />
     );
   const { lesson, step, endMs } = progress;
   const { steps, title } = lesson;
@@ -80,6 +76,40 @@ export function LessonStep({
           {isLast ? 'End the lesson' : 'Leave the lesson'}
         </button>
       </div>
+    </section>
+  );
+}
+
+/** What to try first. It has its own buttons, since on a phone the nodes' controls are below the first screen. */
+function FirstSteps({
+  view: { nodes, cuts, calls },
+  onAction,
+  onBegin,
+}: Pick<LessonsProps, 'onBegin'> & {
+  readonly view: Pick<PlayView, 'nodes' | 'cuts' | 'calls'>;
+  readonly onAction: (text: string) => void;
+}): JSX.Element {
+  const call = useIsNarrow() ? calls.at(-1) : undefined;
+  const hasLeader = nodes.some(({ state }) => state === 'leader');
+  return (
+    <section class="card hint first-steps" aria-label="First steps">
+      <p>Write a key. Then crash the leader, or click a link between two nodes to cut it.</p>
+      <div class="hands">
+        <button type="button" disabled={!hasLeader} onClick={() => onAction('put leader colour red')}>
+          Write a key
+        </button>
+        <button type="button" disabled={!hasLeader} onClick={() => onAction('kill leader')}>
+          Crash the leader
+        </button>
+        <button type="button" onClick={() => LESSONS[0] && onBegin(LESSONS[0])}>
+          First&nbsp;lesson
+        </button>
+      </div>
+      {call !== undefined && (
+        <p>
+          <CallResult call={call} nodes={nodes} cuts={cuts} />
+        </p>
+      )}
     </section>
   );
 }

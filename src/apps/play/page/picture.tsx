@@ -257,6 +257,7 @@ function Legend(): JSX.Element {
           {['in memory', 'on disk', 'committed'][at]}
         </li>
       ))}
+      <li>a log entry shows its term</li>
     </ul>
   );
 }

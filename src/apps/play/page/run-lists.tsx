@@ -20,16 +20,30 @@ export function CallList({ nodes, cuts, calls }: Pick<PlayView, 'nodes' | 'cuts'
         {calls
           .slice(-CALLS_MAX)
           .toReversed()
-          .map(({ number, node, text, answer, isRefused, endUs }) => (
-            <li key={number} class={isRefused ? 'sick' : endUs === undefined ? '' : 'fine'}>
-              <span class="asked">
-                Node {node}: {text}
-              </span>{' '}
-              <span>{answer ?? waitingText(reasonToWait({ nodes, cuts }, node))}</span>
+          .map((call) => (
+            <li key={call.number}>
+              <CallResult call={call} nodes={nodes} cuts={cuts} />
             </li>
           ))}
       </ul>
     </section>
+  );
+}
+
+/** Shows one client call, with its response or the reason why it has none yet. */
+export function CallResult({
+  call: { node, text, answer, isRefused, endUs },
+  ...cluster
+}: Pick<PlayView, 'nodes' | 'cuts'> & { readonly call: PlayView['calls'][number] }): JSX.Element {
+  return (
+    <>
+      <strong>
+        Node {node}: {text}
+      </strong>{' '}
+      <span class={isRefused ? 'sick' : endUs === undefined ? '' : 'fine'}>
+        {answer ?? waitingText(reasonToWait(cluster, node))}
+      </span>
+    </>
   );
 }
 
@@ -39,7 +53,7 @@ function waitingText(reason: string | undefined): string {
 
 export function StoryList({ story }: { readonly story: readonly StoryLine[] }): JSX.Element {
   return (
-    <section aria-label="What happened">
+    <section class="card narration" aria-label="What happened" tabIndex={0}>
       <h2>What happened</h2>
       {story.length === 0 && <p class="dim">Nothing yet.</p>}
       <StoryLines lines={story.slice(-LINES_MAX).toReversed()} />

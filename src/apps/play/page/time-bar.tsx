@@ -24,7 +24,7 @@ export function TimeBar({ clock, nowMs, send }: TimeBarProps): JSX.Element {
   return (
     <section class="time" aria-label="Time">
       <button type="button" class="main" onClick={() => void send({ kind: isPlaying ? 'stop' : 'play' })}>
-        {isPlaying ? 'Stop' : 'Play'}
+        {isPlaying ? 'Stop time' : 'Play'}
       </button>
       <button type="button" onClick={() => void send({ kind: 'step' })}>
         Step

@@ -1,16 +1,19 @@
 import axe from 'axe-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { GATEWAY_GUIDE } from '../../../../cli/commands/apps/gateway/gateway-guide.ts';
+import { createProgram } from '../../../../cli/program.ts';
 import { DASHBOARD_LIMITS } from '../../../../src/apps/dashboard/dashboard-limits.ts';
 import { serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import type { RunningServer } from '../../../../src/apps/shared/running-server.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import { serve } from '../../../apps/dashboard/dashboard-fixture.ts';
 import { fill, ticket, tickets } from '../../../client/collection/fixture.ts';
 import { PublishedNode } from '../../../client/published-node.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { until } from '../../../support/until.ts';
+import { commandLineError } from '../../manual/commands.ts';
 import { AXE_VIOLATIONS, Browser } from './browser.ts';
 
 const TIMEOUT_MS = 60_000;
@@ -138,8 +141,8 @@ const VIEWS: readonly (readonly [address: string, selector: string, text: RegExp
   ['?view=jobs', 'tbody', /<img.*report/s],
   ['?view=jobs&queue=report', 'main', /runs at every.*next at.*no printer.*2 of 3/s],
   [`?view=jobs&queue=${encodeURIComponent(MARKUP)}`, 'main', /Runs \(1\).*<img/s],
-  ['?view=shop', 'table', /Mug/],
-  ['?view=requests', 'caption', /Failed or slow/],
+  ['?view=shop', 'main', /No product is oversold.*Mug/s],
+  ['?view=requests', 'main', /No gateway is running/],
 ];
 
 test.each(VIEWS)(
@@ -216,6 +219,34 @@ test("a displayed command omits a member's address that leads to another cluster
   } finally {
     await published.close();
   }
+});
+
+test('each area of an unused cluster says what it is, and shows a valid first command', async () => {
+  await using empty = await InProcessCluster.start(1);
+  const unused = await serve(empty);
+  const program = await createProgram('');
+  await using own = await Browser.open();
+  for (const view of [
+    'keys',
+    'collections',
+    'jobs',
+    'shop',
+    'services',
+    'routes',
+    'configuration',
+    'requests',
+  ]) {
+    await own.goTo(`${unused.url}?view=${view}`);
+    const command = await until(view, () =>
+      own.evaluate<string | undefined>(
+        `location.search.endsWith('${view}') && document.querySelector('.getting-started pre')?.textContent`,
+      ),
+    );
+    expect(await own.evaluate('document.querySelectorAll("table").length')).toBe(0);
+    expect(commandLineError(command, program)).toBeUndefined();
+  }
+  await own.evaluate(`${axe.source}; 0`);
+  expect(await own.evaluate(AXE_VIOLATIONS)).toEqual([]);
 });
 
 test('a change first shows its command, and can be made by keyboard alone', async () => {

@@ -118,7 +118,7 @@ test.each(BROWSERS)(
     expect(page.dialogs).toBe(2);
     await type(page, '.field input:not([readonly])', 'changed');
     await press(page, 'Shop');
-    await holds(page, `document.body.innerText.includes('No product is oversold')`);
+    await holds(page, `document.body.innerText.includes('The shop is not in use')`);
     expect(page.dialogs).toBe(3);
   },
 );

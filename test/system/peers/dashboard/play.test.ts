@@ -203,16 +203,33 @@ test('a screenshot shows a partitioned leader and a write in flight', async () =
     'for (const each of document.querySelectorAll("section details")) each.open = false',
   );
   await browser.evaluate('scrollTo(0, 0)');
-  for (const part of ['.picture', '.client .main', '.calls', '[aria-label="Bug hunt"]']) {
+  for (const part of ['.picture', '.narration', '.client .main', '.calls', '[aria-label="Bug hunt"]']) {
     const bottom = `document.querySelector(${JSON.stringify(part)}).getBoundingClientRect().bottom`;
     expect(await browser.evaluate(bottom)).toBeLessThanOrEqual(size.height);
   }
-  await browser.send('Emulation.setDeviceMetricsOverride', { ...size, width: 1120, height: 690 });
+  expect(await topOf('.narration')).toBeLessThan(size.height / 2);
+  await browser.send('Emulation.setDeviceMetricsOverride', { ...size, width: 1200, height: 640 });
   const { data } = await browser.send('Page.captureScreenshot', { format: 'png' });
   const picture = Buffer.from(data, 'base64');
   expect(picture.length).toBeLessThan(PICTURE_BYTES_MAX);
   if (process.env['UPDATE'] === '1') writeFileSync(PICTURE, picture);
   expect(existsSync(PICTURE)).toBe(true);
+  await browser.send('Emulation.clearDeviceMetricsOverride');
+});
+
+test('on a phone, the first hint can be followed without scrolling', async () => {
+  const size = { width: 390, height: 700, deviceScaleFactor: 1, mobile: false };
+  await browser.send('Emulation.setDeviceMetricsOverride', size);
+  await open('kvorum-run 1\nseed 4\nnodes 5\n4.0 end\n');
+  await untilText('.headline', /^Node 1 is the leader/);
+  await browser.evaluate('scrollTo(0, 0)');
+  await press('Play');
+  await press('Write a key');
+  await untilText('.first-steps', /put colour red stored/);
+  await press('Crash the leader');
+  await untilText('.headline', /^Node [2-5] is the leader/);
+  expect(await topOf('.picture')).toBeLessThan(size.height / 1.8);
+  await press('Stop time');
   await browser.send('Emulation.clearDeviceMetricsOverride');
 });
 

@@ -1,5 +1,6 @@
 /** The everyday tasks of an application's developer. With `THOROUGH=1`, there are 100,000 documents and 10,000 runs. */
 
+import { randomUUID } from 'node:crypto';
 import axe from 'axe-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
@@ -188,7 +189,7 @@ test('a user is found by e-mail and corrected within five interactions', async (
   await click('users', '//main[.//h2="Collections"]');
   await see('Documents by id');
   await checkPage();
-  await enter('Key or indexed value', `user${USER}@example.com`);
+  await enter('Search', `user${USER}@example.com`);
   await enter('Value of zip', '80331');
   await see('does not run derive');
   await checkPage();
@@ -251,8 +252,9 @@ test('the form shows a wrong enum value while the user types, and saves it only 
 
 test('the filters search all documents and all runs', async () => {
   await open('root', '?view=collections&collection=users');
-  await enter('Filter', `User ${USER}`);
+  await enter('Search', `User ${USER}`);
   expect(await see(`Searched all ${DOCUMENTS.toLocaleString('en')} documents`)).toContain(`user${USER}@`);
+  await on('//summary[.="Range of id"]', '(element.click(), true)');
   await enter('id =', '3');
   await see('Searched all 1 document of');
   await open('root', '?view=jobs&queue=order');
@@ -392,4 +394,51 @@ test('delete a key after confirming it', async () => {
   await click('Delete', '//dialog');
   await see('This key does not exist.');
   await see('The key was deleted.');
+});
+
+test('one field filters keys, enters a level and opens a key, and a new key never overwrites one', async () => {
+  for (const key of ['flags/dark', 'flags/beta']) await client.kv.put(key, 'on');
+  await open('root', '?view=keys');
+  await enter('Key or prefix', 'flags/da');
+  const { dialogs } = browser;
+  expect(await see('(1 of 2)')).toMatch(/This key does not exist[^]*dark/);
+  await enter('Key or prefix', 'flags/');
+  await click('New key');
+  await on('//textarea', '(element.focus(), true)');
+  await browser.send('Input.insertText', { text: 'off' });
+  await checkPage();
+  await enter('Name', 'flags/dark');
+  await click('Create', '//dialog');
+  await on('//dialog/*[@role="status"][@class="sick"]', 'true');
+  await click('Cancel', '//dialog');
+  await on('//body[not(.//dialog)]', 'true');
+  await enter('Name', 'flags/new');
+  await click('Create', '//dialog');
+  await click('Close');
+  await on('//section[h2="flags/new"]/pre[.="off"]', 'true');
+  expect([(await client.kv.get('flags/dark'))?.text(), browser.dialogs]).toEqual(['on', dialogs]);
+});
+
+test.each([
+  [1366, '?view=collections&collection=users'],
+  [390, '?view=collections&collection=users'],
+  [1366, '?view=keys'],
+  [390, '?view=keys'],
+])('at %i px, the rows of %s begin on the first screen, below one search field', async (width, address) => {
+  await client.kv.put('first', '');
+  await browser.send('Emulation.setDeviceMetricsOverride', {
+    width,
+    height: 700,
+    deviceScaleFactor: 1,
+    mobile: false,
+  });
+  await open('root', address);
+  expect(await on('//tbody/tr', 'element.getBoundingClientRect().bottom')).toBeLessThan(600);
+  const fields = '[...document.querySelectorAll("input")].filter((each) => each.checkVisibility()).length';
+  expect(await browser.evaluate(fields)).toBe(1);
+  // A local cluster is named by a UUID.
+  await on('//*[@class="cluster"]/strong', `(element.textContent = '${randomUUID()}', true)`);
+  const rows = 'new Set([...document.querySelectorAll("header nav a")].map((each) => each.offsetTop)).size';
+  expect(await browser.evaluate(rows)).toBe(width > 1000 ? 1 : 3);
+  expect(await on('//header', 'element.offsetHeight')).toBeLessThan(width > 1000 ? 60 : 140);
 });

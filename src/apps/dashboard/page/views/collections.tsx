@@ -2,12 +2,14 @@ import type { JSX } from 'preact';
 import { bytesText } from '../../../../lib/metrics/format-metric.ts';
 import type { CollectionRow, CollectionsData, IndexRow } from '../../sources/collections-data.ts';
 import { type Column, DataTable, type DataTableProps } from '../data-table.tsx';
+import { GettingStarted } from '../getting-started.tsx';
+import { urlWithFilter } from '../page-filter.ts';
 import { goTo, isCurrent, type PageLocation, urlWith } from '../page-location.ts';
 import { QueryForm } from '../query-form.tsx';
 import { Redirect } from '../redirect.tsx';
 import { collectionUrl, Documents } from './documents.tsx';
 import { SelectedDocument } from './selected-document.tsx';
-import type { ViewProps } from './view.ts';
+import type { Search, ViewProps } from './view.ts';
 
 /** Shows all collections, or the collection named in the URL. */
 export function Collections({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
@@ -18,9 +20,20 @@ export function Collections({ shown: { parts }, place, filter }: ViewProps): JSX
   if (name !== '')
     return (
       <>
-        <p>
-          <a href={collectionUrl('')}>All collections</a>
-          {place.has('key') && [' › ', <a href={urlWith(place, { key: undefined })}>{name}</a>]}
+        <p class="path">
+          <a href={collectionUrl('')}>All collections</a> ›{' '}
+          {place.has('key') ? (
+            <a href={urlWith(place, { key: undefined })}>{name}</a>
+          ) : (
+            <strong>{name}</strong>
+          )}
+          {!place.has('key') &&
+            rows?.map((row) => (
+              <span class="dim">
+                {' '}
+                Documents: {documentsText(row)} · Size: {sizeText(row)}
+              </span>
+            ))}
         </p>
         {rows?.length === 0 && <p class="card">There is no collection {name}.</p>}
         {rows?.map((row) => (
@@ -38,9 +51,20 @@ export function Collections({ shown: { parts }, place, filter }: ViewProps): JSX
         onQuery={(text) => goTo(collectionUrl(text.trim()))}
       />
     );
-  if (rows?.length === 0)
-    return <p class="card">There are no collections yet. The first write of a document creates one.</p>;
+  if (rows?.length === 0) return <GettingStarted area="collections" />;
   return <CollectionTable rows={rows ?? []} total={data.total ?? 0} filter={filter} />;
+}
+
+/** In a collection, typing searches all values of the selected range, and Enter looks up a key or an indexed value. */
+export function documentSearch(place: PageLocation): Search | undefined {
+  if (!place.has('collection')) return undefined;
+  return {
+    label: 'Search',
+    placeholder: 'Search; Enter finds a key',
+    text: place.get('q') ?? '',
+    urlOnInput: (q) => urlWithFilter(place, { q, find: '' }),
+    urlOnSubmit: (q) => urlWithFilter(place, { q, find: q.trim() }),
+  };
 }
 
 export function CollectionTable(
@@ -80,7 +104,7 @@ function sizeText({ bytes, bytesMax }: CollectionRow): string {
   return bytesText(bytes) + (bytesMax === undefined ? '' : ` of ${bytesText(bytesMax)}`);
 }
 
-/** Shows a document of a collection, or else its size, a page of its documents and its indexes. */
+/** Shows a document of a collection, or else a page of its documents and its indexes. */
 function Selected({ row, data, place }: SelectedProps): JSX.Element {
   const { page, document, history = false, found } = data;
   const isLoaded = isCurrent(data, place);
@@ -92,19 +116,7 @@ function Selected({ row, data, place }: SelectedProps): JSX.Element {
     );
   return (
     <>
-      <section class="card" aria-label="Collection">
-        <h2>{row.name}</h2>
-        <p class="dim">
-          Documents: {documentsText(row)} · Size: {sizeText(row)}
-        </p>
-        <QueryForm
-          label="Key or indexed value"
-          text={place.get('find') ?? ''}
-          verb="Find"
-          onQuery={(text) => goTo(collectionUrl(row.name, { find: text.trim() }))}
-        />
-      </section>
-      {isLoaded && found && <Redirect to={collectionUrl(row.name, found)} />}
+      {isLoaded && found && <Redirect to={urlOfResult(row.name, found, place)} />}
       {page && <Documents collection={row} page={page} place={place} isCurrent={isLoaded} />}
       {row.indexes.length > 0 && (
         <DataTable
@@ -117,6 +129,15 @@ function Selected({ row, data, place }: SelectedProps): JSX.Element {
       )}
     </>
   );
+}
+
+/** Returns the URL of what a lookup has found. Without an exact match, the search of the selected range continues. */
+function urlOfResult(
+  collection: string,
+  found: Readonly<Record<string, string>>,
+  place: PageLocation,
+): string {
+  return 'q' in found ? urlWith(place, { ...found, find: undefined }) : collectionUrl(collection, found);
 }
 
 interface SelectedProps {

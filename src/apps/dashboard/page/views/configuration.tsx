@@ -4,6 +4,7 @@ import type { ConfigurationData, SettingsDiff } from '../../sources/configuratio
 import { ActionButton } from '../action-button.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
 import { DiffLines } from '../diff-lines.tsx';
+import { GettingStarted } from '../getting-started.tsx';
 import { urlWith, type PageLocation } from '../page-location.ts';
 import { timeText } from '../time-text.ts';
 import type { ViewProps } from './view.ts';
@@ -12,13 +13,7 @@ import type { ViewProps } from './view.ts';
 export function Configuration({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
   const { revisions, diff = false } = parts as Partial<ConfigurationData>;
   const all = revisions ?? [];
-  if (revisions?.length === 0)
-    return (
-      <p class="card">
-        The gateways have no configuration yet, and serve the shop. <code>npx kvorum gateway apply FILE</code>{' '}
-        applies one.
-      </p>
-    );
+  if (revisions?.length === 0) return <GettingStarted area="configuration" />;
   return (
     <>
       {diff !== false && <Difference diff={diff} live={all[0]?.revision} place={place} />}

@@ -31,17 +31,22 @@ export function Documents({ collection, page, place, isCurrent }: DocumentsProps
   return (
     <section>
       <nav aria-label="Indexes">
+        <span class="dim">Index</span>
         {usable.map(({ name: index }) => (
           <a key={index} href={collectionUrl(name, { index })} aria-current={index === chosen || undefined}>
             {index}
           </a>
         ))}
+        <a class="aside" href={urlWith(place, reversed)}>
+          {isDescending ? 'Sort ascending' : 'Sort descending'}
+        </a>
       </nav>
       <RangeForm key={chosen} on={usable.find((index) => index.name === chosen)?.on ?? []} place={place} />
       {problem === '' ? (
         <DataTable
           title={`Documents by ${chosen}`}
           rows={documents}
+          empty="No document was found."
           total={place.has('q') ? documents.length : total}
           coverage={isCurrent ? coverageOf(page, place) : 'Loading…'}
           keyOf={(row) => row.key}
@@ -53,7 +58,6 @@ export function Documents({ collection, page, place, isCurrent }: DocumentsProps
         <p class="warning">The documents cannot be listed: {problem}</p>
       )}
       <p class="controls">
-        <a href={urlWith(place, reversed)}>{isDescending ? 'Sort ascending' : 'Sort descending'}</a>
         {place.has('cursor') && <a href={urlWith(place, { cursor: undefined })}>First page</a>}
         {next !== '' && (
           <a key="next" rel="next" href={urlWith(place, { cursor: next })}>
@@ -96,7 +100,7 @@ function columnsOf(
   }));
 }
 
-/** Asks for the values of an index's first fields, and for bounds on the next field. */
+/** Asks for the values of an index's first fields, and for bounds on the next field. It is collapsed unless it is in use. */
 function RangeForm({
   on,
   place,
@@ -115,13 +119,16 @@ function RangeForm({
     goTo(urlWith(place, { ...values, cursor: undefined }));
   };
   return (
-    <form class="controls range" onSubmit={submit}>
-      {inputs.map(({ name, label }) => (
-        <label key={`${name}=${place.get(name)}`}>
-          {label} <input name={name} defaultValue={place.get(name) ?? ''} />
-        </label>
-      ))}
-      <button type="submit">Apply</button>
-    </form>
+    <details class="range" open={inputs.some(({ name }) => place.has(name)) || undefined}>
+      <summary>Range of {on.join(', ')}</summary>
+      <form class="controls" onSubmit={submit}>
+        {inputs.map(({ name, label }) => (
+          <label key={`${name}=${place.get(name)}`}>
+            {label} <input name={name} defaultValue={place.get(name) ?? ''} />
+          </label>
+        ))}
+        <button type="submit">Apply</button>
+      </form>
+    </details>
   );
 }

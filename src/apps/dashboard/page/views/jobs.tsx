@@ -1,12 +1,14 @@
 import type { JSX } from 'preact';
+import type { MessageState } from '../../../../core/machine/features/queue/queue-types.ts';
 import type { JobsData, QueueRow } from '../../sources/jobs-data.ts';
 import { type Column, DataTable, type DataTableProps } from '../data-table.tsx';
+import { GettingStarted } from '../getting-started.tsx';
 import { countText, rowCountText } from '../page-filter.ts';
 import { goTo, isCurrent } from '../page-location.ts';
 import { QueryForm } from '../query-form.tsx';
 import { Redirect } from '../redirect.tsx';
 import { timeText } from '../time-text.ts';
-import { queueUrl, RunTable, runUrl } from './run-table.tsx';
+import { queueUrl, RunTable, runUrl, STATE_NAMES } from './run-table.tsx';
 import { QueueRuns, queueNotes, SelectedQueue } from './selected-queue.tsx';
 import { SelectedRun } from './selected-run.tsx';
 import type { ViewProps } from './view.ts';
@@ -70,13 +72,7 @@ function AllQueues({
 }: Omit<QueueTableProps, 'rows'> & { readonly rows: readonly QueueRow[] | undefined }): JSX.Element {
   return (
     <>
-      {rows?.length === 0 ? (
-        <p class="card">
-          There are no jobs. <code>npx kvorum queue send NAME TEXT</code> sends one.
-        </p>
-      ) : (
-        rows && <QueueTable rows={rows} {...table} />
-      )}
+      {rows?.length === 0 ? <GettingStarted area="jobs" /> : rows && <QueueTable rows={rows} {...table} />}
       <p class="dim">
         A queue whose runs have all finished may not be listed. Open it by name to see its history.
       </p>
@@ -91,12 +87,28 @@ export function QueueTable(props: QueueTableProps): JSX.Element {
       title="Queues"
       {...props}
       keyOf={(row) => row.name}
-      columns={COLUMNS}
+      columns={COLUMNS.filter(
+        (column) => column !== BEHIND || props.rows.some(({ counts }) => counts.behind > 0),
+      )}
       wordsOf={(row) => [row.name, row.schedule]}
       notesOf={queueNotes}
     />
   );
 }
+
+/** Returns the column that counts the runs in a state, under the name that a run's own page shows. */
+function countColumn(state: MessageState, help: string): Column<QueueRow> {
+  const name = STATE_NAMES[state];
+  return {
+    title: name.charAt(0).toUpperCase() + name.slice(1),
+    help,
+    kind: 'number',
+    cellOf: ({ counts }) => countText(counts[state]),
+  };
+}
+
+/** Shown only if a queue uses groups. */
+const BEHIND = countColumn('behind', 'Jobs that wait for an earlier job of their group');
 
 const COLUMNS: readonly Column<QueueRow>[] = [
   {
@@ -108,12 +120,12 @@ const COLUMNS: readonly Column<QueueRow>[] = [
       </>
     ),
   },
-  { title: 'Waiting', kind: 'number', cellOf: ({ waiting }) => countText(waiting) },
-  { title: 'Running', kind: 'number', cellOf: ({ counts }) => countText(counts.received) },
+  countColumn('ready', 'Jobs that wait for a worker'),
+  countColumn('delayed', 'Jobs that wait for a time, a retry, a signal or their children'),
+  BEHIND,
+  countColumn('received', 'Jobs that a worker has received'),
   {
-    title: 'Failed',
-    help: 'Dead letters: jobs that are not retried until you ask for it',
-    kind: 'number',
+    ...countColumn('failed', 'Dead letters: jobs that are not retried until you ask for it'),
     cellOf: ({ name, counts: { failed } }) =>
       failed === 0 ? (
         0
@@ -123,7 +135,7 @@ const COLUMNS: readonly Column<QueueRow>[] = [
         </a>
       ),
   },
-  { title: 'Oldest waiting', kind: 'optional', cellOf: ({ oldest }) => oldest || '–' },
+  { title: 'Oldest ready', kind: 'optional', cellOf: ({ oldest }) => oldest || '–' },
   {
     title: 'Next run',
     kind: 'optional',

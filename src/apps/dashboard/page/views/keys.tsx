@@ -2,41 +2,66 @@ import type { JSX } from 'preact';
 import { bytesText } from '../../../../lib/metrics/format-metric.ts';
 import type { KeyRow, KeysData } from '../../sources/keys-data.ts';
 import { type Column, DataTable } from '../data-table.tsx';
+import { GettingStarted } from '../getting-started.tsx';
 import { urlWith, goTo, type PageLocation } from '../page-location.ts';
-import { QueryForm } from '../query-form.tsx';
+import { NewKey } from './new-key.tsx';
 import { SelectedKey } from './selected-key.tsx';
-import type { ViewProps } from './view.ts';
+import type { Search, ViewProps } from './view.ts';
 
 /** Shows the keys as a tree with `/` as the separator, and the selected key. */
 export function Keys({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
-  const { keys = [], more = false, key: known, entry, changes = [] } = parts as Partial<KeysData>;
+  const { keys, more = false, key: known, entry, changes = [] } = parts as Partial<KeysData>;
   const prefix = place.get('in') ?? '';
   const key = place.get('key') ?? '';
+  const isUnused = keys?.length === 0 && parts['prefix'] === '' && key === '';
   return (
     <>
-      <QueryForm
-        label="Key or prefix"
-        text={key || prefix}
-        example="config/"
-        verb="Open"
-        onQuery={(text) => goTo(urlWith(place, { in: levelOf(text), key: text.endsWith('/') ? '' : text }))}
-      />
+      <NewKey prefix={prefix} onCreated={(name) => goTo(urlOfKey(place, name))} />
       {key !== '' && key === known && entry !== undefined && (
         <SelectedKey name={key} entry={entry} changes={changes} />
       )}
-      <DataTable
-        title={<Path prefix={prefix} place={place} />}
-        rows={keys}
-        keyOf={({ name }) => name}
-        columns={columnsAt(prefix, place)}
-        filter={filter}
-        scope={`the ${more ? 'first ' : ''}names at this level, without values or the contents of folders`}
-        wordsOf={({ name }) => [name]}
-        isChosen={({ name }) => name === key}
-      />
-      {more && <p class="dim">Only the first keys are shown. Use a longer prefix to see others.</p>}
+      {isUnused ? (
+        <GettingStarted area="keys" />
+      ) : (
+        <DataTable
+          title={<Path prefix={prefix} place={place} />}
+          rows={keys ?? []}
+          empty="No key has this prefix."
+          keyOf={({ name }) => name}
+          columns={columnsAt(prefix, place)}
+          filter={filter}
+          scope={`the ${more ? 'first ' : ''}names at this level, without values or the contents of folders`}
+          wordsOf={({ name }) => [nameBelow(prefix, name)]}
+          isChosen={({ name }) => name === key}
+        />
+      )}
+      {more && (
+        <p class="dim">Only the first keys are shown. Type a key's whole name, and press Enter to open it.</p>
+      )}
     </>
   );
+}
+
+/** The search field holds a path. Typing selects its level and filters the names there, and Enter opens the key. */
+export function keySearch(place: PageLocation): Search {
+  const parametersOf = (text: string) => ({ in: levelOf(text), q: text.slice(levelOf(text).length) });
+  return {
+    label: 'Key or prefix',
+    placeholder: 'Key or prefix; Enter opens the key',
+    text: (place.get('in') ?? '') + (place.get('q') ?? ''),
+    urlOnInput: (text) => urlWith(place, parametersOf(text)),
+    urlOnSubmit: (text) => urlWith(place, { ...parametersOf(text), key: text.endsWith('/') ? '' : text }),
+  };
+}
+
+function urlOfKey(place: PageLocation, key: string): string {
+  return urlWith(place, { in: levelOf(key), key, q: undefined });
+}
+
+/** Returns a name as the list of a level shows it: without that level's prefix. */
+function nameBelow(prefix: string, name: string): string {
+  const isBelow = name.startsWith(prefix) && name !== prefix && !name.startsWith('hex:');
+  return isBelow ? name.slice(prefix.length) : name;
 }
 
 function columnsAt(prefix: string, place: PageLocation): readonly Column<KeyRow>[] {
@@ -45,8 +70,7 @@ function columnsAt(prefix: string, place: PageLocation): readonly Column<KeyRow>
       title: 'Key',
       cellOf: ({ name, isFolder }) => {
         const address = isFolder ? { in: name, key: undefined, q: undefined } : { key: name };
-        const isBelow = name.startsWith(prefix) && name !== prefix && !name.startsWith('hex:');
-        return <a href={urlWith(place, address)}>{isBelow ? name.slice(prefix.length) : name}</a>;
+        return <a href={urlWith(place, address)}>{nameBelow(prefix, name)}</a>;
       },
     },
     {

@@ -74,7 +74,7 @@ export function Overview({ shown, filter }: ViewProps): JSX.Element {
         {collections?.rows[0] && <CollectionTable {...collections} filter={filter} />}
         {queues?.rows[0] && <QueueTable {...queues} filter={filter} />}
       </div>
-      {!denied.includes('services') && <ServiceTable services={services} filter={filter} />}
+      {services.length > 0 && <ServiceTable services={services} filter={filter} />}
       {changes.length > 0 && (
         <DataTable
           title="Recent changes"
@@ -161,7 +161,7 @@ function Tiles({
   return (
     <ul class="tiles">
       {!denied.includes('nodes') && <HealthTile title="Healthy nodes" rows={nodes} />}
-      {!denied.includes('services') && <HealthTile title="Healthy services" rows={services} />}
+      {services.length > 0 && <HealthTile title="Healthy services" rows={services} />}
       {parts['knowsAlerts'] !== false && (
         <li>
           Open alerts

@@ -3,6 +3,7 @@ import type { RequestState, RequestSummary } from '../../../../service/requests/
 import type { Health } from '../../dashboard-update.ts';
 import type { RequestsData, TracedRequest } from '../../sources/requests-data.ts';
 import { type Column, DataTable } from '../data-table.tsx';
+import { GettingStarted } from '../getting-started.tsx';
 import { HealthMark } from '../health-mark.tsx';
 import { countText } from '../page-filter.ts';
 import { urlWith, goTo, type PageLocation } from '../page-location.ts';
@@ -20,7 +21,7 @@ const HEALTH: Readonly<Record<RequestState, Health>> = {
 
 /** Shows the recent requests that failed or were slow at the gateways. */
 export function Requests({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
-  const { requests = [], silent = [], followed = false } = parts as Partial<RequestsData>;
+  const { requests = [], silent = [], followed = false, hasNoGateway } = parts as Partial<RequestsData>;
   return (
     <>
       <QueryForm
@@ -33,22 +34,27 @@ export function Requests({ shown: { parts }, place, filter }: ViewProps): JSX.El
       {silent.map((text) => (
         <p class="warning">A gateway is not responding: {text}</p>
       ))}
-      <DataTable
-        title="Failed or slow requests"
-        rows={requests}
-        keyOf={({ id }) => id}
-        columns={columnsAt(place)}
-        filter={filter}
-        scope="the latest ones that the gateways retain"
-        wordsOf={({ id, method, path, route, status, to = '', error = '' }) => [
-          id,
-          `${method} ${path}`,
-          route,
-          String(status),
-          to,
-          error,
-        ]}
-      />
+      {hasNoGateway === true ? (
+        <GettingStarted area="gateway" />
+      ) : (
+        <DataTable
+          title="Failed or slow requests"
+          empty="No recent request has failed or been slow."
+          rows={requests}
+          keyOf={({ id }) => id}
+          columns={columnsAt(place)}
+          filter={filter}
+          scope="the latest ones that the gateways retain"
+          wordsOf={({ id, method, path, route, status, to = '', error = '' }) => [
+            id,
+            `${method} ${path}`,
+            route,
+            String(status),
+            to,
+            error,
+          ]}
+        />
+      )}
     </>
   );
 }

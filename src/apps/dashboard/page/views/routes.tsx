@@ -3,6 +3,7 @@ import { useMemo } from 'preact/hooks';
 import type { Health, UnservedRow } from '../../dashboard-update.ts';
 import type { RouteRow, RoutesData, TriedRequest } from '../../sources/routes-data.ts';
 import { type Column, DataTable } from '../data-table.tsx';
+import { GettingStarted } from '../getting-started.tsx';
 import { urlWith, goTo } from '../page-location.ts';
 import { QueryForm } from '../query-form.tsx';
 import type { ViewProps } from './view.ts';
@@ -15,9 +16,10 @@ interface CheckedRoute extends RouteRow {
 const COLUMNS: readonly Column<CheckedRoute>[] = [
   {
     title: 'Matches',
-    cellOf: ({ fits, conditions }) => (
+    cellOf: ({ fits, conditions, isDefault }) => (
       <>
         {fits}
+        {isDefault && <span class="tag plain">built in, for the shop</span>}
         {conditions.map((condition) => (
           <div class="dim">{condition}</div>
         ))}
@@ -30,8 +32,9 @@ const COLUMNS: readonly Column<CheckedRoute>[] = [
 
 /** Shows the routes in the order in which gateways match them, and where a test request would go. */
 export function Routes({ shown: { parts, unserved }, place, filter }: ViewProps): JSX.Element {
-  const { revision, routes = [], total = 0, byFile = 0, tried } = parts as Partial<RoutesData>;
+  const { revision, routes = [], total = 0, byFile = 0, tried, hasNoGateway } = parts as Partial<RoutesData>;
   const rows = useMemo(() => withHealth(routes, unserved), [routes, unserved]);
+  if (revision === 0 && !place.has('try') && hasNoGateway === true) return <GettingStarted area="gateway" />;
   return (
     <>
       <QueryForm

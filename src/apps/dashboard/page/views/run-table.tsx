@@ -4,6 +4,7 @@ import { type Column, DataTable } from '../data-table.tsx';
 import { urlWith } from '../page-location.ts';
 import { timeText } from '../time-text.ts';
 
+/** The one name of each state on all pages. The dashboard's guide maps these to the names of the command line. */
 export const STATE_NAMES: Readonly<Record<RunState, string>> = {
   failed: 'failed',
   'gave-up': 'gave up',
@@ -36,6 +37,7 @@ export function RunTable({ runs, coverage, hasQueues = false }: RunTableProps): 
   return (
     <DataTable
       title="Runs"
+      empty="No run was found."
       rows={runs}
       keyOf={({ queue, id }) => `${id} ${queue}`}
       columns={

@@ -10,7 +10,7 @@ import { RunTable, STATE_NAMES } from './run-table.tsx';
 
 /** Shows the state of a queue, and its actions. */
 export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Element {
-  const { name, waiting, oldest, schedule, nextMs, isPaused, counts } = queue;
+  const { name, oldest, schedule, nextMs, isPaused, counts } = queue;
   const button = (label: string, verb: QueueVerb, question: string, isHidden = false): JSX.Element => (
     <ActionButton
       label={label}
@@ -23,7 +23,8 @@ export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Elem
     <section class="card" aria-label="Queue">
       <h2>{name}</h2>
       <p class="dim">
-        {waiting.toLocaleString('en')} waiting{oldest !== '' && `, the oldest for ${oldest}`}
+        {countText(counts.ready)} {STATE_NAMES.ready}
+        {oldest !== '' && `, the oldest for ${oldest}`}
         {isPaused && ' · paused'}
         {schedule !== '' && ` · runs at ${schedule}`}
         {nextMs !== undefined && `, next at ${timeText(nextMs)}`}

@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import type { InstanceRow, InstancesData } from '../../sources/instances-data.ts';
 import { ActionButton } from '../action-button.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
+import { GettingStarted } from '../getting-started.tsx';
 import { urlWith } from '../page-location.ts';
 import { ServiceTable } from '../service-table.tsx';
 import type { ViewProps } from './view.ts';
@@ -13,6 +14,7 @@ const RANDOM_START = /^[\da-f]{8}(?=-)/;
 export function Services({ shown, place, filter }: ViewProps): JSX.Element {
   const service = place.get('service') ?? '';
   if (shown.summary?.denied?.includes('services') === true) return <></>;
+  if (service === '' && shown.hasNoServices) return <GettingStarted area="services" />;
   if (service === '') return <ServiceTable services={shown.services} filter={filter} />;
   const data = shown.parts as Partial<InstancesData>;
   const { instances, total = 0 } = data.service === service ? data : {};

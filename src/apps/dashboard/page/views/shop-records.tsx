@@ -42,6 +42,7 @@ export function Users({
   return (
     <DataTable
       title="Users"
+      empty="No user was found."
       rows={found.users}
       coverage={found.hasMoreUsers ? 'There may be more. A whole name, email or ID finds any user.' : ''}
       keyOf={({ userId }) => String(userId)}
@@ -127,6 +128,7 @@ function Payments({ order, money }: { readonly order: Order; readonly money: Mon
   return (
     <DataTable
       title="Payments and refunds"
+      empty="No payment has been recorded."
       rows={rows}
       keyOf={(row) => String(rows.indexOf(row))}
       columns={[

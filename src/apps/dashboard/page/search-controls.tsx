@@ -1,0 +1,52 @@
+import type { JSX } from 'preact';
+import { filterIn, urlWithFilter } from './page-filter.ts';
+import { goTo, type PageLocation } from './page-location.ts';
+import type { Search, View } from './views/view.ts';
+
+export interface SearchControlsProps {
+  readonly view: View;
+  readonly place: PageLocation;
+}
+
+/** The page's search field, and the checkbox that hides healthy rows. */
+export function SearchControls({ view, place }: SearchControlsProps): JSX.Element {
+  const ownSearch = view.searchAt?.(place);
+  const { label, placeholder, text, urlOnInput, urlOnSubmit } = ownSearch ?? plainFilter(place);
+  return (
+    <>
+      <input
+        type="search"
+        class={ownSearch === undefined ? '' : 'wide'}
+        aria-label={label}
+        placeholder={placeholder}
+        value={text}
+        onInput={({ currentTarget }) => goTo(urlOnInput(currentTarget.value), { replaces: true })}
+        onKeyDown={({ key, isComposing, currentTarget }) => {
+          if (key === 'Enter' && !isComposing && urlOnSubmit !== undefined)
+            goTo(urlOnSubmit(currentTarget.value));
+        }}
+      />
+      {view.hasHealth && ownSearch === undefined && (
+        <label>
+          <input
+            type="checkbox"
+            checked={filterIn(place).onlyWrong}
+            onChange={({ currentTarget }) =>
+              goTo(urlWithFilter(place, { only: currentTarget.checked ? 'wrong' : '' }), { replaces: true })
+            }
+          />{' '}
+          Only problems
+        </label>
+      )}
+    </>
+  );
+}
+
+function plainFilter(place: PageLocation): Search {
+  return {
+    label: 'Filter',
+    placeholder: 'Filter',
+    text: filterIn(place).text,
+    urlOnInput: (q) => urlWithFilter(place, { q }),
+  };
+}

@@ -1,0 +1,70 @@
+import type { JSX } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ActionButton } from '../action-button.tsx';
+
+export interface NewKeyProps {
+  /** The level that is open, with which the name begins. */
+  readonly prefix: string;
+  readonly onCreated: (name: string) => void;
+}
+
+/** A button that opens a form for a new key. Saving fails if the key exists. */
+export function NewKey({ prefix, onCreated }: NewKeyProps): JSX.Element {
+  const [name, setName] = useState<string>();
+  const [value, setValue] = useState('');
+  const form = useRef<HTMLFormElement>(null);
+  const isOpen = name !== undefined;
+  useLayoutEffect(() => form.current?.querySelector('input')?.focus(), [isOpen]);
+  const close = (): void => {
+    // Navigation asks about drafts, and the next render, which removes this one, comes too late for that.
+    form.current?.removeAttribute('data-draft');
+    setName(undefined);
+    setValue('');
+  };
+  if (name === undefined)
+    return (
+      <p class="path">
+        <button type="button" class="small main" onClick={() => setName(prefix)}>
+          New key
+        </button>
+      </p>
+    );
+  return (
+    <form
+      ref={form}
+      class="card new-key"
+      aria-label="New key"
+      data-draft={value !== ''}
+      onSubmit={(event) => event.preventDefault()}
+    >
+      <label>
+        Name <input class="wide" value={name} onInput={({ currentTarget }) => setName(currentTarget.value)} />
+      </label>
+      <label>
+        Value
+        <textarea
+          rows={4}
+          value={value}
+          spellcheck={false}
+          onInput={({ currentTarget }) => setValue(currentTarget.value)}
+        />
+      </label>
+      <p class="controls">
+        <ActionButton
+          label="Create"
+          question={`Create ${name}?`}
+          act={() => ({ kind: 'put', key: name, value, ifRevision: 0, keepTtl: false })}
+          onDone={() => {
+            close();
+            onCreated(name);
+          }}
+          isHidden={name === ''}
+          isDefault
+        />
+        <button type="button" class="small" onClick={close}>
+          Discard
+        </button>
+      </p>
+    </form>
+  );
+}
