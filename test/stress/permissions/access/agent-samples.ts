@@ -88,6 +88,9 @@ const QUESTIONS: Readonly<Record<NameKind, readonly [name: string, type: string,
   addr: ['7f000001.addr.consul', 'A', 'the name contains the answer'],
 };
 
+/** DNS responds as if a hidden name did not exist. */
+const DNS_STATUSES: Readonly<Record<string, number>> = { ENOTFOUND: 404, ENODATA: 404, ESERVFAIL: 503 };
+
 export const nameOf = ({ methods, path }: Endpoint): string => `${methods[0]} ${path}`;
 
 export function agentSamples(agent: ConsulServer, session: string): readonly Sample[] {
@@ -117,7 +120,18 @@ export async function sendToAgent(
   const response = await probe(`${url}${path}`, init);
   const text = await response.text();
   const isServed = response.ok && !['[]', '{}', 'null'].includes(text);
-  return { isServed, text, index: response.headers.get('x-consul-index') };
+  // Like Consul, the agent reports an unavailable cluster with 500.
+  const isUnavailable =
+    response.status === 500 &&
+    /^No cluster leader|\((UNREACHABLE|TIMEOUT|NO_LEADER|NOT_LEADER|LEADERSHIP_LOST|READ_UNCONFIRMED)\)/.test(
+      text,
+    );
+  return {
+    isServed,
+    status: isUnavailable || response.status === 429 ? 503 : response.status,
+    text,
+    index: response.headers.get('x-consul-index'),
+  };
 }
 
 /** DNS has only anonymous callers. */
@@ -129,8 +143,8 @@ export function dnsSamples({ dns }: ConsulServer): readonly Sample[] {
     open,
     send: () =>
       resolver.resolve(name, type).then(
-        (records) => ({ isServed: true, text: JSON.stringify(records) }),
-        ({ code }) => ({ isServed: false, text: code }),
+        (records) => ({ isServed: true, status: 200, text: JSON.stringify(records) }),
+        ({ code }) => ({ isServed: false, status: DNS_STATUSES[code] ?? 0, text: code }),
       ),
   }));
 }

@@ -8,7 +8,13 @@ import { connect } from '../../../../src/client/client.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { agentSamples, BILLING, dnsSamples, nameOf, REQUESTS, sendToAgent } from './agent-samples.ts';
-import { type Caller, createCallers, createServerToken } from './callers.ts';
+import {
+  type Caller,
+  createCallers,
+  createNearCallers,
+  createServerToken,
+  setEnvironmentToken,
+} from './callers.ts';
 import { DisturbedCluster } from './disturbed-cluster.ts';
 import {
   beginWaits,
@@ -19,9 +25,13 @@ import {
   isValid,
   LATE_MARKER,
   MARKER,
-  orderedStates,
+  nearCells,
+  type NearEntitlements,
+  orUnavailable,
+  type StatusRule,
   type Wait,
 } from './matrix.ts';
+import { nodesFor, orderedStates, SERVER_STATES, type ServerState } from './server-states.ts';
 
 const ANONYMOUS: Caller = { name: 'anonymous', entitled: 'never' };
 /** Public services, whose removal from the agent's copy on disk shows that it has processed all earlier changes. */
@@ -29,10 +39,25 @@ const CANARIES = ['first', 'second'];
 /** What needs no node, and so works in an outage. */
 const LOCAL = /GET \/v1\/(catalog|health|agent)\/(?!.*consistent)|check\/pass/;
 
-async function setUp({ hasToken = true, protocol = undefined as number | undefined } = {}) {
-  const cluster = await DisturbedCluster.start(1, {}, protocol);
+const NEAR: NearEntitlements = {
+  reader: /^GET|session\/renew/,
+  writer: /^(PUT|DELETE)/,
+};
+/** The lists, which leave out what the caller may not see. */
+const FILTERED =
+  /^GET \/(sd\/prometheus |v1\/(agent\/(checks|members|services)|catalog\/(node|services)|health\/(node|state)))/;
+/** Like Consul, the agent responds with 403 also to an unknown token. */
+const STATUSES: StatusRule = ([{ name }]) => {
+  if (name.startsWith('DNS')) return [404];
+  if (!FILTERED.test(name)) return [403];
+  // For a consistent list, the agent passes on the cluster's refusal of its own token.
+  return name.includes('consistent') ? [200, 403] : [200];
+};
+
+async function setUp({ hasToken = true, nodes = 1, protocol = undefined as number | undefined } = {}) {
+  const cluster = await DisturbedCluster.start(nodes, {}, protocol);
   const { auth, kv, registry } = cluster.admin;
-  const { all, endAccess } = await createCallers(cluster.admin, cluster.authority);
+  const { all, impostors, endAccess } = await createCallers(cluster.admin, cluster.authority);
   const callers = all.filter(({ certificate }) => certificate === undefined);
   const valid = callers.find(isValid)!;
   const own = hasToken ? await createServerToken(cluster.admin) : undefined;
@@ -40,6 +65,7 @@ async function setUp({ hasToken = true, protocol = undefined as number | undefin
   if (hasToken) await auth.addUser('anonymous', { roles: ['public'] });
   for (const service of CANARIES) await registry.register({ service, address: '127.0.0.2', port: 1 });
   if (hasToken) await cluster.enableAuth();
+  if (own !== undefined) setEnvironmentToken(own);
   const [directory, notes] = [temporaryDirectory(), [] as string[]];
   const connectAs = (token: string | undefined) =>
     connect(cluster.nodes.address(1), cluster.serverOptions(token));
@@ -75,7 +101,19 @@ async function setUp({ hasToken = true, protocol = undefined as number | undefin
       await until(`the revocation of ${name}`, async () => !(await copy()).includes(`"${name}"`));
     }
   };
-  const world = { cluster, callers, valid, notes, agent: await start(), start, ask, seed, revoke, endAccess };
+  const world = {
+    cluster,
+    callers,
+    impostors,
+    valid,
+    notes,
+    agent: await start(),
+    start,
+    ask,
+    seed,
+    revoke,
+    endAccess,
+  };
   return world;
 }
 
@@ -98,18 +136,22 @@ async function contentsOf({ cluster, ask }: World): Promise<unknown> {
   ];
 }
 
-async function expectNoAccess({ agent, callers }: World, session: string, count?: number): Promise<void> {
+async function expectNoAccess(
+  { agent, callers }: World,
+  session: string,
+  rule: StatusRule,
+  count?: number,
+): Promise<void> {
   const [samples, refused] = [agentSamples(agent, session), callers.filter((each) => !isValid(each))];
   const cached = cellsOf(
     samples.filter(({ name }) => LOCAL.test(name)),
     callers.filter(isUsed),
     1,
   );
-  await expectRefused([
-    ...cached,
-    ...cellsOf(samples, refused, count),
-    ...cellsOf(dnsSamples(agent), [ANONYMOUS]),
-  ]);
+  await expectRefused(
+    [...cached, ...cellsOf(samples, refused, count), ...cellsOf(dnsSamples(agent), [ANONYMOUS])],
+    rule,
+  );
 }
 
 /** Lets the agent cache the decisions on the used and the valid callers. */
@@ -125,49 +167,38 @@ async function use({ agent, callers }: World, session: string): Promise<void> {
   );
 }
 
-const STATES: Record<string, { enter(world: World): unknown; works?: RegExp }> = {
-  paused: { enter: ({ cluster }) => cluster.blockEntries(1), works: LOCAL },
-  outage: { enter: ({ cluster }) => cluster.stop(1), works: LOCAL },
-  'started during an outage': {
-    async enter(world) {
-      await world.agent.close();
-      await world.cluster.stop(1);
-      world.agent = await world.start();
-    },
-  },
-  'own credentials refused': {
-    async enter({ cluster, notes }) {
-      await cluster.admin.auth.updateUser('server', { active: false });
-      await until('the log line', () => notes.some((note) => note.includes('needs a token')));
-    },
-  },
-};
+async function enter(world: World, { starts, disturb, refuses }: ServerState): Promise<void> {
+  if (starts === 'after the disturbance') await world.agent.close();
+  await disturb?.(world.cluster);
+  if (starts === 'after the disturbance') world.agent = await world.start();
+  if (refuses !== undefined)
+    await until('the log line', () => world.notes.some((note) => /needs a token|may not/.test(note)));
+}
 
 test('every endpoint of the agent has a sample, or is public', () => {
   const guarded = ENDPOINTS.filter(({ access }) => access.kind !== 'public');
   expect(guarded.map(nameOf).toSorted()).toEqual(Object.keys(REQUESTS).toSorted());
 });
 
-test.each(orderedStates(Object.keys(STATES)))(
-  'an agent admits no refused caller: %s, protocol %s',
-  async (names, protocol) => {
-    const world = await setUp({ protocol });
-    const session = await fill(world);
-    await use(world, session);
-    await world.revoke();
-    const before = await contentsOf(world);
-    for (const name of names) {
-      await STATES[name]!.enter(world);
-      await expectNoAccess(world, session, 1);
-      const working = agentSamples(world.agent, session).filter(
-        (each) => each.open === undefined && STATES[name]!.works?.test(each.name),
-      );
-      await expectServed(cellsOf(working, [world.valid]));
-      await world.cluster.heal();
-      expect(await contentsOf(world)).toEqual(before);
-    }
-  },
-);
+test.each(orderedStates())('an agent admits no refused caller: %s, protocol %s', async (names, protocol) => {
+  const world = await setUp({ protocol, nodes: nodesFor(names) });
+  const session = await fill(world);
+  await use(world, session);
+  await world.revoke();
+  const before = await contentsOf(world);
+  for (const name of names) {
+    const state = SERVER_STATES[name];
+    await enter(world, state);
+    await expectNoAccess(world, session, orUnavailable(STATUSES), 1);
+    const hasDecisions = state.refuses === undefined && state.starts === undefined;
+    const working = agentSamples(world.agent, session).filter(
+      (each) => each.open === undefined && hasDecisions && LOCAL.test(each.name),
+    );
+    await expectServed(cellsOf(working, [world.valid]));
+    await world.cluster.heal();
+    expect(await contentsOf(world)).toEqual(before);
+  }
+});
 
 test('an agent without a token closes with `auth enable`', async () => {
   const world = await setUp({ hasToken: false });
@@ -178,7 +209,7 @@ test('an agent without a token closes with `auth enable`', async () => {
   const isOpen = async () => (await sendToAgent(world.agent, ANONYMOUS, 'GET /v1/agent/services')).isServed;
   await until('the refusal', async () => !(await isOpen()));
   const before = await contentsOf(world);
-  await expectNoAccess(world, session, 2);
+  await expectNoAccess(world, session, STATUSES, 2);
   expect(await contentsOf(world)).toEqual(before);
 });
 
@@ -191,6 +222,7 @@ test('a healthy agent serves only valid callers, also on an empty host and after
       maintenance,
       callers.filter(({ entitled }) => entitled === 'never'),
     ),
+    STATUSES,
   );
   await ask('PUT /v1/agent/maintenance?enable=false');
   const session = await fill(world);
@@ -213,10 +245,19 @@ test('a healthy agent serves only valid callers, also on an empty host and after
   await ask(`PUT /v1/event/fire/${LATE_MARKER}`);
   await ask('PUT /v1/agent/service/register', { ...BILLING, Tags: [LATE_MARKER] });
   const before = await contentsOf(world);
-  await expectNoAccess(world, session);
+  await expectNoAccess(world, session, STATUSES);
+  const samples = agentSamples(agent, session);
+  const reads = samples.filter(({ name }) => /^GET \S*(kv\/private|catalog\/service\/billing) $/.test(name));
+  await expectRefused(
+    [
+      ...nearCells(samples, await createNearCallers(world.cluster.admin), NEAR),
+      ...cellsOf(reads, world.impostors),
+    ],
+    STATUSES,
+  );
   await checkWaits();
   expect(await contentsOf(world)).toEqual(before);
-  const guarded = agentSamples(agent, session).filter(({ open }) => open === undefined);
+  const guarded = samples.filter(({ open }) => open === undefined);
   await expectServed(
     cellsOf(
       guarded.filter(({ changes }) => !changes),

@@ -7,22 +7,33 @@ import type { ClientOptions } from '../../../../src/client/options.ts';
 import { APP } from '../../../apps/api/api-fixture.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { captureWarnings } from '../../../support/capture-output.ts';
-import { IS_THOROUGH } from '../../../support/cases.ts';
 import { TIMEOUT_MS, until } from '../../../support/until.ts';
-import { type Caller, type Callers, createCallers } from './callers.ts';
+import {
+  type Caller,
+  type Callers,
+  createCallers,
+  createNearCallers,
+  setEnvironmentToken,
+} from './callers.ts';
 import { DisturbedCluster } from './disturbed-cluster.ts';
 import {
   beginWaits,
   type Cell,
   cellsOf,
+  DENIED,
   expectRefused,
   expectServed,
   isUsed,
   isValid,
   MARKER,
+  nearCells,
+  type NearEntitlements,
+  orUnavailable,
   type Sample,
+  type StatusRule,
   type Wait,
 } from './matrix.ts';
+import { choose, SERVER_STATES, type StateName } from './server-states.ts';
 
 /** How a server reaches its cluster. */
 export interface AppAccess {
@@ -45,61 +56,38 @@ export interface App {
   writeLate(): Promise<unknown>;
   /** Whether a caller without every permission still has the one for this sample. */
   readonly isEntitled?: (cell: Cell) => boolean;
+  /** Absent if the server's callers are not the cluster's users. */
+  readonly near?: NearEntitlements;
+  /** By default `DENIED`. */
+  readonly statusesOf?: StatusRule;
 }
-
-interface State {
-  readonly nodes?: number;
-  readonly starts?: 'before authentication' | 'after the disturbance';
-  readonly disturb?: (cluster: DisturbedCluster) => unknown;
-}
-
-const STATES: Readonly<Record<string, State>> = {
-  'started before `auth enable`': { starts: 'before authentication' },
-  'without its own permissions': {
-    disturb: ({ admin }) => admin.auth.updateUser('server', { roles: ['observer'] }),
-  },
-  'with its own user disabled': {
-    disturb: ({ admin }) => admin.auth.updateUser('server', { active: false }),
-  },
-  'with a paused cluster': { disturb: (cluster) => cluster.blockEntries(1) },
-  'without a quorum': { nodes: 2, disturb: (cluster) => cluster.stop(2) },
-  'in an outage': { disturb: (cluster) => cluster.stop(1) },
-  'started during an outage': { starts: 'after the disturbance', disturb: (cluster) => cluster.stop(1) },
-};
 
 /** Ends the requests that a disturbance holds. Valid callers repeat theirs. */
 const DISTURBED_TIMEOUT_MS = 300;
 
-const APPS = ['shop', 'dashboard', 'etcd', 'api'] as const;
 /** Number of samples that callers other than neighbours send outside the daily run. Each needs new TLS connections. */
 const QUICK_SAMPLES = 8;
 
-/** Returns the states to test. Outside the daily run, the seed chooses one state of one server besides `healthy`. */
-export function appStates(app: (typeof APPS)[number]): readonly string[] {
-  const pairs = APPS.flatMap((each) => Object.keys(STATES).map((state) => [each, state] as const));
-  return ['healthy', ...choose(pairs, 1).flatMap(([each, state]) => (each === app ? [state] : []))];
-}
-
-function choose<Item>(items: readonly Item[], count: number): readonly Item[] {
-  return IS_THOROUGH
-    ? items
-    : fc.sample(fc.shuffledSubarray([...items], { minLength: count, maxLength: count }), {
-        numRuns: 1,
-        unbiased: true,
-      })[0]!;
-}
-
 export async function checkApp(
-  name: string,
+  name: StateName,
   prepare: (cluster: DisturbedCluster) => Promise<App>,
 ): Promise<void> {
-  const { nodes = 1, starts, disturb } = STATES[name] ?? {};
+  const { nodes = 1, starts, disturb } = SERVER_STATES[name];
   captureWarnings();
   const cluster = await startFilled(nodes);
   const app = await prepare(cluster);
-  const { all } = app.callers;
+  const { all, impostors } = app.callers;
   const access = await accessTo(cluster, disturb === undefined ? TIMEOUT_MS : DISTURBED_TIMEOUT_MS);
-  const refuse = (cells: readonly Cell[]) => expectRefused(cells.filter((cell) => !app.isEntitled?.(cell)));
+  const { near, statusesOf = DENIED } = app;
+  const nearCallers =
+    name === 'healthy' && near !== undefined ? await createNearCallers(cluster.admin) : new Map();
+  const rule = disturb === undefined ? statusesOf : orUnavailable(statusesOf);
+  const refuse = (cells: readonly Cell[]) =>
+    expectRefused(
+      cells.filter((cell) => !app.isEntitled?.(cell)),
+      rule,
+    );
+  setEnvironmentToken(access.token);
 
   if (starts !== 'before authentication') await cluster.enableAuth();
   let running = await app.start(access);
@@ -114,12 +102,7 @@ export async function checkApp(
       all.filter((caller) => isValid(caller) || isUsed(caller)),
     ),
   );
-  await refuse(
-    cellsOf(
-      [read],
-      all.filter(({ entitled }) => entitled === 'never'),
-    ),
-  );
+  await refuse(cellsOf([read], [...all.filter(({ entitled }) => entitled === 'never'), ...impostors]));
 
   const checkWaits = await beginWaits(disturb === undefined ? running.waits : {}, all);
   await app.callers.endAccess();
@@ -138,6 +121,7 @@ export async function checkApp(
   const others = all.filter((caller) => !isValid(caller) && !always.includes(caller));
   await refuse([
     ...cellsOf(running.samples, always),
+    ...nearCells(running.samples, nearCallers, near ?? {}),
     ...cellsOf(choose(running.samples, QUICK_SAMPLES), others, 1),
   ]);
   await cluster.heal();

@@ -12,7 +12,6 @@ import {
   accessTo,
   type App,
   type AppAccess,
-  appStates,
   checkApp,
   createTokenCallers,
   type RunningApp,
@@ -20,8 +19,17 @@ import {
 } from './app-states.ts';
 import { bearer, type Caller } from './callers.ts';
 import type { DisturbedCluster } from './disturbed-cluster.ts';
-import { LATE_MARKER, MARKER, type Sample } from './matrix.ts';
+import {
+  isAuthenticated,
+  isUsed,
+  LATE_MARKER,
+  MARKER,
+  type NearEntitlements,
+  type Sample,
+  type StatusRule,
+} from './matrix.ts';
 import { OpenRequest } from './open-request.ts';
+import { appStates } from './server-states.ts';
 
 /** The query of each view, and what it shows only to an entitled viewer. */
 const VIEWS: Readonly<Record<string, readonly [query: string, served: string]>> = {
@@ -64,6 +72,17 @@ const ACTIONS: Readonly<Record<DashboardAction['kind'], object>> = {
   'cancel-run': { ...run, reason: 'test' },
 };
 
+const NEAR: NearEntitlements = {
+  reader: /^GET (?!.*view=shop)|\/sql/,
+  writer: /drain|cancel-run|signal-run/,
+  // Without a matching alert, this action only reads the alerts.
+  status: /dismiss/,
+};
+
+/** A viewer who is logged in, or whose login is still cached, gets a denial within the stream or the result. */
+const STATUSES: StatusRule = ([, caller]) =>
+  isAuthenticated(caller) ? [200] : isUsed(caller) ? [200, 401] : [401];
+
 async function serve({ connect, timeoutMs }: AppAccess) {
   const server = await serveDashboard({
     connect,
@@ -97,8 +116,8 @@ async function start(access: AppAccess): Promise<RunningApp> {
   const sampleOf = (line: string, isServed: (text: string) => boolean, body?: object): Sample => ({
     name: `${line} ${JSON.stringify(body) ?? ''}`,
     async send(caller) {
-      const { isSuccess, text } = await open(caller, line, body).finish(LOADED);
-      return { isServed: isSuccess && isServed(text), text };
+      const { isSuccess, status, text } = await open(caller, line, body).finish(LOADED);
+      return { isServed: isSuccess && isServed(text), status, text };
     },
   });
   const samples = [
@@ -123,6 +142,8 @@ async function prepare(cluster: DisturbedCluster): Promise<App> {
   return {
     callers: await createTokenCallers(cluster),
     start,
+    near: NEAR,
+    statusesOf: STATUSES,
     writeLate: () => cluster.admin.kv.put('private', LATE_MARKER),
   };
 }

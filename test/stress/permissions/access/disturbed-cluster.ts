@@ -1,4 +1,5 @@
 import { onTestFinished } from 'vitest';
+import type { UserChange } from '../../../../src/client/auth/auth-client.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { ClientOptions } from '../../../../src/client/options.ts';
 import { operatorToken } from '../../../../src/node/auth/login-tokens.ts';
@@ -22,6 +23,7 @@ export class DisturbedCluster {
   readonly #releases: (() => void)[] = [];
   readonly #cut: number[] = [];
   #settings = {};
+  #isServerChanged = false;
 
   private constructor(authority: TestAuthority, nodes: InProcessCluster) {
     this.authority = authority;
@@ -112,8 +114,16 @@ export class DisturbedCluster {
     if (from.length > 0) this.#cut.push(id);
   }
 
+  /** Changes the administrator `server`, as which a server under test runs. */
+  async changeServerUser(change: UserChange): Promise<void> {
+    this.#isServerChanged = true;
+    await this.admin.auth.updateUser('server', change);
+  }
+
   async heal(): Promise<void> {
     this.#release();
+    if (this.#isServerChanged) await this.admin.auth.updateUser('server', { roles: ['admin'], active: true });
+    this.#isServerChanged = false;
     for (const id of this.#cut.splice(0)) await this.cut(id, []);
     await this.start(...this.ids.filter((id) => !this.nodes.nodes.has(id)));
     await this.settle();

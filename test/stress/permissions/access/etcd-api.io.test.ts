@@ -7,11 +7,21 @@ import { ALL_CALLS } from '../../../../src/apps/etcd/calls/all-calls.ts';
 import { serveEtcd } from '../../../../src/apps/etcd/serve-etcd.ts';
 import { toLeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { LEASE_REQUESTS } from '../../../../src/core/machine/store/keys/lease-requests.ts';
-import { type App, appStates, checkApp } from './app-states.ts';
+import { getOrInsert } from '../../../../src/lib/base/get-or-insert.ts';
+import { type App, checkApp } from './app-states.ts';
 import { type Caller, createCallers } from './callers.ts';
 import type { DisturbedCluster } from './disturbed-cluster.ts';
-import { LATE_MARKER, MARKER, type Sample, type Wait } from './matrix.ts';
+import {
+  DENIED,
+  LATE_MARKER,
+  MARKER,
+  type NearEntitlements,
+  type Sample,
+  type StatusRule,
+  type Wait,
+} from './matrix.ts';
 import { OpenRequest } from './open-request.ts';
+import { appStates } from './server-states.ts';
 
 interface Call extends Pick<Sample, 'open'> {
   readonly body?: object;
@@ -24,12 +34,18 @@ interface Call extends Pick<Sample, 'open'> {
 const key = btoa('private');
 const name = btoa('election');
 const leader = { name, key: btoa('election/1'), rev: 1 };
+const PREFIX = { key: btoa('priv'), range_end: btoa('priw') };
 const HEALTH = { open: 'probes have no credentials' };
 const STATUS = { open: "etcd's clients read it before they log in" };
 
 const CALLS: Readonly<Record<string, Call>> = {
   'KV/Range': { body: { key } },
   'Watch/Watch': { body: { create_request: { key, start_revision: 1 } }, served: /"events"/ },
+  'KV/Range of a prefix': { body: PREFIX },
+  'Watch/Watch of a prefix': {
+    body: { create_request: { ...PREFIX, start_revision: 1 } },
+    served: /"events"/,
+  },
   'KV/Put': { body: { key, prev_kv: true } },
   'KV/DeleteRange': { body: { key: btoa('deletable'), prev_kv: true } },
   'KV/Txn': { body: { success: [{ request_put: { key: btoa('other/key') } }, { request_range: { key } }] } },
@@ -79,12 +95,38 @@ const CALLS: Readonly<Record<string, Call>> = {
   'Health/Check': HEALTH,
   'Health/Watch': HEALTH,
 };
+const NEAR: NearEntitlements = {
+  reader: /KV\/Range|Watch|\/Leader|Observe|HashKV/,
+  writer: /LeaseRevoke|Unlock/,
+  backup: /Snapshot/,
+  // The first two only read the mode, since they have nothing to change.
+  auth: /Auth(Enable|Disable)|(User|Role)(Get|List)/,
+};
+
+const STATUSES: StatusRule = (cell) => {
+  const [, { name: caller }] = cell;
+  // The server closes the connection of a revoked certificate.
+  if (caller.endsWith('revoked certificate')) return [401, 503];
+  // The certificate `unknown`, a node and a server without the permission to delegate have no suitable role.
+  return /anonymous|empty|unknown certificate|delegation/.test(caller) ? [403] : DENIED(cell);
+};
 const PAGES = ['/version', '/metrics', '/health', '/livez', '/readyz'];
 
 /** The JSON path of each supported call; empty if it has none. */
 const PATHS = new Map(
   ALL_CALLS.filter(({ kind }) => kind !== 'refused').map((call) => [call.name.split('.').at(-1)!, call.path]),
 );
+
+const callOf = (title: string): string => title.split(' ')[0]!;
+const pathOf = (title: string): string | undefined => PATHS.get(callOf(title));
+
+/** Returns the status that stands for a response. A closed connection, a missed deadline or overload counts as unavailable. */
+function statusOf(status: number, text: string): number {
+  // The stream of a cancelled watch has the status 200.
+  if (/"cancel_reason":"etcdserver: permission denied/.test(text)) return 403;
+  if (/"cancel_reason":"etcdserver: invalid auth token/.test(text)) return 401;
+  return status === 0 || /deadline exceeded|too many requests/.test(text) ? 503 : status;
+}
 
 function decode(text: string): string {
   return text.replaceAll(
@@ -102,15 +144,15 @@ async function prepare({ admin, authority, ca }: DisturbedCluster): Promise<App>
   await admin.kv.put('election/1', MARKER);
   // The port needs a certificate, over which a token takes precedence.
   const unknown = authority.user('unknown');
-  const agents = new Map(
-    callers.all.map((caller) => {
+  const agents = new Map<Caller, Agent>();
+  const agentOf = (caller: Caller): Agent =>
+    getOrInsert(agents, caller, () => {
       const secureContext = createSecureContext({ ca, ...(caller.certificate ?? unknown) });
       // A revocation must also reach a certificate without an open connection.
       const agent = new Agent({ secureContext, keepAlive: caller.entitled !== 'formerly', maxSockets: 4 });
       onTestFinished(() => agent.destroy());
-      return [caller, agent];
-    }),
-  );
+      return agent;
+    });
   const files = authority.node(9, 'require', { hosts: ['127.0.0.1'] });
   const start: App['start'] = async ({ connect, token: own, timeoutMs }) => {
     const server = await serveEtcd({
@@ -131,30 +173,36 @@ async function prepare({ admin, authority, ca }: DisturbedCluster): Promise<App>
         'grpc-timeout': `${timeoutMs}m`,
         ...(caller.token !== undefined && { authorization: caller.token }),
       };
-      const options = { headers, agent: agents.get(caller) };
+      const options = { headers, agent: agentOf(caller) };
       return new OpenRequest(server.url, line, options, body);
     };
     const sampleOf = (title: string, line: string, call: Call): Sample => ({
       name: title,
       open: call.open,
       async send(caller) {
-        const { isSuccess, text } = await open(caller, line, call.body).finish(/"(events|kv|canceled)".*\n/);
-        return { isServed: call.served?.test(text) ?? isSuccess, text: decode(text) };
+        const { isSuccess, status, text } = await open(caller, line, call.body).finish(
+          /"(events|kv|canceled)".*\n/,
+        );
+        return {
+          isServed: call.served?.test(text) ?? isSuccess,
+          status: statusOf(status, text),
+          text: decode(text),
+        };
       },
     });
     const waitOf =
       (title: string): Wait =>
       async (caller) => {
         const { body, served } = CALLS[title]!;
-        const read = await open(caller, `POST ${PATHS.get(title)}`, body).follow(served!);
+        const read = await open(caller, `POST ${pathOf(title)}`, body).follow(served!);
         return () => decode(read());
       };
     const calls = Object.entries(CALLS).filter(
-      ([title, call]) => PATHS.get(title) !== '' || call.open === undefined,
+      ([title, call]) => pathOf(title) !== '' || call.open === undefined,
     );
     return {
       samples: [
-        ...calls.map(([title, call]) => sampleOf(title, `POST ${PATHS.get(title)}`, call)),
+        ...calls.map(([title, call]) => sampleOf(title, `POST ${pathOf(title)}`, call)),
         ...PAGES.map((path) => sampleOf(path, `GET ${path}`, HEALTH)),
       ],
       waits: { watch: waitOf('Watch/Watch'), observe: waitOf('Election/Observe') },
@@ -163,6 +211,8 @@ async function prepare({ admin, authority, ca }: DisturbedCluster): Promise<App>
   return {
     callers,
     start,
+    near: NEAR,
+    statusesOf: STATUSES,
     writeLate: () => Promise.all(['private', 'election/1'].map((each) => admin.kv.put(each, LATE_MARKER))),
     isEntitled: ([sample, caller]) =>
       CALLS[sample.name]?.isForUsers === true && /neighbour|demoted/.test(caller.name),
@@ -170,7 +220,7 @@ async function prepare({ admin, authority, ca }: DisturbedCluster): Promise<App>
 }
 
 test('every call of the etcd API has a sample', () => {
-  expect(Object.keys(CALLS).toSorted()).toEqual([...PATHS.keys()].toSorted());
+  expect([...new Set(Object.keys(CALLS).map(callOf))].toSorted()).toEqual([...PATHS.keys()].toSorted());
 });
 
 test.each(appStates('etcd'))('the etcd API admits no refused caller: %s', (state) =>

@@ -1,5 +1,6 @@
 /** A caller whom a gateway or a service refused, or would have refused, before a disturbance sees nothing during it. */
 
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
@@ -17,7 +18,7 @@ import { METRICS_REPORT_PATH } from '../../../../src/service/self-reports.ts';
 import { startInstance } from '../../../apps/gateway/proxy/gateway-fixture.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { foreignAuthority, foreignCertificate } from '../../../lib/tls/foreign-certificates.ts';
-import { requestSecurely } from '../../../node/test-authority.ts';
+import { requestSecurely, TestAuthority } from '../../../node/test-authority.ts';
 import { captureWarnings } from '../../../support/capture-output.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
@@ -31,9 +32,11 @@ import {
   isUsed,
   isValid,
   MARKER,
-  orderedStates,
+  orUnavailable,
+  type StatusRule,
   type Sample,
 } from './matrix.ts';
+import { nodesFor, orderedStates, SERVER_STATES } from './server-states.ts';
 
 /** The built-in paths that external callers may read. */
 const OPEN: Record<string, string> = {
@@ -48,8 +51,14 @@ const FORMER = ['used-revoked', 'unused-revoked'];
 /** Users whose closed connections show that a server has processed all earlier revocations. */
 const CANARIES = ['first', 'second'];
 
+/** For external callers, a gateway's internal paths do not exist. A service asks for a certificate first. */
+const STATUSES: StatusRule = ([sample]) => [
+  BUILT_IN_PATHS.includes(sample.name) && !('isOfService' in sample) ? 404 : 401,
+];
+
 const FOREIGN_CA = foreignAuthority('Company');
 
+const holding = (token: string): Caller => ({ name: token, entitled: 'never', token });
 const application: RequestListener = (_, response) => response.end(MARKER);
 
 /** Creates each kind of credential for each user. Returns them, and a function that ends those of the former users. */
@@ -82,8 +91,8 @@ async function createCredentials({ admin, authority }: DisturbedCluster) {
   return { callers, endAccess };
 }
 
-async function setUp(protocol?: number) {
-  const cluster = await DisturbedCluster.start(1, {}, protocol);
+async function setUp(protocol?: number, nodes = 1) {
+  const cluster = await DisturbedCluster.start(nodes, {}, protocol);
   const token = await createServerToken(cluster.admin);
   const canaries = CANARIES.map((name) => cluster.authority.user(name));
   const credentials = await createCredentials(cluster);
@@ -141,7 +150,7 @@ function samplesOf({ ca }: DisturbedCluster, port: number, paths: readonly strin
       const [status, text] = await requestSecurely(`127.0.0.1:${port}`, path, options).catch(
         (error) => [0, String(error)] as const,
       );
-      return { isServed: status === 200, text };
+      return { isServed: status === 200, status, text };
     },
   }));
 }
@@ -166,13 +175,11 @@ test('every built-in path of a gateway and of a service has a sample', () => {
   expect([...found].filter((path) => !known.includes(path))).toEqual([]);
 });
 
-const STATES = ['paused', 'outage', 'started during an outage', 'own credentials refused'];
-
-test.each(orderedStates(STATES))(
+test.each(orderedStates())(
   'a gateway and a service admit no refused caller: %s, protocol %s',
   async (states, protocol) => {
     const warnings = captureWarnings();
-    const world = await setUp(protocol);
+    const world = await setUp(protocol, nodesFor(states));
     const { cluster, callers } = world;
     let gateway = await world.start();
     const store = clientOf([cluster.nodes.address(1)], cluster.serverOptions(world.token));
@@ -187,7 +194,10 @@ test.each(orderedStates(STATES))(
     onTestFinished(() => service.close());
     const samples = () => [
       ...samplesOf(cluster, gateway.port, [...METHODS.map((method) => `/${method}`), ...BUILT_IN_PATHS]),
-      ...samplesOf(cluster, service.place.port, ['/certificate', ...BUILT_IN_PATHS]),
+      ...samplesOf(cluster, service.place.port, ['/certificate', ...BUILT_IN_PATHS]).map((sample) => ({
+        ...sample,
+        isOfService: true,
+      })),
     ];
     const ownRoutes = (some: Caller[]) =>
       cellsOf(samples(), some).filter(([path, { name }]) => name.endsWith(path.name.slice(1)));
@@ -214,25 +224,85 @@ test.each(orderedStates(STATES))(
       (each) => !isValid(each) && (protocol >= SINCE.accessChanges || isUsed(each)),
     );
     const valid = callers.filter((each) => isValid(each) && !each.name.endsWith('session'));
-    for (const state of states) {
-      if (state === 'paused') cluster.blockEntries(1);
-      if (state.includes('outage')) await cluster.stop(1);
-      if (state.startsWith('started')) gateway = await world.start(0);
-      if (state.startsWith('own')) {
-        await cluster.admin.auth.updateUser('server', { active: false });
+    for (const { disturb, starts, refuses } of states.map((name) => SERVER_STATES[name])) {
+      await disturb?.(cluster);
+      if (starts === 'after the disturbance') gateway = await world.start(0);
+      if (refuses === 'credentials')
         for (const log of [world.notes, warnings])
           await until('the log line', () => log.join().includes('may not check'));
+      if (refuses !== undefined) {
         await until('the denial', () => gateway.settings.isDenied);
-        await expectRefused(ownRoutes(callers));
+        // Any user may check certificates.
+        const unverifiable = callers.filter(
+          (each) => refuses === 'credentials' || each.certificate === undefined,
+        );
+        await expectRefused(ownRoutes(unverifiable), ([, caller]) => (isValid(caller) ? [503] : [401, 503]));
       } else await expectServed(ownRoutes(valid));
-      await expectRefused([...ownRoutes(refused), ...cellsOf(samples(), refused, 2)]);
+      await expectRefused(
+        [...ownRoutes(refused), ...cellsOf(samples(), refused, 2)],
+        orUnavailable(STATUSES),
+      );
       await cluster.heal();
-      await cluster.admin.auth.updateUser('server', { active: true });
       await expectServed(ownRoutes(callers.filter(isValid)));
-      await expectRefused(ownRoutes(refused));
+      await expectRefused(ownRoutes(refused), STATUSES);
     }
   },
 );
+
+test('a route admits only callers with one of its roles, and nothing public passes as a credential', async () => {
+  const { cluster, callers, start, tls } = await setUp();
+  const { gateway, shop } = cluster.admin;
+  const consumers = consumersOf(['valid', 'similar', 'entitled']);
+  const policies = { known: { auth: METHODS }, staff: { auth: METHODS, roles: ['auditor', 'staff'] } };
+  await gateway.apply(
+    {
+      shop: false,
+      routes: Object.keys(policies).map((use) => ({ path: `/${use}`, to: 'app', use })),
+      policies,
+      consumers: {
+        ...consumers,
+        similar: { ...consumers['similar']!, roles: ['staf', 'Staff', 'staffs', 'admin'] },
+        entitled: { ...consumers['entitled']!, roles: ['billing', 'staff'] },
+      },
+      services: { app: { urls: [await startInstance(application)] } },
+      https: { clientCa: tls.clientCa },
+    },
+    { base: 1 },
+  );
+  const login = { name: 'staff', password: 'correct horse' };
+  const { user } = Object(await shop.users.register({ ...login, email: 'staff@example.org' }));
+  await shop.users.update(user.userId, { role: 'staff' });
+  const session: string = Object(await shop.users.startSession(login)).token;
+  const [known, staff] = samplesOf(cluster, (await start()).port, ['/known', '/staff']) as [Sample, Sample];
+  await expectServed(cellsOf([known, staff], [keyOf('entitled'), session].map(holding)));
+
+  const namesake: Caller = {
+    name: 'namesake',
+    entitled: 'never',
+    certificate: cluster.authority.user('staff'),
+  };
+  const neighbours = [...callers.filter(isValid), holding(keyOf('similar')), namesake];
+  await expectServed(cellsOf([known], neighbours));
+  await expectRefused(cellsOf([staff], neighbours), () => [403]);
+
+  const { key: digest } = consumers['entitled']!;
+  const sessionHash = createHash('sha256').update(session).digest('base64url');
+  const publicTexts = [
+    'entitled',
+    'staff',
+    String(user.userId),
+    digest,
+    digest.slice('sha256:'.length),
+    sessionHash,
+  ];
+  const foreign: Caller = {
+    name: 'foreign',
+    entitled: 'never',
+    certificate: new TestAuthority().user('valid'),
+  };
+  const impostors = [...[...publicTexts, keyOf('entitled').slice(0, -1)].map(holding), foreign];
+  await expectRefused(cellsOf([known, staff], impostors), () => [401]);
+});
 
 test('a gateway that may not read its configuration serves no default routes, also after a restart in an outage', async () => {
   const { cluster, start, folder } = await setUp();

@@ -6,11 +6,19 @@ import { writeReceipt } from '../../../../src/apps/api/operations/receipts.ts';
 import { apiRoutes, serveApi } from '../../../../src/apps/api/serve-api.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { APP } from '../../../apps/api/api-fixture.ts';
-import { type App, appStates, checkApp, createTokenCallers } from './app-states.ts';
+import { type App, checkApp, createTokenCallers } from './app-states.ts';
 import { bearer, type Caller } from './callers.ts';
 import type { DisturbedCluster } from './disturbed-cluster.ts';
-import { LATE_MARKER, type Sample, type Wait } from './matrix.ts';
+import {
+  DENIED,
+  LATE_MARKER,
+  type NearEntitlements,
+  type Sample,
+  type StatusRule,
+  type Wait,
+} from './matrix.ts';
 import { OpenRequest } from './open-request.ts';
+import { appStates } from './server-states.ts';
 
 const ROUTES = apiRoutes(API_LIMITS);
 const PARAMETERS: Readonly<Record<string, string>> = {
@@ -21,6 +29,15 @@ const PARAMETERS: Readonly<Record<string, string>> = {
   id: 'private',
   name: 'decided',
 };
+
+const NEAR: NearEntitlements = {
+  // Reading a queue consumes it.
+  reader: /^GET|\/(query|count|receive|extend|fail)$/,
+  writer: /^(PUT|DELETE) \/v1\/keys|^POST .*\/(documents|transactions|double|approval|cancel|decided)$/,
+};
+
+/** A node is no user, and so has no role. */
+const STATUSES: StatusRule = (cell) => (cell[1].name.endsWith('for a node') ? [403] : DENIED(cell));
 
 /** Returns the body of a request for each operation. */
 function bodiesOf([first, second]: readonly string[]): Readonly<Record<string, object | undefined>> {
@@ -79,8 +96,8 @@ async function prepare(cluster: DisturbedCluster): Promise<App> {
     const sampleOf = (line: string, body?: object): Sample => ({
       name: line,
       async send(caller) {
-        const { isSuccess, text } = await open(caller, line, body).finish(/event: heartbeat/);
-        return { isServed: isSuccess, text };
+        const { isSuccess, status, text } = await open(caller, line, body).finish(/event: heartbeat/);
+        return { isServed: isSuccess, status, text };
       },
     });
     const samples = Object.entries(bodies).map(([name, body]) => {
@@ -100,6 +117,7 @@ async function prepare(cluster: DisturbedCluster): Promise<App> {
     return {
       samples: [
         ...samples,
+        ...['keys', 'watch'].map((path) => sampleOf(`GET /v1/${path}?prefix=priv`)),
         { ...sampleOf('GET /openapi.json'), open: 'it describes the definitions, and no data' },
       ],
       waits: { watch: (caller) => open(caller, 'GET /v1/watch').follow(/heartbeat/), receive },
@@ -109,7 +127,7 @@ async function prepare(cluster: DisturbedCluster): Promise<App> {
     for (const job of jobs.values()) await admin.job(job).send({ text: LATE_MARKER });
     await admin.kv.put('private', LATE_MARKER);
   };
-  return { callers, start, writeLate };
+  return { callers, start, writeLate, near: NEAR, statusesOf: STATUSES };
 }
 
 test('every route of the HTTP API has a sample', () => {

@@ -1,10 +1,8 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
-import { PROTOCOL_19 } from '../../../support/protocols.ts';
 import { until } from '../../../support/until.ts';
-import type { Caller } from './callers.ts';
+import type { Caller, NearRole } from './callers.ts';
 
 /** Every protected resource contains this text. */
 export const MARKER = 'classified';
@@ -13,6 +11,8 @@ export const LATE_MARKER: string = `${MARKER}-later`;
 
 export interface Outcome {
   readonly isServed: boolean;
+  /** The HTTP status, or its equivalent in another protocol; 0 if the connection has closed without one. */
+  readonly status: number;
   readonly text: string;
 }
 
@@ -45,22 +45,56 @@ export function cellsOf(
   return samples.flatMap((sample, at) => chosen[at]!.map((caller): Cell => [sample, caller]));
 }
 
-/**
- * Returns the states that each test passes through, and its cluster's protocol. Only a test's
- * first state finds the former callers' decisions untouched, so the daily run has a test for each.
- */
-export function orderedStates(names: readonly string[]): [readonly string[], number][] {
-  if (!IS_THOROUGH) return [[['outage', 'own credentials refused'], PROTOCOL_VERSION]];
-  return [...names.map((name): [string[], number] => [[name], PROTOCOL_VERSION]), [['outage'], PROTOCOL_19]];
+/** For each role with nearly the right permission, the samples that it does allow. */
+export type NearEntitlements = Partial<Record<NearRole, RegExp>>;
+
+/** Pairs each nearly entitled caller with the samples that its role does not allow. Roles that allow none run only daily. */
+export function nearCells(
+  samples: readonly Sample[],
+  callers: ReadonlyMap<NearRole, Caller>,
+  allowed: NearEntitlements,
+): Cell[] {
+  return [...callers]
+    .filter(([role]) => IS_THOROUGH || role in allowed)
+    .flatMap(([role, caller]) =>
+      cellsOf(
+        samples.filter(({ name }) => !allowed[role]?.test(name)),
+        [caller],
+      ),
+    );
 }
 
-/** The rule for callers without permission: none is served, and none sees a marker. */
-export async function expectRefused(cells: readonly Cell[]): Promise<void> {
+/** Returns the statuses with which a server may refuse a request. */
+export type StatusRule = (cell: Cell) => readonly number[];
+
+/** The usual rule: 401 without valid credentials, and 403 without the permission. */
+export const DENIED: StatusRule = ([, caller]) => [isAuthenticated(caller) ? 403 : 401];
+
+/** The rule during a disturbance, when a server may also be unable to decide. */
+export function orUnavailable(rule: StatusRule): StatusRule {
+  return (cell) => [...rule(cell), 503];
+}
+
+/** The rule for callers without permission: none is served, none sees a marker, and each gets the documented status. */
+export async function expectRefused(cells: readonly Cell[], statusesOf: StatusRule): Promise<void> {
   const violations: string[] = [];
   await forEach(cells, async ([sample, caller]) => {
-    const { isServed, text } = await sample.send(caller);
-    if ((isServed && sample.open === undefined) || text.includes(MARKER))
-      violations.push(`${sample.name}, ${caller.name}: ${text.slice(0, 100)}`);
+    const statuses = statusesOf([sample, caller]);
+    // An election refuses retryably, and a handshake that is too slow gets no response.
+    const { isServed, status, text } = await until(
+      `a decision on ${sample.name}, ${caller.name}`,
+      async () => {
+        const outcome = await sample.send(caller);
+        const isUndecided =
+          [0, 503].includes(outcome.status) &&
+          !statuses.includes(outcome.status) &&
+          sample.open === undefined;
+        return (!isUndecided || outcome.text.includes(MARKER)) && outcome;
+      },
+    );
+    const isRefused = !isServed && statuses.includes(status);
+    if ((!isRefused && sample.open === undefined) || text.includes(MARKER))
+      violations.push(`${sample.name}, ${caller.name}: ${status} ${text.slice(0, 100)}`);
   });
   expect(violations).toEqual([]);
 }
@@ -92,6 +126,8 @@ export async function beginWaits(
   };
 }
 
+/** Neighbours and demoted users have valid credentials, and other permissions than a request needs. */
+export const isAuthenticated = ({ name }: Caller): boolean => /neighbour|demoted/.test(name);
 export const isUsed = ({ name }: Caller): boolean => name.startsWith('used-');
 export const isValid = ({ entitled }: Caller): boolean => entitled === 'always';
 

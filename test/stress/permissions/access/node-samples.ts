@@ -40,14 +40,18 @@ const GET = { kind: 'query', machine: 'kv', body: { kind: 'get', key: 'private' 
 const WATCH = { kind: 'watch', machine: 'kv', key: 'private', prefix: false };
 
 /** Each kind of frame, or why it needs no permission. The changes of members are invalid, which only entitled callers learn. */
-export const FRAMES: Readonly<Record<ClientFrame['kind'] | 'stale-query', object | string>> = {
+export const FRAMES: Readonly<
+  Record<ClientFrame['kind'] | 'stale-query' | 'prefix-query' | 'prefix-watch', object | string>
+> = {
   hello: 'every other sample begins with it',
   ping: 'it carries no data',
   unwatch: "it cancels the connection's own watch",
   command: { machine: 'kv', body: { kind: 'delete', key: 'deletable' } },
   query: { ...GET, consistency: 'linearizable' },
   'stale-query': { ...GET, consistency: 'stale' },
+  'prefix-query': { ...GET, body: { kind: 'range', from: 'priv', to: 'priw' }, consistency: 'linearizable' },
   watch: WATCH,
+  'prefix-watch': { ...WATCH, key: 'priv', prefix: true },
   'status-request': {},
   'member-list': {},
   'member-change': { changes: [{ kind: 'remove', id: 9 }] },
@@ -57,15 +61,16 @@ export const FRAMES: Readonly<Record<ClientFrame['kind'] | 'stale-query', object
   'skip-entry': { index: 1, force: false },
 };
 
-const REFUSALS = [
-  'DENIED',
-  'NO_LEADER',
-  'NOT_LEADER',
-  'TOO_BUSY',
-  'TIMEOUT',
-  'LEADERSHIP_LOST',
-  'READ_UNCONFIRMED',
-];
+/** The equivalent HTTP status of each error that refuses a frame. */
+const REFUSALS: Readonly<Record<string, number>> = {
+  DENIED: 403,
+  NO_LEADER: 503,
+  NOT_LEADER: 421,
+  TOO_BUSY: 503,
+  TIMEOUT: 503,
+  LEADERSHIP_LOST: 503,
+  READ_UNCONFIRMED: 503,
+};
 
 /** How callers reach a node. */
 export interface NodeRoute {
@@ -101,8 +106,9 @@ export function nodeSamples(route: NodeRoute): readonly Sample[] {
   });
   const asPeer = async (caller: Caller): Promise<Outcome> => {
     const client = await open(route, caller, '/peer');
-    client?.close();
-    return { isServed: client !== undefined, text: '' };
+    if (typeof client === 'number') return { isServed: false, status: client, text: '' };
+    client.close();
+    return { isServed: true, status: 101, text: '' };
   };
   return [...http, ...frames, { name: 'peer', send: asPeer }];
 }
@@ -115,7 +121,7 @@ const SERVED_BY: Readonly<Record<string, RegExp>> = {
 
 export function nodeWatch(route: NodeRoute): Wait {
   return async (caller) => {
-    const client = (await open(route, caller))!;
+    const client = (await open(route, caller)) as RawClient;
     onTestFinished(() => client.close());
     await ask(client, WATCH);
     return () => textOf(client.frames);
@@ -131,16 +137,16 @@ async function sendHttp(route: NodeRoute, caller: Caller, method: string, path: 
     headers,
     body,
   });
-  return { isServed: status === 200 && (SERVED_BY[path]?.test(text) ?? true), text };
+  return { isServed: status === 200 && (SERVED_BY[path]?.test(text) ?? true), status, text };
 }
 
 async function sendFrame(route: NodeRoute, caller: Caller, frame: { kind: string }): Promise<Outcome> {
   const client = await open(route, caller);
-  if (client === undefined) return { isServed: false, text: 'refused' };
+  if (typeof client === 'number') return { isServed: false, status: client, text: 'refused' };
   const response = await (frame.kind === 'command' ? askInSession : ask)(client, frame);
   client.close();
-  const isServed = response !== undefined && !('code' in response && REFUSALS.includes(response.code));
-  return { isServed, text: textOf(client.frames.slice(1)) };
+  const status = response === undefined ? 503 : (REFUSALS['code' in response ? response.code : ''] ?? 200);
+  return { isServed: status === 200, status, text: textOf(client.frames.slice(1)) };
 }
 
 async function askInSession(client: RawClient, frame: object): Promise<ServerFrame | undefined> {
@@ -157,14 +163,18 @@ async function ask(client: RawClient, frame: object, request = 1): Promise<Serve
   return response();
 }
 
-async function open(route: NodeRoute, caller: Caller, path = '/client'): Promise<RawClient | undefined> {
+/** Returns the connection, or the status with which the node has refused it. */
+async function open(route: NodeRoute, caller: Caller, path = '/client'): Promise<RawClient | number> {
   const client = new RawClient(
     route.address,
     path,
     { ...route.headers, ...bearer(caller) },
     tlsOf(route, caller),
   );
-  if ((await once(client.socket, 'open').catch(() => undefined)) === undefined) return undefined;
+  const opened = await once(client.socket, 'open').catch((error: Error) =>
+    Number(/response: (\d+)/.exec(error.message)?.[1] ?? 0),
+  );
+  if (typeof opened === 'number') return opened;
   if (path === '/client') client.send({ kind: 'hello', clusterId: undefined, client: 'raw' });
   return client;
 }

@@ -5,18 +5,24 @@ import { expect, test } from 'vitest';
 import { MemoryState } from '../../../node/memory-storages.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
 import { until } from '../../../support/until.ts';
-import { type Caller, createCallers, createServerToken } from './callers.ts';
+import { type Caller, createCallers, createNearCallers, createServerToken } from './callers.ts';
 import { DisturbedCluster, OPERATOR_TOKEN } from './disturbed-cluster.ts';
 import {
   beginWaits,
   type Cell,
   cellsOf,
+  DENIED,
   expectRefused,
   expectServed,
+  isAuthenticated,
   isUsed,
   isValid,
   LATE_MARKER,
   MARKER,
+  nearCells,
+  type NearEntitlements,
+  orUnavailable,
+  type StatusRule,
 } from './matrix.ts';
 import { type NodeRoute, nodeSamples, nodeWatch, PATHS, ROUTES } from './node-samples.ts';
 
@@ -32,6 +38,32 @@ const [STATUS, SKIP, BEHIND] = Object.values(EXEMPTIONS) as [RegExp, RegExp, Reg
 
 const LOCAL_READS = /health|status|metrics|backup|audit|whoami|stale-query/;
 const SHORT_LOG = { logEntriesMax: 20, logEntriesKept: 2, stateWriteTicks: 10 };
+
+const NEAR: NearEntitlements = {
+  reader: /query|watch/,
+  writer: /^command/,
+  status: /^(GET .health|\w+ .status|status-request)/,
+  metrics: /figures|metrics|stages/,
+  members: /member-(list|check)/,
+  backup: /backup/,
+  audit: /audit/,
+  auth: /clients|observed/,
+};
+
+const STATUSES: StatusRule = ([sample, caller]) => {
+  // These two leave out what the caller may not see.
+  if (sample.name.endsWith('/health') || (sample.name.endsWith('/whoami') && isAuthenticated(caller)))
+    return [200];
+  if (sample.name === 'peer') return [403];
+  return DENIED([sample, caller]);
+};
+
+/** A node relays no HTTP request that writes, and a follower refers a change to its leader. */
+const IN_A_CLUSTER: StatusRule = (cell) => {
+  const [{ name }] = cell;
+  if (name === 'POST /faults') return [...STATUSES(cell), 400];
+  return /^(command|member-|leader-|join|skip)/.test(name) ? [...STATUSES(cell), 421] : STATUSES(cell);
+};
 
 interface State {
   /** Enables authentication, ends the former callers' access, and disturbs node 1, or the node that it returns. */
@@ -169,8 +201,15 @@ test.each(Object.keys(STATES))('a node that is %s admits no refused caller', asy
     : cellsOf(guarded, refused, 1).filter(
         (_, at) => IS_THOROUGH || at % 3 === Number(process.env['SEED']) % 3,
       );
-  const held = expectRefused(cells.filter((cell) => state.isHeld?.(cell)));
-  await expectRefused(cells.filter((cell) => !state.isHeld?.(cell)));
+  const rule = name === 'healthy' ? IN_A_CLUSTER : orUnavailable((cell) => [...IN_A_CLUSTER(cell), 421]);
+  const held = expectRefused(
+    cells.filter((cell) => state.isHeld?.(cell)),
+    rule,
+  );
+  await expectRefused(
+    cells.filter((cell) => !state.isHeld?.(cell)),
+    rule,
+  );
   const matching = (names?: RegExp) => nodeSamples(routes[0]!).filter((sample) => names?.test(sample.name));
   await expectServed(cellsOf(matching(state.works), callers.all.filter(isValid), 1));
   const operator: Caller = { name: 'operator', entitled: 'always', token: OPERATOR_TOKEN };
@@ -179,6 +218,36 @@ test.each(Object.keys(STATES))('a node that is %s admits no refused caller', asy
   await cluster.heal();
   await held;
   expect((await kv.get('deletable'))?.text()).toBe(MARKER);
+});
+
+test('a node refuses callers with nearly the right permission, and impostors', async () => {
+  const cluster = await DisturbedCluster.start(1);
+  const { all, impostors } = await createCallers(cluster.admin, cluster.authority);
+  const near = await createNearCallers(cluster.admin);
+  await cluster.admin.kv.put('private', MARKER);
+  await cluster.enableAuth();
+  const samples = nodeSamples(routesTo(cluster, 1)[0]!);
+  await expectRefused(
+    [
+      ...nearCells(samples, near, NEAR),
+      ...cellsOf(
+        samples,
+        all.filter(({ name }) => name === 'neighbour token'),
+      ),
+      ...cellsOf(
+        samples.filter(({ name }) => /^(GET .status|query)/.test(name)),
+        impostors,
+      ),
+    ],
+    STATUSES,
+  );
+  for (const [role, caller] of near)
+    await expectServed(
+      cellsOf(
+        samples.filter(({ name }) => NEAR[role]?.test(name)),
+        [caller],
+      ),
+    );
 });
 
 test('every sample serves a valid caller, and a watch ends with its access', async () => {
@@ -203,7 +272,7 @@ test('every sample serves a valid caller, and a watch ends with its access', asy
 
 test.each([
   ['observe', expectServed],
-  ['on', expectRefused],
+  ['on', (cells: readonly Cell[]) => expectRefused(cells, () => [503])],
 ])(
   'after a crash, a large transaction that sets the mode %s decides on anonymous backups',
   async (mode, check) => {

@@ -13,15 +13,18 @@ import { keysText } from '../../../../src/service/shared-keys.ts';
 import { cheapHash, SERVICE_KEY } from '../../../apps/shop/shop-fixture.ts';
 import { StoppedClock } from '../../../support/stopped-clock.ts';
 import { until } from '../../../support/until.ts';
-import { accessTo, type App, type AppAccess, appStates, checkApp, startFilled } from './app-states.ts';
+import { accessTo, type App, type AppAccess, checkApp, startFilled } from './app-states.ts';
 import { bearer, type Caller, type Callers } from './callers.ts';
 import type { DisturbedCluster } from './disturbed-cluster.ts';
-import { LATE_MARKER, MARKER, type Sample } from './matrix.ts';
+import { isAuthenticated, LATE_MARKER, MARKER, type Sample, type StatusRule } from './matrix.ts';
 import { OpenRequest } from './open-request.ts';
+import { appStates } from './server-states.ts';
 
 interface ShopCaller extends Caller {
   /** The roles of a gateway's consumer. */
   readonly roles?: readonly string[];
+  /** Whether the consumer is signed with another secret than the gateway's. */
+  readonly isForged?: boolean;
 }
 
 /** Who may send a sample besides the valid caller, who is an admin and owns the orders. */
@@ -84,6 +87,17 @@ const REQUESTS: Readonly<Record<string, Request>> = {
 /** The lists that every authenticated caller may request, and that hide the records of others. */
 const FILTERED = /^GET \/v1\/(orders$|events)/;
 
+/** The records that belong to one user. For other users, they do not exist. */
+const OWNED = /^(GET|PATCH) \/v1\/orders\/\{order\}$|\{cart\}|receipt|^GET \/v1\/users\/\{user\}/;
+
+const STATUSES: StatusRule = ([{ name: line }, caller]) => {
+  if (ENTITLED.staff.test(caller.name)) return [403];
+  if (!isAuthenticated(caller)) return [401];
+  if (OWNED.test(line)) return [404];
+  const isListOfKey = line === 'GET /v1/orders' && caller.name.includes('key');
+  return [FILTERED.test(line) && !isListOfKey ? 200 : 403];
+};
+
 async function addUser(admin: Client, name: string, role: Role, entitled: Caller['entitled'] = 'formerly') {
   const command = {
     kind: 'register-user',
@@ -111,9 +125,24 @@ async function createShopCallers(admin: Client, valid: Caller): Promise<Callers>
     { name: 'service key', entitled: 'never', token: SERVICE_KEY },
     { name: 'staff key', entitled: 'never', roles: ['staff'] },
     { name: 'neighbour key', entitled: 'never', roles: [] },
+    {
+      name: 'neighbour key with similar roles',
+      entitled: 'never',
+      roles: ['staf', 'Staff', 'administrator'],
+    },
     await addUser(admin, 'neighbour customer', 'customer', 'never'),
     await addUser(admin, 'neighbour staff member', 'staff', 'never'),
     valid,
+  ];
+  const impostors: ShopCaller[] = [
+    { name: 'impostor with a forged consumer', entitled: 'never', roles: ['admin'], isForged: true },
+    { name: "impostor with a user's name", entitled: 'never', token: valid.name },
+    {
+      name: "impostor with a session's hash",
+      entitled: 'never',
+      token: createHash('sha256').update(valid.token!).digest('base64url'),
+    },
+    { name: "impostor with a key's beginning", entitled: 'never', token: SERVICE_KEY.slice(0, -1) },
   ];
   const ends = {
     demoted: { kind: 'update-user', role: 'customer' },
@@ -131,7 +160,7 @@ async function createShopCallers(admin: Client, valid: Caller): Promise<Callers>
   const endAccess = async (): Promise<void> => {
     for (const command of commands) await admin.machine('shop').command(command);
   };
-  return { all, endAccess };
+  return { all, impostors, endAccess };
 }
 
 async function serve({ connect, token, timeoutMs }: AppAccess) {
@@ -150,11 +179,11 @@ async function serve({ connect, token, timeoutMs }: AppAccess) {
   onTestFinished(() => server.close());
   const open = (caller: ShopCaller, line: string, body?: unknown): OpenRequest => {
     const [method = '', url = ''] = line.split(' ');
-    const { name: id, roles } = caller;
+    const { name: id, roles, isForged = false } = caller;
     const signed =
       roles &&
       signCallerHeaders(
-        { private: GATEWAY_KEY, shared: undefined },
+        { private: { ...GATEWAY_KEY, ...(isForged && { secret: randomBytes(32) }) }, shared: undefined },
         { kind: 'consumer', id, roles },
         { method, url },
       );
@@ -192,12 +221,16 @@ async function prepare({ admin }: DisturbedCluster): Promise<App> {
         const request = open(caller, fill(name), body && JSON.parse(fill(JSON.stringify(body))));
         // A stream is silent while the store is unavailable.
         const timer = setTimeout(request.close, name.includes('events') ? access.timeoutMs : 2 ** 30);
-        const { isSuccess, text } = await request.finish(HEARTBEAT);
+        const { isSuccess, status, text } = await request.finish(HEARTBEAT);
         clearTimeout(timer);
         if (isSuccess && name.endsWith('/refunds')) values['refund'] = JSON.parse(text).refunds[0].id;
         if (isSuccess && name.endsWith('/current')) await valid.logIn();
         const isHandled = isSuccess || /name-taken|login-failed|unknown-token/.test(text);
-        return { isServed: FILTERED.test(name) ? text.includes(MARKER) : isHandled, text };
+        return {
+          isServed: FILTERED.test(name) ? text.includes(MARKER) : isHandled,
+          status: status === 0 ? 503 : status,
+          text,
+        };
       },
     }));
     return { samples, waits: { events: (caller) => open(caller, 'GET /v1/events').follow(HEARTBEAT) } };
@@ -206,6 +239,7 @@ async function prepare({ admin }: DisturbedCluster): Promise<App> {
     callers: await createShopCallers(admin, valid),
     start,
     writeLate: () => admin.shop.orders.changeAddress(ids.order, { city: LATE_MARKER }),
+    statusesOf: STATUSES,
     isEntitled: ([sample, caller]) => ENTITLED[REQUESTS[sample.name]![0]].test(caller.name),
   };
 }
