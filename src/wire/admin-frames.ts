@@ -76,7 +76,7 @@ export interface MemberProgress {
    * not stored. This is only an upper bound while `matchIndex` is 0, because the member has not responded to this leader yet.
    */
   readonly entriesBehind: number;
-  /** Whether the member has caught up, so that it can be promoted or take over. Absent if the leader runs 0.14 or earlier. */
+  /** Whether the member has caught up, so that it can be promoted or take over. An older leader omits it. */
   readonly caughtUp?: boolean;
   /** Approximate size of the data that the member lacks: log entries, or the state if it needs a snapshot. */
   readonly bytesBehind: number;

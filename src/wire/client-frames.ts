@@ -230,7 +230,7 @@ export interface NodeStatus {
   readonly uptimeMs: number;
   /** Problems that need an operator's attention; empty on a healthy node. */
   readonly alarms: readonly Alarm[];
-  /** The node's custom state machines. Absent if it runs none, or a release before 0.13. */
+  /** The node's custom state machines. Absent if it runs none. Older nodes omit it. */
   readonly machines?: readonly MachineStatus[];
 }
 
@@ -238,7 +238,7 @@ export interface NodeStatus {
 export interface Alarm {
   readonly code: ErrorCode;
   readonly message: string;
-  /** Absent if the node runs a release before 0.19. */
+  /** The condition that the alarm reports. Older nodes omit it. */
   readonly kind?: AlarmKind;
   /** The member that the alarm is about, for the kinds that a node also reports about others. */
   readonly subject?: NodeId;

@@ -26,8 +26,8 @@ export interface GatewaySettings {
   /** Maximum number of concurrent uploads and downloads per client address that wait for a slow client: 5,000 by default. */
   readonly maxTransfers?: number;
   /**
-   * Whether the caller's identity is also signed with a shared key, which services of earlier releases need: true by
-   * default. Any service that has this key could impersonate a gateway.
+   * Whether the caller's identity is also signed with a key that all services share: true by default. Set it to false,
+   * because any service that has this key could impersonate a gateway. Only gateways and services older than 0.11 need it.
    */
   readonly sharedKey?: boolean;
   /** Certificates, and rules for plain HTTP requests. */

@@ -14,8 +14,8 @@ export interface AddOptions extends WriteOptions {
   /** Upper bound of the counter. */
   readonly max?: number;
   /**
-   * TTL of the counter in ms. Later calls do not extend it, which suits fixed-window rate limiting. Requires release
-   * 0.12 or later on all nodes.
+   * TTL of the counter in ms. Later calls do not extend it, which suits fixed-window rate limiting. Needs cluster
+   * version 12.
    */
   readonly ttlMs?: number;
 }

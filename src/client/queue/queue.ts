@@ -228,7 +228,7 @@ export class Queue {
     options: ReadOptions & {
       readonly state?: MessageState;
       readonly limit?: number;
-      /** Leaves each `body` empty, to save its transfer. Nodes before 0.15 still send it. */
+      /** Leaves each `body` empty, to save its transfer. Older nodes still send it. */
       readonly omitBodies?: boolean;
     } = {},
   ): AsyncGenerator<ListedMessage, void, undefined> {

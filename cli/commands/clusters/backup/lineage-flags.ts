@@ -16,7 +16,7 @@ export interface AdoptFlags {
 
 /** Returns `--adopt`. `scope` says for how long it applies. */
 export function adoptOption(scope: string): Option {
-  const help = `count the backups of a cluster number from before release 0.15 as this cluster's, ${scope}; repeatable`;
+  const help = `include this cluster's own older backups that \`backup list\` shows under another cluster number (never another cluster's), ${scope}; repeatable`;
   return new Option('--adopt <cluster>', help).argParser((text, before: AdoptFlags['adopt'] = []) => {
     const identity = parseIdentity(text);
     if (identity !== undefined) return [...before, identity];

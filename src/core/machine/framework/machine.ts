@@ -47,7 +47,7 @@ export interface Applied<Result> {
   readonly events: readonly MachineEvent[];
   /**
    * Whether the state machine rejected the command. Its changes are then rolled back, along with those of any enclosing
-   * transaction. Takes effect from cluster version 11.
+   * transaction.
    */
   readonly refused?: boolean;
 }

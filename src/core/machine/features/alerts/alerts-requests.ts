@@ -102,7 +102,7 @@ export interface Alert extends Omit<Condition, 'waitMs' | 'sequence'> {
   readonly told?: 'partly' | 'begin' | 'end';
   /** How often a higher `sequence` has caused another notification. Absent if it never has. */
   readonly repeats?: number;
-  /** Set if the alert started before cluster version 12, when notification ids did not include the cluster number. */
+  /** Set if the alert's notification ids lack the cluster number, because the alert began before the cluster had one. */
   readonly hasShortId?: true;
 }
 

@@ -237,7 +237,7 @@ export interface MessageNotes {
   readonly history?: HistoryDetail;
   /** Set once the job is cancelled. */
   readonly cancelReason?: string;
-  /** The protocol version that a worker must understand to replay the job's steps, if it is above 13. */
+  /** The protocol version that a worker must understand to replay the job's steps. Absent if any worker can. */
   readonly stepsVersion?: number;
   /** Set for a run of `defineWorkflow`: the highest version of its definition that has advanced it, or 0. */
   readonly workflowVersion?: number;
@@ -332,7 +332,7 @@ export interface QueueSummary {
   readonly queue: string;
   /** Number of messages in each state. */
   readonly counts: Readonly<Record<MessageState, number>>;
-  /** Approximate size of the messages and results, in bytes. Nodes before 0.13 do not report it. */
+  /** Approximate size of the messages and results, in bytes. Older nodes omit it. */
   readonly bytes?: number;
   /** The queue's own budget in bytes, if it has one. */
   readonly bytesMax?: number;
