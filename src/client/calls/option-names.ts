@@ -74,8 +74,11 @@ export type Signature = {
   readonly effect: Effect;
   /** The options, or at least the conditions and bounds among them. By default, a write honours only `fence`. */
   readonly known?: object;
-  /** Whether `known` has all options, so that the check also warns about any other. Otherwise the method or its channel does. */
-  readonly listsAll?: boolean;
+  /**
+   * What the check does about any option that `known` lacks. It refuses where ignoring one does harm: a job with `delay`
+   * instead of `delayMs` would run at once. If this is absent, the method's channel or helper reports such options.
+   */
+  readonly unknown?: 'warn' | 'refuse';
   /** Whether the method needs no argument and often serves as a listener, which gets an exit code or a result. */
   readonly isListener?: boolean;
   /** What to do instead of passing a refused callback or field. */
@@ -104,12 +107,22 @@ export interface OptionSpec<Options> {
  * | a string, list or pattern | warn   | warn   | refuse      |
  * | a name of `BOUNDS`        | warn   | warn   | refuse      |
  *
+ * @typeParam Options - makes the compiler require each of its options in `known`
  * @throws StoreError BAD_REQUEST
  */
-export function checkArguments(given: ArrayLike<unknown>, signature: Signature): void {
+export function checkArguments<Options = object>(
+  given: ArrayLike<unknown>,
+  signature: Signature & { readonly known?: Known<keyof NonNullable<Options>> },
+): void {
+  const first = 'optionsAt' in signature ? signature.optionsAt : signature.count;
+  if (given.length <= first) return;
+  if (!isIterationCallback(given)) checkFrom(first, given, signature);
+  if (signature.unknown === 'refuse')
+    refuseUnknownOptions(given[first] ?? {}, { call: signature.call, known: signature.known ?? {} });
+}
+
+function checkFrom(first: number, given: ArrayLike<unknown>, signature: Signature): void {
   const hasOptions = 'optionsAt' in signature;
-  const first = hasOptions ? signature.optionsAt : signature.count;
-  if (given.length <= first || isIterationCallback(given)) return;
   for (let at = first; at < given.length; at++) {
     const value: unknown = given[at];
     if (!value) continue;
@@ -259,7 +272,7 @@ export function pickOptions<Options extends object, Name extends string>(
 }
 
 /**
- * Rejects unknown options, for calls where ignoring one does harm: a job with `delay` instead of `delayMs` would run at once.
+ * Rejects unknown options, for a function that has no `Signature`.
  *
  * @throws StoreError BAD_REQUEST
  */
@@ -312,7 +325,7 @@ function checkOptions(
     if (!isUnknown(options, name, known)) continue;
     if (isHarmfulToIgnore(options, name, effect, argumentsBefore(given, options)))
       throw wouldIgnore(call, `the option ${JSON.stringify(name)}`, REMOVE_ADVICE);
-    if (signature.listsAll === true) warn(name, call, known);
+    if (signature.unknown === 'warn') warn(name, call, known);
   }
 }
 

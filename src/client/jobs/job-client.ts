@@ -4,7 +4,7 @@ import type { QueueResult, QueueSend } from '../../core/machine/features/queue/q
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toValue } from '../bytes.ts';
-import { checkArguments, refuseUnknownOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
+import { checkArguments, WRITE_OPTIONS } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
@@ -76,9 +76,14 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
     const { name: job } = this.#job;
     return {
       send: (...given) => {
-        checkArguments(given, { call: 'op.send()', effect: 'write', optionsAt: 1 });
+        checkArguments<(typeof given)[1]>(given, {
+          call: 'op.send()',
+          effect: 'write',
+          optionsAt: 1,
+          known: KNOWN_OPTIONS,
+          unknown: 'refuse',
+        });
         const [input, options = {}] = given;
-        refuseUnknownOptions(options, { call: 'sending a job', known: KNOWN_OPTIONS });
         return queueOperation(sendCommand(this.#channel, this.#job, input, options), idOf);
       },
       signal: (...given) => {
@@ -87,9 +92,14 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
         return queueOperation(signalCommand(job, id, name, data), isAccepted);
       },
       cancel: (...given) => {
-        checkArguments(given, { call: 'op.cancel()', effect: 'write', optionsAt: 1 });
+        checkArguments<(typeof given)[1]>(given, {
+          call: 'op.cancel()',
+          effect: 'write',
+          optionsAt: 1,
+          known: { reason: true },
+          unknown: 'refuse',
+        });
         const [id, options = {}] = given;
-        refuseUnknownOptions(options, { call: 'op.cancel()', known: { reason: true } });
         return queueOperation(cancelCommand(job, id, options.reason), isAccepted);
       },
     };
@@ -97,8 +107,13 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
 
   /** Sends a job. Resolves to its id. Ids increase monotonically. */
   async send(input: Sent, options: JobSendOptions & WriteOptions = {}): Promise<number> {
-    checkArguments(arguments, { call: 'send()', effect: 'write', optionsAt: 1 });
-    refuseUnknownOptions(options, { call: 'sending a job', known: SEND_OPTIONS });
+    checkArguments<typeof options>(arguments, {
+      call: 'send()',
+      effect: 'write',
+      optionsAt: 1,
+      known: SEND_OPTIONS,
+      unknown: 'refuse',
+    });
     const command = sendCommand(this.#channel, this.#job, input, options);
     const { signal, timeoutMs, fence } = options;
     const call = withoutUndefined({ signal: signal ?? undefined, timeoutMs, fence });

@@ -26,19 +26,22 @@ export const PUT: OptionSpec<PutOptions> & Signature & { readonly optionsAt: num
   call: 'put()',
   effect: 'write',
   optionsAt: 2,
-  listsAll: true,
+  unknown: 'warn',
   known: { ...WRITE_OPTIONS, ...PUT_FIELDS },
 };
 export const COMPARE_AND_SET: typeof PUT = { ...PUT, call: 'compareAndSet()', optionsAt: 3 };
-export const PUT_OPERATION: OptionSpec<Omit<PutOptions, keyof CallOptions>> = {
-  call: 'a put in a transaction',
+export const PUT_OPERATION: OptionSpec<Omit<PutOptions, keyof CallOptions>> & Signature = {
+  call: 'op.put()',
+  effect: 'write',
+  optionsAt: 2,
+  unknown: 'warn',
   known: PUT_FIELDS,
 };
 export const DELETE: OptionSpec<DeleteOptions> & Signature & { readonly optionsAt: number } = {
   call: 'delete()',
   effect: 'destructive',
   optionsAt: 1,
-  listsAll: true,
+  unknown: 'warn',
   known: { ...WRITE_OPTIONS, previous: true },
 };
 export const COMPARE_AND_DELETE: typeof DELETE = { ...DELETE, call: 'compareAndDelete()', optionsAt: 2 };
@@ -46,34 +49,41 @@ export const GET: OptionSpec<RevisionOptions> & Signature & { readonly optionsAt
   call: 'get()',
   effect: 'read',
   optionsAt: 1,
-  listsAll: true,
+  unknown: 'warn',
   known: AT_REVISION,
 };
 export const RANGE: OptionSpec<RangeOptions> & Signature = {
   call: 'range()',
   effect: 'read',
   optionsAt: 1,
+  unknown: 'warn',
   known: { ...PAGE, ...FILTER, reverse: true, sortBy: true },
 };
 export const RANGE_OPERATION: OptionSpec<Omit<RangeOptions, keyof ReadOptions>> & Signature = {
   call: 'op.range()',
   effect: 'read',
   optionsAt: 1,
+  unknown: 'warn',
   known: { ...FILTER, revision: true, limit: true, keysOnly: true, reverse: true, sortBy: true },
 };
 export const SCAN: OptionSpec<RangeOptions & ScanOptions> & Signature = {
   call: 'scan()',
   effect: 'read',
   optionsAt: 1,
+  unknown: 'warn',
   known: { ...RANGE.known, snapshot: true },
 };
-export const LIST: OptionSpec<ListOptions> = {
+export const LIST: OptionSpec<ListOptions> & Signature = {
   call: 'list()',
+  effect: 'read',
+  optionsAt: 1,
+  unknown: 'warn',
   known: { ...PAGE, snapshot: true, delimiter: true },
 };
 export const COUNT: OptionSpec<RevisionOptions & KvFilter> & Signature = {
   call: 'count()',
   effect: 'read',
   optionsAt: 1,
+  unknown: 'warn',
   known: { ...AT_REVISION, ...FILTER },
 };

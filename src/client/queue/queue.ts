@@ -20,11 +20,11 @@ import { warnOnce } from '../../lib/process/warn-once.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
 import {
   checkArguments,
-  checkOptionNames,
   type OptionSpec,
   pickOptions,
   refuseConditionsIn,
   refuseUnknownOptions,
+  type Signature,
   WRITE_OPTIONS,
 } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
@@ -83,7 +83,13 @@ const MESSAGE_OPTIONS = {
   priority: true,
   limit: true,
 } as const;
-const SEND: OptionSpec<SendOptions> = { call: 'send()', known: { ...WRITE_OPTIONS, ...MESSAGE_OPTIONS } };
+const SEND: OptionSpec<SendOptions> & Signature = {
+  call: 'send()',
+  effect: 'write',
+  optionsAt: 1,
+  unknown: 'warn',
+  known: { ...WRITE_OPTIONS, ...MESSAGE_OPTIONS },
+};
 
 const CONFIGURE_OPTIONS = {
   bytesMax: true,
@@ -155,9 +161,14 @@ export class Queue {
   get op(): QueueOperations {
     return {
       send: (...given) => {
-        checkArguments(given, { call: 'op.send()', effect: 'write', optionsAt: 1 });
+        checkArguments<(typeof given)[1]>(given, {
+          call: 'op.send()',
+          effect: 'write',
+          optionsAt: 1,
+          known: MESSAGE_OPTIONS,
+          unknown: 'refuse',
+        });
         const [body, options = {}] = given;
-        refuseUnknownOptions(options, { call: 'op.send()', known: MESSAGE_OPTIONS });
         return queueOperation(this.#sendCommand(body, options), (result) => expectKind(result, 'sent').id);
       },
       acknowledge: (...given) => {
@@ -170,17 +181,21 @@ export class Queue {
 
   /** Sends a message. Resolves to its id. Ids increase monotonically. */
   async send(body: Bytes, given: SendOptions = {}): Promise<number> {
-    checkArguments(arguments, { call: 'send()', effect: 'write', optionsAt: 1 });
-    const options = pickOptions(given, WRITE_OPTIONS, SEND);
+    checkArguments(arguments, SEND);
+    const options = pickOptions(given, WRITE_OPTIONS);
     const command = this.#sendCommand(body, given);
     return expectKind((await this.#machine.command(command, options)).result, 'sent').id;
   }
 
   /** Receives messages. Blocks until there is a message, without polling. */
   async receive(options: ReceiveOptions = {}): Promise<readonly QueueMessage[]> {
-    checkArguments(arguments, { call: 'receive()', effect: 'read', optionsAt: 0 });
-    const known = { max: true, finishMs: true, waitMs: true, signal: true, rate: true } as const;
-    checkOptionNames(options, { call: 'receive()', known });
+    checkArguments<typeof options>(arguments, {
+      call: 'receive()',
+      effect: 'read',
+      optionsAt: 0,
+      known: { max: true, finishMs: true, waitMs: true, signal: true, rate: true },
+      unknown: 'warn',
+    });
     const { max = 1, finishMs = VISIBILITY_TIMEOUT_MS, waitMs = Infinity, signal, rate } = options;
     const request = { queue: this.#key, max, finishMs, ...(rate !== undefined && { rate }) };
     return receiveMessages(this.#channel, request, { waitMs, signal });

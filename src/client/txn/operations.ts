@@ -77,8 +77,7 @@ export const op = {
   },
 
   put(key: Bytes, value: Bytes, options: OfKey<PutOptions> = {}): Operation<PutResult> {
-    checkArguments(arguments, { call: 'op.put()', effect: 'write', optionsAt: 2 });
-    checkOptionNames(options, PUT_OPERATION);
+    checkArguments(arguments, PUT_OPERATION);
     const command = putCommand(key, value, options);
     return {
       request: command instanceof LazyBody ? (command.make() as object) : command,
@@ -87,8 +86,13 @@ export const op = {
   },
 
   delete(key: Bytes, options: OfKey<DeleteOptions> = {}): Operation<DeleteResult> {
-    checkArguments(arguments, { call: 'op.delete()', effect: 'destructive', optionsAt: 1 });
-    checkOptionNames(options, { call: 'op.delete()', known: { previous: true, fence: true } });
+    checkArguments<typeof options>(arguments, {
+      call: 'op.delete()',
+      effect: 'destructive',
+      optionsAt: 1,
+      known: { previous: true, fence: true },
+      unknown: 'warn',
+    });
     return {
       request: deleteCommand(key, options),
       shape: (result, place) => asDeleted(key, { result, ...place }),
@@ -103,7 +107,7 @@ export const op = {
     checkArguments(arguments, RANGE_OPERATION);
     checkRange(range, RANGE_OPERATION);
     return {
-      request: rangeQuery(range, pickOptions(options, RANGE_OPERATION.known, RANGE_OPERATION)),
+      request: rangeQuery(range, pickOptions(options, RANGE_OPERATION.known)),
       shape: (result) => {
         const { entries, more } = result as KvQueryResult & { readonly kind: 'range' };
         return { entries: entries.map(KeyValue.of), more };

@@ -160,6 +160,6 @@ test('an unknown option causes one warning that names it', async () => {
   await expect.poll(() => warnings.length).toBe(2);
   expect(warnings.map(({ message }) => message)).toEqual([
     'put() has no option "ttl", so it has no effect: did you mean "ttlMs"?',
-    'a put in a transaction has no option "ttlSeconds", so it has no effect: did you mean "ttlMs"?',
+    'op.put() has no option "ttlSeconds", so it has no effect: did you mean "ttlMs"?',
   ]);
 });
