@@ -1,6 +1,7 @@
 import { KEY_BYTES_MAX } from '../core/machine/store/keys/kv-limits.ts';
 import { bytesOf } from '../lib/base/bytes-of.ts';
 import { StoreError } from '../lib/base/errors.ts';
+import { describeType } from '../lib/base/require-argument.ts';
 
 /** Bytes, or a string that is encoded as UTF-8. */
 export type Bytes = string | Uint8Array;
@@ -41,17 +42,44 @@ export function binaryText(binary: string): string {
   return isAscii(binary) ? binary : Buffer.from(binary, 'latin1').toString('utf8');
 }
 
-/** Encodes a string as UTF-8, and copies bytes. */
+/**
+ * Encodes a string as UTF-8, and copies bytes.
+ *
+ * @throws StoreError BAD_REQUEST if it is neither
+ */
 export function toValue(bytes: Bytes): Uint8Array {
   if (typeof bytes === 'string') return Buffer.from(bytes, 'utf8');
   // The value is encoded later, and again for each retry. The caller may reuse its buffer meanwhile.
-  const view = bytesOf(bytes);
-  return view === undefined ? bytes : Buffer.from(view);
+  return Buffer.from(bytesOf(bytes) ?? notValue(bytes));
 }
 
 /** Decodes bytes as UTF-8. Invalid bytes become U+FFFD. */
 export function bytesText(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8');
+}
+
+/**
+ * Parses bytes as JSON.
+ *
+ * @param what - names the bytes in the error, such as `the value of "user/ann"`
+ * @throws StoreError BAD_REQUEST if they are not JSON
+ */
+export function bytesJson(bytes: Uint8Array, what: () => string): unknown {
+  try {
+    return JSON.parse(bytesText(bytes));
+  } catch (cause) {
+    throw new StoreError('BAD_REQUEST', `${what()} is not JSON`, {
+      advice: 'Read it with text(), or store it as JSON.stringify(value).',
+      cause,
+    });
+  }
+}
+
+function notValue(value: unknown): never {
+  throw new StoreError('BAD_REQUEST', `a value must be a string or bytes, not ${describeType(value)}`, {
+    outcome: 'not-applied',
+    advice: 'Store an object or a number as JSON.stringify(value), and read it with json().',
+  });
 }
 
 function notBytes(value: unknown): never {

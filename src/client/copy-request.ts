@@ -1,5 +1,6 @@
 import { bytesOf } from '../lib/base/bytes-of.ts';
 import { isObject } from '../lib/base/is-object.ts';
+import { hasDisplayJson } from '../lib/codec/display-json.ts';
 
 /** Deeper than any request that a node accepts, and far from overflowing the stack. */
 const DEPTH_MAX = 200;
@@ -32,6 +33,7 @@ function copyObject(part: object, copy: (inner: unknown) => unknown): unknown {
   if (bytes !== undefined) return Buffer.from(bytes);
   // Unlike a comparison with `Object.prototype`, this also recognizes the plain objects of another realm, as in Jest.
   const prototype: unknown = Object.getPrototypeOf(part);
-  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return part;
+  const isInstance = prototype !== null && Object.getPrototypeOf(prototype) !== null;
+  if (isInstance && !hasDisplayJson(part)) return part;
   return Object.fromEntries(Object.entries(part).map(([name, inner]) => [name, copy(inner)]));
 }

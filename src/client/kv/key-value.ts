@@ -6,11 +6,16 @@ import type {
   KvPutEvent,
   KvRecord,
 } from '../../core/machine/store/keys/kv-types.ts';
-import { binaryText, bytesText, fromBinary } from '../bytes.ts';
+import { binaryText, bytesJson, bytesText, fromBinary } from '../bytes.ts';
 import { fromLeaseId, type LeaseId } from '../lease/lease-id.ts';
+import { makeReadable } from './make-readable.ts';
 
 /** A key with its value and revisions. */
 export class KeyValue implements KvRecord {
+  static {
+    makeReadable(this, 'KeyValue');
+  }
+
   /** Key as a binary string, one character per byte. */
   readonly #key: string;
   readonly #life: KvLife | undefined;
@@ -58,10 +63,23 @@ export class KeyValue implements KvRecord {
   text(): string {
     return bytesText(this.value);
   }
+
+  /**
+   * The value, parsed as JSON. The type argument is not checked.
+   *
+   * @throws StoreError BAD_REQUEST if the value is not JSON
+   */
+  json<Value = unknown>(): Value {
+    return bytesJson(this.value, () => `the value of ${JSON.stringify(this.key)}`) as Value;
+  }
 }
 
 /** A watch event: a key was put or deleted. */
 export class KvEvent {
+  static {
+    makeReadable(this, 'KvEvent');
+  }
+
   readonly kind: 'put' | 'delete';
   /** Store revision of the change. All events of one command have the same revision. */
   readonly revision: number;
@@ -103,5 +121,10 @@ export class KvEvent {
   /** The new value as UTF-8 text; undefined if the key was deleted. */
   text(): string | undefined {
     return this.entry?.text();
+  }
+
+  /** The new value, parsed as by `KeyValue.json`; undefined if the key was deleted. */
+  json<Value = unknown>(): Value | undefined {
+    return this.entry?.json<Value>();
   }
 }

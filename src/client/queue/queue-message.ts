@@ -6,10 +6,11 @@ import type {
   ReceivedMessage,
 } from '../../core/machine/features/queue/queue-types.ts';
 import type { RunView } from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { unlessCode } from '../../lib/base/unless-code.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
-import { binaryText, bytesText, toValue } from '../bytes.ts';
+import { binaryText, bytesJson, bytesText, toValue } from '../bytes.ts';
 import { checkArguments } from '../calls/option-names.ts';
 import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -148,6 +149,15 @@ export class QueueMessage {
     return bytesText(this.body);
   }
 
+  /**
+   * The body, parsed as JSON. The type argument is not checked.
+   *
+   * @throws StoreError BAD_REQUEST if the body is not JSON
+   */
+  json<Value = unknown>(): Value {
+    return bytesJson(this.body, () => `the body of message ${this.id}`) as Value;
+  }
+
   /** Operations for `Client.txn` and `Transaction.do`. */
   get op(): MessageOperations {
     return {
@@ -183,8 +193,9 @@ export class QueueMessage {
    * Negatively acknowledges (nacks) the message, so that it is redelivered immediately or after `delayMs`. Resolves to
    * false if another consumer already has it.
    */
-  async giveBack({ delayMs, reason, isFinal, ...options }: GiveBackOptions = {}): Promise<boolean> {
+  async giveBack(given: GiveBackOptions = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'giveBack()', effect: 'write', optionsAt: 0 });
+    const { delayMs, reason, isFinal, ...options } = given ?? {};
     const command = {
       kind: 'give-back',
       ...this.#delivery,
@@ -234,11 +245,9 @@ export class QueueMessage {
    * Extends the visibility timeout to `finishMs` from now. Resolves to false if another consumer has the message.
    * `progress` is shown to operators, and passed to the next consumer if the message is redelivered.
    */
-  async extend(
-    finishMs: number,
-    { progress, ...options }: CallOptions & { readonly progress?: string } = {},
-  ): Promise<boolean> {
+  async extend(finishMs: number, given: CallOptions & { readonly progress?: string } = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'extend()', effect: 'write', optionsAt: 1 });
+    const { progress, ...options } = given ?? {};
     if (
       progress === undefined &&
       !this.#isReleased &&
@@ -278,6 +287,12 @@ export function acknowledgementOf(delivery: QueueReceipt, text: string | undefin
 
 /** Reduces a text to one line, truncated to the length that the cluster stores. */
 export function toNote(text: string): string {
+  requireArgument(
+    text,
+    'a string',
+    'a reason or a progress note',
+    'message.giveBack({ reason: String(error) })',
+  );
   const line = text.replaceAll(/\p{Cc}+/gu, ' ').trim();
   return line.length <= NOTE_LENGTH_MAX ? line : `${line.slice(0, NOTE_LENGTH_MAX - 1).toWellFormed()}…`;
 }

@@ -4,6 +4,7 @@
  */
 import { types } from 'node:util';
 import { isObject, isRecord } from '../base/is-object.ts';
+import { hasDisplayJson } from './display-json.ts';
 import { formatUsualDate, parseDate } from './iso-date.ts';
 
 const READERS = new Map<string, (content: never) => unknown>([
@@ -80,6 +81,7 @@ function anyJson(value: unknown): string {
     if (types.isDate(original)) return { $date: json as unknown };
     if (types.isUint8Array(original)) return { $bytes: Buffer.from(original).toString('base64') };
     if (typeof original === 'bigint') return { $bigint: String(original) };
+    if (isObject(original) && hasDisplayJson(original)) return { ...original };
     if (typeof json === 'number' && !Number.isFinite(json)) return { $number: String(json) };
     if (types.isMap(json)) return { $map: [...json] };
     if (types.isSet(json)) return { $set: [...json] };

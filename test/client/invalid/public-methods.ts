@@ -115,7 +115,7 @@ const ARGUMENTS: Readonly<Record<string, readonly unknown[]>> = {
 /** The methods that do not report odd arguments, by their reason. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   'it takes no argument, and often serves as a listener':
-    'close held.release locks.election().resign message.text',
+    'close held.release locks.election().resign message.text message.json',
   'each of its arguments is an operation': 'txn().do txn().else tx.do',
   'it is internal': `uniqueClusterId metricsHistory requestNode unref leases.open locks.withdrawAll auth.enforcedPermissions
     collections.shapeOf collections.shapesOf collections.readSnapshot lease.renewed lease.end registration.recover
