@@ -70,7 +70,7 @@ export function adaptKeyWords(command: Command, words: readonly Word[]): readonl
   const isEtcdctl = has(ETCDCTL_FLAG) || (name === 'watch' && has(/^--rev\b/));
   if (!isEtcdctl) return words;
   if (['get', 'delete'].includes(name) && operands.length === 2 && !has(/^--prefix/))
-    printWarning(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(name, operands)}`);
+    printWarning(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(operands, name)}`);
   if (name === 'put' && words.at(-2)?.flag !== '--') warnIfRead('etcdctl', operands[1]);
   return withoutZeroFlags(words);
 }

@@ -31,8 +31,18 @@ export function rangeOf(keys: readonly string[], { prefix, to }: RangeFlags): Te
   return to === '' ? { from } : { from, to };
 }
 
-/** Advice for a user who typed two keys that do not exist: etcdctl reads them as the bounds of a range. */
-export function rangeAdvice(verb: string, keys: readonly string[]): string {
+/**
+ * Returns the advice for two keys, which etcdctl reads as the bounds of a range.
+ *
+ * @param verb - the command to suggest. It is `delete` only if the user has typed etcdctl's deletion of that range
+ */
+export function rangeAdvice(keys: readonly string[], verb = 'get'): string {
   const [from = '', to = ''] = keys.map(shellQuote);
   return keys.length === 2 ? `For the range between them: npx kvorum ${verb} ${from} --to ${to}` : '';
+}
+
+/** Returns the advice for a missing key that looks like a directory or a pattern. */
+export function prefixAdvice(key: string): string {
+  if (!/[/:*]$/.test(key)) return '';
+  return `For all keys with this prefix: npx kvorum get --prefix ${shellQuote(key.replace(/\*+$/, ''))}`;
 }

@@ -60,7 +60,7 @@ export class Ticker {
     this.#monitor.tick(status, core.replica.stateShare, core.replica.snapshotRefusal);
     readiness.tick(status);
     this.#detectSlowness(core);
-    if (this.#monitor.leaderless) hub.endWatches('NO_LEADER', 'this node knows no leader: try another one');
+    if (this.#monitor.leaderless) hub.endWatches('NO_LEADER', 'this node has no leader: try another one');
   }
 
   #detectSlowness({ detector }: Core): void {

@@ -72,7 +72,7 @@ async function lossOf({ client, call }: CliContext, keys: readonly string[]): Pr
     }),
   );
   const gone = found.flat();
-  if (gone.length === 0) throw notFound(noKey(...keys).message, rangeAdvice('delete', keys));
+  if (gone.length === 0) throw notFound(noKey(...keys).message, rangeAdvice(keys));
   return { question: confirmationQuestion(gone), gone };
 }
 
@@ -133,7 +133,7 @@ async function deleteKeys(
     if (deleted > 0) printResult(flags, { deleted, revision: outcome.revision }, `deleted ${deleted}`);
   }
   const missing = outcome?.missing ?? [];
-  if (missing.length > 0) throw notFound(noKey(...missing).message, rangeAdvice('delete', keys));
+  if (missing.length > 0) throw notFound(noKey(...missing).message, rangeAdvice(keys));
 }
 
 async function deleteRange(work: CliContext, range: TextRange, flags: DeleteFlags): Promise<void> {

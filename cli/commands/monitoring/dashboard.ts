@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { dashboardOptions } from '../../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { noteLoginTarget } from '../../connection/note-login-target.ts';
@@ -38,7 +39,7 @@ export function addDashboardCommand(program: Command): void {
 async function serve(flags: DashboardFlags): Promise<void> {
   noteLoginTarget(flags);
   const { host, port, tlsCert: cert, tlsKey: key, json = false } = flags;
-  const { serveDashboard } = await import('../../../src/apps/dashboard/serve-dashboard.ts');
+  const { pageUrl, serveDashboard } = await import('../../../src/apps/dashboard/serve-dashboard.ts');
   const { url, closed } = await serveDashboard({
     ...(await dashboardOptions(flags)),
     host,
@@ -46,6 +47,11 @@ async function serve(flags: DashboardFlags): Promise<void> {
     ...((cert ?? key) !== undefined && { certificate: { cert, key } }),
     onCertificateFault: note,
     onWait: note,
+  }).catch((error: unknown) => {
+    if (!(error instanceof StoreError) || error.code !== 'PORT_IN_USE') throw error;
+    const running = pageUrl(cert === undefined ? 'http' : 'https', { address: host, port });
+    const advice = `If \`npx kvorum dev\` or another dashboard is running, open ${running} in a browser. Otherwise choose another port with --port.`;
+    throw new StoreError(error.code, error.message, { advice, cause: error });
   });
   if (json) printJson({ url });
   else print(`dashboard: open ${url} in a browser`);

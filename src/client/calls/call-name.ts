@@ -41,7 +41,8 @@ function nameOfRequest(machine: string, request: unknown): string {
   const { kind, key, prefix, from, service, id } = (request ?? {}) as RequestFields;
   if (typeof kind !== 'string') return machine;
   if (machine === 'kv') return `${kind} ${quoted(key ?? prefix ?? from)}`;
-  if (machine !== 'registry') return `${machine} ${kind}`;
+  if (machine === 'kvorum-txn') return 'transaction';
+  if (machine !== 'registry') return `${machine.replace(/^kvorum-/, '')} ${kind}`;
   if (typeof service !== 'string') return kind;
   return typeof id === 'string' ? `${kind} ${service}/${id}` : `${kind} ${service}`;
 }

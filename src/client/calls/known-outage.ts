@@ -1,5 +1,6 @@
 import { StoreError } from '../../lib/base/errors.ts';
 import { pause } from '../../lib/process/node-globals.ts';
+import { adviceOnTarget } from '../target/resolve-target.ts';
 import type { CallLinks } from './call-links.ts';
 import { describeUnreachable } from './call-outcome.ts';
 import { type Call, isForAnyNode } from './call.ts';
@@ -35,9 +36,10 @@ export class KnownOutage {
     this.#links.open();
     const reason = current === undefined ? describeUnreachable(this.#links) : 'no leader was found';
     const code = current === undefined ? 'UNREACHABLE' : 'NO_LEADER';
+    const advice = current === undefined ? adviceOnTarget(this.#links.target) : undefined;
     return pause(
       REJECTION_MS,
-      new StoreError(code, `${reason} (failFastAfterMs)`, { outcome: 'not-applied' }),
+      new StoreError(code, `${reason} (failFastAfterMs)`, { outcome: 'not-applied', advice }),
     );
   }
 }

@@ -115,10 +115,9 @@ export function noResponseError({ nodes }: Pick<ClusterState, 'nodes'>): StoreEr
   const refusal = nodes.find(
     ({ condition, error }) => condition === 'refusing' || error?.code === 'CLUSTER_MISMATCH',
   );
-  return (
-    refusal?.error ??
-    new StoreError('UNREACHABLE', `none of the ${nodes.length} nodes responds`, { reason: 'no-status' })
-  );
+  const message =
+    nodes.length === 1 ? 'the node does not respond' : `none of the ${nodes.length} nodes responds`;
+  return refusal?.error ?? new StoreError('UNREACHABLE', message, { reason: 'no-status' });
 }
 
 function mixedClustersError(clusters: ReadonlyMap<string, readonly string[]>): StoreError {

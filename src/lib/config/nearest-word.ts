@@ -15,7 +15,7 @@ export function nearestWord(word: string, known: Iterable<string>): string | und
 const LENGTH_MAX = 64;
 
 /** Returns the number of insertions, deletions, substitutions and adjacent swaps (optimal string alignment distance). */
-function editDistance(one: string, other: string): number {
+export function editDistance(one: string, other: string): number {
   if (Math.max(one.length, other.length) > LENGTH_MAX) return one === other ? 0 : Infinity;
   let beforeLast: readonly number[] = [];
   let last: readonly number[] = Array.from({ length: other.length + 1 }, (_, place) => place);

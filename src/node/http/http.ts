@@ -43,6 +43,9 @@ export interface Refusal {
   readonly reason?: ErrorReason | undefined;
 }
 
+const UNKNOWN_PATH =
+  'there is nothing at this path. A node serves clients, /status and /metrics. For data over HTTP, run `npx kvorum api`, and for a browser, `npx kvorum dashboard`';
+
 /** Time in ms after which a receiver that reads nothing is disconnected, since an open stream costs memory. */
 export const STREAM_STALL_MS = 300_000;
 const REFUSAL_FLUSH_MS = 1_000;
@@ -129,7 +132,7 @@ async function answer(
 ): Promise<NodeHttpResponse> {
   if (!isHttp1(request)) return refusal(400, 'BAD_REQUEST', OTHER_VERSION);
   const route = findRoute(request, routes);
-  if (route === undefined) return refusal(404, 'BAD_REQUEST', 'there is nothing at this path');
+  if (route === undefined) return refusal(404, 'BAD_REQUEST', UNKNOWN_PATH);
   if (!route.methods.includes(request.method ?? '')) {
     const answer = refusal(405, 'BAD_REQUEST', `${route.path} accepts ${route.methods.join(', ')}`);
     return { ...answer, headers: { allow: route.methods.join(', ') } };

@@ -159,6 +159,6 @@ export function leadershipLost(caller: CallerId, leader: NodeId | undefined): Re
 /** Returns the rejection by a node that is not the leader: NOT_LEADER, or NO_LEADER if it knows no leader. */
 export function notLeader(caller: CallerId, leader: NodeId | undefined): ReplicaReply {
   return leader === undefined
-    ? { kind: 'error', caller, code: 'NO_LEADER', message: 'this node knows no leader now', leader }
+    ? { kind: 'error', caller, code: 'NO_LEADER', message: 'this node has no leader', leader }
     : { kind: 'error', caller, code: 'NOT_LEADER', message: `node ${leader} is the leader`, leader };
 }
