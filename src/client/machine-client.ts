@@ -10,11 +10,13 @@ import type { OfKind, Requests, WithKind } from '../core/machine/framework/reque
 import type { CompleteAnswer } from '../core/machine/framework/steps.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
+import { requireArgument, wrongArgument } from '../lib/base/require-argument.ts';
 import { binaryText, type Bytes, toBinary } from './bytes.ts';
 import type { Reply } from './calls/call.ts';
 import {
   checkArguments,
   checkIgnoredFields,
+  isOptions,
   type OptionSpec,
   pickOptions,
   rejectArguments,
@@ -49,6 +51,8 @@ export interface TypedReply<Result> extends Reply {
 
 /** A client of a state machine defined with `defineMachine`, with typed commands, queries and results. */
 export interface TypedMachineClient<Definition> extends Pick<MachineClient, 'name'> {
+  /** Watches one key. */
+  watch(key: Bytes, options?: WatchOptions): Watch<MachineWatchEvent & EventsOf<Definition>>;
   /** Watches one key, or all keys with a prefix. */
   watch(options: WatchKeys & WatchOptions): Watch<MachineWatchEvent & EventsOf<Definition>>;
   /** Sends a command. It takes effect at most once across all retries. */
@@ -119,12 +123,64 @@ export class MachineClient {
     return refusal ?? this.#channel.query(this.name, () => this.#copy(body), options, plainReply);
   }
 
+  /** Watches one key. */
+  watch(key: Bytes, options?: WatchOptions): Watch<MachineWatchEvent>;
   /** Watches one key, or all keys with a prefix. */
-  watch(options: WatchKeys & WatchOptions): Watch<MachineWatchEvent> {
-    checkArguments(arguments, { call: 'watch()', effect: 'read', optionsAt: 0 });
-    const from = pickOptions(options, WATCH_OPTIONS, { call: 'watch()', known: WATCH_KEYS_OPTIONS });
-    return this.#channel.watch(watchTarget(this.name, options), from, asEvent);
+  watch(options: WatchKeys & WatchOptions): Watch<MachineWatchEvent>;
+  watch(...given: readonly unknown[]): Watch<MachineWatchEvent> {
+    const options = readWatchArguments<WatchOptions>(given, WATCH_KEYS_OPTIONS);
+    return this.#channel.watch(watchTarget(this.name, options), pickOptions(options, WATCH_OPTIONS), asEvent);
   }
+}
+
+/**
+ * Checks the arguments of a `watch` method, and returns them as one object. `watch(key, options)` is short for
+ * `watch({ key, ...options })`.
+ *
+ * @throws StoreError BAD_REQUEST
+ */
+export function readWatchArguments<Options>(
+  given: readonly unknown[],
+  known: typeof WATCH_KEYS_OPTIONS & OptionSpec<Options>['known'],
+): WatchKeys & Options {
+  const [first, second] = given;
+  const hasKey = typeof first === 'string' || first instanceof Uint8Array;
+  const advice = 'Read the events in a loop: for await (const event of watch(…)).';
+  checkArguments<object>(given, {
+    call: 'watch()',
+    effect: 'read',
+    optionsAt: hasKey ? 1 : 0,
+    known,
+    unknown: 'warn',
+    advice,
+  });
+  if (!hasKey) {
+    requireArgument(
+      first,
+      'an object',
+      'the keys of watch()',
+      "watch({ key: 'greeting' }) or watch({ prefix: 'user/' })",
+    );
+    return first as WatchKeys & Options;
+  }
+  const options = isOptions(second) ? second : {};
+  const other = ['key', 'prefix', 'from', 'to'].find((name) => name in options);
+  if (other === undefined) return { ...options, key: first } as WatchKeys & Options;
+  throw new StoreError('BAD_REQUEST', `watch() takes either a key or the option ${JSON.stringify(other)}`, {
+    outcome: 'not-applied',
+    advice: "For several keys, pass one object, as in watch({ prefix: 'user/' }).",
+  });
+}
+
+/**
+ * Returns the name of a state machine that is given by its name or its definition.
+ *
+ * @throws StoreError BAD_REQUEST
+ */
+export function machineName(machine: string | { readonly name: string }): string {
+  if (machine === undefined || machine === null)
+    throw wrongArgument(machine, 'a name or a definition', 'a state machine', "client.machine('counter')");
+  return typeof machine === 'string' ? machine : machine.name;
 }
 
 /** Returns the target of a watch in the form that a node expects. */

@@ -5,6 +5,7 @@ import {
 } from '../core/machine/features/maintenance/maintenance-requests.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
+import { requireArgument } from '../lib/base/require-argument.ts';
 import type {
   JoinFrame,
   MemberChangeFrame,
@@ -92,11 +93,9 @@ export class MembersClient {
    * Makes all members skip a log entry at which they are stalled, because a custom state machine exceeds its time limit.
    * Fails with CHANGE_INVALID unless every member confirms that it has never applied the entry.
    */
-  async skipEntry(
-    index: number,
-    { force = false, ...options }: SkipEntryOptions = {},
-  ): Promise<SkippedEntry> {
+  async skipEntry(index: number, given: SkipEntryOptions = {}): Promise<SkippedEntry> {
     checkArguments(arguments, { call: 'skipEntry()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
+    const { force = false, ...options } = given ?? {};
     const request = { kind: 'skip-entry', index, force } as const;
     if (!Number.isSafeInteger(index) || index < 1)
       return Promise.reject(
@@ -112,8 +111,10 @@ export class MembersClient {
   }
 
   /** Admits a node as a learner. Idempotent: a retry with the same `incarnation` gets the same member slot. */
-  async join({ address, incarnation, replaces }: Candidate, options: CallOptions = {}): Promise<MemberSlot> {
+  async join(candidate: Candidate, options: CallOptions = {}): Promise<MemberSlot> {
     checkArguments(arguments, { call: 'join()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
+    requireArgument(candidate, 'an object', 'the candidate', 'members.join({ address, incarnation })');
+    const { address, incarnation, replaces } = candidate;
     const request = { kind: 'join', address, incarnation, replaces } as const;
     return this.#channel.adminChange(request, options, placementOf);
   }
@@ -162,7 +163,7 @@ export class MembersClient {
    */
   async hold(id: NodeId, options: MaintenanceOptions = {}): Promise<MaintenanceMode> {
     checkArguments(arguments, { call: 'hold()', effect: 'write', optionsAt: 1 });
-    const { forMs = MAINTENANCE_DEFAULT_MS, reason = '', ...call } = options;
+    const { forMs = MAINTENANCE_DEFAULT_MS, reason = '', ...call } = options ?? {};
     const { result } = await this.#maintenance.command({ kind: 'hold', member: id, forMs, reason }, call);
     if (result.kind === 'refused')
       throw new StoreError('TOO_BUSY', 'too many members are already in maintenance mode', {
@@ -224,7 +225,7 @@ export class LeaderClient {
     options: CallOptions & { readonly afterMs?: number } = {},
   ): Promise<void> {
     checkArguments(arguments, { call: 'prefer()', effect: 'write', optionsAt: 1 });
-    const { afterMs = PREFER_AFTER_DEFAULT_MS, ...call } = options;
+    const { afterMs = PREFER_AFTER_DEFAULT_MS, ...call } = options ?? {};
     await this.#preference.command({ kind: 'prefer', members, afterMs }, call);
   }
 

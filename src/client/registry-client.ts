@@ -15,6 +15,7 @@ import type {
 import type { StoreEvent } from '../core/machine/framework/command.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { Revision } from '../lib/base/flavor.ts';
+import { requireArgument } from '../lib/base/require-argument.ts';
 import { toBinary } from './bytes.ts';
 import { checkArguments, pickOptions, WRITE_OPTIONS } from './calls/option-names.ts';
 import { NO_KEEP_ALIVE } from './calls/process-keep-alive.ts';
@@ -30,6 +31,7 @@ import { allItems } from './paged-items.ts';
 import { Registration } from './registration.ts';
 import type { Watch } from './watch.ts';
 
+const REGISTER_EXAMPLE = "registry.register({ service: 'api', address: '10.0.0.1', port: 8080 })";
 const MACHINE = 'registry';
 /** Default TTL of an instance, in ms. */
 const TTL_MS = 15_000;
@@ -164,7 +166,7 @@ export class RegistryClient {
   /** Lists the instances of a service, sorted by id. */
   async lookup(service: string, options: LookupOptions = {}): Promise<readonly ServiceInstance[]> {
     checkArguments(arguments, { call: 'lookup()', effect: 'read', optionsAt: 1 });
-    const { tags = [], meta = {}, passingOnly = false, ...read } = options;
+    const { tags = [], meta = {}, passingOnly = false, ...read } = options ?? {};
     const query = { kind: 'lookup', service, tags, meta, passingOnly } as const;
     const call = timeLeft(read);
     return allItems('instances', async (last?: ServiceInstance) =>
@@ -173,8 +175,9 @@ export class RegistryClient {
   }
 
   /** Watches the instances of one service, or of all services. */
-  watch({ service, ...options }: WatchOptions & { readonly service?: string } = {}): Watch<RegistryEvent> {
+  watch(given: WatchOptions & { readonly service?: string } = {}): Watch<RegistryEvent> {
     checkArguments(arguments, { call: 'watch()', effect: 'read', optionsAt: 0 });
+    const { service, ...options } = given ?? {};
     const key = service === undefined ? '' : toBinary(`${service}/`);
     return this.#channel.watch({ machine: MACHINE, key, prefix: true }, options, asEvent);
   }
@@ -200,7 +203,7 @@ export class RegistryClient {
   /** Keeps a heartbeat behind the pending calls about its instance. */
   #followEarlier<Beat extends RegistryCommand>(beat: Beat): Beat {
     const ordered = keepInOrder(beat);
-    return this.#order.mustFollow(`${beat.service}/${beat.id}`, ordered) ? ordered : beat;
+    return this.#order.mustFollow(nameOfInstance(beat), ordered) ? ordered : beat;
   }
 
   #release(service: string, id: string, claim: Claim): void {
@@ -211,7 +214,7 @@ export class RegistryClient {
   async #register(
     request: RegisterRequest,
     options: CallOptions,
-    claim: Claim | undefined = this.#claims.get(`${request.service}/${request.id}`),
+    claim: Claim | undefined = this.#claims.get(nameOfInstance(request)),
   ): Promise<{ readonly replaced: boolean; readonly revision: Revision }> {
     if (claim !== undefined) claim.request = request;
     const { result, revision } = await this.#command(request, options, (registered) => {
@@ -230,7 +233,7 @@ export class RegistryClient {
     onResult: (result: RegistryResult) => void = () => undefined,
   ): Promise<{ readonly result: RegistryResult; readonly revision: Revision }> {
     // If this throws, no call must be left whose rejection nobody handles.
-    const subject = `${command.service}/${command.id}`;
+    const subject = nameOfInstance(command);
     const sent = this.#channel.command(
       MACHINE,
       () => command,
@@ -259,12 +262,22 @@ function numberOf({ registration }: Claim): { readonly registration?: number } {
   return registration === undefined ? {} : { registration };
 }
 
-function statusIn({ status, checks }: HeartbeatOptions): Pick<HeartbeatOptions, 'status' | 'checks'> {
+function statusIn(options: HeartbeatOptions): Pick<HeartbeatOptions, 'status' | 'checks'> {
+  const { status, checks } = options ?? {};
   return { ...(status !== undefined && { status }), ...(checks !== undefined && { checks }) };
 }
 
 /** Builds the register request. Omitted fields stay omitted, so that the cluster applies its defaults. */
-function toRequest({ id = randomUUID(), ...rest }: InstanceDescription): RegisterRequest {
+/** @throws StoreError BAD_REQUEST if the instance's service or id is no string */
+function nameOfInstance({ service, id }: { readonly service: string; readonly id: string }): string {
+  requireArgument(service, 'a string', 'the name of a service', REGISTER_EXAMPLE);
+  requireArgument(id, 'a string', 'the id of an instance', "registry.deregister('api', 'api-1')");
+  return `${service}/${id}`;
+}
+
+function toRequest(instance: InstanceDescription): RegisterRequest {
+  requireArgument(instance, 'an object', 'an instance', REGISTER_EXAMPLE);
+  const { id = randomUUID(), ...rest } = instance;
   return withOwnFields({ kind: 'register', id }, copyRequest(rest));
 }
 

@@ -45,7 +45,7 @@ export class SparesClient {
       optionsAt: 1,
       known: { ...WRITE_OPTIONS, dryRun: true },
     });
-    const { afterMs = AFTER_MS, dryRun = false, ...call } = options;
+    const { afterMs = AFTER_MS, dryRun = false, ...call } = options ?? {};
     const command = { kind: 'offer', member: id, afterMs, dryRun } as const;
     const { result } = await this.#machine.command(command, call);
     if (result.kind === 'refused')

@@ -1,4 +1,5 @@
 import { StoreError } from '../../lib/base/errors.ts';
+import { describeType } from '../../lib/base/require-argument.ts';
 import { cleanSecret, cleanEnvironmentValue, variableOf } from '../../lib/text/clean-environment-value.ts';
 import { nameOf } from '../../lib/tls/pem-file.ts';
 import { ReloadingTls } from '../../lib/tls/reloading-tls.ts';
@@ -79,6 +80,8 @@ function credentialsOf({
   if (currentToken !== undefined) return changingToken(currentToken, token);
   const given = [token, tokenFile, user ?? password].filter((each) => each !== undefined);
   if (given.length > 1) throw invalid('specify only one of `token`, `tokenFile`, and `user` with `password`');
+  for (const [name, value = ''] of Object.entries({ token, tokenFile }))
+    if (typeof value !== 'string') throw invalid(`\`${name}\` must be a string, not ${describeType(value)}`);
   if (token !== undefined) return fixedToken(token, 'token');
   if (tokenFile !== undefined) return fileToken(tokenFile);
   if (user !== undefined && password !== undefined) return new Login(user, password);

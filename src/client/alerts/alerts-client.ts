@@ -12,6 +12,7 @@ import {
   type Silence as StoredSilence,
 } from '../../core/machine/features/alerts/alerts-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { wrongArgument } from '../../lib/base/require-argument.ts';
 import { checkArguments } from '../calls/option-names.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -78,12 +79,9 @@ export class AlertsClient {
    *
    * @param source - unique name of the reporting process
    */
-  async report(
-    source: string,
-    conditions: readonly Condition[],
-    { ttlMs = REPORT_MS, ...options }: ReportOptions = {},
-  ): Promise<void> {
+  async report(source: string, conditions: readonly Condition[], given: ReportOptions = {}): Promise<void> {
     checkArguments(arguments, { call: 'report()', effect: 'write', optionsAt: 2 });
+    const { ttlMs = REPORT_MS, ...options } = given ?? {};
     await this.#command({ kind: 'report', source, ttlMs, conditions: copyRequest(conditions) }, options);
   }
 
@@ -98,6 +96,14 @@ export class AlertsClient {
   /** Suppresses notifications for matching alerts for a period of time. The alerts are still listed. */
   async silence(given: SilenceOptions = {}): Promise<Silence> {
     checkArguments(arguments, { call: 'silence()', effect: 'destructive', optionsAt: 0 });
+    // Unlike other options, null is not taken for none, which would silence all alerts.
+    if (given === null)
+      throw wrongArgument(
+        given,
+        'an object',
+        'the options of silence()',
+        "alerts.silence({ name: 'node-down' })",
+      );
     const { name = '', subject = '', forMs = SILENCE_MS, reason = '', ...options } = given;
     const result = await this.#command({ kind: 'silence', name, subject, forMs, reason }, options);
     return silenceOf(expectKind(result, 'silenced').silence);
@@ -130,8 +136,9 @@ export class AlertsClient {
   }
 
   /** Lists past events, oldest first: alerts, silences and automatic actions. */
-  async events({ after = 0, limit = 1_000, ...options }: EventOptions = {}): Promise<readonly AlertEvent[]> {
+  async events(given: EventOptions = {}): Promise<readonly AlertEvent[]> {
     checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 0 });
+    const { after = 0, limit = 1_000, ...options } = given ?? {};
     const { result } = await this.#machine.query({ kind: 'events', after, limit }, options);
     return (result as EventList).events;
   }

@@ -13,6 +13,7 @@ import type {
 } from '../../core/machine/store/auth/auth-types.ts';
 import { formatPermission } from '../../core/machine/store/auth/permission-names.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { SECOND_MS } from '../../lib/base/time-units.ts';
 import { unlessCode } from '../../lib/base/unless-code.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
@@ -224,10 +225,9 @@ export class AuthClient {
   }
 
   /** Lists the tokens of one user, or of all users. */
-  async tokens({ user, ...options }: ReadOptions & { readonly user?: string } = {}): Promise<
-    readonly AuthToken[]
-  > {
+  async tokens(given: ReadOptions & { readonly user?: string } = {}): Promise<readonly AuthToken[]> {
     checkArguments(arguments, { call: 'tokens()', effect: 'read', optionsAt: 0 });
+    const { user, ...options } = given ?? {};
     const of = user === undefined ? {} : { user };
     const call = timeLeft(options);
     return allItems('tokens', async (last?: AuthToken) => {
@@ -237,11 +237,9 @@ export class AuthClient {
   }
 
   /** Creates a token for a user. The token is returned only once, since the cluster stores only its hash. */
-  async createToken(
-    user: string,
-    { label, ttlMs, ...options }: TokenOptions = {},
-  ): Promise<AuthReply<'refused'> | NewToken> {
+  async createToken(user: string, given: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
     checkArguments(arguments, { call: 'createToken()', effect: 'write', optionsAt: 1 });
+    const { label, ttlMs, ...options } = given ?? {};
     const token = `kvt_${randomBytes(TOKEN_BYTES).toString('base64url')}`;
     return this.#addToken(token, { user, label, ttlMs }, options);
   }
@@ -251,12 +249,10 @@ export class AuthClient {
    *
    * @param authority - certificate of the cluster's CA, in PEM format. The new node uses it to authenticate the cluster
    */
-  async invite(
-    authority: string,
-    { label, ttlMs = INVITATION_MS, ...options }: TokenOptions = {},
-  ): Promise<AuthReply<'refused'> | NewToken> {
+  async invite(authority: string, given: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
     checkArguments(arguments, { call: 'invite()', effect: 'write', optionsAt: 1 });
-    const token = createJoinToken(new X509Certificate(authority));
+    const { label, ttlMs = INVITATION_MS, ...options } = given ?? {};
+    const token = createJoinToken(readAuthority(authority));
     return this.#addToken(token, { user: NEW_NODE, label, ttlMs, joins: true }, options);
   }
 
@@ -269,9 +265,10 @@ export class AuthClient {
   async addCertificate(
     user: string,
     certificate: string | Uint8Array,
-    { label, ttlMs, ...options }: TokenOptions = {},
+    given: TokenOptions = {},
   ): Promise<AuthReply<'token'>> {
     checkArguments(arguments, { call: 'addCertificate()', effect: 'write', optionsAt: 2 });
+    const { label, ttlMs, ...options } = given ?? {};
     const [own] = readCertificates(certificate, 'The certificate');
     if (own === undefined) throw new StoreError('CONFIG_INVALID', 'there is no certificate');
     const identity = identityOf(own);
@@ -391,7 +388,7 @@ function toCommand(
 ): AuthCommand {
   checkSettings(given, { call: 'a role', known: { read: true, write: true, own: true, roles: true } });
   const { roles, ...byVerb } = given;
-  const all = VERBS.flatMap((may) => (byVerb[may] ?? []).map((text) => parsePermissionText(may, text)));
+  const all = VERBS.flatMap((may) => toPermissions(may, byVerb[may] ?? []));
   return { kind: 'put-role', name, isNew, rights: all, ...(roles !== undefined && { roles }) };
 }
 
@@ -399,4 +396,22 @@ function toRole({ name, rights: permissions, roles }: AuthRole): ListedRole {
   const words = (verb: Verb): readonly string[] =>
     permissions.filter(({ may }) => may === verb).map((each) => formatPermission(each));
   return { name, read: words('read'), write: words('write'), own: words('own'), roles };
+}
+
+function toPermissions(may: Verb, texts: readonly string[]): readonly Permission[] {
+  const example = `{ ${may}: ['kv:orders/'] }`;
+  requireArgument(texts, 'a list', `the field ${may} of a role`, example);
+  for (const text of texts) requireArgument(text, 'a string', 'a permission', example);
+  return texts.map((text) => parsePermissionText(may, text));
+}
+
+function readAuthority(pem: string): X509Certificate {
+  try {
+    return new X509Certificate(pem);
+  } catch (cause) {
+    throw new StoreError('BAD_REQUEST', "invite() needs the certificate of the cluster's CA", {
+      advice: "Pass the file's content, as in auth.invite(readFileSync('ca.pem', 'utf8')).",
+      cause,
+    });
+  }
 }

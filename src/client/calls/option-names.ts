@@ -10,6 +10,7 @@
 import { inspect, types } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
+import { describeType } from '../../lib/base/require-argument.ts';
 import { tryOr } from '../../lib/base/try-or.ts';
 import { nearestWord } from '../../lib/config/nearest-word.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
@@ -59,6 +60,13 @@ const IDENTIFIERS = setOf('id key prefix index');
 /** The options that are true or false. Most methods take any other value for false. */
 const FLAGS = setOf(`
   previous keepTtl inParts reverse keysOnly snapshot withState isBackground replace omitBodies force newest carts`);
+
+/** The options that methods convert to a number or to text, which would throw for a value such as a symbol. */
+const NUMBERS = setOf('timeoutMs waitMs ttlMs at limit offset concurrency prefetch fromRevision');
+const TEXTS = setOf('reason service');
+
+/** The option that takes a schema has another name in each kind of definition. */
+const SCHEMA_OPTIONS: readonly string[] = ['schema', 'fields', 'input'];
 
 const REMOVE_ADVICE = 'Remove it, or use a method that takes it.';
 
@@ -204,7 +212,7 @@ export function checkSettings(
   const advice = `Its fields are ${Object.keys(known).join(', ')}.`;
   // As in `isLimited && { keysMax }`.
   if (settings === false) return;
-  if (!isOptions(settings)) throw invalid(`${call} must be an object, not ${kindOf(settings)}`, advice);
+  if (!isOptions(settings)) throw invalid(`${call} must be an object, not ${describeType(settings)}`, advice);
   const unknown = Object.keys(settings).filter(
     (name) => isUnknown(settings, name, known) && !readOnly.includes(name),
   );
@@ -299,6 +307,20 @@ export function checkCallOptions(options: {
       typeof timeoutMs === 'number' || timeoutMs === null ? timeoutMs : `of type ${typeof timeoutMs}`;
     return invalid(`timeoutMs must be a number of milliseconds, or Infinity for no timeout, but is ${given}`);
   }
+  return signalError(signal);
+}
+
+/**
+ * Refuses an invalid signal, for a call that listens to it before any channel has checked it.
+ *
+ * @throws StoreError BAD_REQUEST
+ */
+export function checkSignal(signal: AbortSignal | undefined): void {
+  const error = signalError(signal);
+  if (error !== undefined) throw error;
+}
+
+function signalError(signal: Partial<AbortSignal> | null | undefined): StoreError | undefined {
   // Not `instanceof`, so that polyfills and the signals of other realms work.
   if (signal !== undefined && typeof signal?.addEventListener !== 'function')
     return invalid('signal must be an AbortSignal, such as `controller.signal` of an AbortController');
@@ -322,11 +344,24 @@ function checkOptions(
   for (const name in options) {
     const value = options[name];
     if (value && value !== true && FLAGS.has(name)) checkChoice(name, value, [true, false]);
+    if (typeof value !== 'number' && typeof value !== 'boolean') checkConvertible(name, value);
     if (!isUnknown(options, name, known)) continue;
     if (isHarmfulToIgnore(options, name, effect, argumentsBefore(given, options)))
       throw wouldIgnore(call, `the option ${JSON.stringify(name)}`, REMOVE_ADVICE);
     if (signature.unknown === 'warn') warn(name, call, known);
   }
+}
+
+function checkConvertible(name: string, value: unknown): void {
+  // The `limit` of a message is an object with a key.
+  const isNumber = NUMBERS.has(name) && !(isObject(value) && 'key' in value);
+  if (!isNumber && !TEXTS.has(name)) return;
+  const converted = tryOr(() => (isNumber ? +(value as number) : `${value as string}`), undefined);
+  if (converted === undefined)
+    throw invalid(
+      `the option ${name} cannot be ${describeType(value)}`,
+      `Pass ${isNumber ? 'a number' : 'a string'}.`,
+    );
 }
 
 function isHarmfulToIgnore(
@@ -356,7 +391,7 @@ function argumentsBefore(given: ArrayLike<unknown>, argument: unknown): readonly
 function reportValue(value: unknown, at: number, signature: Signature): void {
   const { call, effect } = signature;
   const isOptionsPosition = 'optionsAt' in signature && at === signature.optionsAt;
-  const what = `argument ${at + 1}, which is ${kindOf(value)}${isOptionsPosition ? ' instead of an object of options' : ''}`;
+  const what = `argument ${at + 1}, which is ${describeType(value)}${isOptionsPosition ? ' instead of an object of options' : ''}`;
   if (typeof value === 'function')
     throw wouldIgnore(call, what, signature.advice ?? 'It takes no callback: use its result.');
   // `Array.from` passes a position there, and `process.on` the number of a signal.
@@ -373,13 +408,6 @@ function reportValue(value: unknown, at: number, signature: Signature): void {
 
 function isList(value: unknown): boolean {
   return Array.isArray(value) || ArrayBuffer.isView(value) || types.isSet(value) || types.isMap(value);
-}
-
-/** Describes a value without showing it, since it may be a secret. */
-function kindOf(value: unknown): string {
-  if (value === undefined || value === null) return String(value);
-  if (typeof value !== 'object') return `a ${typeof value}`;
-  return isList(value) ? 'a list' : `a ${Object.prototype.toString.call(value).slice('[object '.length, -1)}`;
 }
 
 function wouldIgnore(call: string, what: string, advice: string | undefined): StoreError {
@@ -428,6 +456,9 @@ function warn(name: string, call: string, known: object): void {
 function suggestion(name: string, known: readonly string[]): string {
   const stem = name.toLowerCase().replace(/(?:ms|millis|milliseconds|sec|secs|seconds|s)$/, '');
   const longer = stem === '' ? undefined : known.find((each) => each.toLowerCase().startsWith(stem));
-  const meant = longer ?? nearestWord(name, known);
+  const synonym = SCHEMA_OPTIONS.includes(name)
+    ? known.find((each) => SCHEMA_OPTIONS.includes(each))
+    : undefined;
+  const meant = synonym ?? longer ?? nearestWord(name, known);
   return meant === undefined ? '' : `: did you mean ${JSON.stringify(meant)}?`;
 }

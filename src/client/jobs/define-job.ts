@@ -4,6 +4,8 @@ import type { HistoryDetail } from '../../core/machine/features/queue/run-types.
 import { field, type FieldMap } from '../../core/machine/framework/field.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
+import { tryOr } from '../../lib/base/try-or.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { makeSchedule, type Schedule, type ScheduleOptions } from '../../lib/calendar/schedule.ts';
 import { checkOptionNames } from '../calls/option-names.ts';
@@ -82,8 +84,15 @@ export function defineJob<
   JobValueOf<Input, 'input'>,
   ResultOf<Result, 'input'>
 > {
+  if (!ArrayBuffer.isView(name))
+    requireArgument(
+      name,
+      'a string',
+      'the name of a job',
+      "defineJob('welcome', { fields: { to: field.text() } })",
+    );
   checkOptionNames(options, { call: 'defineJob()', known: KNOWN_OPTIONS });
-  return makeDefinition(`the job ${JSON.stringify(name)}`, name, options) as ReturnType<
+  return makeDefinition(`the job ${JSON.stringify(name)}`, name, options ?? {}) as ReturnType<
     typeof defineJob<Input, Result>
   >;
 }
@@ -148,7 +157,7 @@ function checkValues(
   { timeoutMs, ...others }: Pick<DefinedJob<unknown, unknown>, keyof typeof VALUES>,
 ): void {
   // Caps the timeout, so that Infinity means the maximum. Rounds it, since 1.1 * 60_000 is not exactly an integer.
-  const wholeMs = Math.ceil(Math.min(timeoutMs, TIMER_MS_MAX));
+  const wholeMs = tryOr(() => Math.ceil(Math.min(timeoutMs, TIMER_MS_MAX)), NaN);
   shapeOf(what, VALUES).write({
     ...withoutUndefined(others),
     timeoutMs: wholeMs,

@@ -9,6 +9,7 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
 import { deliveryFields, dueAt, queueOperation } from '../queue/queue.ts';
+import { readJobId } from '../queue/read-id.ts';
 import type { JobId } from '../queue/run-record.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { DefinedJob } from './define-job.ts';
@@ -100,7 +101,7 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
           unknown: 'refuse',
         });
         const [id, options = {}] = given;
-        return queueOperation(cancelCommand(job, id, options.reason), isAccepted);
+        return queueOperation(cancelCommand(job, id, options?.reason), isAccepted);
       },
     };
   }
@@ -115,7 +116,7 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
       unknown: 'refuse',
     });
     const command = sendCommand(this.#channel, this.#job, input, options);
-    const { signal, timeoutMs, fence } = options;
+    const { signal, timeoutMs, fence } = options ?? {};
     const call = withoutUndefined({ signal: signal ?? undefined, timeoutMs, fence });
     const { result } = await builtInMachineClient(this.#channel, QUEUE_REQUESTS).command(command, call);
     return idOf(result);
@@ -148,8 +149,9 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
    * Cancels a job: it finishes the step that is running, undoes its completed steps, and ends. It works for dead letters
    * too. Resolves to false if the job has ended, or is already undoing its steps.
    */
-  async cancel(id: JobId, { reason, ...options }: CancelOptions & WriteOptions = {}): Promise<boolean> {
+  async cancel(id: JobId, given: CancelOptions & WriteOptions = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'cancel()', effect: 'write', optionsAt: 1 });
+    const { reason, ...options } = given ?? {};
     return sendSignal(this.#channel, cancelCommand(this.#job.name, id, reason), options);
   }
 
@@ -162,13 +164,13 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
   /** Processes jobs in this process until the worker is closed or the process receives SIGTERM. */
   work(handler: JobHandler<Input, Returned>, options: WorkOptions<Input> = {}): JobWorker<Input, Returned> {
     checkArguments(arguments, { call: 'work()', effect: 'read', optionsAt: 1 });
-    return new JobWorker(this.#channel, this.#job, handler, options, this.#workers);
+    return new JobWorker(this.#channel, this.#job, handler, options ?? {}, this.#workers);
   }
 
   /** Waits until a job is done, and returns its result. Results are retained for an hour. */
   async result(id: JobId, options: CallOptions = {}): Promise<Result> {
     checkArguments(arguments, { call: 'result()', effect: 'read', optionsAt: 1 });
-    return this.#job.output.read(await waitForResult(this.#channel, this.#job.name, id, options));
+    return this.#job.output.read(await waitForResult(this.#channel, this.#job.name, readJobId(id), options));
   }
 }
 
@@ -179,7 +181,7 @@ export function sendCommand<Sent>(
   input: Sent,
   options: JobSendOptions,
 ): QueueSend {
-  const { id, unique, at, delayMs, group, replace, priority } = options;
+  const { id, unique, at, delayMs, group, replace, priority } = options ?? {};
   if (at !== undefined && delayMs !== undefined)
     throw new StoreError('BAD_REQUEST', 'a job takes either `at` or `delayMs`, not both');
   const { name, attempts, history } = job;

@@ -1,4 +1,4 @@
-import { type BodyOf, type FieldMap, readFields } from '../../core/machine/framework/field.ts';
+import { type BodyOf, type FieldMap, readFields, requireFields } from '../../core/machine/framework/field.ts';
 import { Fields, parse } from '../../core/machine/framework/parse.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
@@ -31,6 +31,9 @@ export type JobValueOf<
     ? BodyOf<Schema>
     : never;
 
+const NO_FIELDS_ADVICE =
+  'Its definition declares no fields. Declare the input with `fields` in defineJob(), or with `input` in defineWorkflow().';
+
 /**
  * Returns the serialization of the values that a schema describes. A missing schema is an empty set of fields.
  *
@@ -38,7 +41,7 @@ export type JobValueOf<
  */
 export function shapeOf(what: string, schema: JobSchema = {}): Shape<unknown> {
   if (isStandardSchema(schema)) return shapeOfSchema(what, schema);
-  const [name] = Object.entries(schema).find(([, each]) => isStandardSchema(each)) ?? [];
+  const [name] = Object.entries(schema ?? {}).find(([, each]) => isStandardSchema(each)) ?? [];
   if (name === undefined) return shapeOfFields(what, schema);
   throw new StoreError('BAD_REQUEST', `${what} has a schema for the single field ${JSON.stringify(name)}`, {
     advice: 'Pass one schema for the whole value, such as z.object({ … }).',
@@ -85,6 +88,7 @@ function shapeOfSchema(what: string, schema: StandardSchema): Shape<unknown> {
 }
 
 function shapeOfFields(what: string, fields: FieldMap): Shape<unknown> {
+  requireFields(fields, what);
   const check = (value: unknown, isStrict: boolean): unknown => {
     const parsed = parse(() => {
       const read = new Fields(what, value ?? {});
@@ -94,6 +98,7 @@ function shapeOfFields(what: string, fields: FieldMap): Shape<unknown> {
     if (parsed.kind === 'parsed') return parsed.value;
     throw new StoreError(parsed.code, parsed.message, {
       outcome: 'not-applied',
+      advice: Object.keys(fields).length === 0 ? NO_FIELDS_ADVICE : undefined,
       issues: issuesOfFields(what, value ?? {}, fields, parsed.message),
     });
   };

@@ -10,6 +10,7 @@ import type { QueueResult } from '../../core/machine/features/queue/queue-types.
 import type { CancelRun } from '../../core/machine/features/queue/run-types.ts';
 import type { SendSignal } from '../../core/machine/features/queue/step-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { toBinary, toValue } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
@@ -20,6 +21,7 @@ import { serialize } from './job-shape.ts';
 
 /** Returns the command that sends a signal to a job. Its data is `true` by default, to tell it from a timeout. */
 export function signalCommand(job: string, id: JobId, name: string, data: unknown = true): SendSignal {
+  requireArgument(name, 'a string', 'the name of a signal', "job.signal(id, 'paid')");
   const value = toValue(serialize(`the signal ${JSON.stringify(name)}`, data));
   return { kind: 'signal', ...addressOf(toBinary(job), id), name, value };
 }

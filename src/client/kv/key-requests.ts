@@ -10,6 +10,8 @@ import type {
   KvRangeDetails,
 } from '../../core/machine/store/keys/kv-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import { isObject } from '../../lib/base/is-object.ts';
+import { requireArgument, wrongArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toKey, toValue } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
@@ -37,8 +39,8 @@ export function putCommand(
   expect?: KvExpectation,
 ): KvCommand | LazyBody {
   const name = toKey(key);
-  const { previous } = options;
-  const life = expiryOptions(options);
+  const { previous } = options ?? {};
+  const life = expiryOptions(options ?? {});
   const make = (): KvCommand => {
     const command = { kind: 'put', key: name, value: toValue(value) } as const;
     const put = previous === true ? { ...command, previous } : command;
@@ -60,15 +62,13 @@ function expiryOptions({
   return {
     ...(fence !== undefined && { fence }),
     ...(ttlMs !== undefined && { ttlMs }),
-    ...(lease !== undefined && { lease: toLeaseId(typeof lease === 'object' ? lease.id : lease) }),
+    ...(lease !== undefined && { lease: toLeaseId(typeof lease === 'object' ? lease?.id : lease) }),
     ...(keepTtl === true && { keepTtl }),
   };
 }
 
-export function deleteCommand(
-  key: Bytes,
-  { previous, fence }: DeleteOptions,
-): KvCommand & { kind: 'delete' } {
+export function deleteCommand(key: Bytes, options: DeleteOptions): KvCommand & { kind: 'delete' } {
+  const { previous, fence } = options ?? {};
   const command = { kind: 'delete', key: toKey(key), ...(fence !== undefined && { fence }) } as const;
   return previous === true ? { ...command, previous } : command;
 }
@@ -78,13 +78,14 @@ export function deleteRangeCommand(range: KeyRange): KvCommand & { kind: 'delete
   return 'prefix' in bounds ? { kind: 'delete-prefix', ...bounds } : { kind: 'delete-range', ...bounds };
 }
 
-export function getQuery(key: Bytes, { revision }: RevisionOptions = {}): KvQueryRequest {
+export function getQuery(key: Bytes, options?: RevisionOptions): KvQueryRequest {
+  const revision = options?.revision;
   const get = { kind: 'get', key: toKey(key) } as const;
   return revision === undefined ? get : { ...get, revision };
 }
 
 export function rangeQuery(range: KeyRange, options: RangeOptions): KvQueryRequest {
-  const { limit, reverse, keysOnly } = options;
+  const { limit, reverse, keysOnly } = options ?? {};
   return {
     kind: 'range',
     ...toBounds(range),
@@ -118,7 +119,8 @@ export function listQuery(
 }
 
 function detailsOf(options: KvRangeDetails): KvRangeDetails {
-  const { revision, sortBy, createRevisionMin, createRevisionMax, modRevisionMin, modRevisionMax } = options;
+  const { revision, sortBy, createRevisionMin, createRevisionMax, modRevisionMin, modRevisionMax } =
+    options ?? {};
   return withoutUndefined({
     revision,
     sortBy,
@@ -132,11 +134,20 @@ function detailsOf(options: KvRangeDetails): KvRangeDetails {
 type Bounds = { readonly prefix: string } | { readonly from: string; readonly to?: string };
 
 export function toBounds(range: KeyRange): Bounds {
+  if (!isObject(range) || ArrayBuffer.isView(range))
+    throw wrongArgument(
+      range,
+      'an object',
+      'a range of keys',
+      "{ prefix: 'user/' } or { from: 'a', to: 'n' }",
+    );
   if ('prefix' in range) return { prefix: toBinary(range.prefix) };
   const from = toBinary(range.from);
   return range.to === undefined ? { from } : { from, to: toBinary(range.to) };
 }
 
-export function toExpectation({ value, ...numbers }: Expectation): KvExpectation {
+export function toExpectation(expect: Expectation): KvExpectation {
+  requireArgument(expect, 'an object', 'the condition', "kv.compareAndSet(key, { value: 'old' }, 'new')");
+  const { value, ...numbers } = expect;
   return value === undefined ? numbers : { ...numbers, value: toValue(value) };
 }

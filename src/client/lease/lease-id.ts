@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
 
 /** Id of a lease: a signed 64-bit integer, as in etcd. */
@@ -10,7 +11,7 @@ export type LeaseId = bigint;
  */
 export function toLeaseId(id: LeaseId): string {
   if (typeof id !== 'bigint' || BigInt.asIntN(64, id) !== id) {
-    throw new StoreError('BAD_REQUEST', `a lease id must be a 64-bit bigint, not ${String(id)}`);
+    throw new StoreError('BAD_REQUEST', `a lease id must be a 64-bit bigint, not ${inspect(id)}`);
   }
   const bytes = Buffer.alloc(8);
   bytes.writeBigInt64BE(id);

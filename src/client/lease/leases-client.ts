@@ -7,6 +7,7 @@ import {
   LIST_MAX,
 } from '../../core/machine/store/keys/lease-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { performance, setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
 import { checkArguments } from '../calls/option-names.ts';
@@ -71,6 +72,7 @@ export class LeasesClient {
    */
   async grant(options: GrantOptions): Promise<Lease> {
     checkArguments(arguments, { call: 'grant()', effect: 'write', optionsAt: 0 });
+    requireArgument(options, 'an object', 'the options of grant()', 'leases.grant({ ttlMs: 10_000 })');
     const lease = await this.open(options);
     // Keeps the process alive until the application revokes the lease, even if the lease is lost during an outage.
     this.#releaseProcess(lease.id);
@@ -190,7 +192,7 @@ export class LeasesClient {
       const command = keepInOrder({ kind: 'keep-alive', ids: [encoded] } as const);
       return expectKind(await this.#sendTracked(encoded, command, options), 'kept-alive').ttlsMs;
     }
-    const isUsual = Object.values(options).every((value) => value === undefined);
+    const isUsual = Object.values(options ?? {}).every((value) => value === undefined);
     return isUsual ? [await this.#renewals.add(id)] : this.#keepAlive([id], options);
   }
 

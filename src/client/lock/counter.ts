@@ -38,9 +38,10 @@ export class Counter {
    */
   async add(
     by: number = 1,
-    { min, max, ttlMs, ...options }: AddOptions = {},
+    given: AddOptions = {},
   ): Promise<{ readonly value: number; readonly changed: boolean }> {
     checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1 });
+    const { min, max, ttlMs, ...options } = given ?? {};
     // Validates here, since the cluster's error would name the field `endsAfterMs` instead.
     if (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS))
       throw new StoreError('BAD_REQUEST', `ttlMs must be an integer from ${TTL_MIN_MS} to ${TTL_MAX_MS}`);

@@ -56,7 +56,7 @@ export class Election {
         );
         return led.release();
       };
-      const outcome = await runWithLock(led, work, options.signal, resigned.signal);
+      const outcome = await runWithLock(led, work, options?.signal, resigned.signal);
       if (outcome.kind === 'done') return outcome.result;
     }
   }
@@ -93,7 +93,7 @@ export class Election {
   /** Yields the current leader, and then each change. Yields undefined while there is no leader. */
   async *observe(options: CallOptions = {}): AsyncGenerator<Leader | undefined, void, undefined> {
     checkArguments(arguments, { call: 'observe()', effect: 'read', optionsAt: 0 });
-    const { signal } = options;
+    const { signal } = options ?? {};
     let reportedToken: number | undefined = -1;
     for (;;) {
       const { leader, revision } = await this.#read({ timeoutMs: Infinity, ...options });

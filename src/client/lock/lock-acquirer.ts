@@ -5,7 +5,7 @@ import { Backoff, sleep, waitAtMost } from '../../lib/process/retry.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 import { toBinary, toValue, type Bytes } from '../bytes.ts';
 import { closedError } from '../calls/call-outcome.ts';
-import { checkOptionNames } from '../calls/option-names.ts';
+import { checkOptionNames, checkSignal } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { Lease } from '../lease/lease.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
@@ -86,7 +86,9 @@ export class LockAcquirer implements LockSource {
     }
   }
 
-  async acquire(request: LockAcquireRequest, options: LockOptions): Promise<HeldLock | undefined> {
+  async acquire(request: LockAcquireRequest, given: LockOptions): Promise<HeldLock | undefined> {
+    const options = given ?? {};
+    checkSignal(options.signal);
     checkOptionNames(options, { call: 'a lock', known: LOCK_OPTIONS });
     const { signal, timeoutMs = request.wait ? Infinity : this.#tryTimeoutMs } = options;
     const deadline = new WaitDeadline(request, signal, timeoutMs);

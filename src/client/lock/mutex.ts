@@ -24,7 +24,7 @@ export class Mutex {
     checkWork(work, 'mutex.run(async ({ fence, signal }) => …)');
     checkArguments(arguments, { call: 'run()', effect: 'read', optionsAt: 1 });
     const held = await this.#source.lock({ name: this.name, holders: 1 }, options);
-    const outcome = await runWithLock(held, work, options.signal);
+    const outcome = await runWithLock(held, work, options?.signal);
     if (outcome.kind === 'lost') throw outcome.error;
     return outcome.result;
   }

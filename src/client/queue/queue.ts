@@ -14,12 +14,13 @@ import type {
 import type { RunOutcome } from '../../core/machine/features/queue/run-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';
-import { warnOnce } from '../../lib/process/warn-once.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
 import {
   checkArguments,
+  checkSignal,
   type OptionSpec,
   pickOptions,
   refuseConditionsIn,
@@ -34,6 +35,7 @@ import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems, eachItem } from '../paged-items.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { QueueMessage } from './queue-message.ts';
+import { readId } from './read-id.ts';
 import { receiveMessages } from './receive-messages.ts';
 import {
   addressOf,
@@ -173,8 +175,7 @@ export class Queue {
       },
       acknowledge: (...given) => {
         checkArguments(given, { call: 'op.acknowledge()', effect: 'write', count: 1 });
-        const [{ id, receipt }] = given;
-        return queueOperation({ kind: 'acknowledge', queue: this.#key, id, receipt }, (result) => result);
+        return queueOperation(this.#acknowledgeCommand(given[0]), (result) => result);
       },
     };
   }
@@ -196,7 +197,8 @@ export class Queue {
       known: { max: true, finishMs: true, waitMs: true, signal: true, rate: true },
       unknown: 'warn',
     });
-    const { max = 1, finishMs = VISIBILITY_TIMEOUT_MS, waitMs = Infinity, signal, rate } = options;
+    const { max = 1, finishMs = VISIBILITY_TIMEOUT_MS, waitMs = Infinity, signal, rate } = options ?? {};
+    checkSignal(signal);
     const request = { queue: this.#key, max, finishMs, ...(rate !== undefined && { rate }) };
     return receiveMessages(this.#channel, request, { waitMs, signal });
   }
@@ -210,9 +212,9 @@ export class Queue {
     options: CallOptions = {},
   ): Promise<boolean> {
     checkArguments(arguments, { call: 'acknowledge()', effect: 'write', optionsAt: 1 });
+    const command = this.#acknowledgeCommand(message);
     refuseConditionsIn(message, 'acknowledge()');
-    const { id, receipt } = message;
-    return this.#isDone({ kind: 'acknowledge', queue: this.#key, id, receipt }, options);
+    return this.#isDone(command, options);
   }
 
   /**
@@ -223,7 +225,7 @@ export class Queue {
     options: Omit<ReceiveOptions, 'max' | 'waitMs'> = {},
   ): AsyncGenerator<QueueMessage, void, undefined> {
     checkArguments(arguments, { call: 'messages()', effect: 'read', optionsAt: 0 });
-    const { finishMs = VISIBILITY_TIMEOUT_MS } = options;
+    const { finishMs = VISIBILITY_TIMEOUT_MS } = options ?? {};
     for (;;) {
       const [message] = await this.receive(options);
       if (message === undefined) return;
@@ -248,7 +250,7 @@ export class Queue {
     } = {},
   ): AsyncGenerator<ListedMessage, void, undefined> {
     checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
-    const { state, omitBodies, limit = Infinity, ...read } = options;
+    const { state, omitBodies, limit = Infinity, ...read } = options ?? {};
     const chosen = withoutUndefined({ state, omitBodies });
     let left = limit;
     if (left > 0)
@@ -261,21 +263,17 @@ export class Queue {
           left -= messages.length;
           return { messages: messages.map(decodeListed), more: more && left > 0 };
         },
-        options.signal,
+        options?.signal,
       );
   }
 
   /** Reads a message without receiving it; undefined if there is none with this id. */
   async get(id: number, options: ReadOptions = {}): Promise<ListedMessage | undefined> {
     checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
-    if (!Number.isSafeInteger(id) || id < 1)
-      warnOnce(
-        "a queue's get() finds nothing unless the id is a positive integer: convert text with Number()",
-        { code: 'KVORUM_UNKNOWN_OPTION' },
-      );
-    const query = { kind: 'messages', queue: this.#key, after: Math.max(0, id - 1), limit: 1 } as const;
+    const number = readId(id, [null, false, '']);
+    const query = { kind: 'messages', queue: this.#key, after: Math.max(0, number - 1), limit: 1 } as const;
     const { messages } = expectKind((await this.#machine.query(query, options)).result, 'messages');
-    return messages.map(decodeListed).find((message) => message.id === id);
+    return messages.map(decodeListed).find((message) => message.id === number);
   }
 
   /** Reads a job with its steps, whether it is in the queue or in the history; undefined if it is in neither. */
@@ -294,7 +292,7 @@ export class Queue {
     } = {},
   ): AsyncGenerator<RunRecord, void, undefined> {
     checkArguments(arguments, { call: 'history()', effect: 'read', optionsAt: 0 });
-    const { state, before, limit = Infinity, ...read } = options;
+    const { state, before, limit = Infinity, ...read } = options ?? {};
     let left = limit;
     const readPage = async (last?: StoredRun) => {
       const page = {
@@ -306,7 +304,7 @@ export class Queue {
       left -= runs.length;
       return { runs, more: more && left > 0 };
     };
-    if (left > 0) for await (const run of eachItem('runs', readPage, options.signal)) yield toRunRecord(run);
+    if (left > 0) for await (const run of eachItem('runs', readPage, options?.signal)) yield toRunRecord(run);
   }
 
   /** Deletes a finished run from the history, and frees the `id` that its sender has chosen. Resolves to false if there is none. */
@@ -319,7 +317,7 @@ export class Queue {
   async returnFailed(id?: number, options: CallOptions = {}): Promise<number> {
     checkArguments(arguments, { call: 'returnFailed()', effect: 'destructive', optionsAt: 1 });
     const call = timeLeft(options);
-    const one = id === undefined ? {} : { id };
+    const one = id === undefined ? {} : { id: readId(id) };
     let count = 0;
     let range: DeadLetterRange | undefined;
     for (let more = true; more;) {
@@ -358,14 +356,16 @@ export class Queue {
   }
 
   /** Sets the queue's budget, or the retention of its dead letters, finished runs and IDs. */
-  async configure({
-    bytesMax,
-    failedTtlMs,
-    historyTtlMs,
-    idTtlMs,
-    ...options
-  }: QueueConfiguration & CallOptions): Promise<void> {
+  async configure(configuration: QueueConfiguration & CallOptions): Promise<void> {
     checkArguments(arguments, { call: 'configure()', effect: 'write', optionsAt: 0 });
+    if ((configuration as unknown) !== false)
+      requireArgument(
+        configuration,
+        'an object',
+        'the configuration',
+        'queue.configure({ bytesMax: 1_000_000 })',
+      );
+    const { bytesMax, failedTtlMs, historyTtlMs, idTtlMs, ...options } = configuration;
     const fields = withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs });
     if (Object.keys(fields).length === 0)
       refuseUnknownOptions<object>(options, { call: 'configure()', known: CONFIGURE_OPTIONS });
@@ -375,12 +375,13 @@ export class Queue {
   /** Deletes a message manually. Resolves to false if there is none with this id. */
   async remove(id: number, options: CallOptions = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'remove()', effect: 'destructive', optionsAt: 1 });
-    return this.#isDone({ kind: 'remove', queue: this.#key, id }, options);
+    return this.#isDone({ kind: 'remove', queue: this.#key, id: readId(id) }, options);
   }
 
   /** Stops delivery until `resume()`, or for `forMs`. Consumers finish the messages that they already have. */
-  async pause({ forMs, ...options }: CallOptions & { readonly forMs?: number } = {}): Promise<void> {
+  async pause(given: CallOptions & { readonly forMs?: number } = {}): Promise<void> {
     checkArguments(arguments, { call: 'pause()', effect: 'write', optionsAt: 0 });
+    const { forMs, ...options } = given ?? {};
     await this.#machine.command(
       { kind: 'pause', queue: this.#key, ...(forMs !== undefined && { forMs }) },
       options,
@@ -419,8 +420,18 @@ export class Queue {
     return { ...summary, queue: this.name };
   }
 
+  #acknowledgeCommand(message: { readonly id: number; readonly receipt: number }): QueueCommand {
+    requireArgument(
+      message,
+      'an object',
+      'the message of acknowledge()',
+      'queue.acknowledge({ id, receipt })',
+    );
+    return { kind: 'acknowledge', queue: this.#key, id: readId(message.id), receipt: message.receipt };
+  }
+
   #sendCommand(body: Bytes, given: SendOptions): QueueSend {
-    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = given;
+    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = given ?? {};
     return {
       kind: 'send',
       queue: this.#key,
@@ -468,7 +479,7 @@ export function deliveryFields({
     ...(id !== undefined && { customId: id }),
     ...(replace && { replace }),
     ...(priority !== 0 && { priority }),
-    ...(limit !== undefined && { keyLimit: { ...limit, key: toBinary(limit.key) } }),
+    ...(limit !== undefined && { keyLimit: { ...limit, key: toBinary(limit?.key) } }),
   };
 }
 

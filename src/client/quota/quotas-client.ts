@@ -8,6 +8,7 @@ import {
   type RequestsOf,
 } from '../../core/machine/store/quota/quota-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { type Bytes, binaryText, toBinary } from '../bytes.ts';
 import { checkArguments, checkIgnoredFields, checkSettings } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -80,6 +81,7 @@ export class QuotasClient {
 }
 
 function toRequestsOf(source: RequestSource): RequestsOf {
+  requireArgument(source, 'an object', 'the source of requests', "quotas.setRequests({ user: 'ann' }, 100)");
   const known = 'user' in source ? { user: true } : { role: true };
   checkIgnoredFields(source, 'its source', { call: 'a rate limit', effect: 'write', known });
   return 'user' in source ? { of: 'user', name: source.user } : { of: 'role', name: source.role };

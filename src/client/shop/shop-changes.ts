@@ -35,9 +35,10 @@ const CURSOR = /^(\d{1,16})@(.*)$/s;
 export async function readShopChanges(
   channel: ClusterChannel,
   cursor: string | undefined,
-  { limit, ...options }: ShopChangesOptions,
+  given: ShopChangesOptions,
 ): Promise<ShopChanges> {
-  const [, digits, clusterId] = CURSOR.exec(cursor ?? '') ?? [];
+  const { limit, ...options } = given ?? {};
+  const [, digits, clusterId] = CURSOR.exec(typeof cursor === 'string' ? cursor : '') ?? [];
   const after = Number(digits ?? 0);
   if (cursor !== undefined && (digits === undefined || !Number.isSafeInteger(after))) {
     const advice = 'Pass the `cursor` of an earlier page, or undefined to start.';

@@ -13,6 +13,7 @@ import type {
 } from '../../core/machine/features/shop/shop-types.ts';
 import type { OfKind } from '../../core/machine/framework/requests.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { pickOptions, WRITE_OPTIONS, type OptionSpec } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';
@@ -54,7 +55,7 @@ export class ShopChannel {
     given: ShopCallOptions,
   ): Promise<ShopReply<Kind>> {
     const options = pickOptions(given, WRITE_OPTIONS, { call: `shop ${command.kind}`, known: SHOP_OPTIONS });
-    const { idempotencyKey, caller, ifRevisions, actor } = given;
+    const { idempotencyKey, caller, ifRevisions, actor } = given ?? {};
     const body = {
       ...copyRequest(command),
       ...(idempotencyKey !== undefined && { idempotencyKey }),
@@ -73,9 +74,10 @@ export class ShopChannel {
   async query<Kind extends ShopQueryResult['kind']>(
     kind: Kind,
     query: ShopQueryRequest,
-    // A server passes one set of options to all calls of a request, and a read changes nothing to attribute.
-    { actor: _, ...options }: ReadOptions & OnBehalf,
+    given: ReadOptions & OnBehalf,
   ): Promise<OfKind<ShopQueryResult, Kind>> {
+    // A server passes one set of options to all calls of a request, and a read changes nothing to attribute.
+    const { actor: _, ...options } = given ?? {};
     const { result } = await this.#machine.query(query as ShopQuery, options);
     return expectKind(withDerivedFields(result), kind);
   }
@@ -104,6 +106,7 @@ function conditionOf(
   { kind }: ShopCommandRequest,
   ifRevisions: readonly number[],
 ): { readonly ifRevision?: number; readonly ifRevisions?: readonly number[] } {
+  requireArgument(ifRevisions, 'a list', 'the option ifRevisions', '{ ifRevisions: [record.modRevision] }');
   const [ifRevision] = ifRevisions;
   const isKnownToAll = ifRevision !== undefined && ifRevisions.length === 1 && kind.startsWith('update-');
   return isKnownToAll ? { ifRevision } : { ifRevisions };

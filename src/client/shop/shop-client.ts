@@ -59,9 +59,10 @@ export class ShopClient {
   /** Returns the shop's events after a revision. Events are retained for 3 days. */
   async events(
     after: Revision,
-    { limit, ...options }: ReadOptions & { readonly limit?: number } = {},
+    given: ReadOptions & { readonly limit?: number } = {},
   ): Promise<ShopEventPage> {
     checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 1 });
+    const { limit, ...options } = given ?? {};
     const query = { kind: 'list-events', after, ...(limit !== undefined && { limit }) } as const;
     return this.#shop.query('events', query, options);
   }

@@ -15,6 +15,7 @@ import type {
   PaymentReport,
   WantedLine,
 } from '../../core/machine/features/shop/shop-types.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { checkArguments } from '../calls/option-names.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
@@ -123,7 +124,7 @@ export class ShopOrders {
     options: ShopCallOptions & { readonly paymentReference?: string } = {},
   ): Promise<ShopReply<'order'>> {
     checkArguments(arguments, { call: 'pay()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
-    const { paymentReference: reference, ...others } = options;
+    const { paymentReference: reference, ...others } = options ?? {};
     const payment = reference === undefined ? {} : { paymentReference: reference };
     return this.#shop.command('order', { kind: 'pay-order', orderId, ...payment }, others);
   }
@@ -189,9 +190,10 @@ export class ShopOrders {
   /** Cancels an order and returns its items to stock. Any payment becomes due for a refund. */
   async cancel(
     orderId: number,
-    { by, ...options }: ShopCallOptions & { readonly by?: 'customer' | 'staff' } = {},
+    given: ShopCallOptions & { readonly by?: 'customer' | 'staff' } = {},
   ): Promise<ShopReply<'order'>> {
     checkArguments(arguments, { call: 'cancel()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+    const { by, ...options } = given ?? {};
     const who = by === undefined ? {} : { by };
     return this.#shop.command('order', { kind: 'cancel-order', orderId, ...who }, options);
   }
@@ -209,9 +211,10 @@ export class ShopOrders {
   /** Reads an order like `get`, and reports whether an absent order was archived. */
   async lookup(
     orderId: number,
-    { carts, ...options }: ReadOptions & { readonly carts?: boolean } = {},
+    given: ReadOptions & { readonly carts?: boolean } = {},
   ): Promise<OrderLookup> {
     checkArguments(arguments, { call: 'lookup()', effect: 'read', optionsAt: 1 });
+    const { carts, ...options } = given ?? {};
     const query = { kind: 'read-order', orderId, ...(carts !== undefined && { carts }) } as const;
     const { kind: _, ...found } = await this.#shop.query('order', query, options);
     return { ...found, archived: found.order === undefined && isInRange(found.archivedIds, orderId) };
@@ -233,16 +236,17 @@ export class ShopOrders {
       optionsAt: 2,
       known: SHOP_OPTIONS,
     });
+    requireArgument(orders, 'a list', 'the orders', 'orders.archive(file, [{ orderId }])');
+    for (const order of orders)
+      requireArgument(order, 'an object', 'an order', 'orders.archive(file, [{ orderId }])');
     const versions = orders.map(({ orderId, modRevision = 0 }) => ({ orderId, modRevision }));
     return this.#shop.command('archived', { kind: 'archive-orders', file, orders: versions }, options);
   }
 
   /** Returns one page of the recorded archive files, oldest first. `after` is a file's `sequence`. */
-  async archives(
-    filter: ArchiveFilter = {},
-    { after, limit, ...options }: PageOptions = {},
-  ): Promise<ArchivePage> {
+  async archives(filter: ArchiveFilter = {}, given: PageOptions = {}): Promise<ArchivePage> {
     checkArguments(arguments, { call: 'archives()', effect: 'read', optionsAt: 1 });
+    const { after, limit, ...options } = given ?? {};
     const query = {
       ...withOwnFields({ kind: 'list-archives' }, filter),
       ...withoutUndefined({ after, limit }),
@@ -251,11 +255,9 @@ export class ShopOrders {
   }
 
   /** Returns one page of a user's orders, sorted by id. Carts are included only if `carts` is set. */
-  async page(
-    userId: number,
-    { carts, after, limit, ...options }: PageOptions & { readonly carts?: boolean } = {},
-  ): Promise<OrderPage> {
+  async page(userId: number, given: PageOptions & { readonly carts?: boolean } = {}): Promise<OrderPage> {
     checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 1 });
+    const { carts, after, limit, ...options } = given ?? {};
     const query = { kind: 'list-orders', userId, ...withoutUndefined({ carts, after, limit }) } as const;
     return this.#shop.query('orders', query, options);
   }
@@ -266,16 +268,14 @@ export class ShopOrders {
     return eachItem(
       'orders',
       (last?: Order) => this.page(userId, { ...options, after: last?.orderId ?? 0 }),
-      options.signal,
+      options?.signal,
     );
   }
 
   /** Returns one page of the orders that match a filter; by default those of all users, oldest first. */
-  async find(
-    filter: OrderFilter = {},
-    { after, limit, newest, ...options }: FindOrdersOptions = {},
-  ): Promise<OrderPage> {
+  async find(filter: OrderFilter = {}, given: FindOrdersOptions = {}): Promise<OrderPage> {
     checkArguments(arguments, { call: 'find()', effect: 'read', optionsAt: 1 });
+    const { after, limit, newest, ...options } = given ?? {};
     const query = {
       ...withOwnFields({ kind: 'find-orders' }, filter),
       ...withoutUndefined({ after, limit, newest }),

@@ -67,11 +67,12 @@ export class ShopProducts {
   }
 
   /** Returns one page of the matching products, sorted by id. */
-  async page({ namePrefix, active, after, limit, ...options }: PageOptions & ProductFilter = {}): Promise<{
+  async page(given: PageOptions & ProductFilter = {}): Promise<{
     readonly products: readonly Product[];
     readonly more: boolean;
   }> {
     checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 0 });
+    const { namePrefix, active, after, limit, ...options } = given ?? {};
     const query = {
       kind: 'list-products',
       ...withoutUndefined({ after, limit, namePrefix, active }),
@@ -85,7 +86,7 @@ export class ShopProducts {
     return eachItem(
       'products',
       (last?: Product) => this.page({ ...options, after: last?.productId ?? 0 }),
-      options.signal,
+      options?.signal,
     );
   }
 }

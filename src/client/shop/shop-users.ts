@@ -1,5 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { Role, ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
 import { CALL_OPTIONS, checkArguments, pickOptions } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
@@ -42,8 +43,10 @@ export class ShopUsers {
     this.#shop = new ShopChannel(channel);
   }
 
-  async register({ password, ...user }: NewUser, options: ShopCallOptions = {}): Promise<ShopReply<'user'>> {
+  async register(newUser: NewUser, options: ShopCallOptions = {}): Promise<ShopReply<'user'>> {
     checkArguments(arguments, { call: 'register()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+    requireArgument(newUser, 'an object', 'the user', 'users.register({ name, email, password })');
+    const { password, ...user } = newUser;
     const command = withOwnFields({ kind: 'register-user' }, user);
     return this.#shop.command('user', { ...command, passwordHash: await hashPassword(password) }, options);
   }
@@ -51,10 +54,13 @@ export class ShopUsers {
   /** Updates a user. A new password ends the user's sessions. */
   async update(
     userId: number,
-    { password, ...change }: UserChange,
+    userChange: UserChange,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'user'>> {
     checkArguments(arguments, { call: 'update()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
+    if ((userChange as unknown) !== false)
+      requireArgument(userChange, 'an object', 'the change', 'users.update(id, { displayName })');
+    const { password, ...change } = userChange;
     const command = withOwnFields({ kind: 'update-user', userId }, change);
     const passwordHash = password === undefined ? {} : { passwordHash: await hashPassword(password) };
     return this.#shop.command('user', { ...command, ...passwordHash }, options);
@@ -81,10 +87,12 @@ export class ShopUsers {
 
   /** Logs a user in. The session expires after 30 days without use. Returns undefined if the name or password is wrong. */
   async startSession(
-    { name, password, label }: { readonly name: string; readonly password: string; readonly label?: string },
+    login: { readonly name: string; readonly password: string; readonly label?: string },
     options: ShopCallOptions = {},
   ): Promise<StartedSession | undefined> {
     checkArguments(arguments, { call: 'startSession()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+    requireArgument(login, 'an object', 'the login', 'users.startSession({ name, password })');
+    const { name, password, label } = login;
     const call = timeLeft(
       pickOptions(options, SHOP_OPTIONS, { call: 'startSession()', known: SHOP_OPTIONS }),
     );
@@ -136,7 +144,7 @@ export class ShopUsers {
   /** Ends all sessions of a user, except for `keepSessionId`. */
   async endSessions(
     userId: number,
-    { keepSessionId, ...options }: CallOptions & { readonly keepSessionId?: number } = {},
+    given: CallOptions & { readonly keepSessionId?: number } = {},
   ): Promise<ShopReply<'sessions-ended'>> {
     checkArguments(arguments, {
       call: 'endSessions()',
@@ -144,6 +152,7 @@ export class ShopUsers {
       optionsAt: 1,
       known: SHOP_OPTIONS,
     });
+    const { keepSessionId, ...options } = given ?? {};
     const keep = keepSessionId === undefined ? {} : { keepSessionId };
     return this.#shop.command('sessions-ended', { kind: 'end-sessions', userId, ...keep }, options);
   }
@@ -198,7 +207,7 @@ export class ShopUsers {
     return eachItem(
       'users',
       (last?: User) => this.#shop.query('users', { kind: 'list-users', after: last?.userId ?? 0 }, options),
-      options.signal,
+      options?.signal,
     );
   }
 
@@ -220,5 +229,7 @@ function newToken(): string {
 
 /** Hashes a token. Tokens are random, so a fast hash is secure enough. */
 function hashOf(token: string): Uint8Array {
+  if (!ArrayBuffer.isView(token))
+    requireArgument(token, 'a string', 'a token', 'users.session(started.token)');
   return new Uint8Array(createHash('sha256').update(token).digest());
 }

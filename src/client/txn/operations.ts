@@ -33,6 +33,7 @@ import type {
   RangeOptions,
 } from '../kv/key-types.ts';
 import { KeyValue } from '../kv/key-value.ts';
+import { machineName } from '../machine-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
 import { fencedRequest } from './fenced-request.ts';
 
@@ -81,7 +82,7 @@ export const op = {
     const command = putCommand(key, value, options);
     return {
       request: command instanceof LazyBody ? (command.make() as object) : command,
-      shape: options.previous === true ? shapeOfPut(key) : SHAPE_OF_PLAIN_PUT,
+      shape: options?.previous === true ? shapeOfPut(key) : SHAPE_OF_PLAIN_PUT,
     };
   },
 
@@ -189,6 +190,6 @@ export function fenceIn(
 
 function command(machine: string | { readonly name: string }, body: object): Operation<unknown> {
   checkArguments(arguments, { call: 'op.command()', effect: 'write', count: 2 });
-  const name = typeof machine === 'string' ? machine : machine.name;
+  const name = machineName(machine);
   return { request: { kind: 'command', machine: name, body: copyRequest(body) }, shape: (result) => result };
 }

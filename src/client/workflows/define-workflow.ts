@@ -7,6 +7,7 @@ import type { RunStart } from '../../core/machine/features/queue/workflow/workfl
 import { field, type FieldMap } from '../../core/machine/framework/field.ts';
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import type { ScheduleOptions } from '../../lib/calendar/schedule.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';
@@ -138,6 +139,13 @@ export function defineWorkflow<
   signals: SignalsOf<Signals, 'output'>;
   sentSignals: SignalsOf<Signals, 'input'>;
 }> {
+  if (!ArrayBuffer.isView(name))
+    requireArgument(
+      name,
+      'a string',
+      'the name of a workflow',
+      "defineWorkflow('order', { input: z.object({ … }) })",
+    );
   refuseUnknownOptions(options, { call: 'defineWorkflow()', known: KNOWN_OPTIONS });
   const {
     input: fields,
@@ -147,7 +155,7 @@ export function defineWorkflow<
     addFields = false,
     overlap = false,
     ...shared
-  } = options;
+  } = options ?? {};
   const what = `the workflow ${JSON.stringify(name)}`;
   const deadlineMs = typeof givenMs === 'number' ? Math.ceil(givenMs) : givenMs;
   shapeOf(what, VALUES).write(withoutUndefined({ version, deadlineMs, addFields, overlap }));
@@ -161,7 +169,7 @@ export function defineWorkflow<
       advice: 'Add `cron` or `everyMs`.',
     });
   const output = job.hasResult ? job.output : anyValue(`the result of ${JSON.stringify(name)}`);
-  const shapes = Object.entries<JobSchema | true>(signals).map(
+  const shapes = Object.entries<JobSchema | true>(signals ?? {}).map(
     ([signal, schema]) => [signal, signalShape(signal, schema)] as const,
   );
   return { name, version, deadlineMs, addFields, overlap, job: { ...job, output }, signals: new Map(shapes) };

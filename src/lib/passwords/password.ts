@@ -1,6 +1,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { StoreError } from '../base/errors.ts';
 import type { PasswordHash } from '../base/password-hash.ts';
+import { requireArgument } from '../base/require-argument.ts';
 import { HashThreads } from './hash-threads.ts';
 
 /** The scrypt cost N: 2^15 blocks of 128 × r bytes, so one hash takes 32 MiB and about 0.1 s (RFC 7914). */
@@ -24,6 +25,7 @@ const threads = new HashThreads();
  *   passwords are waiting to be hashed
  */
 export async function hashPassword(password: string): Promise<PasswordHash> {
+  requireArgument(password, 'a string', 'a password', PASSWORD_EXAMPLE);
   if (password.length === 0 || password.length > PASSWORD_LENGTH_MAX) {
     throw new StoreError('BAD_REQUEST', `a password must have 1 to ${PASSWORD_LENGTH_MAX} characters`);
   }
@@ -39,12 +41,15 @@ export async function hashPassword(password: string): Promise<PasswordHash> {
  * @throws StoreError TOO_BUSY if thousands of passwords are waiting to be hashed
  */
 export async function verifyPassword(password: string, stored: PasswordHash | undefined): Promise<boolean> {
+  requireArgument(password, 'a string', 'a password', PASSWORD_EXAMPLE);
   const wanted = stored ?? DUMMY_HASH;
   if (password.length > PASSWORD_LENGTH_MAX || wanted.cost * wanted.blockSize > MEMORY_BLOCKS_MAX)
     return false;
   const actual = await derive(password, wanted.salt, wanted.hash.length, wanted);
   return timingSafeEqual(actual, wanted.hash) && stored !== undefined;
 }
+
+const PASSWORD_EXAMPLE = "{ password: 'correct horse' }";
 
 const DUMMY_HASH: PasswordHash = {
   algorithm: 'scrypt',

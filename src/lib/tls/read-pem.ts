@@ -72,7 +72,7 @@ function pemBlocksOf(pem: Pem, name: string): readonly PemBlock[] {
     return { label, text };
   });
   if (parts.length > 0) return parts;
-  if (pem.length === 0) throw invalid(`${name} is empty`);
+  if (!pem || pem.length === 0) throw invalid(`${name} is empty`);
   if (typeof pem !== 'string' && pem[0] === 0x30) {
     throw invalid(`${name} is in a binary format, not in PEM`, {
       advice: 'Convert it: `openssl x509 -in <old file> -out <new file>`, for a key `openssl pkey`.',

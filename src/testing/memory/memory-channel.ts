@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { closedError } from '../../client/calls/call-outcome.ts';
+import { closedError, unencodableError } from '../../client/calls/call-outcome.ts';
 import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
 import {
@@ -98,14 +98,15 @@ export class MemoryChannel implements ClusterChannel {
   async command<T>(
     machine: string,
     make: () => unknown,
-    options: WriteOptions,
+    given: WriteOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
+    const options = given ?? {};
     if (isFenced(machine, make, options)) return sendFenced(this, machine, make, options, shape);
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
       const made = tracedMake();
-      const sent = copyViaCodec(made instanceof LazyBody ? made.make() : made);
+      const sent = asSent(made instanceof LazyBody ? made.make() : made);
       const body = wellFormed(this.cluster.root.parseCommand(machine, sent));
       return tracedShape(await this.#apply(machine, body));
     });
@@ -114,15 +115,16 @@ export class MemoryChannel implements ClusterChannel {
   async query<T>(
     machine: string,
     make: () => unknown,
-    options: ReadOptions,
+    given: ReadOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
+    const options = given ?? {};
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     checkRequestOptions(options, READ_OPTIONS, machine, make);
     checkChoice('consistency', options.consistency, CONSISTENCIES);
     const { consistency, maxStaleMs } = resolveReadOptions(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
-      const body = wellFormed(this.cluster.root.parseQuery(machine, copyViaCodec(tracedMake())));
+      const body = wellFormed(this.cluster.root.parseQuery(machine, asSent(tracedMake())));
       const reply = await this.cluster.request((caller) => ({
         kind: 'query',
         caller,
@@ -142,7 +144,8 @@ export class MemoryChannel implements ClusterChannel {
     return Promise.reject(new StoreError('CHANGE_INVALID', message, { outcome: 'not-applied' }));
   }
 
-  async adminQuery<T>(request: AdminRequest, options: ReadOptions, shape: (reply: Reply) => T): Promise<T> {
+  async adminQuery<T>(request: AdminRequest, given: ReadOptions, shape: (reply: Reply) => T): Promise<T> {
+    const options = given ?? {};
     checkRequestOptions(options, ADMIN_QUERY_OPTIONS, 'cluster', () => request);
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     checkChoice('consistency', options.consistency, CONSISTENCIES);
@@ -160,7 +163,7 @@ export class MemoryChannel implements ClusterChannel {
   }
 
   watch<Event>(target: WatchTarget, options: WatchOptions, shape: Shape<Event>): Watch<Event> {
-    return this.#watches.open(target, options, shape);
+    return this.#watches.open(asSent(target), options, shape);
   }
 
   /** See `MemoryStore.upgrade`. */
@@ -303,4 +306,13 @@ function wellFormed(parsed: Parsed<unknown> | UnknownMachine): unknown {
   if (parsed.kind === 'parsed') return parsed.value;
   const code = parsed.kind === 'malformed' ? parsed.code : 'UNKNOWN_MACHINE';
   throw new StoreError(code, parsed.message, { outcome: 'not-applied' });
+}
+
+/** Returns a request as a node would receive it, or throws the error of a real connection. */
+function asSent<Request>(request: Request): Request {
+  try {
+    return copyViaCodec(request);
+  } catch (error) {
+    throw unencodableError(error);
+  }
 }

@@ -2,6 +2,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '../../client/client.ts';
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { isObject } from '../../lib/base/is-object.ts';
+import { requireArgument, wrongArgument } from '../../lib/base/require-argument.ts';
 import { MemoryChannel } from './memory-channel.ts';
 import type { MemoryTime } from './memory-clock.ts';
 import type { MemoryCluster } from './memory-cluster.ts';
@@ -66,12 +68,12 @@ const IDLE_MS_MAX = 86_400_000;
  * console.log(await store.kv.get('session')); // undefined
  * ```
  */
-export function memoryStore({
-  machines = [],
-  time = 'real',
-  machineTimeMs,
-  checkDeterminism,
-}: MemoryStoreOptions = {}): MemoryStore {
+export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
+  const { machines = [], time = 'real', machineTimeMs, checkDeterminism } = options ?? {};
+  const example = 'memoryStore({ machines: [counter] })';
+  if (!isObject(machines) || !(Symbol.iterator in machines))
+    throw wrongArgument(machines, 'a list', 'the option machines', example);
+  for (const machine of machines) requireArgument(machine, 'an object', 'a state machine', example);
   if (machineTimeMs !== undefined && (!Number.isSafeInteger(machineTimeMs) || machineTimeMs < 1))
     throw new StoreError('CONFIG_INVALID', 'machineTimeMs must be a positive integer');
   const channel = new MemoryChannel(machines, time, machineTimeMs, { checksDeterminism: checkDeterminism });

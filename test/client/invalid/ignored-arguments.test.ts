@@ -76,7 +76,7 @@ test.each<[string, Call]>([
   ['has no option "ifExists"', ({ collections }) => collections.drop('a', { ifExists: true })],
   ['has no option "dryRun"', ({ kv }) => kv.delete('a', { dryRun: false })],
   ['ignores argument 2, which is a number', ({ kv }) => Promise.all(Array.from(['a', 'b'], kv.delete, kv))],
-  ['finds nothing unless the id is a positive integer', (client) => client.queue('q').get('17')],
+  ['unless the id is a positive integer', (client) => client.queue('q').get(null)],
   ['the option keepTtl has no value 1', ({ kv }) => kv.put('a', '', { keepTtl: 1 })],
   ['the permission kv: has an empty name', ({ auth }) => auth.addRole('a', { read: ['kv:'] })],
 ])('only a warning: %s', async (message, call) => {

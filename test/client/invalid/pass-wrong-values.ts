@@ -1,6 +1,6 @@
 /**
  * A child process on the virtual platform. It calls each method of the client with one wrong argument or option at a time.
- * The value must change the request, cause a warning, or be refused, and must not disturb other calls.
+ * The value must change the request, cause a warning, or be refused with a `StoreError`, and must not disturb other calls.
  */
 
 import assert from 'node:assert/strict';
@@ -8,6 +8,7 @@ import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { READ_OPTIONS, WATCH_OPTIONS, WRITE_OPTIONS } from '../../../src/client/calls/option-names.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { isObject } from '../../../src/lib/base/is-object.ts';
 import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
 import { CLIENT_ENTRY_POINTS, PARTS } from '../../stress/permissions/entry-points/client-entry-points.ts';
@@ -68,6 +69,7 @@ const EXCEPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 const USUAL_VALUES: ReadonlySet<string> = new Set(['true', 'Infinity', '[]', '1', '1n', '2', "'x'", "'y'"]);
 /** A call may wait for ever, as for a lock. */
 const WAIT_MS = 20;
+const FOREIGN_ERROR = 'not a StoreError:';
 
 const circular: unknown[] = [];
 circular.push(circular);
@@ -126,6 +128,7 @@ async function checkMethod(entry: string, method: string): Promise<void> {
               field === undefined ? value : { ...(parameters[position] as object), [field]: value };
           }),
         );
+        if (odd.includes(FOREIGN_ERROR)) report.failures.push(`${label}: ${odd.slice(0, 400)}`);
         if (odd === usual && !isExcepted(entry, method, slot, value))
           report.failures.push(`${label}: no effect`);
         await client.kv.get('other');
@@ -204,7 +207,10 @@ async function call(
   let failure: string | undefined;
   await completesWithin(
     WAIT_MS,
-    run().catch((error: unknown) => void (failure = String(error))),
+    run().catch(
+      (error: unknown) =>
+        void (failure = error instanceof StoreError ? String(error) : `${FOREIGN_ERROR} ${inspect(error)}`),
+    ),
   );
   return failure;
 }

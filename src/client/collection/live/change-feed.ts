@@ -3,7 +3,7 @@ import type { JsonObject } from '../../../core/machine/features/collection/docum
 import { present } from '../../../lib/base/assert.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { fromTypedJson } from '../../../lib/codec/typed-json.ts';
-import { checkChoice, refuseUnknownOptions } from '../../calls/option-names.ts';
+import { checkChoice, checkSignal, refuseUnknownOptions } from '../../calls/option-names.ts';
 import type { ClusterChannel } from '../../cluster-channel.ts';
 import type { CallOptions } from '../../options.ts';
 import { sendQuery } from '../collection-channel.ts';
@@ -62,6 +62,7 @@ export function changeFeed(
     call: 'changes()',
     known: { afterRevision: true, clusterId: true, progress: true, signal: true },
   });
+  checkSignal(options.signal);
   checkChoice('progress', options.progress, [true, false]);
   const names = checkedNames(given);
   const { afterRevision, clusterId: expectedId } = options;

@@ -6,6 +6,7 @@
 import { COLLECTION_NAME_LENGTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
 import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
+import { requireArgument } from '../../../lib/base/require-argument.ts';
 import { CALL_OPTIONS, pickOptions, WRITE_OPTIONS } from '../../calls/option-names.ts';
 import { timeLeft } from '../../calls/time-left.ts';
 import type { ClusterChannel } from '../../cluster-channel.ts';
@@ -40,6 +41,7 @@ export const LEDGER_KEY = 'kvorumMigration';
 
 /** Returns the definition of a collection's ledger; undefined if its name would be too long. */
 export function ledgerOf(collection: string): DefinedCollection | undefined {
+  requireArgument(collection, 'a string', 'the name of a collection', "collections.drop('tickets')");
   const name = `${collection}.migrations`;
   if (name.length > COLLECTION_NAME_LENGTH_MAX) return undefined;
   return { name, key: LEDGER_KEY, indexes: [], ttlMs: undefined, shape: new DocumentShape(name, 'any') };

@@ -20,6 +20,7 @@ import {
 import { prefixEnd } from '../../../core/records/records.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { isRecord } from '../../../lib/base/is-object.ts';
+import { requireArgument } from '../../../lib/base/require-argument.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { INDEXABLE_ADVICE } from '../collection-errors.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
@@ -296,6 +297,7 @@ export function indexOf(collection: DefinedCollection, name: string): IndexDefin
   if (name === collection.key) return primaryIndex(name);
   const index = collection.indexes.find((each) => each.name === name);
   if (index !== undefined) return index;
+  requireArgument(name, 'a string', 'the name of an index', "query('byDate', { limit: 10 })");
   const names = [collection.key, ...collection.indexes.map((each) => each.name)].join(', ');
   const message = `${JSON.stringify(collection.name)} has no index ${JSON.stringify(name)}`;
   throw new StoreError('INDEX_UNKNOWN', message, { advice: `Its indexes are ${names}.`, indexName: name });

@@ -1,5 +1,6 @@
 /** Reads the pages of queries, and creates and checks their cursors. */
 
+import { inspect } from 'node:util';
 import {
   PAGE_DOCUMENTS_MAX,
   QUERY_SCAN_DOCUMENTS,
@@ -14,6 +15,7 @@ import { positionsIn } from '../../../core/machine/features/collection/index-key
 import { byteOrder, orderedKey } from '../../../lib/base/binary-string.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { hashOf } from '../../../lib/base/hash.ts';
+import { tryOr } from '../../../lib/base/try-or.ts';
 import { bindContext } from '../../bind-context.ts';
 import { PagedItems } from '../../paged-items.ts';
 import type { DefinedCollection } from '../define-collection.ts';
@@ -120,8 +122,8 @@ export class Pager {
     this.#span = spanOf(defined, index, options);
     checkLimit(limit);
     checkOffset(options);
-    if (!(scanLimit >= 1))
-      throw new StoreError('BAD_REQUEST', `scanLimit must be at least 1, not ${scanLimit}`);
+    if (!tryOr(() => scanLimit >= 1, false))
+      throw new StoreError('BAD_REQUEST', `scanLimit must be at least 1, not ${inspect(scanLimit)}`);
     this.#defined = defined;
     this.#index = index;
     // A copy, since the caller may change `equal` before the cursor is made.

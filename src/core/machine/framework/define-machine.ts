@@ -1,6 +1,7 @@
+import { requireArgument } from '../../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
-import { type BodyOf, boundedBy, type FieldMap, isBounded, readFields } from './field.ts';
+import { type BodyOf, boundedBy, type FieldMap, isBounded, readFields, requireFields } from './field.ts';
 import type { AnyMachine, Applied, MachineEvent, VersionedAt } from './machine.ts';
 import { type Fields, parseUnion, type Readers } from './parse.ts';
 import { shapeOf } from './request-shape.ts';
@@ -130,6 +131,12 @@ export function command<const Map extends FieldMap, Result>(definition: {
   readonly mayGrow?: boolean;
   readonly usesReserve?: boolean;
 }): TypedCommand<BodyOf<Map>, Result> {
+  requireArgument(
+    definition,
+    'an object',
+    'the definition of command()',
+    'command({ fields: { name: field.text() }, apply })',
+  );
   const { fields: map, apply, mayGrow = true, usesReserve = false } = definition;
   return { parse: parserOf(map), isPlain: true, fields: map, apply, mayGrow, usesReserve };
 }
@@ -139,6 +146,12 @@ export function query<const Map extends FieldMap, Answer>(definition: {
   readonly fields: Map;
   readonly answer: (records: ReadRecords, body: BodyOf<Map>) => Answer;
 }): TypedQuery<BodyOf<Map>, Answer> {
+  requireArgument(
+    definition,
+    'an object',
+    'the definition of query()',
+    'query({ fields: { name: field.text() }, answer })',
+  );
   const { fields: map, answer } = definition;
   return { parse: parserOf(map), isPlain: true, fields: map, answer };
 }
@@ -152,6 +165,12 @@ export function defineMachine<
   Queries extends Bodies,
   Definition extends MachineDefinition<Commands, Queries> = MachineDefinition<Commands, Queries>,
 >(definition: Definition & MachineDefinition<Commands, Queries>): DefinedMachine<Definition> {
+  requireArgument(
+    definition,
+    'an object',
+    'the definition of defineMachine()',
+    "defineMachine({ name: 'counter', commands, queries })",
+  );
   const { name, version, previous, migrations, expire, nextDeadlineMs } = definition;
   // The casts are safe: each body is passed only to the functions of the kind that parsed it.
   const commands = definition.commands as unknown as Readonly<Record<string, CommandDefinition<object>>>;
@@ -190,6 +209,7 @@ export function defineMachine<
 }
 
 function parserOf<Map extends FieldMap>(map: Map): (fields: Fields) => BodyOf<Map> {
+  requireFields(map, 'a command or query');
   return boundedBy(Object.values(map), (fields: Fields) => readFields(fields, map));
 }
 
@@ -197,7 +217,11 @@ function readersOf(
   definitions: Readonly<Record<string, { readonly parse: (fields: Fields) => object }>>,
 ): Readers<WithKind> {
   const readers: Record<string, (fields: Fields) => WithKind> = {};
-  for (const [kind, { parse }] of Object.entries(definitions)) {
+  const example = 'defineMachine({ name, commands: { add: command({ … }) }, queries: {} })';
+  requireArgument(definitions, 'an object', 'each of `commands` and `queries`', example);
+  for (const [kind, definition] of Object.entries(definitions)) {
+    requireArgument(definition, 'an object', `the definition of ${JSON.stringify(kind)}`, example);
+    const { parse } = definition;
     // Adding a field after a spread takes several times as long.
     readers[kind] = (fields) => Object.assign({}, synchronous(parse(fields)), { kind });
   }
