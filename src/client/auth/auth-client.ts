@@ -315,7 +315,7 @@ export class AuthClient {
       this.#command('done', { kind: 'end-certificates', user }, options);
     const first = await revoke();
     if (first.kind === 'refused') return first;
-    await sleep(SECOND_MS, { signal: options.signal });
+    await sleep(SECOND_MS, { signal: options?.signal });
     return (await unlessCode(revoke(), 'DENIED')) ?? first;
   }
 

@@ -21,8 +21,8 @@ export function makeReadable({ prototype }: { readonly prototype: Keyed }, name:
     const { key, value } = this;
     const shown = value === undefined ? {} : { value: textOf(value) ?? value };
     const fields = { key, ...shown, ...(this as object), ...shown };
-    // Node would show only `[Object]` at its depth limit, which the entries of a page or a transaction's result reach.
-    return `${name} ${inspect(fields, { ...options, depth: depth === null ? null : Math.max(0, depth) })}`;
+    // The entries of a page are at the default depth limit, where bytes would appear only as `[Uint8Array]`.
+    return `${name} ${inspect(fields, { ...options, depth: depth === null ? null : Math.max(1, depth) })}`;
   }
   Object.defineProperties(prototype, {
     toJSON: { value: asDisplayJson(toJSON), writable: true, configurable: true },

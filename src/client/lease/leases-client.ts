@@ -71,8 +71,8 @@ export class LeasesClient {
    * @throws StoreError LEASE_EXISTS if the id is in use
    */
   async grant(options: GrantOptions): Promise<Lease> {
-    checkArguments(arguments, { call: 'grant()', effect: 'write', optionsAt: 0 });
     requireArgument(options, 'an object', 'the options of grant()', 'leases.grant({ ttlMs: 10_000 })');
+    checkArguments(arguments, { call: 'grant()', effect: 'write', optionsAt: 0 });
     const lease = await this.open(options);
     // Keeps the process alive until the application revokes the lease, even if the lease is lost during an outage.
     this.#releaseProcess(lease.id);

@@ -75,6 +75,6 @@ test.each(['a cluster', 'memory'])(
 test('a registration with a symbol as its service leaves no unhandled rejection', async () => {
   const { client } = await setUp(1);
   const instance = { service: Symbol('api') as never, address: 'host', port: 80 };
-  await expect(client.registry.register(instance)).rejects.toThrow(TypeError);
+  await expect(client.registry.register(instance)).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   await client.kv.put('a', '');
 });

@@ -59,6 +59,8 @@ const OPTIONAL_COUNTS: Readonly<Record<string, number>> = {
 /** These may serve as listeners, so they only warn about a number or a date. */
 const LISTENERS = listOf('message.acknowledge lease.revoke registration.close');
 
+const KEY_WATCHES = listOf('watch machine().watch');
+
 /** The examples of these end with their options. */
 const WITH_OPTIONS = listOf(
   `watch kv.touch leases.grant machine().watch queue().configure job().work workflow().work`,
@@ -93,6 +95,8 @@ test.each(CHECKED_METHODS)('%s refuses or reports an odd argument', async (metho
   const wrong: string[] = [];
   for (const [value, refusedFor] of ODD) {
     for (const isExtra of [false, true]) {
+      // There, a string is the key to watch.
+      if (typeof value === 'string' && !isExtra && KEY_WATCHES.includes(method)) continue;
       const seen = await attempt((valid) =>
         withOptions(method, valid, isExtra ? [undefined, value] : [value]),
       );

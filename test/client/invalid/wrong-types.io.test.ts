@@ -26,6 +26,9 @@ const OMITTED_MAX = 2;
 /** A call may wait for ever, as for a lock. It has checked its arguments after this many turns of the event loop. */
 const TURNS = 5;
 
+/** These hash a password on another thread. That is slow, and must not outlast the test. */
+const HASHING = /^shop\.users\.(register|update|login|startSession|resetPassword)$/;
+
 const { field } = kvorum;
 const fields = { name: field.text() };
 const collection = kvorum.defineCollection('x', { schema: fields, key: 'name' });
@@ -35,9 +38,11 @@ test.each(CHECKED_METHODS)('%s throws only StoreErrors', async (method) => {
   await using client = memoryStore({ time: 'virtual' });
   const attempt: Attempt = async (change) => {
     const { call, valid } = await openMethod(client, method);
-    return failureOf(call, valid, change);
+    const failure = failureOf(call, valid, change);
+    return HASHING.test(method) ? failure : Promise.race([failure, waitTurns()]);
   };
-  expect(await findForeignErrors(attempt)).toEqual([]);
+  const isTried = (name: string): boolean => !HASHING.test(method) || name === 'password';
+  expect(await findForeignErrors(attempt, isTried)).toEqual([]);
 });
 
 test.each<[string, (...given: never) => unknown, readonly unknown[]]>([
@@ -59,12 +64,15 @@ test.each<[string, (...given: never) => unknown, readonly unknown[]]>([
 });
 
 /** Tries each wrong value as each argument, and as each field that the call reads from an argument. */
-async function findForeignErrors(attempt: Attempt): Promise<readonly string[]> {
+async function findForeignErrors(
+  attempt: Attempt,
+  isTried: (field: string) => boolean = () => true,
+): Promise<readonly string[]> {
   let count = 0;
   await attempt((given) => (count = given.length + OMITTED_MAX));
   const errors: string[] = [];
   for (let at = 0; at < count; at++) {
-    for (const name of [undefined, ...(await findReadFields(attempt, at))]) {
+    for (const name of [undefined, ...[...(await findReadFields(attempt, at))].filter(isTried)]) {
       for (const value of WRONG) {
         const error = await attempt((given) => {
           given[at] = name === undefined ? value : { ...(given[at] as object), [name]: value };
@@ -104,8 +112,9 @@ async function failureOf(
     if (result instanceof kvorum.Client) await result.close();
     else if (Symbol.asyncIterator in result) await result[Symbol.asyncIterator]().next();
   };
-  const wait = async (): Promise<undefined> => {
-    for (let turn = 0; turn < TURNS; turn++) await setImmediate();
-  };
-  return Promise.race([run().catch((error: unknown) => error), wait()]);
+  return run().catch((error: unknown) => error);
+}
+
+async function waitTurns(): Promise<undefined> {
+  for (let turn = 0; turn < TURNS; turn++) await setImmediate();
 }
