@@ -2,6 +2,8 @@ import { WORKER_LOSSES_MAX } from '../../core/machine/features/queue/queue-limit
 import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
 import type { QueueResult, QueueSend } from '../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { isObject } from '../../lib/base/is-object.ts';
+import { wrongArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toValue } from '../bytes.ts';
 import { checkArguments, WRITE_OPTIONS } from '../calls/option-names.ts';
@@ -67,9 +69,16 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
     job: DefinedJob<Input, Result, Sent, Returned>,
     workers: Set<AsyncDisposable>,
   ) {
+    if (!isObject(job)) throw notDefined(job);
     this.#channel = channel;
     this.#job = job;
     this.#workers = workers;
+  }
+
+  /** The definition, for a call that needs more than the job's name. */
+  get #defined(): DefinedJob<Input, Result, Sent, Returned> {
+    if (this.#job.input === undefined) throw notDefined(this.#job);
+    return this.#job;
   }
 
   /** Operations for `Client.txn` and `Transaction.do`. */
@@ -85,7 +94,7 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
           unknown: 'refuse',
         });
         const [input, options = {}] = given;
-        return queueOperation(sendCommand(this.#channel, this.#job, input, options), idOf);
+        return queueOperation(sendCommand(this.#channel, this.#defined, input, options), idOf);
       },
       signal: (...given) => {
         checkArguments(given, { call: 'op.signal()', effect: 'write', count: 3 });
@@ -115,7 +124,7 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
       known: SEND_OPTIONS,
       unknown: 'refuse',
     });
-    const command = sendCommand(this.#channel, this.#job, input, options);
+    const command = sendCommand(this.#channel, this.#defined, input, options);
     const { signal, timeoutMs, fence } = options ?? {};
     const call = withoutUndefined({ signal: signal ?? undefined, timeoutMs, fence });
     const { result } = await builtInMachineClient(this.#channel, QUEUE_REQUESTS).command(command, call);
@@ -164,13 +173,15 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
   /** Processes jobs in this process until the worker is closed or the process receives SIGTERM. */
   work(handler: JobHandler<Input, Returned>, options: WorkOptions<Input> = {}): JobWorker<Input, Returned> {
     checkArguments(arguments, { call: 'work()', effect: 'read', optionsAt: 1 });
-    return new JobWorker(this.#channel, this.#job, handler, options ?? {}, this.#workers);
+    return new JobWorker(this.#channel, this.#defined, handler, options ?? {}, this.#workers);
   }
 
   /** Waits until a job is done, and returns its result. Results are retained for an hour. */
   async result(id: JobId, options: CallOptions = {}): Promise<Result> {
     checkArguments(arguments, { call: 'result()', effect: 'read', optionsAt: 1 });
-    return this.#job.output.read(await waitForResult(this.#channel, this.#job.name, readJobId(id), options));
+    return this.#defined.output.read(
+      await waitForResult(this.#channel, this.#job.name, readJobId(id), options),
+    );
   }
 }
 
@@ -214,4 +225,13 @@ const SEND_OPTIONS = { ...KNOWN_OPTIONS, ...WRITE_OPTIONS } as const;
 
 function idOf(result: unknown): number {
   return expectKind(result as QueueResult, 'sent').id;
+}
+
+function notDefined(job: unknown): StoreError {
+  return wrongArgument(
+    job,
+    'the result of defineJob()',
+    'the argument of job()',
+    "client.job(defineJob('welcome'))",
+  );
 }

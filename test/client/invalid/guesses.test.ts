@@ -95,6 +95,7 @@ test.each<[string, Call]>([
   ["alerts.silence({ name: 'node-down' })", ({ alerts }) => alerts.silence(null)],
   ['must be a number, not a string', (client) => client.queue('q').remove('order-42')],
   ['must be a number, not null', (client) => client.queue('q').returnFailed(null)],
+  ["client.job(defineJob('welcome'))", (client) => client.job('welcome')],
   ['field.text()', () => defineJob('a', { fields: { to: String as never } })],
   ['did you mean "input"?', () => defineWorkflow('a', { fields } as never)],
   ['did you mean "input"?', () => defineWorkflow('a', { schema: fields } as never)],

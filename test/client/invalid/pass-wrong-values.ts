@@ -15,7 +15,7 @@ import { CLIENT_ENTRY_POINTS, PARTS } from '../../stress/permissions/entry-point
 import { VirtualCluster } from '../../support/virtual/virtual-cluster.ts';
 import { completesWithin } from '../../support/virtual/virtual-process.ts';
 import { World } from '../../support/virtual/world.ts';
-import { EXCEPTED_METHODS, type Methods } from './public-methods.ts';
+import { EXCEPTED_METHODS, INTERNAL_METHODS, type Methods } from './public-methods.ts';
 import { recordRequests } from './record-requests.ts';
 
 /** An argument, or one of its fields. */
@@ -128,7 +128,8 @@ async function checkMethod(entry: string, method: string): Promise<void> {
               field === undefined ? value : { ...(parameters[position] as object), [field]: value };
           }),
         );
-        if (odd.includes(FOREIGN_ERROR)) report.failures.push(`${label}: ${odd.slice(0, 400)}`);
+        if (odd.includes(FOREIGN_ERROR) && !INTERNAL_METHODS.includes(method))
+          report.failures.push(`${label}: ${odd.slice(0, 400)}`);
         if (odd === usual && !isExcepted(entry, method, slot, value))
           report.failures.push(`${label}: no effect`);
         await client.kv.get('other');

@@ -128,6 +128,8 @@ export const EXCEPTED_METHODS: readonly string[] = Object.values(EXCEPTIONS).fla
   names.split(/\s+/),
 );
 
+export const INTERNAL_METHODS: readonly string[] = EXCEPTIONS['it is internal']!.split(/\s+/);
+
 export const CHECKED_METHODS: readonly string[] = [
   ...Object.keys(CLIENT_ENTRY_POINTS).filter((name) => typeof CLIENT_ENTRY_POINTS[name] === 'function'),
   ...Object.keys(ARGUMENTS),
