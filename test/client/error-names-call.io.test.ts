@@ -24,7 +24,7 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   'lookup api': async (client) => await client.registry.lookup('api'),
   services: async (client) => await client.registry.services(),
   'shop read-user': async (client) => await client.shop.users.get(1),
-  'kvorum-gateway read': async (client) => await client.gateway.read(),
+  'gateway read': async (client) => await client.gateway.read(),
   'counter add': async (client) => await client.machine('counter').command({ kind: 'add' }),
   counter: async (client) => await client.machine('counter').query(null),
   'member-list': async (client) => await client.members.list(),

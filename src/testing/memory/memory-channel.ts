@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { closedError, unencodableError } from '../../client/calls/call-outcome.ts';
+import { closedError } from '../../client/calls/call-outcome.ts';
 import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
 import {
@@ -17,6 +17,7 @@ import { traceStoreCall } from '../../client/calls/trace-store-call.ts';
 import { Watches, type WatchOptions } from '../../client/calls/watches.ts';
 import type { ClusterChannel, ScheduleClock } from '../../client/cluster-channel.ts';
 import type { StatusProbe } from '../../client/connections/status-probe.ts';
+import { unencodableError } from '../../client/connections/unencodable-error.ts';
 import { exactBackoffMs } from '../../client/jobs/job-failure.ts';
 import {
   type CallOptions,

@@ -196,9 +196,7 @@ test('tx.do takes several operations of keys, jobs and queues, and the deprecate
     await one!.acknowledge(),
     await other!.acknowledge(),
   ]).toMatchObject([{ ready: 1 }, false, false]);
-  await expect(store.transact(async (tx) => tx.do([op.put('b', '')] as never))).rejects.toThrow(
-    'takes operations',
-  );
+  await expect(store.transact(async (tx) => tx.do(op.put as never))).rejects.toThrow('takes operations');
 });
 
 test('committing an empty transaction from which others were derived causes a warning', async () => {

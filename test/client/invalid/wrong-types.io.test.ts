@@ -17,9 +17,11 @@ type Change = (given: unknown[]) => void;
 /** Calls a function with its valid arguments after a change, and returns what it throws. */
 type Attempt = (change: Change) => Promise<unknown>;
 
+const circular: unknown[] = [];
+circular.push(circular);
 const WRONG: readonly unknown[] = [
   ...[undefined, null, 'x', Symbol('wrong')],
-  ...(IS_THOROUGH ? [7, true, 1n, [], [null], {}, Object.create(null), () => 1] : []),
+  ...(IS_THOROUGH ? [7, true, 1n, [], [null], {}, Object.create(null), () => 1, circular] : []),
 ];
 /** The examples omit up to two arguments: an optional one, and the options. */
 const OMITTED_MAX = 2;

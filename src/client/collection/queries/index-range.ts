@@ -20,7 +20,8 @@ import {
 import { prefixEnd } from '../../../core/records/records.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { isRecord } from '../../../lib/base/is-object.ts';
-import { requireArgument } from '../../../lib/base/require-argument.ts';
+import { describeType } from '../../../lib/base/require-argument.ts';
+import { tryOr } from '../../../lib/base/try-or.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { INDEXABLE_ADVICE } from '../collection-errors.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
@@ -273,7 +274,7 @@ class QueryValues {
 
   #encode(value: unknown, at: number): string {
     const field = this.index.on[at] ?? '';
-    const encoded = encodeIndexed(JSON.parse(toTypedJson(value) || '{}'), this.index);
+    const encoded = encodeIndexed(JSON.parse(tryOr(() => toTypedJson(value), '') || '{}'), this.index);
     if (encoded === undefined) {
       const other = Array.isArray(value) ? ANY_OF_ADVICE : INDEXABLE_ADVICE;
       const advice = Array.isArray(own(value, 'anyOf')) ? OLD_ANY_OF_ADVICE : other;
@@ -297,9 +298,8 @@ export function indexOf(collection: DefinedCollection, name: string): IndexDefin
   if (name === collection.key) return primaryIndex(name);
   const index = collection.indexes.find((each) => each.name === name);
   if (index !== undefined) return index;
-  requireArgument(name, 'a string', 'the name of an index', "query('byDate', { limit: 10 })");
   const names = [collection.key, ...collection.indexes.map((each) => each.name)].join(', ');
-  const message = `${JSON.stringify(collection.name)} has no index ${JSON.stringify(name)}`;
+  const message = `${JSON.stringify(collection.name)} has no index ${tryOr(() => JSON.stringify(name), describeType(name))}`;
   throw new StoreError('INDEX_UNKNOWN', message, { advice: `Its indexes are ${names}.`, indexName: name });
 }
 
