@@ -20,6 +20,7 @@ import {
   type OptionSpec,
   pickOptions,
   rejectArguments,
+  type Signature,
   WATCH_OPTIONS,
 } from './calls/option-names.ts';
 import type { WatchOptions } from './calls/watches.ts';
@@ -146,14 +147,15 @@ export function readWatchArguments<Options>(
   const [first, second] = given;
   const hasKey = typeof first === 'string' || first instanceof Uint8Array;
   const advice = 'Read the events in a loop: for await (const event of watch(…)).';
-  checkArguments<object>(given, {
+  const signature: Signature = {
     call: 'watch()',
     effect: 'read',
     optionsAt: hasKey ? 1 : 0,
     known,
     unknown: 'warn',
     advice,
-  });
+  };
+  checkArguments(given, signature);
   if (!hasKey) {
     requireArgument(
       first,

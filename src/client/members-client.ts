@@ -93,15 +93,15 @@ export class MembersClient {
    * Makes all members skip a log entry at which they are stalled, because a custom state machine exceeds its time limit.
    * Fails with CHANGE_INVALID unless every member confirms that it has never applied the entry.
    */
-  async skipEntry(index: number, given: SkipEntryOptions = {}): Promise<SkippedEntry> {
+  async skipEntry(index: number, options: SkipEntryOptions = {}): Promise<SkippedEntry> {
     checkArguments(arguments, { call: 'skipEntry()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
-    const { force = false, ...options } = given ?? {};
+    const { force = false, ...rest } = options ?? {};
     const request = { kind: 'skip-entry', index, force } as const;
     if (!Number.isSafeInteger(index) || index < 1)
       return Promise.reject(
         new StoreError('BAD_REQUEST', 'the index of a log entry is an integer from 1 up'),
       );
-    return this.#channel.adminChange(request, options, ({ result }) => result as SkippedEntry);
+    return this.#channel.adminChange(request, rest, ({ result }) => result as SkippedEntry);
   }
 
   /** Reserves a learner slot for a node that will join from this address. */

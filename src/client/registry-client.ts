@@ -175,11 +175,11 @@ export class RegistryClient {
   }
 
   /** Watches the instances of one service, or of all services. */
-  watch(given: WatchOptions & { readonly service?: string } = {}): Watch<RegistryEvent> {
+  watch(options: WatchOptions & { readonly service?: string } = {}): Watch<RegistryEvent> {
     checkArguments(arguments, { call: 'watch()', effect: 'read', optionsAt: 0 });
-    const { service, ...options } = given ?? {};
+    const { service, ...rest } = options ?? {};
     const key = service === undefined ? '' : toBinary(`${service}/`);
-    return this.#channel.watch({ machine: MACHINE, key, prefix: true }, options, asEvent);
+    return this.#channel.watch({ machine: MACHINE, key, prefix: true }, rest, asEvent);
   }
 
   async #sendHeartbeat(

@@ -79,10 +79,10 @@ export class AlertsClient {
    *
    * @param source - unique name of the reporting process
    */
-  async report(source: string, conditions: readonly Condition[], given: ReportOptions = {}): Promise<void> {
+  async report(source: string, conditions: readonly Condition[], options: ReportOptions = {}): Promise<void> {
     checkArguments(arguments, { call: 'report()', effect: 'write', optionsAt: 2 });
-    const { ttlMs = REPORT_MS, ...options } = given ?? {};
-    await this.#command({ kind: 'report', source, ttlMs, conditions: copyRequest(conditions) }, options);
+    const { ttlMs = REPORT_MS, ...rest } = options ?? {};
+    await this.#command({ kind: 'report', source, ttlMs, conditions: copyRequest(conditions) }, rest);
   }
 
   /** Lists the open alerts and the most recently resolved alerts. */
@@ -136,10 +136,10 @@ export class AlertsClient {
   }
 
   /** Lists past events, oldest first: alerts, silences and automatic actions. */
-  async events(given: EventOptions = {}): Promise<readonly AlertEvent[]> {
+  async events(options: EventOptions = {}): Promise<readonly AlertEvent[]> {
     checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 0 });
-    const { after = 0, limit = 1_000, ...options } = given ?? {};
-    const { result } = await this.#machine.query({ kind: 'events', after, limit }, options);
+    const { after = 0, limit = 1_000, ...rest } = options ?? {};
+    const { result } = await this.#machine.query({ kind: 'events', after, limit }, rest);
     return (result as EventList).events;
   }
 

@@ -225,11 +225,11 @@ export class AuthClient {
   }
 
   /** Lists the tokens of one user, or of all users. */
-  async tokens(given: ReadOptions & { readonly user?: string } = {}): Promise<readonly AuthToken[]> {
+  async tokens(options: ReadOptions & { readonly user?: string } = {}): Promise<readonly AuthToken[]> {
     checkArguments(arguments, { call: 'tokens()', effect: 'read', optionsAt: 0 });
-    const { user, ...options } = given ?? {};
+    const { user, ...rest } = options ?? {};
     const of = user === undefined ? {} : { user };
-    const call = timeLeft(options);
+    const call = timeLeft(rest);
     return allItems('tokens', async (last?: AuthToken) => {
       const query = { kind: 'tokens', after: last?.id ?? 0, limit: PAGE_MAX, ...of } as const;
       return expectKind((await this.#machine.query(query, call())).result, 'tokens');
@@ -237,11 +237,11 @@ export class AuthClient {
   }
 
   /** Creates a token for a user. The token is returned only once, since the cluster stores only its hash. */
-  async createToken(user: string, given: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
+  async createToken(user: string, options: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
     checkArguments(arguments, { call: 'createToken()', effect: 'write', optionsAt: 1 });
-    const { label, ttlMs, ...options } = given ?? {};
+    const { label, ttlMs, ...rest } = options ?? {};
     const token = `kvt_${randomBytes(TOKEN_BYTES).toString('base64url')}`;
-    return this.#addToken(token, { user, label, ttlMs }, options);
+    return this.#addToken(token, { user, label, ttlMs }, rest);
   }
 
   /**
@@ -249,11 +249,11 @@ export class AuthClient {
    *
    * @param authority - certificate of the cluster's CA, in PEM format. The new node uses it to authenticate the cluster
    */
-  async invite(authority: string, given: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
+  async invite(authority: string, options: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
     checkArguments(arguments, { call: 'invite()', effect: 'write', optionsAt: 1 });
-    const { label, ttlMs = INVITATION_MS, ...options } = given ?? {};
+    const { label, ttlMs = INVITATION_MS, ...rest } = options ?? {};
     const token = createJoinToken(readAuthority(authority));
-    return this.#addToken(token, { user: NEW_NODE, label, ttlMs, joins: true }, options);
+    return this.#addToken(token, { user: NEW_NODE, label, ttlMs, joins: true }, rest);
   }
 
   /**
@@ -265,10 +265,10 @@ export class AuthClient {
   async addCertificate(
     user: string,
     certificate: string | Uint8Array,
-    given: TokenOptions = {},
+    options: TokenOptions = {},
   ): Promise<AuthReply<'token'>> {
     checkArguments(arguments, { call: 'addCertificate()', effect: 'write', optionsAt: 2 });
-    const { label, ttlMs, ...options } = given ?? {};
+    const { label, ttlMs, ...rest } = options ?? {};
     const [own] = readCertificates(certificate, 'The certificate');
     if (own === undefined) throw new StoreError('CONFIG_INVALID', 'there is no certificate');
     const identity = identityOf(own);
@@ -300,7 +300,7 @@ export class AuthClient {
       label: label ?? (subjectOf(own) || 'certificate').slice(0, TOKEN_LABEL_LENGTH_MAX),
       ...(ttlMs !== undefined && { ttlMs }),
     };
-    return this.#command('token', command, options);
+    return this.#command('token', command, rest);
   }
 
   /**

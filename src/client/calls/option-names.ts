@@ -356,7 +356,10 @@ function checkConvertible(name: string, value: unknown): void {
   // The `limit` of a message is an object with a key.
   const isNumber = NUMBERS.has(name) && !(isObject(value) && 'key' in value);
   if (!isNumber && !TEXTS.has(name)) return;
-  const converted = tryOr(() => (isNumber ? +(value as number) : `${value as string}`), undefined);
+  const converted = tryOr(
+    () => (isNumber ? Math.abs(value as number) : ''.concat(value as string)),
+    undefined,
+  );
   if (converted === undefined)
     throw invalid(
       `the option ${name} cannot be ${describeType(value)}`,

@@ -158,10 +158,10 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
    * Cancels a job: it finishes the step that is running, undoes its completed steps, and ends. It works for dead letters
    * too. Resolves to false if the job has ended, or is already undoing its steps.
    */
-  async cancel(id: JobId, given: CancelOptions & WriteOptions = {}): Promise<boolean> {
+  async cancel(id: JobId, options: CancelOptions & WriteOptions = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'cancel()', effect: 'write', optionsAt: 1 });
-    const { reason, ...options } = given ?? {};
-    return sendSignal(this.#channel, cancelCommand(this.#job.name, id, reason), options);
+    const { reason, ...rest } = options ?? {};
+    return sendSignal(this.#channel, cancelCommand(this.#job.name, id, reason), rest);
   }
 
   /** @deprecated Use `op.cancel`. */

@@ -13,10 +13,6 @@ interface Keyed {
  * so a read costs nothing more. The methods are not in the class's type, where `toJSON` would change the type `Stored`.
  */
 export function makeReadable({ prototype }: { readonly prototype: Keyed }, name: string): void {
-  function toJSON(this: Keyed): object {
-    const text = textOf(this.value);
-    return { key: this.key, ...(text !== undefined && { text }), ...(this as object) };
-  }
   function describe(this: Keyed, depth: number | null, options: InspectOptions): string {
     const { key, value } = this;
     const shown = value === undefined ? {} : { value: textOf(value) ?? value };
@@ -28,6 +24,11 @@ export function makeReadable({ prototype }: { readonly prototype: Keyed }, name:
     toJSON: { value: asDisplayJson(toJSON), writable: true, configurable: true },
     [inspect.custom]: { value: describe, writable: true, configurable: true },
   });
+}
+
+function toJSON(this: Keyed): object {
+  const text = textOf(this.value);
+  return { key: this.key, ...(text !== undefined && { text }), ...(this as object) };
 }
 
 /** Returns undefined for bytes that are not UTF-8, since their text would lose data. */

@@ -38,16 +38,16 @@ export class Counter {
    */
   async add(
     by: number = 1,
-    given: AddOptions = {},
+    options: AddOptions = {},
   ): Promise<{ readonly value: number; readonly changed: boolean }> {
     checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1 });
-    const { min, max, ttlMs, ...options } = given ?? {};
+    const { min, max, ttlMs, ...rest } = options ?? {};
     // Validates here, since the cluster's error would name the field `endsAfterMs` instead.
     if (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS))
       throw new StoreError('BAD_REQUEST', `ttlMs must be an integer from ${TTL_MIN_MS} to ${TTL_MAX_MS}`);
     const limits = withoutUndefined({ min, max, endsAfterMs: ttlMs });
     const command = (): KvCommand => ({ kind: 'add', key: toKey(this.key), by, ...limits });
-    return this.#channel.command('kv', command, options, ({ result }) => {
+    return this.#channel.command('kv', command, rest, ({ result }) => {
       const added = result as KvResult;
       if (added.kind !== 'add') throw refusal('no-number');
       return { value: added.value, changed: added.changed };

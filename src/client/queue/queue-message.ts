@@ -193,9 +193,9 @@ export class QueueMessage {
    * Negatively acknowledges (nacks) the message, so that it is redelivered immediately or after `delayMs`. Resolves to
    * false if another consumer already has it.
    */
-  async giveBack(given: GiveBackOptions = {}): Promise<boolean> {
+  async giveBack(options: GiveBackOptions = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'giveBack()', effect: 'write', optionsAt: 0 });
-    const { delayMs, reason, isFinal, ...options } = given ?? {};
+    const { delayMs, reason, isFinal, ...rest } = options ?? {};
     const command = {
       kind: 'give-back',
       ...this.#delivery,
@@ -204,7 +204,7 @@ export class QueueMessage {
       ...(isFinal !== undefined && { isFinal }),
     } as const;
     this.#isReleased = true;
-    return this.#command(command, options);
+    return this.#command(command, rest);
   }
 
   /**
@@ -245,19 +245,19 @@ export class QueueMessage {
    * Extends the visibility timeout to `finishMs` from now. Resolves to false if another consumer has the message.
    * `progress` is shown to operators, and passed to the next consumer if the message is redelivered.
    */
-  async extend(finishMs: number, given: CallOptions & { readonly progress?: string } = {}): Promise<boolean> {
+  async extend(finishMs: number, options: CallOptions & { readonly progress?: string } = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'extend()', effect: 'write', optionsAt: 1 });
-    const { progress, ...options } = given ?? {};
+    const { progress, ...rest } = options ?? {};
     if (
       progress === undefined &&
       !this.#isReleased &&
       this.#extensions?.mustFollow(this.id, finishMs) !== true
     )
-      return this.renew(finishMs, options);
+      return this.renew(finishMs, rest);
     const note = progress === undefined ? {} : { progress: toNote(progress) };
     const command = keepInOrder({ kind: 'extend', ...this.#delivery, finishMs, ...note } as const);
     this.#extensions ??= new RenewalOrder();
-    return this.#extensions.track(this.id, finishMs, this.#command(command, options));
+    return this.#extensions.track(this.id, finishMs, this.#command(command, rest));
   }
 
   /**

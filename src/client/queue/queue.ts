@@ -379,12 +379,12 @@ export class Queue {
   }
 
   /** Stops delivery until `resume()`, or for `forMs`. Consumers finish the messages that they already have. */
-  async pause(given: CallOptions & { readonly forMs?: number } = {}): Promise<void> {
+  async pause(options: CallOptions & { readonly forMs?: number } = {}): Promise<void> {
     checkArguments(arguments, { call: 'pause()', effect: 'write', optionsAt: 0 });
-    const { forMs, ...options } = given ?? {};
+    const { forMs, ...rest } = options ?? {};
     await this.#machine.command(
       { kind: 'pause', queue: this.#key, ...(forMs !== undefined && { forMs }) },
-      options,
+      rest,
     );
   }
 

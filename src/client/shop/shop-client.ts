@@ -59,11 +59,11 @@ export class ShopClient {
   /** Returns the shop's events after a revision. Events are retained for 3 days. */
   async events(
     after: Revision,
-    given: ReadOptions & { readonly limit?: number } = {},
+    options: ReadOptions & { readonly limit?: number } = {},
   ): Promise<ShopEventPage> {
     checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 1 });
-    const { limit, ...options } = given ?? {};
+    const { limit, ...rest } = options ?? {};
     const query = { kind: 'list-events', after, ...(limit !== undefined && { limit }) } as const;
-    return this.#shop.query('events', query, options);
+    return this.#shop.query('events', query, rest);
   }
 }

@@ -190,12 +190,12 @@ export class ShopOrders {
   /** Cancels an order and returns its items to stock. Any payment becomes due for a refund. */
   async cancel(
     orderId: number,
-    given: ShopCallOptions & { readonly by?: 'customer' | 'staff' } = {},
+    options: ShopCallOptions & { readonly by?: 'customer' | 'staff' } = {},
   ): Promise<ShopReply<'order'>> {
     checkArguments(arguments, { call: 'cancel()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
-    const { by, ...options } = given ?? {};
+    const { by, ...rest } = options ?? {};
     const who = by === undefined ? {} : { by };
-    return this.#shop.command('order', { kind: 'cancel-order', orderId, ...who }, options);
+    return this.#shop.command('order', { kind: 'cancel-order', orderId, ...who }, rest);
   }
 
   /** Reads an order; undefined if it is unknown or archived. Carts are returned only if `carts` is set. */
@@ -211,12 +211,12 @@ export class ShopOrders {
   /** Reads an order like `get`, and reports whether an absent order was archived. */
   async lookup(
     orderId: number,
-    given: ReadOptions & { readonly carts?: boolean } = {},
+    options: ReadOptions & { readonly carts?: boolean } = {},
   ): Promise<OrderLookup> {
     checkArguments(arguments, { call: 'lookup()', effect: 'read', optionsAt: 1 });
-    const { carts, ...options } = given ?? {};
+    const { carts, ...rest } = options ?? {};
     const query = { kind: 'read-order', orderId, ...(carts !== undefined && { carts }) } as const;
-    const { kind: _, ...found } = await this.#shop.query('order', query, options);
+    const { kind: _, ...found } = await this.#shop.query('order', query, rest);
     return { ...found, archived: found.order === undefined && isInRange(found.archivedIds, orderId) };
   }
 
@@ -244,22 +244,22 @@ export class ShopOrders {
   }
 
   /** Returns one page of the recorded archive files, oldest first. `after` is a file's `sequence`. */
-  async archives(filter: ArchiveFilter = {}, given: PageOptions = {}): Promise<ArchivePage> {
+  async archives(filter: ArchiveFilter = {}, options: PageOptions = {}): Promise<ArchivePage> {
     checkArguments(arguments, { call: 'archives()', effect: 'read', optionsAt: 1 });
-    const { after, limit, ...options } = given ?? {};
+    const { after, limit, ...rest } = options ?? {};
     const query = {
       ...withOwnFields({ kind: 'list-archives' }, filter),
       ...withoutUndefined({ after, limit }),
     };
-    return this.#shop.query('archives', query, options);
+    return this.#shop.query('archives', query, rest);
   }
 
   /** Returns one page of a user's orders, sorted by id. Carts are included only if `carts` is set. */
-  async page(userId: number, given: PageOptions & { readonly carts?: boolean } = {}): Promise<OrderPage> {
+  async page(userId: number, options: PageOptions & { readonly carts?: boolean } = {}): Promise<OrderPage> {
     checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 1 });
-    const { carts, after, limit, ...options } = given ?? {};
+    const { carts, after, limit, ...rest } = options ?? {};
     const query = { kind: 'list-orders', userId, ...withoutUndefined({ carts, after, limit }) } as const;
-    return this.#shop.query('orders', query, options);
+    return this.#shop.query('orders', query, rest);
   }
 
   /** Yields all orders of a user, sorted by id, page by page. */
@@ -273,13 +273,13 @@ export class ShopOrders {
   }
 
   /** Returns one page of the orders that match a filter; by default those of all users, oldest first. */
-  async find(filter: OrderFilter = {}, given: FindOrdersOptions = {}): Promise<OrderPage> {
+  async find(filter: OrderFilter = {}, options: FindOrdersOptions = {}): Promise<OrderPage> {
     checkArguments(arguments, { call: 'find()', effect: 'read', optionsAt: 1 });
-    const { after, limit, newest, ...options } = given ?? {};
+    const { after, limit, newest, ...rest } = options ?? {};
     const query = {
       ...withOwnFields({ kind: 'find-orders' }, filter),
       ...withoutUndefined({ after, limit, newest }),
     };
-    return this.#shop.query('orders', query, options);
+    return this.#shop.query('orders', query, rest);
   }
 }

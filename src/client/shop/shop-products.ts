@@ -67,17 +67,17 @@ export class ShopProducts {
   }
 
   /** Returns one page of the matching products, sorted by id. */
-  async page(given: PageOptions & ProductFilter = {}): Promise<{
+  async page(options: PageOptions & ProductFilter = {}): Promise<{
     readonly products: readonly Product[];
     readonly more: boolean;
   }> {
     checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 0 });
-    const { namePrefix, active, after, limit, ...options } = given ?? {};
+    const { namePrefix, active, after, limit, ...rest } = options ?? {};
     const query = {
       kind: 'list-products',
       ...withoutUndefined({ after, limit, namePrefix, active }),
     } as const;
-    return this.#shop.query('products', query, options);
+    return this.#shop.query('products', query, rest);
   }
 
   /** Yields the matching products, sorted by id, page by page. */

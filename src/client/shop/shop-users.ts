@@ -144,7 +144,7 @@ export class ShopUsers {
   /** Ends all sessions of a user, except for `keepSessionId`. */
   async endSessions(
     userId: number,
-    given: CallOptions & { readonly keepSessionId?: number } = {},
+    options: CallOptions & { readonly keepSessionId?: number } = {},
   ): Promise<ShopReply<'sessions-ended'>> {
     checkArguments(arguments, {
       call: 'endSessions()',
@@ -152,9 +152,9 @@ export class ShopUsers {
       optionsAt: 1,
       known: SHOP_OPTIONS,
     });
-    const { keepSessionId, ...options } = given ?? {};
+    const { keepSessionId, ...rest } = options ?? {};
     const keep = keepSessionId === undefined ? {} : { keepSessionId };
-    return this.#shop.command('sessions-ended', { kind: 'end-sessions', userId, ...keep }, options);
+    return this.#shop.command('sessions-ended', { kind: 'end-sessions', userId, ...keep }, rest);
   }
 
   /**

@@ -20,7 +20,10 @@ type Attempt = (change: Change) => Promise<unknown>;
 const circular: unknown[] = [];
 circular.push(circular);
 const WRONG: readonly unknown[] = [
-  ...[undefined, null, 'x', Symbol('wrong')],
+  undefined,
+  null,
+  'x',
+  Symbol('wrong'),
   ...(IS_THOROUGH ? [7, true, 1n, [], [null], {}, Object.create(null), () => 1, circular] : []),
 ];
 /** The examples omit up to two arguments: an optional one, and the options. */
