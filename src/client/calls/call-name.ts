@@ -4,6 +4,7 @@ import { type AdminRequest, type Call, LazyBody, type QueryPayload } from './cal
 
 /** Maximum number of characters of a key in an error message. Longer keys are truncated. */
 const CHARACTERS_MAX = 100;
+const TXN = 'kvorum-txn';
 
 /** The fields that identify the target of a command or query. Custom state machines may use any other fields. */
 interface RequestFields {
@@ -32,6 +33,11 @@ export function nameOfCall({ kind, machine, body }: Pick<Call, 'kind' | 'machine
   }
 }
 
+/** Names a state machine in an error message, without the prefix of the built-in ones. */
+export function nameOfMachine(machine: string): string {
+  return machine === TXN ? 'transaction' : textOf(machine).replace(/^kvorum-/, '');
+}
+
 /** Describes the keys of a watch for an error message. */
 export function nameOfWatch(machine: string, key: string): string {
   return machine === 'kv' ? `watch ${quoted(key)}` : `watch ${textOf(machine)} ${quoted(key)}`;
@@ -41,8 +47,8 @@ function nameOfRequest(machine: string, request: unknown): string {
   const { kind, key, prefix, from, service, id } = (request ?? {}) as RequestFields;
   if (typeof kind !== 'string') return machine;
   if (machine === 'kv') return `${kind} ${quoted(key ?? prefix ?? from)}`;
-  if (machine === 'kvorum-txn') return 'transaction';
-  if (machine !== 'registry') return `${machine.replace(/^kvorum-/, '')} ${kind}`;
+  if (machine === TXN) return nameOfMachine(machine);
+  if (machine !== 'registry') return `${nameOfMachine(machine)} ${kind}`;
   if (typeof service !== 'string') return kind;
   return typeof id === 'string' ? `${kind} ${service}/${id}` : `${kind} ${service}`;
 }

@@ -245,7 +245,10 @@ export class QueueMessage {
    * Extends the visibility timeout to `finishMs` from now. Resolves to false if another consumer has the message.
    * `progress` is shown to operators, and passed to the next consumer if the message is redelivered.
    */
-  async extend(finishMs: number, options: CallOptions & { readonly progress?: string } = {}): Promise<boolean> {
+  async extend(
+    finishMs: number,
+    options: CallOptions & { readonly progress?: string } = {},
+  ): Promise<boolean> {
     checkArguments(arguments, { call: 'extend()', effect: 'write', optionsAt: 1 });
     const { progress, ...rest } = options ?? {};
     if (

@@ -124,7 +124,7 @@ test.each<[string, unknown]>([
   const problemWith = async (headers: object) => {
     const problem = (await request(what, body, { 'x-request-id': 'same', ...headers })).body;
     // The client begins a message with the name of its call.
-    return { ...problem, detail: problem.detail.replace(/^(?:kvorum-txn(?: txn: txn\S+)?|put "a"): /, '') };
+    return { ...problem, detail: problem.detail.replace(/^(?:transaction(?:: txn\S+)?|put "a"): /, '') };
   };
   expect(await problemWith({})).toEqual(await problemWith({ 'idempotency-key': randomUUID() }));
 });

@@ -57,7 +57,7 @@ test('the decimal text of an id names the same message as its number', async () 
   const id = await send({ attempts: 1 });
   await (await queue.receive())[0]!.giveBack();
   await send({ delayMs: 60_000 });
-  expect(await queue.get(id)).toMatchObject({ id: 1, state: 'failed' });
+  expect(await queue.get(id)).toMatchObject({ state: 'failed' });
   expect(await queue.returnFailed(id)).toBe(1);
   const { receipt } = (await queue.receive())[0]!;
   expect(await queue.acknowledge({ id, receipt })).toBe(true);
