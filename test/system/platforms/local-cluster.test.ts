@@ -28,9 +28,12 @@ const shapeOf = (text: string): string => text.replaceAll(/\d+/g, '0').replaceAl
 
 test("the README's tour prints what it shows, and a stop leaves no process", async () => {
   const project = createProject();
-  const [first, ...steps] = /```console\n\$ ([^]*?)```/
-    .exec(readPage('README.md'))![1]!
-    .split(/^\$ npx kvorum /m);
+  const tour = /```console\n\$ ([^]*?)```/.exec(readPage('README.md'))![1]!;
+  // The README refers to this page for the registry and the shop.
+  const sequel = /```console\n(\$ npx kvorum service [^]*?)```/.exec(
+    readPage('src/docs/start/local-cluster.md'),
+  )![1]!;
+  const [first, ...steps] = (tour + sequel).split(/^\$ npx kvorum /m);
   await project.run(first!.trim().replace('npm start --', `cluster start --shop --port ${clusterPort()}`));
   expect(steps.length).toBeGreaterThan(5);
   for (const step of steps) {
