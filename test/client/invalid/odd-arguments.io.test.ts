@@ -3,15 +3,16 @@
  * required ones, for every public method; `wrong-values.long.test.ts` generates values for all arguments and options.
  */
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../../src/client/client.ts';
 import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 import { CHECKED_METHODS, EXCEPTED_METHODS, findMethods, openMethod } from './public-methods.ts';
-import { recordRequests } from './record-requests.ts';
+import { type RecordedRequest, recordRequests } from './record-requests.ts';
 
 type Effect = 'read' | 'write' | 'destructive';
 
@@ -87,9 +88,8 @@ test('every public method is checked, or is a named exception', async () => {
 });
 
 test.each(CHECKED_METHODS)('%s refuses or reports an odd argument', async (method) => {
-  const warnings = captureWarnings();
   await using client = memoryStore({ time: 'virtual' });
-  const attempt = attemptsOf(client, method, warnings);
+  const attempt = attemptsOf(client, method);
   const usual = await attempt((valid) => valid);
   const effect = effectOf(method, usual.hasCommand);
   const wrong: string[] = [];
@@ -113,7 +113,7 @@ test.each(CHECKED_METHODS)('%s refuses or reports an odd argument', async (metho
 
 test.each(CHECKED_METHODS)("%s sends nothing after its caller's abort", async (method) => {
   await using client = memoryStore({ time: 'virtual' });
-  const attempt = attemptsOf(client, method, captureWarnings());
+  const attempt = attemptsOf(client, method);
   const seen = await attempt((valid) => withOptions(method, valid, [{ signal: AbortSignal.abort() }]));
   // A method without that option says so.
   expect(seen.warned > 0 ? 0 : seen.unaborted).toBe(0);
@@ -124,7 +124,7 @@ test.each(CHECKED_METHODS)(
   async (method) => {
     await using client = memoryStore({ time: 'virtual' });
     const held = await client.locks.mutex('fencing').lock();
-    const attempt = attemptsOf(client, method, captureWarnings());
+    const attempt = attemptsOf(client, method);
     const isWrite = effectOf(method, (await attempt((valid) => valid)).hasCommand) !== 'read';
     for (const options of isWrite ? [held, copyOf(held)] : []) {
       const seen = await attempt((valid) =>
@@ -160,23 +160,39 @@ function withOptions(
   ];
 }
 
-/** Returns a function that calls the method with changed arguments, and reports what has happened. */
-function attemptsOf(client: Client, method: string, warnings: readonly Error[]) {
-  const requests = recordRequests(client.channel);
+/**
+ * Returns a function that calls the method with changed arguments, and reports what that call has caused. On a slow host,
+ * a lease's keep-alive or the rest of an earlier call can fall into the same turns, so each effect is traced to its call.
+ */
+function attemptsOf(client: Client, method: string) {
+  const effects = new AsyncLocalStorage<{
+    readonly requests: RecordedRequest[];
+    readonly warnings: Error[];
+  }>();
+  const onWarning = (warning: Error): unknown => effects.getStore()?.warnings.push(warning);
+  captureWarnings();
+  process.on('warning', onWarning);
+  onTestFinished(() => {
+    process.off('warning', onWarning);
+    effects.disable();
+  });
+  recordRequests(client.channel, (request) => effects.getStore()?.requests.push(request));
   return async (change: (valid: readonly unknown[]) => readonly unknown[]) => {
     const { call, valid } = await openMethod(client, method);
     forgetWarnings();
-    const before = { requests: requests.length, warnings: warnings.length };
+    const requests: RecordedRequest[] = [];
+    const warnings: Error[] = [];
     let failure: { readonly code?: string; readonly message?: string } | undefined;
     let hasEnded = false;
-    void consume(() => call(...change(valid)))
+    void effects
+      .run({ requests, warnings }, () => consume(() => call(...change(valid))))
       .catch((error: Error) => (failure = error))
       .then(() => (hasEnded = true));
     // Some calls wait for ever, so this waits for the first sign of the call, and then for its warnings.
-    const hasBegun = (): boolean => hasEnded || requests.length > before.requests;
+    const hasBegun = (): boolean => hasEnded || requests.length > 0;
     while (!hasBegun()) await setImmediate();
     for (let turn = 0; turn < 3; turn++) await setImmediate();
-    const sent = requests.slice(before.requests);
+    const sent = [...requests];
     return {
       code: failure?.code,
       message: failure?.message,
@@ -184,7 +200,7 @@ function attemptsOf(client: Client, method: string, warnings: readonly Error[]) 
       unaborted: sent.filter(({ isAborted }) => !isAborted).length,
       unfenced: sent.filter((request) => request.method === 'command' && !request.text.includes('fencing')),
       hasCommand: sent.some((request) => request.method === 'command'),
-      warned: warnings.slice(before.warnings).filter(({ message }) => /ignores|has no /.test(message)).length,
+      warned: warnings.filter(({ message }) => /ignores|has no /.test(message)).length,
     };
   };
 }

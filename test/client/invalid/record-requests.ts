@@ -12,8 +12,11 @@ export interface RecordedRequest {
   readonly isAborted: boolean;
 }
 
-/** Returns a list to which each later call of the channel is added. */
-export function recordRequests(channel: ClusterChannel): RecordedRequest[] {
+/** Returns a list to which each later call of the channel is added. `onRequest` runs in the context of that call. */
+export function recordRequests(
+  channel: ClusterChannel,
+  onRequest?: (request: RecordedRequest) => unknown,
+): RecordedRequest[] {
   const requests: RecordedRequest[] = [];
   for (const method of SENDING) {
     const send = channel[method].bind(channel) as (...given: unknown[]) => unknown;
@@ -21,7 +24,9 @@ export function recordRequests(channel: ClusterChannel): RecordedRequest[] {
       const hasBody = method === 'command' || method === 'query';
       const shown = hasBody ? [given[0], bodyOf(given[1] as () => unknown), given[2]] : given.slice(0, 2);
       const isAborted = given.some((each) => Object(each).signal?.aborted === true);
-      requests.push({ method, text: inspect(shown, { depth: 8 }), isAborted });
+      const request = { method, text: inspect(shown, { depth: 8 }), isAborted };
+      requests.push(request);
+      onRequest?.(request);
       return send(...given);
     };
     Object.assign(channel, { [method]: record });
