@@ -11,6 +11,7 @@ import type { CompleteAnswer } from '../core/machine/framework/steps.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
 import { requireArgument, wrongArgument } from '../lib/base/require-argument.ts';
+import { withoutUndefined } from '../lib/base/without-undefined.ts';
 import { binaryText, type Bytes, toBinary } from './bytes.ts';
 import type { Reply } from './calls/call.ts';
 import {
@@ -165,7 +166,7 @@ export function readWatchArguments<Options>(
     );
     return first as WatchKeys & Options;
   }
-  const options = isOptions(second) ? second : {};
+  const options = isOptions(second) ? withoutUndefined(second) : {};
   const other = ['key', 'prefix', 'from', 'to'].find((name) => name in options);
   if (other === undefined) return { ...options, key: first } as WatchKeys & Options;
   throw new StoreError('BAD_REQUEST', `watch() takes either a key or the option ${JSON.stringify(other)}`, {

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { withRefunded } from '../../core/machine/features/shop/money.ts';
 import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
 import type {
@@ -104,8 +105,9 @@ export function withDerivedFields<Result extends ShopResult | ShopQueryResult>(g
  */
 function conditionOf(
   { kind }: ShopCommandRequest,
-  ifRevisions: readonly number[],
+  given: readonly number[],
 ): { readonly ifRevision?: number; readonly ifRevisions?: readonly number[] } {
+  const ifRevisions = types.isSet(given) ? [...given] : given;
   requireArgument(ifRevisions, 'a list', 'the option ifRevisions', '{ ifRevisions: [record.modRevision] }');
   const [ifRevision] = ifRevisions;
   const isKnownToAll = ifRevision !== undefined && ifRevisions.length === 1 && kind.startsWith('update-');

@@ -35,5 +35,5 @@ export function describeType(value: unknown): string {
   if (typeof value !== 'object') return `a ${typeof value}`;
   const name = Object.prototype.toString.call(value).slice('[object '.length, -1);
   if (name === 'Object') return 'an object';
-  return ArrayBuffer.isView(value) || ['Array', 'Map', 'Set'].includes(name) ? 'a list' : `a ${name}`;
+  return ArrayBuffer.isView(value) || name === 'Array' ? 'a list' : `a ${name}`;
 }

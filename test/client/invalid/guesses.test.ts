@@ -24,6 +24,38 @@ test('watch(key) watches that key alone, with the options that follow', async ()
   expect((await client.watch('greeting', { withState: true }).next()).value?.text()).toBe('hello');
 });
 
+test('watch(key) takes an undefined bound for an absent one', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const unset: object = { key: undefined, prefix: undefined, from: undefined, to: undefined };
+  const watch = client.watch('greeting', unset);
+  await client.kv.put('greetings', 'other');
+  await client.kv.put('greeting', 'hello');
+  expect((await watch.next()).value?.key).toBe('greeting');
+});
+
+test('a job or a run that was sent with a null signal can be awaited with it', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const options: object = { signal: null };
+  const job = client.job(defineJob('a', { result: fields }));
+  const workflow = client.workflow(defineWorkflow('b'));
+  job.work(async () => ({ to: 'ann' }));
+  workflow.work(async () => 'done');
+  expect(await job.result(await job.send({}, options), options)).toEqual({ to: 'ann' });
+  expect(await workflow.result(await workflow.start({}, options), options)).toBe('done');
+});
+
+test('ifRevisions may be a set, and an error tells a set from a list', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const { products, orders } = client.shop;
+  const added = await products.add({ name: 'Mug', priceMinor: 100, stock: 1 });
+  if (added.kind !== 'product') throw new Error(added.message);
+  const rename = (revision: unknown) =>
+    products.update(added.product.productId, { name: 'Cup' }, { ifRevisions: new Set([revision]) as never });
+  expect(await rename(999)).toMatchObject({ reason: 'changed' });
+  expect(await rename(added.product.modRevision)).toMatchObject({ product: { name: 'Cup' } });
+  await expect(orders.archive({} as never, new Set() as never)).rejects.toThrow('must be a list, not a Set');
+});
+
 test('fields need no limits, and choices may be a list', async () => {
   await using client = memoryStore({ time: 'virtual' });
   const all = { text: field.text(), tags: field.list(field.key()), size: field.oneOf(['s', 'm']) };
