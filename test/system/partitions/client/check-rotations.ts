@@ -54,6 +54,31 @@ const plans = fc.record({
   ),
 });
 
+type Plan = typeof plans extends fc.Arbitrary<infer Value> ? Value : never;
+
+/** A handshake with the former token arrives after its deletion. */
+const DELAYED_HANDSHAKE: Plan = {
+  seed: 588314970,
+  nodes: 3,
+  standby: false,
+  steps: [
+    { fault: { kind: 'pause-node', node: 0, forMs: 300 }, app: 0, afterMs: 0, rotates: 'token' },
+    {
+      fault: { kind: 'cut', sides: 'client | cluster', node: 0, how: 'drop', direction: 'out', forMs: 300 },
+      app: 1,
+      afterMs: 0,
+      rotates: 'token',
+    },
+    {
+      fault: { kind: 'cut', sides: 'node | peers', node: 0, how: 'drop', direction: 'both', forMs: 300 },
+      app: 0,
+      afterMs: 0,
+      rotates: 'secret',
+    },
+    { fault: { kind: 'restart-cluster', how: 'kill', forMs: 300 }, app: 0, afterMs: 0, rotates: 'secret' },
+  ],
+};
+
 // A real thread would run outside virtual time.
 HashThreads.prototype.hash = async ({ password, salt }) =>
   createHash('sha256').update(password).update(salt).digest();
@@ -62,16 +87,12 @@ const { seed, cases } = JSON.parse(process.argv[2]!) as { readonly seed: number;
 const details = await fc.check(fc.asyncProperty(plans, runCase), {
   seed,
   numRuns: cases,
+  examples: [[DELAYED_HANDSHAKE]],
   includeErrorInReport: true,
 });
 console.info(JSON.stringify({ cases: details.numRuns, failure: fc.defaultReportMessage(details) }));
 
-async function runCase({
-  nodes,
-  standby,
-  steps,
-  ...plan
-}: typeof plans extends fc.Arbitrary<infer Plan> ? Plan : never): Promise<void> {
+async function runCase({ nodes, standby, steps, ...plan }: Plan): Promise<void> {
   const world = new World({ seed: plan.seed, latencyMs: 1 });
   const cluster = new VirtualCluster(world, nodes, { limits: { stateWriteTicks: 20 } });
   await world.run(async () => {
