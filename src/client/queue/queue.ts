@@ -35,7 +35,7 @@ import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems, eachItem } from '../paged-items.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { QueueMessage } from './queue-message.ts';
-import { readId } from './read-id.ts';
+import { readId, readLookupId } from './read-id.ts';
 import { receiveMessages } from './receive-messages.ts';
 import {
   addressOf,
@@ -270,7 +270,7 @@ export class Queue {
   /** Reads a message without receiving it; undefined if there is none with this id. */
   async get(id: number, options: ReadOptions = {}): Promise<ListedMessage | undefined> {
     checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
-    const number = readId(id, [null, false, '']);
+    const number = readLookupId(id);
     const query = { kind: 'messages', queue: this.#key, after: Math.max(0, number - 1), limit: 1 } as const;
     const { messages } = expectKind((await this.#machine.query(query, options)).result, 'messages');
     return messages.map(decodeListed).find((message) => message.id === number);

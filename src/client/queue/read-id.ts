@@ -9,13 +9,13 @@ const NO_ID = 0;
  * Returns the number of a message, a job or a run. Its decimal text counts too, as from a URL: a sender's own ID is
  * never just digits, so that text has no other meaning.
  *
- * @param unset - the values for which the method finds nothing, with a warning, because programs rely on that
+ * @param findsNothing - whether the method finds nothing for such a value, with a warning, because programs rely on that
  * @throws StoreError BAD_REQUEST for any other value
  */
-export function readId(id: unknown, unset: readonly unknown[] = []): number {
+export function readId(id: unknown, findsNothing = false): number {
   if (isDecimal(id)) return Number(id);
   const isNumber = typeof id === 'number';
-  if (!isNumber && !unset.includes(id))
+  if (!isNumber && !findsNothing)
     throw wrongArgument(id, 'a number', 'the id of a message', 'queue.get(17) or job.result(17)');
   if (!isNumber || id < 1)
     warnOnce('a call finds no message unless the id is a positive integer', {
@@ -24,9 +24,14 @@ export function readId(id: unknown, unset: readonly unknown[] = []): number {
   return isNumber ? id : NO_ID;
 }
 
+/** Like `readId`, for a lookup. It finds nothing for `null`, `false`, and texts such as `''`, `'0'` or `'017'`. */
+export function readLookupId(id: unknown): number {
+  return readId(id, id === null || id === false || (typeof id === 'string' && Number.isInteger(Number(id))));
+}
+
 /** Like `readId`, for a method that also takes the ID that a sender has chosen. */
 export function readJobId(id: unknown): number | string {
-  return typeof id === 'string' && !isDecimal(id) ? id : readId(id, [undefined]);
+  return typeof id === 'string' && !isDecimal(id) ? id : readId(id, id === undefined);
 }
 
 function isDecimal(id: unknown): boolean {

@@ -103,6 +103,14 @@ test('the decimal text of an id names the same message as its number', async () 
   expect(await workflow.result(run)).toBe(true);
 });
 
+test('a text that is a number but no id, as from a URL, finds no message', async () => {
+  captureWarnings();
+  await using client = memoryStore({ time: 'virtual' });
+  const id = await client.queue('q').send('x');
+  for (const text of ['', '0', '-1', `0${id}`])
+    expect(await client.queue('q').get(text as never)).toBeUndefined();
+});
+
 test('null counts as no options', async () => {
   await using client = memoryStore({ time: 'virtual' });
   await client.kv.put('a', '1', null as never);
@@ -129,6 +137,15 @@ test.each<[string, Call]>([
   ['must be a number, not null', (client) => client.queue('q').returnFailed(null)],
   ["client.job(defineJob('welcome'))", (client) => client.job('welcome')],
   ['field.text()', () => defineJob('a', { fields: { to: String as never } })],
+  [
+    'field.optional(field.text())',
+    (client) =>
+      client.job(defineJob('a', { fields: { to: field.optional(field.text as never) } })).send({ to: 'Ann' }),
+  ],
+  [
+    'at least 3 characters',
+    (client) => client.job(defineJob('a', { fields: { to: field.text({ min: 3 }) } })).send({ to: 'A' }),
+  ],
   ['did you mean "input"?', () => defineWorkflow('a', { fields } as never)],
   ['did you mean "input"?', () => defineWorkflow('a', { schema: fields } as never)],
   ['did you mean "schema"?', () => defineCollection('a', { fields, key: 'to' } as never)],

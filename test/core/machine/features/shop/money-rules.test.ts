@@ -180,6 +180,15 @@ test('two reports that contradict each other are refused, and change nothing', (
   expect(read()).toEqual(before);
 });
 
+test('a void or an authorisation cannot name another authorisation, which would stay open', () => {
+  for (const state of ['voided', 'authorised'] as const)
+    expect(
+      new ShopStore().root.parseCommand('shop', { ...payment('v', state, 1, 'p'), orderId: 1 }),
+    ).toMatchObject({
+      message: expect.stringContaining('send its ID as the reference'),
+    });
+});
+
 test('only the new fields and states need the new cluster version', () => {
   const needed = (command: object): number => {
     const parsed = new ShopStore().root.parseCommand('shop', { ...command, orderId: 1 });
