@@ -30,7 +30,7 @@ import { type NodeRoute, nodeSamples, nodeWatch, PATHS, ROUTES } from './node-sa
 const EXEMPTIONS = {
   'Status, metrics and the member list follow the stored state':
     /health|status|stages|metrics|figures|member-list/,
-  'So does the permission to skip an entry': /skip-entry/,
+  'The permission to skip a log entry follows the stored state too': /skip-entry/,
   'A node that is cut off or behind cannot know of a change':
     /\/|stale-query|watch|status|member-list|skip|join/,
 };
