@@ -17,7 +17,10 @@ export class MigratedDocuments {
     if (texts === undefined) return;
     this.#bytes += Buffer.byteLength(text);
     const fits = texts.size < DRY_RUN_COMMANDS_MAX && this.#bytes <= DRY_RUN_BYTES_MAX;
-    this.#texts.set(collection, fits ? texts.set(key, text) : undefined);
+    texts.set(key, text);
+    this.#texts.set(collection, fits ? texts : undefined);
+    // A collection that is too large leaves its share of the limit to the others.
+    if (!fits) for (const dropped of texts.values()) this.#bytes -= Buffer.byteLength(dropped);
   };
 
   /**
