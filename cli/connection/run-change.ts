@@ -19,18 +19,16 @@ export interface ChangeSteps<Result> {
   readonly change: (work: CliContext) => Promise<Result>;
   /** Prints the result of the real change. */
   readonly report: (result: Result) => void | Promise<void>;
-  /** By default `isConfirmed`. */
-  readonly confirm?: typeof isConfirmed;
 }
 
 /** Makes a change once it is confirmed. A dry run executes the same `change`, and so fails in the same way. */
 export async function runChange<Result>(
   work: CliContext,
   flags: ConfirmFlags,
-  { look, change, report, confirm = isConfirmed }: ChangeSteps<Result>,
+  { look, change, report }: ChangeSteps<Result>,
 ): Promise<void> {
   await checkDryRun(work, flags, change);
-  if (await confirm(flags, look)) await report(await change(work));
+  if (await isConfirmed(flags, look)) await report(await change(work));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '../../lib/files/atomic-file.ts';
-import { diskError, systemCode } from '../../lib/files/disk-error.ts';
+import { diskError, unlessMissing } from '../../lib/files/disk-error.ts';
 
 /** Remembers across restarts which `--spare` flags the cluster accepted last. Both methods throw StoreError on a disk error. */
 export interface AcceptedSpareTerms {
@@ -17,8 +17,7 @@ export function acceptedSpareTermsIn(directory: string): AcceptedSpareTerms {
   const path = join(directory, NAME);
   return {
     read: () =>
-      readFile(path, 'utf8').catch((error: unknown) => {
-        if (systemCode(error) === 'ENOENT') return undefined;
+      unlessMissing(readFile(path, 'utf8')).catch((error: unknown) => {
         throw diskError(error, `reading ${path}`);
       }),
     write: (text) =>

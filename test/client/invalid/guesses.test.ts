@@ -122,6 +122,7 @@ test.each<[string, Call]>([
   ["{ prefix: 'user/' }", ({ kv }) => kv.scan('greet').next()],
   ["{ prefix: 'user/' }", ({ kv }) => kv.deleteRange('greet')],
   ["watch({ prefix: 'user/' })", (client) => client.watch('user/', { prefix: true })],
+  ['transact(async (tx)', (client) => client.txn(async () => 1)],
   ['for await', (client) => client.watch('greeting', () => 1)],
   ['JSON.stringify(value)', ({ kv }) => kv.put('user/ann', { name: 'Ann' })],
   ['must be a string or bytes, not a number', ({ kv }) => kv.put('visits', 1)],
