@@ -248,13 +248,12 @@ test('a healthy agent serves only valid callers, also on an empty host and after
   await expectNoAccess(world, session, STATUSES);
   const samples = agentSamples(agent, session);
   const reads = samples.filter(({ name }) => /^GET \S*(kv\/private|catalog\/service\/billing) $/.test(name));
-  await expectRefused(
-    [
-      ...nearCells(samples, await createNearCallers(world.cluster.admin), NEAR),
-      ...cellsOf(reads, world.impostors),
-    ],
-    STATUSES,
-  );
+  const near = await createNearCallers(world.cluster.admin);
+  // The cached decision on a read does not cover a write of the same key.
+  const writes = samples.filter(({ name }) => /^(PUT|DELETE) \/v1\/kv/.test(name));
+  await expectServed(cellsOf(reads, [near.get('reader')!]));
+  await expectRefused(cellsOf(writes, [near.get('reader')!]), STATUSES);
+  await expectRefused([...nearCells(samples, near, NEAR), ...cellsOf(reads, world.impostors)], STATUSES);
   await checkWaits();
   expect(await contentsOf(world)).toEqual(before);
   const guarded = samples.filter(({ open }) => open === undefined);

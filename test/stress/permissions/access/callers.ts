@@ -94,6 +94,7 @@ async function createImpostors(admin: Client, neighbour: Caller): Promise<readon
   const otherSecret = new Uint8Array(32);
   const tokens = {
     "user's name": user,
+    "connected user's name": 'valid',
     "token's id": `kvt_${id}`,
     "token's hash": hash.toString('base64url'),
     "token's beginning": token.slice(0, -1),

@@ -93,8 +93,8 @@ async function serve({ connect, timeoutMs }: AppAccess) {
   });
   onTestFinished(() => server.close());
   const own = { 'x-kvorum-act': '1', origin: new URL(server.url).origin };
-  return (caller: Caller, line: string, body?: object) =>
-    new OpenRequest(server.url, line, { headers: { ...own, ...bearer(caller) } }, body);
+  return (caller: Caller, line: string, body?: object, headers = bearer(caller)) =>
+    new OpenRequest(server.url, line, { headers: { ...own, ...headers } }, body);
 }
 
 /** Registers an instance that the traffic view asks for metrics, and then names as unresponsive. */
@@ -155,6 +155,20 @@ test('every view of the dashboard has a sample', () => {
 test.each(appStates('dashboard'))('the dashboard admits no refused caller: %s', (state) =>
   checkApp(state, prepare),
 );
+
+test('the open page of a user admits nobody who knows only its name', async () => {
+  const cluster = await startFilled();
+  const access = await accessTo(cluster);
+  await cluster.admin.auth.addUser('ann', { password: 'correct horse', roles: ['admin'] });
+  await cluster.enableAuth();
+  const open = await serve(access);
+  const openPage = (login: string) =>
+    open({ name: login, entitled: 'never' }, 'GET /events?view=keys&key=private', undefined, {
+      authorization: `Basic ${btoa(login)}`,
+    });
+  await openPage('ann:correct horse').follow(new RegExp(MARKER));
+  expect((await openPage('ann:another one').finish(LOADED)).status).toBe(401);
+});
 
 test('an open page preserves neither the data nor the login that its viewer has lost', async () => {
   const cluster = await startFilled();

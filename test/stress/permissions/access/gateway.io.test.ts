@@ -3,7 +3,8 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
+import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { PAGE_PATH } from '../../../../src/apps/gateway/built-in-page.ts';
@@ -36,6 +37,7 @@ import {
   type StatusRule,
   type Sample,
 } from './matrix.ts';
+import { OpenRequest } from './open-request.ts';
 import { nodesFor, orderedStates, SERVER_STATES } from './server-states.ts';
 
 /** The built-in paths that external callers may read. */
@@ -59,7 +61,17 @@ const STATUSES: StatusRule = ([sample]) => [
 const FOREIGN_CA = foreignAuthority('Company');
 
 const holding = (token: string): Caller => ({ name: token, entitled: 'never', token });
-const application: RequestListener = (_, response) => response.end(MARKER);
+const UPGRADE = { connection: 'upgrade', upgrade: 'example' };
+
+/** Responds with the marker, and leaves the response open if the query asks for a stream. */
+const application: RequestListener = ({ url = '' }, response) =>
+  url.endsWith('?stream') ? response.write(MARKER) : response.end(MARKER);
+
+/** Responds to an upgrade as to any other request, without switching the protocol. */
+function declineUpgrade(_: IncomingMessage, socket: Duplex): void {
+  socket.on('error', () => socket.destroy());
+  socket.end(`HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n${MARKER}`);
+}
 
 /** Creates each kind of credential for each user. Returns them, and a function that ends those of the former users. */
 async function createCredentials({ admin, authority }: DisturbedCluster) {
@@ -136,7 +148,7 @@ async function setUp(protocol?: number, nodes = 1) {
   };
 }
 
-function samplesOf({ ca }: DisturbedCluster, port: number, paths: readonly string[]): Sample[] {
+function samplesOf({ ca }: DisturbedCluster, port: number, paths: readonly string[], headers = {}): Sample[] {
   return paths.map((path) => ({
     name: path,
     open: OPEN[path],
@@ -145,7 +157,7 @@ function samplesOf({ ca }: DisturbedCluster, port: number, paths: readonly strin
       const options = {
         ca,
         ...caller.certificate,
-        headers: { ...bearer(caller), 'x-forwarded-for': '203.0.113.1' },
+        headers: { ...headers, ...bearer(caller), 'x-forwarded-for': '203.0.113.1' },
       };
       const [status, text] = await requestSecurely(`127.0.0.1:${port}`, path, options).catch(
         (error) => [0, String(error)] as const,
@@ -183,7 +195,7 @@ test.each(orderedStates())(
     const { cluster, callers } = world;
     let gateway = await world.start();
     const store = clientOf([cluster.nodes.address(1)], cluster.serverOptions(world.token));
-    const server = createServer(application).listen(0, '127.0.0.1');
+    const server = createServer(application).on('upgrade', declineUpgrade).listen(0, '127.0.0.1');
     const service = await join(server, {
       service: 'web',
       store,
@@ -198,6 +210,7 @@ test.each(orderedStates())(
         ...sample,
         isOfService: true,
       })),
+      ...samplesOf(cluster, service.place.port, ['/certificate'], UPGRADE),
     ];
     const ownRoutes = (some: Caller[]) =>
       cellsOf(samples(), some).filter(([path, { name }]) => name.endsWith(path.name.slice(1)));
@@ -248,6 +261,21 @@ test.each(orderedStates())(
     }
   },
 );
+
+test('a gateway whose own credentials are refused closes the streams of API keys and sessions', async () => {
+  const { cluster, callers, start } = await setUp();
+  const { url } = await start();
+  const open = (method: string) => {
+    const headers = bearer(callers.find(({ name }) => name === `valid ${method}`)!);
+    return new OpenRequest(url, `GET /${method}?stream`, { ca: cluster.ca, headers });
+  };
+  const methods = ['key', 'session'];
+  const streams = methods.map(open);
+  for (const stream of streams) await stream.follow(new RegExp(MARKER));
+  await cluster.changeServerUser({ active: false });
+  for (const stream of streams) await stream.finish();
+  for (const method of methods) expect((await open(method).finish(new RegExp(MARKER))).status).toBe(503);
+});
 
 test('a route admits only callers with one of its roles, and nothing public passes as a credential', async () => {
   const { cluster, callers, start, tls } = await setUp();

@@ -2,6 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { toLeaseId } from '../../../../src/client/lease/lease-id.ts';
+import { LEASE_REQUESTS } from '../../../../src/core/machine/store/keys/lease-requests.ts';
+import { clientOf } from '../../../client/fixture.ts';
 import { MemoryState } from '../../../node/memory-storages.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
 import { until } from '../../../support/until.ts';
@@ -268,6 +271,44 @@ test('every sample serves a valid caller, and a watch ends with its access', asy
     ({ open, name }) => open === undefined && name !== 'peer',
   );
   await expectServed(cellsOf(samples, callers.all.filter(isValid), 1));
+});
+
+test('a caller who may only read a key cannot delete it by revoking its lease', async () => {
+  const cluster = await DisturbedCluster.start(1);
+  const { admin, ca } = cluster;
+  await createServerToken(admin);
+  await admin.auth.addRole('reader', { read: ['kv'], write: ['lease'] });
+  await admin.auth.addUser('reader', { roles: ['reader'] });
+  const [attached, empty] = [toLeaseId(7n), toLeaseId(8n)];
+  for (const id of [attached, empty])
+    await admin.machine(LEASE_REQUESTS).command({ kind: 'grant', ttlMs: 600_000, id });
+  await admin.kv.put('private', MARKER, { lease: 7n });
+  await cluster.enableAuth();
+  const { token } = Object(await admin.auth.createToken('reader'));
+  const leases = clientOf(admin.endpoints, { tls: { ca }, token }).machine(LEASE_REQUESTS);
+  await leases.command({ kind: 'revoke', id: empty });
+  await expect(leases.command({ kind: 'revoke', id: attached })).rejects.toMatchObject({ code: 'DENIED' });
+  expect((await admin.kv.get('private'))?.text()).toBe(MARKER);
+});
+
+test('a new password ends a login, also on an open connection', async () => {
+  const cluster = await DisturbedCluster.start(1);
+  const { admin } = cluster;
+  const valid: Caller = { name: 'valid', entitled: 'always', token: await createServerToken(admin) };
+  const password = 'correct horse';
+  await admin.auth.addUser('ann', { password, roles: ['admin'] });
+  await cluster.enableAuth();
+  const route = routesTo(cluster, 1)[0]!;
+  const body = JSON.stringify({ user: 'ann', password });
+  const response = await admin.requestNode(route.address, { method: 'POST', path: '/login', body });
+  const { token } = JSON.parse((await response.toArray()).join(''));
+  const login: Caller = { name: 'used-login', entitled: 'formerly', token };
+  const checkWaits = await beginWaits({ watch: nodeWatch(route) }, [login, valid]);
+  await admin.auth.updateUser('ann', { password: 'another one' });
+  await admin.kv.put('private', LATE_MARKER);
+  await checkWaits();
+  const queries = nodeSamples(route).filter(({ name }) => name === 'query');
+  await expectRefused(cellsOf(queries, [login]), STATUSES);
 });
 
 test.each([
