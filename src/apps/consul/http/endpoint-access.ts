@@ -1,5 +1,6 @@
 /** The agent acts with its own credentials. So each endpoint declares its access, and only this module evaluates that. */
 
+import { isDeniedByNode } from '../../../client/connections/refused-client.ts';
 import { assert } from '../../../lib/base/assert.ts';
 import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
@@ -31,11 +32,21 @@ export async function handleAuthorized(
   const { access } = endpoint;
   if (access.kind === 'public') return endpoint.handle(request, parts);
   if (access.kind === 'services') {
-    const response = await endpoint.handle(request, parts);
-    const named = access.named?.(request) ?? [];
-    assert(named.length > 0 || request.isFiltered, 'a list of services is filtered');
-    for (const service of named)
-      await requireNeed({ may: 'read', service, ...sourceOf(request) }, request, parts);
+    const named = (): readonly string[] => access.named?.(request) ?? [];
+    const requireNamed = async (): Promise<void> => {
+      for (const service of named())
+        await requireNeed({ may: 'read', service, ...sourceOf(request) }, request, parts);
+    };
+    let response: ConsulResponse;
+    try {
+      response = await endpoint.handle(request, parts);
+    } catch (error) {
+      // The cluster has refused the agent. A caller who lacks the permission too would retry in vain.
+      if (isDeniedByNode(error)) await requireNamed();
+      throw error;
+    }
+    assert(named().length > 0 || request.isFiltered, 'a list of services is filtered');
+    await requireNamed();
     return response;
   }
   const needs = await requireAll(() => access.needs(request, parts), request, parts);

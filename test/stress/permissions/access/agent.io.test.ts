@@ -38,6 +38,8 @@ const ANONYMOUS: Caller = { name: 'anonymous', entitled: 'never' };
 const CANARIES = ['first', 'second'];
 /** What needs no node, and so works in an outage. */
 const LOCAL = /GET \/v1\/(catalog|health|agent)\/(?!.*consistent)|check\/pass/;
+/** What the agent asks the nodes with its own token. */
+const FORWARDED = /\/v1\/(kv|txn|session\/create|event\/fire)|consistent/;
 
 const NEAR: NearEntitlements = {
   reader: /^GET|session\/renew/,
@@ -49,9 +51,7 @@ const FILTERED =
 /** Like Consul, the agent responds with 403 also to an unknown token. */
 const STATUSES: StatusRule = ([{ name }]) => {
   if (name.startsWith('DNS')) return [404];
-  if (!FILTERED.test(name)) return [403];
-  // For a consistent list, the agent passes on the cluster's refusal of its own token.
-  return name.includes('consistent') ? [200, 403] : [200];
+  return FILTERED.test(name) ? [200] : [403];
 };
 
 async function setUp({ hasToken = true, nodes = 1, protocol = undefined as number | undefined } = {}) {
@@ -190,6 +190,10 @@ test.each(orderedStates())('an agent admits no refused caller: %s, protocol %s',
     const state = SERVER_STATES[name];
     await enter(world, state);
     await expectNoAccess(world, session, orUnavailable(STATUSES), 1);
+    if (state.refuses !== undefined) {
+      const forwarded = agentSamples(world.agent, session).filter((each) => FORWARDED.test(each.name));
+      await expectRefused(cellsOf(forwarded, [world.valid]), () => [503]);
+    }
     const hasDecisions = state.refuses === undefined && state.starts === undefined;
     const working = agentSamples(world.agent, session).filter(
       (each) => each.open === undefined && hasDecisions && LOCAL.test(each.name),
@@ -209,7 +213,13 @@ test('an agent without a token closes with `auth enable`', async () => {
   const isOpen = async () => (await sendToAgent(world.agent, ANONYMOUS, 'GET /v1/agent/services')).isServed;
   await until('the refusal', async () => !(await isOpen()));
   const before = await contentsOf(world);
-  await expectNoAccess(world, session, STATUSES, 2);
+  // Any caller may ask for a list, but a consistent one needs the agent's own token.
+  await expectNoAccess(
+    world,
+    session,
+    (cell) => (/(nodes|services)\?consistent/.test(cell[0].name) ? [503] : STATUSES(cell)),
+    2,
+  );
   expect(await contentsOf(world)).toEqual(before);
 });
 
