@@ -208,8 +208,9 @@ test('a screenshot shows a partitioned leader and a write in flight', async () =
     expect(await browser.evaluate(bottom)).toBeLessThanOrEqual(size.height);
   }
   expect(await topOf('.narration')).toBeLessThan(size.height / 2);
-  await browser.send('Emulation.setDeviceMetricsOverride', { ...size, width: 1200, height: 640 });
-  const { data } = await browser.send('Page.captureScreenshot', { format: 'png' });
+  // The diagram and its narration, without the controls beside them.
+  const clip = { x: 20, y: 56, width: 925, height: 610, scale: 1 };
+  const { data } = await browser.send('Page.captureScreenshot', { format: 'png', clip });
   const picture = Buffer.from(data, 'base64');
   expect(picture.length).toBeLessThan(PICTURE_BYTES_MAX);
   if (process.env['UPDATE'] === '1') writeFileSync(PICTURE, picture);
