@@ -50,13 +50,9 @@ export interface ZonedPeriodFlags {
 
 /** Adds `--since`, `--until` and `--time-zone`. `readZonedPeriod` reads them. */
 export function addZonedPeriodFlags(command: Command): Command {
-  const checked = (text: string): string => {
-    parseStart(text);
-    return text;
-  };
   return command
-    .option(...SINCE_FLAG, checked)
-    .option(...UNTIL_FLAG, checked)
+    .option(...SINCE_FLAG, checkTime)
+    .option(...UNTIL_FLAG, checkTime)
     .option(
       '--time-zone <name>',
       'time zone of the period and of the printed times, such as Europe/Berlin (default: UTC)',
@@ -80,6 +76,12 @@ export function readZonedPeriod({ since, until, timeZone }: ZonedPeriodFlags): P
 
 function warnIfEmpty({ since = 0, until = Infinity }: PeriodFlags): void {
   if (since > until) printWarning('--since is later than --until, so nothing matches');
+}
+
+/** Refuses an invalid time while the flags are parsed, so that the error names its flag. */
+function checkTime(text: string): string {
+  parseStart(text);
+  return text;
 }
 
 function parseTimeZone(name: string): TimeZone {

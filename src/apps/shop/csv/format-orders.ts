@@ -61,10 +61,9 @@ export function movementsOf(order: Order): readonly Movement[] {
 export function formatMovements(movements: readonly Movement[], format: OrderFormat): string {
   const { decimal, currency = 'EUR' } = format;
   const money = (minor: number): string => formatPrice(minor, currency, decimal);
-  const text = (given = ''): string => toSpreadsheetText(given);
   const columns: Columns<Movement> = {
-    order: ({ orderId }) => text(String(orderId)),
-    user: ({ userId }) => text(String(userId)),
+    order: ({ orderId }) => textCell(String(orderId)),
+    user: ({ userId }) => textCell(String(userId)),
     recorded: ({ recordedWallMs }) => timeText(recordedWallMs, format),
     kind: ({ kind }) => kind,
     state: ({ state }) => state,
@@ -74,10 +73,10 @@ export function formatMovements(movements: readonly Movement[], format: OrderFor
       if (state === 'done' && amountMinor > 0) return `-${money(amountMinor)}`;
       return money(state === 'captured' ? amountMinor : 0);
     },
-    provider: (movement) => (movement.kind === 'payment' ? text(movement.provider) : ''),
-    reference: ({ reference }) => text(reference),
-    authorisation: (movement) => (movement.kind === 'payment' ? text(movement.authorisation) : ''),
-    reason: (movement) => (movement.kind === 'refund' ? text(movement.reason) : ''),
+    provider: (movement) => (movement.kind === 'payment' ? textCell(movement.provider) : ''),
+    reference: ({ reference }) => textCell(reference),
+    authorisation: (movement) => (movement.kind === 'payment' ? textCell(movement.authorisation) : ''),
+    reason: (movement) => (movement.kind === 'refund' ? textCell(movement.reason) : ''),
   };
   return formatRows(movements, columns, format);
 }
@@ -89,4 +88,8 @@ function formatRows<Row>(rows: readonly Row[], columns: Columns<Row>, { separato
 
 function timeText(timeMs: number, { timeZone }: OrderFormat): string {
   return timestampText(timeZone?.wallClockMs(timeMs) ?? timeMs);
+}
+
+function textCell(text = ''): string {
+  return toSpreadsheetText(text);
 }

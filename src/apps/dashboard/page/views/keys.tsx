@@ -44,7 +44,6 @@ export function Keys({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
 
 /** The search field holds a path. Typing selects its level and filters the names there, and Enter opens the key. */
 export function keySearch(place: PageLocation): Search {
-  const parametersOf = (text: string) => ({ in: levelOf(text), q: text.slice(levelOf(text).length) });
   return {
     label: 'Key or prefix',
     placeholder: 'Key or prefix; Enter opens the key',
@@ -52,6 +51,12 @@ export function keySearch(place: PageLocation): Search {
     urlOnInput: (text) => urlWith(place, parametersOf(text)),
     urlOnSubmit: (text) => urlWith(place, { ...parametersOf(text), key: text.endsWith('/') ? '' : text }),
   };
+}
+
+/** Splits a path into its level, and the filter for the names there. */
+function parametersOf(path: string): Readonly<Record<string, string>> {
+  const level = levelOf(path);
+  return { in: level, q: path.slice(level.length) };
 }
 
 function urlOfKey(place: PageLocation, key: string): string {

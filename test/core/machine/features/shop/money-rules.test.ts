@@ -189,12 +189,13 @@ test('a void or an authorisation cannot name another authorisation, which would 
     });
 });
 
+const needed = (command: object): number => {
+  const parsed = new ShopStore().root.parseCommand('shop', { ...command, orderId: 1 });
+  if (parsed.kind !== 'parsed') throw new Error(parsed.message);
+  return versionNeeded(SHOP_REQUESTS, parsed.value as object);
+};
+
 test('only the new fields and states need the new cluster version', () => {
-  const needed = (command: object): number => {
-    const parsed = new ShopStore().root.parseCommand('shop', { ...command, orderId: 1 });
-    if (parsed.kind !== 'parsed') throw new Error(parsed.message);
-    return versionNeeded(SHOP_REQUESTS, parsed.value as object);
-  };
   for (const command of [payment('a', 'failed'), payment('a', 'captured', 1, 'p'), refund('r', 'failed')])
     expect(needed(command)).toBe(SINCE.revisedOutcomes);
   for (const command of [a, { ...refund('r', 'done'), failed: false }])
