@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test, afterAll, vi } from 'vitest';
 import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import type { HostState } from '../../../../src/apps/gateway/https/acme/acme-store.ts';
@@ -53,6 +53,16 @@ test('two gateways obtain one certificate per host, and use it even without the 
 
   const alone = await startWithSettings(document, { client: clientOf(['127.0.0.1:1']), keepCertificates });
   expect(await reach(alone.port, 'api.example')).toBe(200);
+});
+
+test('a gateway caches the certificates that it has ordered itself', async () => {
+  const { document, ports } = await startAuthority();
+  const { client } = await setUp(1);
+  const keepCertificates = `${temporaryDirectory()}/certificates.json`;
+  const { port } = await startWithSettings(document, { client, pollIntervalMs: 1_000, keepCertificates });
+  ports.push(port);
+  const cachedKeys = () => readFileSync(keepCertificates, 'utf8').match(/BEGIN PRIVATE KEY/g);
+  await vi.waitFor(() => expect(cachedKeys()).toHaveLength(HOSTS.length), WAIT_OPTIONS);
 });
 
 test('corrupt certificates in the store or on disk are replaced, and the other hosts are served', async () => {
