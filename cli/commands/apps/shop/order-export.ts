@@ -49,7 +49,7 @@ export function addExportOrdersCommand(parent: Command): void {
     });
   addCsvExport(command, async (cli, given) => {
     const { movements, timeZone } = command.opts<ExportFlags>();
-    const format = { ...given, currency: await readCurrency(cli), timeZone };
+    const format = { ...given, timeZone };
     const exported = await (movements === true ? exportMovements : exportOrders)(cli, period, format);
     note(`times are in ${timeZone?.name ?? 'UTC'}`);
     return exported;
@@ -65,7 +65,8 @@ async function exportOrders(cli: CliContext, period: PeriodFlags, format: OrderF
   const sorted = orders.toSorted(
     (one, other) => one.createdWallMs - other.createdWallMs || one.orderId - other.orderId,
   );
-  return { text: formatOrders(sorted, format), records: 'orders', count: sorted.length };
+  const currency = await readCurrency(cli);
+  return { text: formatOrders(sorted, { ...format, currency }), records: 'orders', count: sorted.length };
 }
 
 /** Exports the payments and refunds whose latest state was recorded in a period, oldest first. */
@@ -86,7 +87,12 @@ async function exportMovements(
   const sorted = movements.toSorted(
     (one, other) => one.recordedWallMs - other.recordedWallMs || one.orderId - other.orderId,
   );
-  return { text: formatMovements(sorted, format), records: 'movements', count: sorted.length };
+  const currency = await readCurrency(cli);
+  return {
+    text: formatMovements(sorted, { ...format, currency }),
+    records: 'movements',
+    count: sorted.length,
+  };
 }
 
 /** Returns the rows of the orders that match a filter, and of the matching carts that have payments. */

@@ -1,8 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { parsePermissionText } from '../../../../../src/client/auth/permission-text.ts';
 import { expectKind } from '../../../../../src/client/machine-client.ts';
 import { setUp } from '../../../../client/fixture.ts';
+import { GuardedCluster, tokenOf } from '../../../../node/guarded-cluster.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { run } from '../../../run-cli.ts';
 
@@ -127,4 +129,14 @@ test('reversed dates are refused before the file is replaced, and an empty perio
     status: 0,
     stderr: expect.stringContaining('exported 0 orders'),
   });
+});
+
+test("an export by a user who may not read the cluster's status names the missing permission", async () => {
+  await using guarded = await GuardedCluster.start(1, { clerk: [parsePermissionText('read', 'shop')] });
+  const options = { endpoints: [guarded.cluster.address(1)], env: { KVORUM_TOKEN: tokenOf('clerk') } };
+  for (const records of ['order', 'product'])
+    expect(await run(['shop', records, 'export'], options)).toMatchObject({
+      status: 5,
+      stderr: expect.stringContaining("may not read the cluster's status"),
+    });
 });
