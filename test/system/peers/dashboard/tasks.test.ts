@@ -401,7 +401,8 @@ test('one field filters keys, enters a level and opens a key, and a new key neve
   await open('root', '?view=keys');
   await enter('Key or prefix', 'flags/da');
   const { dialogs } = browser;
-  expect(await see('(1 of 2)')).toMatch(/This key does not exist[^]*dark/);
+  await see('This key does not exist');
+  expect(await see('(1 of 2)')).toContain('dark');
   await enter('Key or prefix', 'flags/');
   await click('New key');
   await on('//textarea', '(element.focus(), true)');
