@@ -1,10 +1,10 @@
 import { inspect } from 'node:util';
+import { TXN } from '../../core/machine/root/txn/txn-requests.ts';
 import { binaryText } from '../bytes.ts';
 import { type AdminRequest, type Call, LazyBody, type QueryPayload } from './call.ts';
 
 /** Maximum number of characters of a key in an error message. Longer keys are truncated. */
 const CHARACTERS_MAX = 100;
-const TXN = 'kvorum-txn';
 
 /** The fields that identify the target of a command or query. Custom state machines may use any other fields. */
 interface RequestFields {
