@@ -61,9 +61,9 @@ function writeCodeCache(file: string, compiled: Uint8Array, script: Script): voi
     // could not write to it.
     if (!isOwnedByUser(cacheRoot())) return;
     const path = codeCachePath(file);
-    const folder = dirname(path);
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-    for (const name of readdirSync(folder)) removeIfOld(join(folder, name));
+    const directory = dirname(path);
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    for (const name of readdirSync(directory)) removeIfOld(join(directory, name));
     const draft = `${path}.${process.pid}`;
     try {
       const code = script.createCachedData();
@@ -101,9 +101,9 @@ function cacheRoot(): string {
 }
 
 function codeCachePath(file: string): string {
-  const folder = process.env['XDG_CACHE_HOME'] ? 'kvorum' : join('.cache', 'kvorum');
+  const directory = process.env['XDG_CACHE_HOME'] ? 'kvorum' : join('.cache', 'kvorum');
   // The package can be installed once per project, and V8 rejects code that was compiled under other flags.
   const key = JSON.stringify([file, process.execArgv]);
   const place = createHash('sha256').update(key).digest('hex').slice(0, 12);
-  return join(cacheRoot(), folder, `${process.version}-${process.arch}-${place}.code`);
+  return join(cacheRoot(), directory, `${process.version}-${process.arch}-${place}.code`);
 }

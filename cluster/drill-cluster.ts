@@ -30,11 +30,11 @@ export class DrillCluster implements AsyncDisposable {
   readonly address: string;
   /** Path of the operator token, which grants all permissions. Undefined if permissions are not enforced. */
   readonly tokenFile: string | undefined;
-  readonly #folder: TemporaryFolder;
+  readonly #directory: TemporaryFolder;
   readonly #node: RunningNode;
 
   private constructor(
-    folder: TemporaryFolder,
+    directory: TemporaryFolder,
     node: RunningNode,
     restored: RestoredBackup,
     counts: BackupCounts,
@@ -43,8 +43,8 @@ export class DrillCluster implements AsyncDisposable {
     this.authMode = restored.authMode;
     this.counts = counts;
     this.address = node.address;
-    this.tokenFile = counts.hasAuth ? join(folder.path, OPERATOR_FILE) : undefined;
-    this.#folder = folder;
+    this.tokenFile = counts.hasAuth ? join(directory.path, OPERATOR_FILE) : undefined;
+    this.#directory = directory;
     this.#node = node;
   }
 
@@ -59,19 +59,19 @@ export class DrillCluster implements AsyncDisposable {
     modules: readonly string[] = [],
   ): Promise<DrillCluster> {
     const machines = await loadMachines(modules);
-    const folder = createTemporaryFolder('kvorum-drill-');
+    const directory = createTemporaryFolder('kvorum-drill-');
     try {
       const counts = new BackupCounts();
-      const restored = await restoreBackup(backup, folder.path, (part) => counts.add(part));
+      const restored = await restoreBackup(backup, directory.path, (part) => counts.add(part));
       const address = `${HOST}:${await freePort()}`;
       const { nodeId: id, clusterId } = restored;
       const { valuesOnDisk = false } = restored.header;
       const node = await startNode(
-        nodeConfig({ id, clusterId, directory: folder.path, address, machines, valuesOnDisk }),
+        nodeConfig({ id, clusterId, directory: directory.path, address, machines, valuesOnDisk }),
       );
-      return new DrillCluster(folder, node, restored, counts);
+      return new DrillCluster(directory, node, restored, counts);
     } catch (error) {
-      folder[Symbol.dispose]();
+      directory[Symbol.dispose]();
       throw error;
     }
   }
@@ -110,7 +110,7 @@ export class DrillCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#node.stop();
-    this.#folder[Symbol.dispose]();
+    this.#directory[Symbol.dispose]();
   }
 }
 

@@ -25,8 +25,8 @@ export class LocalEtcd {
     names: () => Object.keys(this.ports).map((id) => PREFIX + id),
     kindOf: () => 'etcd',
     filesOf: (name) => {
-      const folder = join(this.#directory, String(idOf(name)));
-      return { path: join(folder, 'process.json'), logPath: join(folder, 'etcd.log') };
+      const directory = join(this.#directory, String(idOf(name)));
+      return { path: join(directory, 'process.json'), logPath: join(directory, 'etcd.log') };
     },
     addressOf: (name) => `${HOST}:${this.ports[idOf(name)] ?? 0}`,
     prepare: (cluster, name) => this.#prepare(cluster, idOf(name)),

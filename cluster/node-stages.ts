@@ -19,8 +19,8 @@ export async function fetchStages(
 ): Promise<readonly StageReport[] | undefined> {
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
   try {
-    const answer = await client.requestNode(endpoint, { method: 'GET', path: '/stages', signal, member });
-    return JSON.parse(await text(await expectOk(answer))) as readonly StageReport[];
+    const response = await client.requestNode(endpoint, { method: 'GET', path: '/stages', signal, member });
+    return JSON.parse(await text(await expectOk(response))) as readonly StageReport[];
   } catch (error) {
     if (error instanceof StoreError && isRefusal(error)) throw error;
     return undefined; // the node is down, or runs another release

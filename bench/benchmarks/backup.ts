@@ -122,12 +122,12 @@ async function measureDuring(
   work: () => Promise<void>,
 ): Promise<Measurements> {
   const startMs = performance.now();
-  let isOver = false;
-  const puts = runPaced(put, PUTS_PER_SECOND, () => isOver);
+  let isFinished = false;
+  const puts = runPaced(put, PUTS_PER_SECOND, () => isFinished);
   try {
     await work();
   } finally {
-    isOver = true;
+    isFinished = true;
   }
   const seconds = (performance.now() - startMs) / 1000;
   const { operations: _, ...measurements } = await puts;

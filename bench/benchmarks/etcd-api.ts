@@ -116,8 +116,8 @@ async function eventLatency(side: EtcdApiStore, { durationMs, isQuick }: Bench):
     const timeEvent = async (): Promise<number> => {
       const startMs = performance.now();
       const event = once(watcher, 'put').then(() => performance.now() - startMs);
-      const [tookMs] = await Promise.all([event, writer.put(KEY).value(Buffer.from(VALUE)).exec()]);
-      return tookMs;
+      const [durationMs] = await Promise.all([event, writer.put(KEY).value(Buffer.from(VALUE)).exec()]);
+      return durationMs;
     };
     for (let left = isQuick ? 1 : WARM_UP_EVENTS; left > 0; left--) await timeEvent();
     const latencies = new Latencies();

@@ -27,9 +27,9 @@ export const GATEWAY_CHANGES_BENCHMARK: Benchmark = {
     const { gateway } = target.store.client;
     let revision = 0;
     const change = async (): Promise<void> => {
-      const answer = await gateway.apply(settingsOf(service, revision), { base: revision });
-      if (answer.kind === 'refused') throw new Error(`the configuration was rejected: ${answer.reason}`);
-      ({ revision } = answer);
+      const result = await gateway.apply(settingsOf(service, revision), { base: revision });
+      if (result.kind === 'refused') throw new Error(`the configuration was rejected: ${result.reason}`);
+      ({ revision } = result);
     };
     // The nodes share the CPUs with the gateway, so give them the same work in both cases.
     const store = async (): Promise<void> => {

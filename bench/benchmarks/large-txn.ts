@@ -49,14 +49,14 @@ export const LARGE_TXN_BENCHMARK: Benchmark = {
 async function measure(target: KvorumTarget, shared: KvorumTarget): Promise<Measurements> {
   const alone = await cpuMicros(target, () => fill(target, { keys: PUTS, inFlight: IN_FLIGHT }));
   const together = await cpuMicros(target, () => runTxns(target));
-  let isOver = false;
+  let isFinished = false;
   const others = runPaced(
     (at) => target.put(`others/${at % 100}`, VALUE),
     OTHERS_PER_SECOND,
-    () => isOver,
+    () => isFinished,
   );
   await runTxns(target);
-  isOver = true;
+  isFinished = true;
   const { p99Ms } = await others;
   // This cluster has been idle, unlike the other one before its latency was measured.
   await runTxns(shared);

@@ -96,11 +96,11 @@ async function measure(
         { what: 'all clients are back', timeoutMs: TIMEOUT_MS },
         async () => (await reportOf(fleet, name)).current === clients || undefined,
       );
-      const tookMs = performance.now() - startMs;
+      const durationMs = performance.now() - startMs;
       // Instances turn critical, and relays are replaced, only later.
       await sleep(settleMs);
       const handshakes = (await reportOf(fleet, name)).handshakes - before.handshakes;
-      return { [`${name}Ms`]: tookMs, [`${name}Handshakes`]: handshakes / clients };
+      return { [`${name}Ms`]: durationMs, [`${name}Handshakes`]: handshakes / clients };
     };
     const crash = await recover('crash', () => cluster.kill(leader));
     const crashCritical = critical.size;

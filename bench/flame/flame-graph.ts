@@ -75,10 +75,10 @@ function layOut(tree: Frame): readonly Box[] {
 function coloursOf(boxes: readonly Box[]): ReadonlyMap<string, string> {
   const weights = new Map<string, number>();
   for (const { frame } of boxes) weights.set(frame.folder, (weights.get(frame.folder) ?? 0) + frame.selfUs);
-  const folders = [...weights].toSorted(([, one], [, other]) => other - one).map(([folder]) => folder);
-  const own = folders.filter((folder) => /^(src|npm)\b/.test(folder)).slice(0, COLOURS.length);
+  const folders = [...weights].toSorted(([, one], [, other]) => other - one).map(([directory]) => directory);
+  const own = folders.filter((directory) => /^(src|npm)\b/.test(directory)).slice(0, COLOURS.length);
   return new Map([
-    ...own.map((folder, at) => [folder, COLOURS[at] ?? OTHERS] as const),
+    ...own.map((directory, at) => [directory, COLOURS[at] ?? OTHERS] as const),
     ['node, V8', OTHERS] as const,
   ]);
 }
@@ -96,10 +96,10 @@ function draw({ frame, x, width, depth }: Box, tree: Frame, colour: string): str
 
 function legend(colours: readonly (readonly [folder: string, colour: string])[]): readonly string[] {
   let x = MARGIN;
-  return colours.map(([folder, colour]) => {
+  return colours.map(([directory, colour]) => {
     const at = x;
-    x += folder.length * CHARACTER + LEGEND_GAP;
-    return `<rect x="${fixed(at)}" y="36" width="12" height="12" fill="${colour}"/><text x="${fixed(at + 17)}" y="46">${escaped(folder)}</text>`;
+    x += directory.length * CHARACTER + LEGEND_GAP;
+    return `<rect x="${fixed(at)}" y="36" width="12" height="12" fill="${colour}"/><text x="${fixed(at + 17)}" y="46">${escaped(directory)}</text>`;
   });
 }
 

@@ -4,10 +4,10 @@ import { overloadChart } from './overload-chart.ts';
 
 /** Draws the charts of a report, keyed by file name. A chart without data is omitted. */
 export function charts(answers: readonly BenchmarkResult[]): ReadonlyMap<string, string> {
-  const rates = answers.flatMap((answer) => group(answer, ['perSecond']));
+  const rates = answers.flatMap((result) => group(result, ['perSecond']));
   const times = answers
     .filter(({ medians }) => medians['kvorum']?.['p99Ms'] !== undefined)
-    .flatMap((answer) => group(answer, ['p50Ms', 'p99Ms']));
+    .flatMap((result) => group(result, ['p50Ms', 'p99Ms']));
   const titles = { rates: 'Per second', times: 'p50, and p99 in a paler shade' };
   const overload = overloadChart(answers);
   return new Map([

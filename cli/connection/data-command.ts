@@ -100,7 +100,7 @@ interface ClientFlags extends DataFlags {
 /** Connects, runs `act`, and closes the client. A failure gets the advice that fits this command. */
 export async function withClient<Result>(
   flags: ClientFlags,
-  act: (work: CliContext) => Promise<Result>,
+  act: (cli: CliContext) => Promise<Result>,
   onConnection: (event: ConnectionEvent) => void = () => undefined,
 ): Promise<Result> {
   const { server, timeout: timeoutMs } = flags;
@@ -141,12 +141,12 @@ export async function withClient<Result>(
 /** Sets a command's action, which runs with a client. `act` receives the client context, then the arguments and flags. */
 export function onCluster<Typed extends readonly unknown[]>(
   command: Command,
-  act: (work: CliContext, ...typed: Typed) => Promise<void>,
+  act: (cli: CliContext, ...typed: Typed) => Promise<void>,
 ): void {
   command.action((...typed: Typed) =>
-    withClient(command.opts<DataFlags>(), async (work) => {
-      await resolveFromFlag(command, work);
-      await act(work, ...typed);
+    withClient(command.opts<DataFlags>(), async (cli) => {
+      await resolveFromFlag(command, cli);
+      await act(cli, ...typed);
     }),
   );
 }

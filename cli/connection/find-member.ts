@@ -22,9 +22,9 @@ export async function findMember(name: string, { client, call }: MemberLookupCon
   const { members } = await client.members.list(call);
   const found = nodesNamed(name, members);
   if (found.length === 1 && found[0] !== undefined) return found[0].id;
-  const fault = found.length === 0 ? `no member is at ${name}` : `${found.length} members are at ${name}`;
+  const problem = found.length === 0 ? `no member is at ${name}` : `${found.length} members are at ${name}`;
   const known = members.map((member) => `n${member.id} at ${member.address}`).join(', ');
-  throw new StoreError('MEMBER_UNKNOWN', fault, {
+  throw new StoreError('MEMBER_UNKNOWN', problem, {
     advice: `Name one of ${known}.`,
     outcome: 'not-applied',
   });

@@ -16,19 +16,19 @@ export interface ChangeSteps<Result> {
   /** Describes what will be lost: see `isConfirmed`. */
   readonly look: Parameters<typeof isConfirmed>[1];
   /** Makes the change with the client that it receives, and throws if the cluster refuses. It has no other effect. */
-  readonly change: (work: CliContext) => Promise<Result>;
+  readonly change: (cli: CliContext) => Promise<Result>;
   /** Prints the result of the real change. */
   readonly report: (result: Result) => void | Promise<void>;
 }
 
 /** Makes a change once it is confirmed. A dry run executes the same `change`, and so fails in the same way. */
 export async function runChange<Result>(
-  work: CliContext,
+  cli: CliContext,
   flags: ConfirmFlags,
   { look, change, report }: ChangeSteps<Result>,
 ): Promise<void> {
-  await checkDryRun(work, flags, change);
-  if (await isConfirmed(flags, look)) await report(await change(work));
+  await checkDryRun(cli, flags, change);
+  if (await isConfirmed(flags, look)) await report(await change(cli));
 }
 
 /**

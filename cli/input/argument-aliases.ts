@@ -49,22 +49,22 @@ export interface SplitArguments {
 
 /** Splits a command line such as `--endpoints 10.0.0.1:7401 get greeting` before the command. */
 export function splitArguments(typed: readonly string[]): SplitArguments {
-  const words = withEndpoint(typed);
+  const args = withEndpoint(typed);
   let at = 0;
   for (;;) {
-    const [flag = '', value] = (words[at] ?? '').split('=', 2);
+    const [flag = '', value] = (args[at] ?? '').split('=', 2);
     const common = Object.hasOwn(COMMON_FLAGS, flag) ? COMMON_FLAGS[flag] : undefined;
     if (common === undefined) break;
     at += common.hasValue && value === undefined ? 2 : 1;
   }
-  return { flags: words.slice(0, at), rest: words.slice(at) };
+  return { flags: args.slice(0, at), rest: args.slice(at) };
 }
 
 /** Turns redis-cli's leading `-h HOST -p PORT`, or `-p PORT`, into `--endpoints`. */
-function withEndpoint(words: readonly string[]): readonly string[] {
-  const [, host = '127.0.0.1', port] = /^(?:-h\n(.+)\n)?-p\n(\d+)\n/.exec(words.join('\n')) ?? [];
-  if (port === undefined) return words;
-  return ['--endpoints', `${host}:${port}`, ...words.slice(words.indexOf('-p') + 2)];
+function withEndpoint(args: readonly string[]): readonly string[] {
+  const [, host = '127.0.0.1', port] = /^(?:-h\n(.+)\n)?-p\n(\d+)\n/.exec(args.join('\n')) ?? [];
+  if (port === undefined) return args;
+  return ['--endpoints', `${host}:${port}`, ...args.slice(args.indexOf('-p') + 2)];
 }
 
 /** Moves the flags that preceded the command to directly after it, where the command expects them. */
@@ -136,6 +136,6 @@ function parseFormat(text: string): string {
 }
 
 /** Whether JSON output was requested. Scans the raw arguments, because a usage error can occur before flags are parsed. */
-export function wantsJson(words: readonly string[]): boolean {
-  return /(?:^|\n)(?:--json|(?:-o|--output)[\n=]?json)(?:\n|$)/.test(words.join('\n'));
+export function wantsJson(args: readonly string[]): boolean {
+  return /(?:^|\n)(?:--json|(?:-o|--output)[\n=]?json)(?:\n|$)/.test(args.join('\n'));
 }

@@ -29,7 +29,7 @@ export async function readValue(word: string): Promise<string | Uint8Array> {
  * Whether `--` directly precedes the value (the last argument), which makes it literal. In `-- KEY VALUE`, the form
  * needed for a key that starts with `-`, the value can still be `@file`.
  */
-function isLiteral(words: readonly string[]): boolean {
-  const end = words.indexOf('--');
-  return end !== -1 && end === words.length - 2;
+function isLiteral(args: readonly string[]): boolean {
+  const end = args.indexOf('--');
+  return end !== -1 && end === args.length - 2;
 }

@@ -20,7 +20,7 @@ export interface HealthOptions {
   /** Protocol that the instance declares in its metadata. Without one, HTTP/2 and gRPC are tried if HTTP/1 is refused. */
   readonly protocol: string | undefined;
   /** Called once per outage with the reason why the health check fails. */
-  readonly onFault: (fault: string) => void;
+  readonly onFault: (problem: string) => void;
 }
 
 /** Health check that determines whether an application can accept requests. */
@@ -55,12 +55,12 @@ export class ProgramHealth {
   }
 
   async check(): Promise<boolean> {
-    const fault = await this.#fault();
-    this.fault = fault;
-    this.#consecutiveFailures = fault === undefined ? 0 : this.#consecutiveFailures + 1;
-    if (fault !== undefined && this.#consecutiveFailures === FAILURES_BEFORE_WARNING)
-      this.#options.onFault(fault);
-    return fault === undefined;
+    const problem = await this.#fault();
+    this.fault = problem;
+    this.#consecutiveFailures = problem === undefined ? 0 : this.#consecutiveFailures + 1;
+    if (problem !== undefined && this.#consecutiveFailures === FAILURES_BEFORE_WARNING)
+      this.#options.onFault(problem);
+    return problem === undefined;
   }
 
   async #fault(): Promise<string | undefined> {
@@ -80,10 +80,10 @@ export class ProgramHealth {
     } catch {
       const silence = `${url} does not respond`;
       if (signal.aborted) return silence;
-      const fault = await http2Fault(host, port, absolute, 'grpc', silence);
-      if (fault === undefined || (await http2Fault(host, port, absolute, 'h2')) === undefined)
+      const problem = await http2Fault(host, port, absolute, 'grpc', silence);
+      if (problem === undefined || (await http2Fault(host, port, absolute, 'h2')) === undefined)
         return undefined;
-      return fault;
+      return problem;
     }
   }
 }
@@ -104,10 +104,10 @@ async function http2Fault(
   const { POOL_LIMITS } = await import('../../src/http/forwarding/instance-exchange.ts');
   const isGrpc = protocol === 'grpc';
   const request = { path: isGrpc && path === HEALTH_PATH ? '/' : path, isGrpc };
-  const fault = await checkHttp2Health({ address, port }, request, POOL_LIMITS);
-  if (fault === undefined) return undefined;
-  if (fault === NO_RESPONSE && silence !== undefined) return silence;
-  return `the ${isGrpc ? 'gRPC' : 'HTTP/2'} health check of ${path} at ${formatHostPort(address, port)} fails: ${fault}`;
+  const problem = await checkHttp2Health({ address, port }, request, POOL_LIMITS);
+  if (problem === undefined) return undefined;
+  if (problem === NO_RESPONSE && silence !== undefined) return silence;
+  return `the ${isGrpc ? 'gRPC' : 'HTTP/2'} health check of ${path} at ${formatHostPort(address, port)} fails: ${problem}`;
 }
 
 function isLocalAddress(address: string): boolean {

@@ -20,21 +20,21 @@ interface ListenAddress {
 
 /** Finds processes of a host that cannot run together because they have the same name or the same port. */
 export function findProgramConflicts(programs: readonly PlannedProgram[]): readonly SettingsIssue[] {
-  const faults: SettingsIssue[] = [];
+  const issues: SettingsIssue[] = [];
   const taken: (ListenAddress & { readonly name: string })[] = [];
   for (const [at, program] of programs.entries()) {
     const { name, kind } = program;
     const path = kind === 'service' ? ['services', name] : [kind === 'node' ? 'hosts' : name];
     if (programs.findIndex((each) => each.name === name) < at)
-      faults.push({ path, detail: 'has the same name as another process in this file; rename it' });
+      issues.push({ path, detail: 'has the same name as another process in this file; rename it' });
     for (const place of listenAddressesOf(program)) {
       const other = taken.find((each) => each.port === place.port && isSameHost(each.host, place.host));
       if (other !== undefined)
-        faults.push({ path, detail: `needs port ${place.port}, which ${other.name} already uses` });
+        issues.push({ path, detail: `needs port ${place.port}, which ${other.name} already uses` });
       taken.push({ ...place, name });
     }
   }
-  return faults;
+  return issues;
 }
 
 function listenAddressesOf({ kind, settings }: PlannedProgram): readonly ListenAddress[] {

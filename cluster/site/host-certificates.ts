@@ -35,23 +35,23 @@ export interface HostCertificates {
 }
 
 /** Returns the path of the server certificate that the gateway and the shop present to their clients. */
-export function serverFile(folder: string): string {
-  return join(folder, 'server.pem');
+export function serverFile(directory: string): string {
+  return join(directory, 'server.pem');
 }
 
 /** Returns the path of the client certificate with which processes authenticate to the nodes (mTLS). */
-export function programFile(folder: string): string {
-  return join(folder, 'programs.pem');
+export function programFile(directory: string): string {
+  return join(directory, 'programs.pem');
 }
 
 /** Returns the path of the client certificate of a service that has a user of its own. */
-export function userFile(folder: string, user: string): string {
-  return join(folder, `user-${encodeURIComponent(user)}.pem`);
+export function userFile(directory: string, user: string): string {
+  return join(directory, `user-${encodeURIComponent(user)}.pem`);
 }
 
 /** Returns the path of the file with all CAs that the processes trust in addition to those built into Node.js. */
-export function trustedFile(folder: string): string {
-  return join(folder, 'trusted.pem');
+export function trustedFile(directory: string): string {
+  return join(directory, 'trusted.pem');
 }
 
 /**

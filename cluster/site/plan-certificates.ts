@@ -85,7 +85,7 @@ export function userFields(
 }
 
 /** Returns the host names under which clients reach the gateways. */
-function namesOf(top: TopFields, faults: SettingsIssue[]): readonly string[] {
+function namesOf(top: TopFields, issues: SettingsIssue[]): readonly string[] {
   const field = top.get('names');
   if (field === undefined || field.value === null) return [];
   const names: readonly unknown[] = Array.isArray(field.value) ? field.value : [field.value];
@@ -97,7 +97,7 @@ function namesOf(top: TopFields, faults: SettingsIssue[]): readonly string[] {
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       const path = Array.isArray(field.value) ? [field.name, at] : [field.name];
-      faults.push({ path, detail: `is invalid: ${error.message}` });
+      issues.push({ path, detail: `is invalid: ${error.message}` });
       return [];
     }
   });

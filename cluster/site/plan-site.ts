@@ -287,15 +287,15 @@ async function planProgram(
   };
 }
 
-function argumentWords(value: unknown, path: FieldPath, faults: SettingsIssue[]): readonly string[] {
+function argumentWords(value: unknown, path: FieldPath, issues: SettingsIssue[]): readonly string[] {
   if (value === undefined || value === null) return [];
   if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
   try {
     if (typeof value === 'string') return splitCommand(value);
-    faults.push({ path, detail: 'must be a string, or a list of strings' });
+    issues.push({ path, detail: 'must be a string, or a list of strings' });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    faults.push({ path, detail: error.message });
+    issues.push({ path, detail: error.message });
   }
   return [];
 }

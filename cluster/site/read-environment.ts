@@ -67,11 +67,11 @@ function quotedValue(written: string, following: readonly string[]): Value {
   // was forgotten.
   const further = following.findIndex((line) => quoteIn(line, quote) !== -1);
   const last = following[further] ?? '';
-  const place = quoteIn(last, quote);
-  if (quoteIn(first, quote) !== -1 || place === -1 || !AFTER_QUOTE.test(last.slice(place + 1)))
+  const position = quoteIn(last, quote);
+  if (quoteIn(first, quote) !== -1 || position === -1 || !AFTER_QUOTE.test(last.slice(position + 1)))
     // Skip all later lines, because they could be part of the value.
     return { fault: `starts with the quote ${quote}, which is not closed`, further: Infinity };
-  const lines = [first, ...following.slice(0, further), last.slice(0, place)];
+  const lines = [first, ...following.slice(0, further), last.slice(0, position)];
   return { ...unescaped(quote, lines.join('\n')), further: further + 1 };
 }
 

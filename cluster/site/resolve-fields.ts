@@ -115,7 +115,7 @@ export function plainName(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`).replaceAll('_', '-');
 }
 
-function resolveSetting(declared: Field, sources: FieldSources, faults: SettingsIssue[]): Setting {
+function resolveSetting(declared: Field, sources: FieldSources, issues: SettingsIssue[]): Setting {
   const { fields, path, folder, derived, environment } = sources;
   const { field, isPath, usual, isBoolean, variable } = declared;
   const common = { field, isPath, usual, isBoolean };
@@ -133,15 +133,15 @@ function resolveSetting(declared: Field, sources: FieldSources, faults: Settings
   try {
     const texts = textsOf(declared, written === undefined ? given?.value : fields[written]);
     if (texts.some(isS3Address)) return { ...common, isPath: false, texts, origin };
-    const fault =
+    const problem =
       isPath && (given === undefined || given.from === field)
         ? texts.map(findPathError).find((each) => each !== undefined)
         : undefined;
-    if (fault !== undefined) faults.push({ path: place, detail: fault });
+    if (problem !== undefined) issues.push({ path: place, detail: problem });
     return { ...common, texts: isPath ? texts.map((text) => resolve(folder, text)) : texts, origin };
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    faults.push({ path: place, detail: error.message });
+    issues.push({ path: place, detail: error.message });
     return { ...common, texts: [], origin };
   }
 }

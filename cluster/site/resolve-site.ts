@@ -63,7 +63,7 @@ export async function resolveSite(
   // Check write access only for a start; `kvorum up` sets `onWait`. Other users may read the configuration without it.
   const needsWrite = onWait !== undefined || (isForStart && !isInStateDirectory(site, sources));
   const folders = needsWrite ? dataDirectoryErrors(site) : [];
-  const all = withoutRepetitions([...faults, ...files, ...folders].map((fault) => asWritten(fault, site)));
+  const all = withoutRepetitions([...faults, ...files, ...folders].map((issue) => asWritten(issue, site)));
   if (all.length > 0) throw siteError(site, all);
   const entries = own?.nodes.length === 0 ? [own.host] : (own?.nodes ?? []);
   return { site, host: own?.host, node: own?.nodes.at(0), entries, programs, certificates };
@@ -79,16 +79,16 @@ export async function checkAllHosts(file: string, sources: SiteSources): Promise
   const site = await readSiteFile(file);
   const { nodes, others } = hostsOf(site);
   const hosts = [...new Set([...nodes.map(hostOf), ...others])];
-  const faults: SettingsIssue[] = [];
+  const issues: SettingsIssue[] = [];
   for (const host of hosts.length === 0 ? ['localhost'] : hosts) {
     try {
       await resolveSite(file, sources, { host });
     } catch (error) {
       if (!(error instanceof SettingsError)) throw error;
-      faults.push(...error.faults);
+      issues.push(...error.faults);
     }
   }
-  if (faults.length > 0) throw siteError(site, withoutRepetitions(faults));
+  if (issues.length > 0) throw siteError(site, withoutRepetitions(issues));
   return hosts;
 }
 
@@ -107,14 +107,14 @@ export function namedFiles({ site, programs }: LoadedSite): readonly string[] {
 }
 
 /** Spells an error's top-level field as the file does, such as `clusterId`, so that its line is found. */
-function asWritten(fault: SettingsIssue, site: SiteFile): SettingsIssue {
-  const [first, ...rest] = fault.path;
+function asWritten(issue: SettingsIssue, site: SiteFile): SettingsIssue {
+  const [first, ...rest] = issue.path;
   const written = topFields(site).get(String(first))?.name;
-  return written === undefined ? fault : { ...fault, path: [written, ...rest] };
+  return written === undefined ? issue : { ...issue, path: [written, ...rest] };
 }
 
-function withoutRepetitions(faults: readonly SettingsIssue[]): readonly SettingsIssue[] {
-  return [...new Map(faults.map((fault) => [JSON.stringify(fault), fault])).values()];
+function withoutRepetitions(issues: readonly SettingsIssue[]): readonly SettingsIssue[] {
+  return [...new Map(issues.map((issue) => [JSON.stringify(issue), issue])).values()];
 }
 
 /**
@@ -180,15 +180,15 @@ function isInStateDirectory(site: SiteFile, { environment }: SiteSources): boole
 
 /** Checks that this user can write to the data directory, or create it. */
 function dataDirectoryErrors(site: SiteFile): readonly SettingsIssue[] {
-  const folder = dataFolder(site);
-  let existing = folder;
+  const directory = dataFolder(site);
+  let existing = directory;
   while (!existsSync(existing)) existing = dirname(existing);
   try {
     accessSync(existing, constants.W_OK | constants.X_OK);
     return [];
   } catch {
     const name = topFields(site).get('dir')?.name;
-    const detail = `this user cannot write to ${existing}: make it the owner of ${folder}, or set \`dir\` to another directory`;
+    const detail = `this user cannot write to ${existing}: make it the owner of ${directory}, or set \`dir\` to another directory`;
     return [{ path: name === undefined ? [] : [name], detail }];
   }
 }

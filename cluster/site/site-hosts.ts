@@ -54,7 +54,7 @@ export function logsFolder(site: SiteFile): string {
 }
 
 /** Parses the field `hosts` into `host:port` entries, skipping invalid items. */
-export function nodesOf(value: unknown, faults: SettingsIssue[]): readonly string[] {
+export function nodesOf(value: unknown, issues: SettingsIssue[]): readonly string[] {
   if (value === undefined) return [];
   const items = Array.isArray(value) && value.length > 0 ? value : [value];
   const seen: string[] = [];
@@ -66,7 +66,7 @@ export function nodesOf(value: unknown, faults: SettingsIssue[]): readonly strin
       seen.push(...places);
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
-      faults.push({ path: Array.isArray(value) ? ['hosts', at] : ['hosts'], detail: error.message });
+      issues.push({ path: Array.isArray(value) ? ['hosts', at] : ['hosts'], detail: error.message });
     }
   }
   return seen;

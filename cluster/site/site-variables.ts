@@ -29,19 +29,19 @@ export function worldReadableWarning(path: string): string {
 
 /** Reads the environment variables from the file given in the `environment-file` field. */
 export function readVariables(
-  folder: string,
+  directory: string,
   found: WrittenField | undefined,
-  faults: SettingsIssue[],
+  issues: SettingsIssue[],
 ): ReadEnvironment['variables'] {
   if (found === undefined) return {};
-  const path = resolve(folder, String(found.value));
+  const path = resolve(directory, String(found.value));
   try {
-    if (isWorldReadable(path)) faults.push({ path: [found.name], detail: worldReadableWarning(path) });
+    if (isWorldReadable(path)) issues.push({ path: [found.name], detail: worldReadableWarning(path) });
     const { variables, faults: wrong } = readEnvironment(textOf(readFileSync(path), path));
-    for (const detail of wrong) faults.push({ path: [found.name], detail: `${basename(path)}, ${detail}` });
+    for (const detail of wrong) issues.push({ path: [found.name], detail: `${basename(path)}, ${detail}` });
     return variables;
   } catch (error) {
-    faults.push({
+    issues.push({
       path: [found.name],
       detail: `cannot be read: ${errorMessage(error)}`,
       code: systemCode(error),
@@ -54,7 +54,7 @@ export function readVariables(
 export function variablesOf(
   found: WrittenField | undefined,
   path: FieldPath,
-  faults: SettingsIssue[],
+  issues: SettingsIssue[],
 ): Record<string, string> {
   if (found?.value === undefined || found.value === null) return {};
   const variables: Record<string, string> = {};
@@ -62,14 +62,14 @@ export function variablesOf(
     for (const [name, value] of Object.entries(found.value)) {
       if (typeof value === 'string') variables[name] = value;
       else
-        faults.push({
+        issues.push({
           path: [...path, found.name, name],
           detail:
             value === null ? 'has no value; a value that starts with `#` needs quotes' : 'must be a string',
         });
     }
   } else
-    faults.push({
+    issues.push({
       path: [...path, found.name],
       detail: 'must be a mapping, as in `{ NODE_ENV: production }`',
     });

@@ -53,7 +53,7 @@ export class PagedItems<Item> implements AsyncGenerator<Item, void, undefined> {
   #page: (Item | undefined)[] = [];
   /** Index of the next item in the page. */
   #at = 0;
-  #isOver = false;
+  #isFinished = false;
   /** Number of calls that are waiting for a page or for the end of the iteration. */
   #waiting = 0;
   /** Promise of the most recently queued call. The next queued call starts only after it settles. */
@@ -98,7 +98,7 @@ export class PagedItems<Item> implements AsyncGenerator<Item, void, undefined> {
   async #fetchNext(): Promise<IteratorResult<Item, void>> {
     try {
       while (this.#at === this.#page.length) {
-        const page = this.#isOver ? undefined : await this.#nextPage();
+        const page = this.#isFinished ? undefined : await this.#nextPage();
         if (page === undefined) {
           this.#end();
           return DONE;
@@ -122,7 +122,7 @@ export class PagedItems<Item> implements AsyncGenerator<Item, void, undefined> {
   }
 
   #end(): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#clearPage();
   }
 

@@ -46,8 +46,8 @@ export class NodeShutdown {
   #hasGivenUp = false;
   #resolve: (reason: StopReason) => void = () => undefined;
 
-  constructor(parts: NodeShutdownDependencies) {
-    this.#dependencies = parts;
+  constructor(dependencies: NodeShutdownDependencies) {
+    this.#dependencies = dependencies;
     this.stopped = new Promise((resolve) => (this.#resolve = resolve));
   }
 
@@ -186,7 +186,7 @@ function stuck(ms: number): StopReason {
 async function finishesWithin(work: Promise<unknown>, limitMs: () => number): Promise<boolean> {
   const sinceMs = performance.now();
   const ended = work.then(() => true);
-  for (let isOver = false; !isOver; isOver = performance.now() - sinceMs > limitMs()) {
+  for (let isFinished = false; !isFinished; isFinished = performance.now() - sinceMs > limitMs()) {
     if (await Promise.race([ended, pause()])) return true;
   }
   return false;

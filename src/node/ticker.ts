@@ -29,9 +29,9 @@ export class Ticker {
   /** Total CPU time of the process at the last tick. */
   #cpuMs = 0;
 
-  constructor(parts: TickerDependencies) {
-    this.#dependencies = parts;
-    this.#monitor = new StatusMonitor(parts.log, 2 * parts.config.electionTicksMax);
+  constructor(dependencies: TickerDependencies) {
+    this.#dependencies = dependencies;
+    this.#monitor = new StatusMonitor(dependencies.log, 2 * dependencies.config.electionTicksMax);
   }
 
   start(): void {

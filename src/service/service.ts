@@ -77,17 +77,17 @@ export class Service implements AsyncDisposable {
   #stopping: Promise<void> | undefined;
 
   /** @internal Use `join`. */
-  constructor(parts: ServiceDependencies) {
-    const { names, client, description, address } = parts;
+  constructor(dependencies: ServiceDependencies) {
+    const { names, client, description, address } = dependencies;
     const [name] = names;
     if (name === undefined) throw new TypeError('a service needs at least one name');
     this.name = name;
     this.names = names;
     this.id = description.id;
     this.client = client;
-    this.#dependencies = parts;
+    this.#dependencies = dependencies;
     this.#registrations = new Registrations(client.registry, names, { ...description, ...address.place });
-    this.#ticker = setInterval(() => void this.check().catch(parts.onRefused), CHECK_INTERVAL_MS);
+    this.#ticker = setInterval(() => void this.check().catch(dependencies.onRefused), CHECK_INTERVAL_MS);
     this.#ticker.unref();
     void client.replaced.then(() => (this.#isLost = true));
   }
@@ -171,15 +171,15 @@ export class Service implements AsyncDisposable {
     try {
       const wasReady = this.#isReady;
       // Refresh the address first: the readiness check may use the address, and would fail forever with a stale one.
-      const place = await this.#dependencies.address.refresh();
+      const address = await this.#dependencies.address.refresh();
       const late = pause(READINESS_TIMEOUT_MS, false, { ref: false });
       this.#isReady = await Promise.race([this.#dependencies.isReady(), late]);
       const status = this.#isReady ? 'passing' : 'critical';
       if (this.#isReady !== wasReady) await this.#registrations.report(status);
       if (!this.#isReady) return;
       // Without an address, retry at the next check: the network may come up later than the service.
-      if (place === undefined) return;
-      this.#registrations.moveTo(place);
+      if (address === undefined) return;
+      this.#registrations.moveTo(address);
       await this.#registrations.complete();
       if (!this.#isRegistered) this.#dependencies.onRegistered?.();
       this.#isRegistered = true;

@@ -27,8 +27,8 @@ test.each([
   ],
   [['{"level":"info","event":"role"}', '{"level":"err'], '', undefined],
 ])('the last error message in %j is found', (lines, text, code) => {
-  const folder = temporaryDirectory();
-  const path = join(folder, 'log');
+  const directory = temporaryDirectory();
+  const path = join(directory, 'log');
   appendFileSync(path, 'Error: of an earlier process\n');
   const from = logSize(path);
   appendFileSync(path, `${lines.join('\n')}\n`);

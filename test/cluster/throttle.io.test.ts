@@ -10,9 +10,9 @@ test.for([
   { end: 'resume', state: 'running' },
   { end: 'abort', state: 'running' },
 ] as const)('a throttled process is $state after $end', async ({ end, state }) => {
-  const folder = temporaryDirectory();
-  const named = { title: 'sleep', logPath: join(folder, 'log') };
-  const local = new LocalProcess({ ...named, path: join(folder, 'process.json') });
+  const directory = temporaryDirectory();
+  const named = { title: 'sleep', logPath: join(directory, 'log') };
+  const local = new LocalProcess({ ...named, path: join(directory, 'process.json') });
   const identity = spawnProcess({ ...named, command: ['sleep', '600'], environment: process.env });
   local.record(identity);
   onTestFinished(() => local.kill());

@@ -61,8 +61,8 @@ const anywhere: readonly Violation[] = [
     source: "export const done = process.stdout.write('a');",
     rule: 'no-restricted-properties',
   },
-  ...['src/lib/files', 'src/client', 'cli', 'cluster'].map((folder) => ({
-    path: `${folder}/platform.ts`,
+  ...['src/lib/files', 'src/client', 'cli', 'cluster'].map((directory) => ({
+    path: `${directory}/platform.ts`,
     source: 'export const system: unknown = process.platform;',
     rule: 'no-restricted-properties',
   })),
@@ -111,8 +111,8 @@ export function name(kind: Kind): string { switch (kind) { case 'a': return 'A';
     source: `export function long(): number {\nlet value = 0;\n${lines(70)}return value;\n}`,
     rule: 'max-lines-per-function',
   },
-  ...['lib/codec', 'wire', 'node/storage', 'node/transport', 'node', 'client'].map((folder) => ({
-    path: `src/${folder}/prints.ts`,
+  ...['lib/codec', 'wire', 'node/storage', 'node/transport', 'node', 'client'].map((directory) => ({
+    path: `src/${directory}/prints.ts`,
     source: 'console.log(1);\nexport {};',
     rule: 'no-console',
   })),

@@ -35,7 +35,7 @@ export class InProcessCluster implements AsyncDisposable {
   readonly #limits: Partial<NodeLimits>;
   readonly #clients: RawClient[] = [];
   /** Directory for the few files that nodes write outside their storages. */
-  readonly #folder: string = temporaryDirectory();
+  readonly #directory: string = temporaryDirectory();
 
   private constructor(members: readonly MemberAddress[], limits: Partial<NodeLimits>) {
     this.members = members;
@@ -61,7 +61,7 @@ export class InProcessCluster implements AsyncDisposable {
     id: number,
     { protocol, ...settings }: Partial<NodeSettings> & Pick<NodeConfig, 'protocol'> = {},
   ): Promise<RunningNode> {
-    mkdirSync(join(this.#folder, String(id)), { recursive: true });
+    mkdirSync(join(this.#directory, String(id)), { recursive: true });
     const directory = this.directories.get(id) ?? new MemoryDirectory();
     this.directories.set(id, directory);
     // A TLS handshake takes milliseconds. With a short backoff, a busy host would never complete one in time.
@@ -70,7 +70,7 @@ export class InProcessCluster implements AsyncDisposable {
       id,
       clusterId: 'test',
       members: this.members,
-      directory: join(this.#folder, String(id)),
+      directory: join(this.#directory, String(id)),
       tickMs: 5,
       allowFaults: true,
       limits: { redialMsMax, machineTimeMs: MACHINE_TIME_MS, ...this.#limits },

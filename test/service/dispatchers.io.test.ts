@@ -30,8 +30,8 @@ function replaceDispatcher(replace: (original: Untyped) => object): void {
 }
 
 async function startEcho(trusted: string) {
-  const [{ client: store }, folder] = [await setUp(1), temporaryDirectory()];
-  const tls = { ...writeCertificate(folder, 'a', { hosts: ['127.0.0.1'] }), ca: `${folder}/ca.pem` };
+  const [{ client: store }, directory] = [await setUp(1), temporaryDirectory()];
+  const tls = { ...writeCertificate(directory, 'a', { hosts: ['127.0.0.1'] }), ca: `${directory}/ca.pem` };
   writeFileSync(tls.ca, trusted);
   return startService({ service: 'echo', store, tls }, (request, response) => request.pipe(response));
 }

@@ -62,7 +62,10 @@ test('a critical instance gets calls exactly if it has a grace period, is the re
       await registry.deregister(service, id);
     },
   );
-  const examples = [[], ...faults.map((fault) => [fault])].map((each): [string[], boolean] => [each, true]);
+  const examples = [[], ...faults.map((problem) => [problem])].map((each): [string[], boolean] => [
+    each,
+    true,
+  ]);
   await fc.assert(property, { examples, numRuns: examples.length + cases(12) });
 });
 
@@ -70,9 +73,9 @@ test.each(['http1', 'h2', 'grpc'] as const)(
   'an instance confirms over %s, with or without TLS, while it is ready',
   async (protocol) => {
     const { client: store } = await setUp(1);
-    const folder = temporaryDirectory();
-    writeFileSync(`${folder}/ca.pem`, CA.cert);
-    const files = writeCertificate(folder, 'web', { hosts: ['127.0.0.1'] });
+    const directory = temporaryDirectory();
+    writeFileSync(`${directory}/ca.pem`, CA.cert);
+    const files = writeCertificate(directory, 'web', { hosts: ['127.0.0.1'] });
     const [cert, key] = [readFileSync(files.cert), readFileSync(files.key)];
     const open = {
       http1: () => listen((_, response) => response.end()),
@@ -90,7 +93,7 @@ test.each(['http1', 'h2', 'grpc'] as const)(
     }[protocol];
     for (const isSecure of [false, true]) {
       let isReady = true;
-      const tls = isSecure && protocol === 'http1' ? { ...files, clientCa: `${folder}/ca.pem` } : {};
+      const tls = isSecure && protocol === 'http1' ? { ...files, clientCa: `${directory}/ca.pem` } : {};
       await using service = await join(await open(isSecure), {
         ...GRACED,
         store,

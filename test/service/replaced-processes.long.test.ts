@@ -18,11 +18,11 @@ class Load {
   readonly answers = new Map<string, number>();
   readonly failures: unknown[] = [];
   readonly #workers: Promise<void>[];
-  #isOver = false;
+  #isFinished = false;
 
   constructor(caller: Service, requests: readonly RemoteRequest[]) {
     this.#workers = Array.from({ length: WORKERS }, async (_, worker) => {
-      while (!this.#isOver) {
+      while (!this.#isFinished) {
         try {
           const response = await caller.call('replaced').fetch('/', requests[worker % requests.length]);
           const text = await response.text();
@@ -45,7 +45,7 @@ class Load {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isFinished = true;
     await Promise.all(this.#workers);
   }
 }

@@ -16,10 +16,10 @@ const LOCAL = { hosts: ['127.0.0.1'] };
 
 test('services call each other over HTTPS', async () => {
   const { client: store } = await setUp(1);
-  const folder = temporaryDirectory();
-  const ca = `${folder}/ca.pem`;
+  const directory = temporaryDirectory();
+  const ca = `${directory}/ca.pem`;
   writeFileSync(ca, CA.cert);
-  const tls = { ...writeCertificate(folder, 'a', LOCAL), ca };
+  const tls = { ...writeCertificate(directory, 'a', LOCAL), ca };
   const users = await startService({ service: 'users', store, tls }, ({ socket }, response) =>
     response.end(String('encrypted' in socket)),
   );
@@ -44,10 +44,10 @@ test('services call each other over HTTPS', async () => {
 test('a service can require client certificates that are not revoked, except for health checks', async () => {
   const { cluster, client: store } = await setUp(1);
   cluster.wallMs = Date.now;
-  const folder = temporaryDirectory();
-  const clientCa = `${folder}/ca.pem`;
+  const directory = temporaryDirectory();
+  const clientCa = `${directory}/ca.pem`;
   writeFileSync(clientCa, CA.cert);
-  const tls = { ...writeCertificate(folder, 'a', LOCAL), clientCa };
+  const tls = { ...writeCertificate(directory, 'a', LOCAL), clientCa };
   const service = await startService({ service: 'a', store, tls }, (_, response) => response.end('hello'));
   const { port } = service.place;
   const ann = issueCertificate(CA, { identity: { kind: 'user', name: 'ann' } });
@@ -93,16 +93,16 @@ test('a service does not join without its certificate', async () => {
 
 test('a call presents `clientCert`, reloads it, and presents nothing without it', async () => {
   const { client: store } = await setUp(1);
-  const folder = temporaryDirectory();
-  const ca = `${folder}/ca.pem`;
+  const directory = temporaryDirectory();
+  const ca = `${directory}/ca.pem`;
   writeFileSync(ca, CA.cert);
-  const tls = { ...writeCertificate(folder, 'a', LOCAL), ca, clientCa: ca };
+  const tls = { ...writeCertificate(directory, 'a', LOCAL), ca, clientCa: ca };
   const users = await startService({ service: 'users', store, tls }, ({ socket }, response) =>
     response.end((socket as TLSSocket).getPeerCertificate().subject.CN),
   );
   expect((await users.call('users').fetch('/')).status).toBe(401);
 
-  const issue = (name: string) => writeCertificate(folder, 'client', { identity: { kind: 'user', name } });
+  const issue = (name: string) => writeCertificate(directory, 'client', { identity: { kind: 'user', name } });
   const { cert: clientCert, key: clientKey } = issue('ann');
   const caller = { service: 'orders', store, tls: { ca, clientCert, clientKey } };
   const orders = await startService(caller, () => undefined);

@@ -34,8 +34,8 @@ export function addMigrateCommand(parent: Command): void {
   onCollection(command, migrateFile);
 }
 
-async function migrateFile(work: CliContext, file: string, flags: MigrateFlags): Promise<void> {
-  const { client, signal } = work;
+async function migrateFile(cli: CliContext, file: string, flags: MigrateFlags): Promise<void> {
+  const { client, signal } = cli;
   const exported: unknown = Reflect.get(await importModule(file), 'default');
   // TypeScript compiles a default export to a field of that name in CommonJS.
   const migrations = own(exported, 'default') ?? exported;
@@ -64,7 +64,7 @@ async function migrateFile(work: CliContext, file: string, flags: MigrateFlags):
     const message = `the migration ${failed.name} cannot change ${plural(failed.refused, 'document')}`;
     throw new StoreError('MIGRATION_FAILED', message, { outcome: (error as StoreError).outcome });
   }
-  await checkDryRun(work, flags, (target) => migrated.checkUniqueIndexes(target));
+  await checkDryRun(cli, flags, (target) => migrated.checkUniqueIndexes(target));
   printReports(reports, flags);
 }
 

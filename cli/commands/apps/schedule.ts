@@ -45,13 +45,13 @@ export function addScheduleCommand(program: Command): void {
       parseAttempts,
       JOB_ATTEMPTS_DEFAULT,
     )
-    .action(async (name: string, words: readonly string[], flags: ScheduleFlags) => {
-      await runAtTimes(name, words, flags);
+    .action(async (name: string, args: readonly string[], flags: ScheduleFlags) => {
+      await runAtTimes(name, args, flags);
     });
 }
 
-function runAtTimes(name: string, words: readonly string[], flags: ScheduleFlags): Promise<void> {
-  const { cron, command } = splitArguments(words, flags);
+function runAtTimes(name: string, args: readonly string[], flags: ScheduleFlags): Promise<void> {
+  const { cron, command } = splitArguments(args, flags);
   const { every: everyMs, timeZone, attempts } = flags;
   checkUsage(cron, command, flags);
   const times = everyMs === undefined ? { cron, timeZone } : { everyMs };

@@ -126,14 +126,14 @@ async function readAnswers(flags: InitFlags): Promise<SiteAnswers> {
       names,
       'Which host names will clients use, such as app.example.org? ',
     );
-    const folder = await ask(
+    const directory = await ask(
       '--backups',
       backups,
       'Which directory should hold backups, such as /mnt/backups? ',
     );
-    if (folder !== '' && !isAbsolute(folder) && !isS3Address(folder))
+    if (directory !== '' && !isAbsolute(directory) && !isS3Address(directory))
       throw badUsage(
-        `--backups ${folder}: give an absolute path, such as /mnt/backups, or s3://BUCKET/PREFIX; for other destinations, see \`backup run --help\``,
+        `--backups ${directory}: give an absolute path, such as /mnt/backups, or s3://BUCKET/PREFIX; for other destinations, see \`backup run --help\``,
       );
     return {
       clusterId,
@@ -142,7 +142,7 @@ async function readAnswers(flags: InitFlags): Promise<SiteAnswers> {
       health: health ?? '/',
       hosts: parse(['', 'this'].includes(machines) ? ONE_HOST : machines),
       names: splitList(called),
-      backups: folder === '' ? undefined : folder,
+      backups: directory === '' ? undefined : directory,
     };
   } finally {
     terminal?.close();

@@ -29,14 +29,14 @@ function addTransferCommand(parent: Command): void {
     'Make another member the leader: the given one, or any that has caught up',
     ['npx kvorum leader transfer', 'npx kvorum leader transfer n2'],
   ).argument('[node]', `the new leader: ${NODE_FORMS}`, parseNode);
-  onCluster(command, async (work, node: string | undefined, flags: DataFlags) => {
-    const id = node === undefined ? undefined : await findMember(node, work);
+  onCluster(command, async (cli, node: string | undefined, flags: DataFlags) => {
+    const id = node === undefined ? undefined : await findMember(node, cli);
     const startedMs = performance.now();
-    const leader = await work.client.leader.transfer(id, work.call);
+    const leader = await cli.client.leader.transfer(id, cli.call);
     const tookMs = Math.ceil(performance.now() - startedMs);
     printDone(flags, { leader, tookMs }, `node ${leader} is the leader now (${tookMs} ms)`);
     // A cluster of an earlier release has no preferred leaders, and rejects the query.
-    const preferred = (await work.client.leader.preference(work.call).catch(() => undefined))?.members ?? [];
+    const preferred = (await cli.client.leader.preference(cli.call).catch(() => undefined))?.members ?? [];
     if (preferred.length === 0 || preferred.includes(leader)) return;
     note(
       `the leadership will return to ${names(preferred)}, unless you run \`npx kvorum leader prefer --off\``,
@@ -66,15 +66,15 @@ function addPreferCommand(parent: Command): void {
       }),
     )
     .option('--off', 'let any voter lead');
-  onCluster(command, async (work, nodes: readonly string[], flags: PreferFlags) => {
-    const { client, call } = work;
+  onCluster(command, async (cli, nodes: readonly string[], flags: PreferFlags) => {
+    const { client, call } = cli;
     if (flags.off === true && nodes.length > 0) command.error('error: give either nodes or --off');
     if (nodes.length === 0 && command.getOptionValueSource('after') === 'cli')
       command.error(
         'error: --after needs the preferred leaders, such as `npx kvorum leader prefer n1 --after 1m`',
       );
     if (flags.off === true || nodes.length > 0) {
-      const ids = await Promise.all(nodes.map((node) => findMember(node, work)));
+      const ids = await Promise.all(nodes.map((node) => findMember(node, cli)));
       const { members } = await client.members.list(call);
       const other = ids.find((id) => !members.some((member) => member.id === id && member.role === 'voter'));
       if (other !== undefined) throw notFound(`no voter has the id ${other}: only a voter can lead`);

@@ -34,15 +34,15 @@ export function addAddCommand(parent: Command): void {
     .option('--max <number>', 'change nothing if the sum would be above this', parseSigned)
     .option('--ttl <time>', 'reset the counter to 0 after this time, such as 1m', parseTime)
     .option('--if-rev <revision>', IF_REV_HELP, parseWhole);
-  onCluster(command, async (work, key: string, { by, min, max, ttl, ifRev, ...flags }: AddFlags) => {
+  onCluster(command, async (cli, key: string, { by, min, max, ttl, ifRev, ...flags }: AddFlags) => {
     const limits = { ...(min !== undefined && { min }), ...(max !== undefined && { max }) };
     const ends = ttl !== undefined && { endsAfterMs: ttl };
     const adding =
       ifRev === undefined
-        ? work.client.locks
+        ? cli.client.locks
             .counter(key)
-            .add(by, { ...limits, ...(ttl !== undefined && { ttlMs: ttl }), ...work.call })
-        : ifUnchanged(work, ifRev, { kind: 'add', key: toKey(key), by, ...limits, ...ends });
+            .add(by, { ...limits, ...(ttl !== undefined && { ttlMs: ttl }), ...cli.call })
+        : ifUnchanged(cli, ifRev, { kind: 'add', key: toKey(key), by, ...limits, ...ends });
     const { value, changed } = await adding.catch((error: unknown) => {
       if (!(error instanceof StoreError) || error.reason !== 'no-number') throw error;
       const advice = 'Use another key, or set this one to a number with `npx kvorum put`.';

@@ -49,15 +49,15 @@ export function addDeleteCommand(parent: Command): void {
     .option('--if-rev <revision>', 'only if the key was last changed at this revision', parseWhole)
     .addHelpText('after', HELP);
   addConfirmFlags(addIfLockedFlag(command));
-  onCluster(command, async (work, keys: readonly string[], flags: DeleteFlags) => {
+  onCluster(command, async (cli, keys: readonly string[], flags: DeleteFlags) => {
     const [key = ''] = keys;
     const range = rangeOf(keys, flags);
     const isSingle = range === undefined && keys.length === 1;
     if (!isSingle && (flags.ifRev ?? flags.ifLocked ?? flags.previous) !== undefined)
       throw badUsage('--if-rev, --if-locked and --previous work with a single key');
-    if (range !== undefined) return deleteRange(work, range, flags);
-    const look = (): Promise<ConfirmationPrompt> => lossOf(work, keys);
-    await (isSingle ? deleteKey(work, key, flags, look) : deleteKeys(work, [...new Set(keys)], flags, look));
+    if (range !== undefined) return deleteRange(cli, range, flags);
+    const look = (): Promise<ConfirmationPrompt> => lossOf(cli, keys);
+    await (isSingle ? deleteKey(cli, key, flags, look) : deleteKeys(cli, [...new Set(keys)], flags, look));
   });
 }
 
@@ -82,13 +82,13 @@ function confirmationQuestion(gone: readonly string[]): string {
   return isOwn ? `Gateways and alerts need the keys under ${INTERNAL_KEY_PREFIX}. ${question}` : question;
 }
 
-function deleteKey(work: CliContext, key: string, flags: DeleteFlags, look: Look): Promise<void> {
+function deleteKey(cli: CliContext, key: string, flags: DeleteFlags, look: Look): Promise<void> {
   const options = {
-    ...work.call,
+    ...cli.call,
     ...enclosingLockFence(flags),
     ...(flags.previous === true && { previous: true }),
   };
-  return runChange(work, flags, {
+  return runChange(cli, flags, {
     look,
     change: async ({ client }) => {
       const result =
@@ -109,7 +109,7 @@ function deleteKey(work: CliContext, key: string, flags: DeleteFlags, look: Look
 
 /** Deletes keys atomically, in one revision. */
 async function deleteKeys(
-  work: CliContext,
+  cli: CliContext,
   keys: readonly string[],
   flags: DeleteFlags,
   look: Look,
@@ -126,9 +126,9 @@ async function deleteKeys(
     };
   };
   // The other keys are deleted although some are missing, so a dry run lists them before it fails.
-  let outcome = await checkDryRun(work, flags, remove);
+  let outcome = await checkDryRun(cli, flags, remove);
   if (await isConfirmed(flags, look)) {
-    outcome = await remove(work);
+    outcome = await remove(cli);
     const deleted = keys.length - outcome.missing.length;
     if (deleted > 0) printResult(flags, { deleted, revision: outcome.revision }, `deleted ${deleted}`);
   }
@@ -136,13 +136,13 @@ async function deleteKeys(
   if (missing.length > 0) throw notFound(noKey(...missing).message, rangeAdvice(keys));
 }
 
-async function deleteRange(work: CliContext, range: TextRange, flags: DeleteFlags): Promise<void> {
-  const { client, call } = work;
+async function deleteRange(cli: CliContext, range: TextRange, flags: DeleteFlags): Promise<void> {
+  const { client, call } = cli;
   const left = touchesInternalKeys(range) ? await countInternalKeys(client, call) : 0;
   const others = left === 0 ? '' : `, except Kvorum's internal keys under ${INTERNAL_KEY_PREFIX}`;
   const nothing = notFound(`there is no key ${describeRange(range)}${others}`);
   const findLoss = async (): Promise<ConfirmationPrompt> => {
-    const gone = await keysToDelete(work, [range]);
+    const gone = await keysToDelete(cli, [range]);
     if (gone.length === 0) throw nothing;
     return { question: confirmationQuestion(gone), gone };
   };
@@ -160,12 +160,12 @@ async function deleteRange(work: CliContext, range: TextRange, flags: DeleteFlag
 
 /** Lists the keys that a deletion of these ranges removes. A range that the user may not read is only described. */
 export async function keysToDelete(
-  work: CliContext,
+  cli: CliContext,
   ranges: readonly TextRange[],
 ): Promise<readonly string[]> {
   const parts: (readonly string[])[] = [];
   for (const range of ranges.flatMap(withoutInternalKeys))
-    parts.push((await ifAllowed(keysIn(work, range))) ?? [`every key ${describeRange(range)}`]);
+    parts.push((await ifAllowed(keysIn(cli, range))) ?? [`every key ${describeRange(range)}`]);
   return parts.flat();
 }
 

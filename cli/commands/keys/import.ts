@@ -54,12 +54,12 @@ export function addImportCommand(parent: Command): void {
     .option('--keep', 'do not overwrite existing keys')
     .addHelpText('after', HELP);
   addConfirmFlags(command);
-  onCluster(command, async (work, file: string, flags: ImportFlags) => {
+  onCluster(command, async (cli, file: string, flags: ImportFlags) => {
     const entries = await readEntries(file);
     const keeps = preservationRule(entries, flags);
-    await checkDryRun(work, flags, (target) => putAll(target, entries, keeps, flags));
-    if (!(await isConfirmed(flags, () => lossOf(work, entries, keeps)))) return;
-    const { kept, replaced } = await putAll(work, entries, keeps, flags);
+    await checkDryRun(cli, flags, (target) => putAll(target, entries, keeps, flags));
+    if (!(await isConfirmed(flags, () => lossOf(cli, entries, keeps)))) return;
+    const { kept, replaced } = await putAll(cli, entries, keeps, flags);
     const imported = entries.length - kept;
     const parts = [
       `${plural(imported, 'key')} imported`,
@@ -114,19 +114,19 @@ interface Imported {
 
 /** Puts the keys in the order in which they were created. */
 async function putAll(
-  work: CliContext,
+  cli: CliContext,
   entries: readonly ReadEntry[],
   keeps: PreservesExisting,
   { dryRun = false }: ImportFlags,
 ): Promise<Imported> {
   // Skips the size check for a single entry, since its rejection cannot leave a partial import.
-  if (entries.length > 1) await checkLargestValue(work, entries);
+  if (entries.length > 1) await checkLargestValue(cli, entries);
   const ordered = [...entries].sort((one, other) => one.created - other.created);
-  await grantLeases(work, ordered);
+  await grantLeases(cli, ordered);
   const kept = new Set<ReadEntry>();
   let replaced = 0;
   const { written, unknown, error } = await writeSteps(ordered, IN_FLIGHT, async (entry) => {
-    const version = await putOne(work, entry, keeps(entry));
+    const version = await putOne(cli, entry, keeps(entry));
     if (version === undefined) kept.add(entry);
     else if (version > 1) replaced++;
   });

@@ -20,12 +20,12 @@ export function addTouchCommand(parent: Command): void {
   ])
     .requiredOption('--ttl <time>', 'time until the key expires, such as 30s or 5m', parseTime)
     .option('--if-rev <revision>', 'only if the key was last changed at this revision', parseWhole);
-  onCluster(command, async (work, key: string, flags: TouchFlags) => {
+  onCluster(command, async (cli, key: string, flags: TouchFlags) => {
     const { ttl: ttlMs, ifRev } = flags;
     const exists =
       ifRev === undefined
-        ? await work.client.kv.touch(key, { ttlMs, ...work.call })
-        : (await ifUnchanged(work, ifRev, { kind: 'touch', key: toKey(key), ttlMs })).exists;
+        ? await cli.client.kv.touch(key, { ttlMs, ...cli.call })
+        : (await ifUnchanged(cli, ifRev, { kind: 'touch', key: toKey(key), ttlMs })).exists;
     if (!exists) throw noKey(key);
     printDone(flags, { key, leftMs: ttlMs }, `${key} expires in ${durationText(ttlMs)}`);
   });

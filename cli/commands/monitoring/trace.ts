@@ -142,8 +142,8 @@ function formatTree(rows: readonly TreeRow[], width: number | undefined): readon
   return linesOf(Math.max(NAME_MIN, nameWidth - over));
 }
 
-function reportUnresponsive(silent: readonly UnresponsiveInstance[]): void {
-  for (const { service, instance, reason } of silent)
+function reportUnresponsive(unresponsive: readonly UnresponsiveInstance[]): void {
+  for (const { service, instance, reason } of unresponsive)
     note(printable(`${service}/${instance} did not respond: ${reason}`));
 }
 

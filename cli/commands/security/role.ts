@@ -65,7 +65,7 @@ function addAddRoleCommand(parent: Command): void {
     .option('--replace', 'replace all permissions of an existing role')
     .addHelpText('after', ADD_HELP);
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, flags: AddFlags) => {
+  onCluster(command, async (cli, name: string, flags: AddFlags) => {
     const { read = [], write = [], own = [], include: roles = [], replace } = flags;
     const granted = { read, write, own, roles };
     if (Object.values(granted).every((each) => each.length === 0))
@@ -74,11 +74,11 @@ function addAddRoleCommand(parent: Command): void {
       accepted(
         await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),
       );
-    await checkDryRun(work, flags, put);
-    if (!(await isConfirmed(flags, () => lostBy(work, name, granted, flags)))) return;
-    await put(work);
+    await checkDryRun(cli, flags, put);
+    if (!(await isConfirmed(flags, () => lostBy(cli, name, granted, flags)))) return;
+    await put(cli);
     const rights = [...read, ...own].map((text) => parsePermissionText('read', text));
-    await warnOfSecretReaders(work, [name], [{ name, rights, roles }]);
+    await warnOfSecretReaders(cli, [name], [{ name, rights, roles }]);
     if (flags.json === true) return printJson({ name, ...granted });
     note(`${replace === true ? 'replaced' : 'added'} the role ${name}`);
     if (replace !== true) note(`Next, grant it to a user: npx kvorum user grant NAME ${name}`);
@@ -87,12 +87,12 @@ function addAddRoleCommand(parent: Command): void {
 
 /** Builds the confirmation prompt that lists the permissions that a role would lose with `--replace`, if any. */
 async function lostBy(
-  work: CliContext,
+  cli: CliContext,
   name: string,
   granted: Required<RolePermissions>,
   { replace = false }: AddFlags,
 ): Promise<ConfirmationPrompt | undefined> {
-  const former = replace && (await findRole(work, name));
+  const former = replace && (await findRole(cli, name));
   if (!former) return undefined;
   const retained = new Set(describePermissions(granted));
   const gone = describePermissions(former).filter((right) => !retained.has(right));
@@ -106,10 +106,10 @@ function addListRolesCommand(parent: Command): void {
     'npx kvorum role list',
   ]).alias('ls');
   addLimitFlag(command);
-  onCluster(command, async (work, flags: DataFlags & LimitFlag) => {
-    const roles = (await work.client.auth.roles(work.call)).slice(0, flags.limit);
+  onCluster(command, async (cli, flags: DataFlags & LimitFlag) => {
+    const roles = (await cli.client.auth.roles(cli.call)).slice(0, flags.limit);
     const names = roles.map(({ name }) => name);
-    await warnOfSecretReaders(work, names);
+    await warnOfSecretReaders(cli, names);
     if (flags.json === true) return roles.forEach((role) => printJson(role));
     printTable(
       ['ROLE', 'RIGHTS'],
@@ -122,8 +122,8 @@ function addShowRoleCommand(parent: Command): void {
   const command = dataCommand(parent, 'show <name>', 'Show the permissions of a role', [
     'npx kvorum role show service',
   ]);
-  onCluster(command, async (work, name: string, flags: DataFlags) => {
-    const role = await findRole(work, name);
+  onCluster(command, async (cli, name: string, flags: DataFlags) => {
+    const role = await findRole(cli, name);
     if (role === undefined) throw notFound(`there is no role ${name}`);
     if (flags.json === true) printJson(role);
     else printTable(['MAY', 'THING'], permissionsOf(role));
@@ -150,13 +150,13 @@ function addDeleteRoleCommand(parent: Command): void {
     'npx kvorum role delete orders',
   ]).aliases(['remove', 'rm']);
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, flags: DataFlags & ConfirmFlags) => {
+  onCluster(command, async (cli, name: string, flags: DataFlags & ConfirmFlags) => {
     const findLoss = async (): Promise<ConfirmationPrompt | undefined> => {
-      const role = await findRole(work, name);
+      const role = await findRole(cli, name);
       const question = `Delete the role ${name} with these permissions?`;
       return role && { question, gone: describePermissions(role) };
     };
-    await runChange(work, flags, {
+    await runChange(cli, flags, {
       look: findLoss,
       change: async ({ client, call }) => accepted(await client.auth.deleteRole(name, call)),
       report: () => printDone(flags, { deleted: name }, `deleted the role ${name}`),

@@ -111,13 +111,13 @@ function addDeleteTokenCommand(parent: Command): void {
     .aliases(['revoke', 'remove', 'rm'])
     .argument('<id>', 'id of the token, as `npx kvorum token list` shows it', parseWhole);
   addConfirmFlags(command);
-  onCluster(command, async (work, id: number, flags: DataFlags & ConfirmFlags) => {
+  onCluster(command, async (cli, id: number, flags: DataFlags & ConfirmFlags) => {
     const findLoss = async (): Promise<ConfirmationPrompt | undefined> => {
-      const token = (await work.client.auth.tokens(work.call)).find((each) => each.id === id);
+      const token = (await cli.client.auth.tokens(cli.call)).find((each) => each.id === id);
       const question = 'Revoke this token? Clients that use it lose access.';
       return token && { question, gone: [describeToken(token)] };
     };
-    await runChange(work, flags, {
+    await runChange(cli, flags, {
       look: findLoss,
       change: async ({ client, call }) => accepted(await client.auth.revokeToken(id, call)),
       report: () => printDone(flags, { revoked: id }, `revoked token ${id}`),

@@ -128,9 +128,9 @@ function addRevokeCommand(parent: Command): void {
     'npx kvorum user revoke billing service',
   ]);
   addConfirmFlags(command);
-  onCluster(command, async (work, user: string, role: string, flags: DataFlags & ConfirmFlags) => {
+  onCluster(command, async (cli, user: string, role: string, flags: DataFlags & ConfirmFlags) => {
     const gone = [`the permissions that ${user} has only through the role ${role}`];
-    await runChange(work, flags, {
+    await runChange(cli, flags, {
       look: () => ({ question: 'Revoke this role?', gone }),
       change: async ({ client, call }) => accepted(await client.auth.revoke(user, role, call)),
       report: () => printDone(flags, { user, revoked: role }, `${user} no longer has the role ${role}`),
@@ -141,9 +141,9 @@ function addRevokeCommand(parent: Command): void {
 function addActiveCommand(parent: Command, word: string, summary: string, active: boolean): void {
   const command = dataCommand(parent, `${word} <name>`, summary, [`npx kvorum user ${word} ann`]);
   if (!active) addConfirmFlags(command);
-  onCluster(command, async (work, name: string, flags: DataFlags & ConfirmFlags) => {
-    await runChange(work, flags, {
-      look: () => (active ? undefined : lossOf(work, name, `Disable ${name}?`)),
+  onCluster(command, async (cli, name: string, flags: DataFlags & ConfirmFlags) => {
+    await runChange(cli, flags, {
+      look: () => (active ? undefined : lossOf(cli, name, `Disable ${name}?`)),
       change: async ({ client, call }) => accepted(await client.auth.updateUser(name, { active }, call)),
       report: () => printDone(flags, { user: name, active }, `${name} is ${word}d`),
     });
@@ -172,9 +172,9 @@ function addDeleteUserCommand(parent: Command): void {
     'npx kvorum user delete ann',
   ]).aliases(['remove', 'rm']);
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, flags: DataFlags & ConfirmFlags) => {
-    await runChange(work, flags, {
-      look: () => lossOf(work, name, `Delete ${name}?`),
+  onCluster(command, async (cli, name: string, flags: DataFlags & ConfirmFlags) => {
+    await runChange(cli, flags, {
+      look: () => lossOf(cli, name, `Delete ${name}?`),
       change: async ({ client, call }) => accepted(await client.auth.deleteUser(name, call)),
       report: () => printDone(flags, { deleted: name }, `deleted the user ${name}`),
     });

@@ -18,13 +18,13 @@ export function addWhoamiCommand(parent: Command): void {
     'npx kvorum whoami',
     'npx kvorum whoami --token-file billing.token',
   ]).addHelpText('after', HELP);
-  onCluster(command, async (work, flags: DataFlags) => {
-    const known = await fetchWhoami(work);
+  onCluster(command, async (cli, flags: DataFlags) => {
+    const known = await fetchWhoami(cli);
     const { user, by, roles, mode, clusterId } = known;
     const endsAt = by === 'login' ? flags.target.login?.endsAt : undefined;
     if (flags.json === true) return printJson({ ...known, ...(endsAt !== undefined && { endsAt }) });
     print(user);
-    note(`cluster  ${clusterId} at ${work.client.endpoints.join(', ')}`);
+    note(`cluster  ${clusterId} at ${cli.client.endpoints.join(', ')}`);
     note(
       `by       ${CREDENTIAL_LABELS[by]}${endsAt === undefined ? '' : ` until ${formatTimestamp(Date.parse(endsAt))}`}`,
     );

@@ -177,17 +177,17 @@ function startOfLast(line: string): number {
 }
 
 function run(
-  words: readonly string[],
+  args: readonly string[],
   environment: NodeJS.ProcessEnv,
   output: PipedOutput | undefined,
 ): Promise<number> {
   const input = context().stdin.isTTY ? 'inherit' : 'ignore';
-  const isPiped = output !== undefined && PRINTS_VALUE.test(words[0] ?? '');
+  const isPiped = output !== undefined && PRINTS_VALUE.test(args[0] ?? '');
   if (!isPiped && output?.isLineOpen === true) {
     context().stdout.write('\n');
     output.isLineOpen = false;
   }
-  const child = spawn(process.execPath, [programPath(), ...words], {
+  const child = spawn(process.execPath, [programPath(), ...args], {
     stdio: [input, isPiped ? 'pipe' : 'inherit', 'inherit'],
     env: environment,
   });

@@ -109,14 +109,14 @@ export class Dashboard {
   /** Performs an action with the viewer's permissions. */
   async #handleAction(request: IncomingMessage, response: HttpResponse): Promise<void> {
     const access = await this.#viewers.admit(request);
-    const act = await readAction(request);
+    const action = await readAction(request);
     const { view, leave } = this.#viewers.enter(access);
     try {
       const user = 'user' in access ? access.user : 'dashboard';
-      const answer = await performAction(act, { client: view.client, guide: this.#guide, user });
+      const result = await performAction(action, { client: view.client, guide: this.#guide, user });
       response
         .writeHead(200, { ...PAGE_HEADERS, 'content-type': 'application/json' })
-        .end(JSON.stringify(answer));
+        .end(JSON.stringify(result));
     } finally {
       leave();
     }

@@ -104,7 +104,7 @@ export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
   const certified = revocations && certifiedUser(revocations, node);
   const callers = new Callers(options.connect, limits, certified, options.renewLogin);
   const running = new RunningCalls(callers, node, limits, onBug);
-  const parts: DispatchDependencies = { calls, running, counts: new CallCounts(calls) };
+  const dependencies: DispatchDependencies = { calls, running, counts: new CallCounts(calls) };
   const shut = async (): Promise<void> => {
     running.close();
     node.close();
@@ -112,7 +112,7 @@ export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
     revocations?.close();
     await callers.close();
   };
-  const server = await openServer(httpHandler(parts, node), {
+  const server = await openServer(httpHandler(dependencies, node), {
     host,
     port,
     onWait,
@@ -126,7 +126,7 @@ export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
     http2: HTTP2_OVERRIDES,
     // gRPC clients send address lists, URLs or nothing as the authority.
     ignoresAuthority: true,
-    take: new GrpcDispatcher(parts).take,
+    take: new GrpcDispatcher(dependencies).take,
   });
   if (certificates !== undefined) {
     requireTls(server, { needsCertificate: options.clientCa !== undefined });
@@ -160,16 +160,16 @@ export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
 
 /** Handles HTTP/1.1 requests, and HTTP/2 requests that are not gRPC. */
 function httpHandler(
-  parts: DispatchDependencies,
+  dependencies: DispatchDependencies,
   node: NodeView,
 ): (request: HttpRequest, response: HttpResponse) => Promise<void> {
-  const gateway = new JsonGateway(parts);
+  const gateway = new JsonGateway(dependencies);
   return (request, response) => {
     const path = request.url?.split('?', 1)[0] ?? '';
     if (path.startsWith('/v3') && request.method === 'POST')
       return gateway.handle(path, response.req, response);
     const query = new URLSearchParams(request.url?.slice(path.length));
-    return statusPage(path, query, parts, node).then(({ status, type, text }) => {
+    return statusPage(path, query, dependencies, node).then(({ status, type, text }) => {
       response.writeHead(status, { 'content-type': type }).end(request.method === 'HEAD' ? undefined : text);
     });
   };
@@ -223,9 +223,10 @@ function requireTls(server: Server, { needsCertificate }: { readonly needsCertif
   server.emit = (event: string | symbol, ...facts: unknown[]): boolean => {
     const [socket] = facts;
     if (event !== 'connection' || !(socket instanceof Socket)) return emit(event, ...facts);
-    const shown = certificatePresentedBy(socket);
+    const presented = certificatePresentedBy(socket);
     if (!(socket instanceof TLSSocket)) socket.on('error', () => socket.destroy()).end(PLAINTEXT_REJECTION);
-    else if (needsCertificate && (shown === undefined || shown.problem !== undefined)) socket.destroy();
+    else if (needsCertificate && (presented === undefined || presented.problem !== undefined))
+      socket.destroy();
     else return emit(event, ...facts);
     return true;
   };

@@ -97,11 +97,11 @@ export class GatewayRegistration {
         ...(lacks !== '' && { lacks: lacks.slice(0, PROBLEM_LENGTH_MAX) }),
       };
       try {
-        const place = await this.#address.refresh();
-        const text = JSON.stringify([place, meta]);
+        const address = await this.#address.refresh();
+        const text = JSON.stringify([address, meta]);
         // `place` is undefined until the network is up, which may be after the gateway has started.
-        if (place === undefined || this.#published === text || this.#isClosed) return;
-        const description = { service: GATEWAY_NAME, id: this.id, ...place, meta, ttlMs: TTL_MS };
+        if (address === undefined || this.#published === text || this.#isClosed) return;
+        const description = { service: GATEWAY_NAME, id: this.id, ...address, meta, ttlMs: TTL_MS };
         // This registration replaces the previous one, whose heartbeats stop automatically.
         this.#registration = await this.#registry.register(description, { timeoutMs: REGISTER_TIMEOUT_MS });
         this.#published = text;

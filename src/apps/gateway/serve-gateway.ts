@@ -181,7 +181,7 @@ function acceptProtocols(
   const protocols = attachHttpProtocols(server, {
     http1,
     take: (...request) => gateway().take(...request),
-    onRefused: (...fault) => gateway().noteUnread(...fault),
+    onRefused: (...error) => gateway().noteUnread(...error),
   });
   certificates.accept(server, { protocols, onFault });
   acceptProxyProtocol(server, {

@@ -78,7 +78,7 @@ export function convertFields(given: Fieldset, conversion: Conversion): Fieldset
   }
   document = shaped(document, shape, [], conversion) as Fieldset;
   if (defined !== undefined) document = fitted(document, defined, conversion);
-  document = withNumbers(document, [], (digits, place) => toNumber(digits, place, conversion)) as Fieldset;
+  document = withNumbers(document, [], (digits, path) => toNumber(digits, path, conversion)) as Fieldset;
   document = withCompositeKey(document, conversion);
   const stored = defined === undefined ? document : validated(document, defined, conversion);
   warnOfUnconverted(stored, types, warn);
@@ -119,24 +119,24 @@ function renamed(given: Fieldset, { names, unseen }: Conversion): Fieldset {
 }
 
 /** Converts each value that its shape lacks to the first reading that the shape has. */
-function shaped(given: unknown, shape: Shape, place: Place, conversion: Conversion): unknown {
+function shaped(given: unknown, shape: Shape, path: Place, conversion: Conversion): unknown {
   if (given === undefined || shape.length === 0 || isAny(shape)) return given;
-  if (typeof given === 'string' && conversion.types.get(place.join('.')) === 'text') return given;
+  if (typeof given === 'string' && conversion.types.get(path.join('.')) === 'text') return given;
   const fits = (each: unknown): boolean => {
     if (Array.isArray(each)) return has(shape, 'list') || has(shape, 'set');
     const digits = digitsOf(each);
     return accepts(shape, digits === undefined ? toJson(isPlain(each) ? {} : each) : Number(digits));
   };
   const [value] = fits(given) ? [given] : [...readingsOf(given).filter(fits), given];
-  warnIfCut(given, value, place, conversion);
+  warnIfCut(given, value, path, conversion);
   if (Array.isArray(value) && fits(value)) {
-    const items = value.map((item, at) => shaped(item, itemShape(shape), [...place, at], conversion));
+    const items = value.map((item, at) => shaped(item, itemShape(shape), [...path, at], conversion));
     return has(shape, 'list') ? items : new Set(items);
   }
   if (!isPlain(value) || digitsOf(value) !== undefined) return value;
   const fields = Object.entries(value).map(([name, each]) => [
     name,
-    shaped(each, fieldShape(shape, name), [...place, name], conversion),
+    shaped(each, fieldShape(shape, name), [...path, name], conversion),
   ]);
   return Object.fromEntries(fields.filter(([, each]) => each !== undefined));
 }
@@ -170,13 +170,13 @@ function fitted(given: Fieldset, defined: DefinedCollection, conversion: Convers
   for (let places = rejectedPlaces(defined, document); places.size > 0;) {
     const untried = [...places].filter(([name]) => !tried.has(name));
     if (untried.length === 0) break;
-    for (const [name, place] of untried) {
+    for (const [name, path] of untried) {
       tried.add(name);
-      for (const value of readingsOf(valueIn(document, place))) {
-        const rejected = rejectedPlaces(defined, withValues(document, [[place, value]]));
+      for (const value of readingsOf(valueIn(document, path))) {
+        const rejected = rejectedPlaces(defined, withValues(document, [[path, value]]));
         if (rejected.has(name)) continue;
         // A field of JSON text may have more fields to convert.
-        [document, places] = [converted(document, place, value, conversion), rejected];
+        [document, places] = [converted(document, path, value, conversion), rejected];
         break;
       }
     }
@@ -208,21 +208,21 @@ function rejectedPlaces({ shape }: DefinedCollection, document: unknown): Readon
   }
 }
 
-function converted(document: Fieldset, place: Place, value: unknown, conversion: Conversion): Fieldset {
-  warnIfCut(valueIn(document, place), value, place, conversion);
-  return withValues(document, [[place, value]]) as Fieldset;
+function converted(document: Fieldset, path: Place, value: unknown, conversion: Conversion): Fieldset {
+  warnIfCut(valueIn(document, path), value, path, conversion);
+  return withValues(document, [[path, value]]) as Fieldset;
 }
 
-function warnIfCut(given: unknown, value: unknown, place: Place, { warn }: Conversion): void {
+function warnIfCut(given: unknown, value: unknown, path: Place, { warn }: Conversion): void {
   const text = scalarText(given) ?? '';
   if (value instanceof Date && /:\d\d[.,]\d{3}\d*[1-9]/.test(text))
-    warn(`time ${fieldOf(place)}`, `${place.join('.')}: times such as ${text} are cut to milliseconds`);
+    warn(`time ${fieldOf(path)}`, `${path.join('.')}: times such as ${text} are cut to milliseconds`);
 }
 
 /** An integer that would be rounded is probably an id, so it is refused. A fraction only causes a warning. */
-function toNumber(digits: string, place: Place, { warn }: Conversion): number {
+function toNumber(digits: string, path: Place, { warn }: Conversion): number {
   const number = Number(digits);
-  const field = place.join('.');
+  const field = path.join('.');
   if (!Number.isFinite(number))
     throw new Error(`${field} is ${excerpt(digits)}, which is not a finite number`);
   if (!isRounded(digits)) return number;
@@ -231,25 +231,21 @@ function toNumber(digits: string, place: Place, { warn }: Conversion): number {
       `the number ${excerpt(digits)} would be rounded; add --type ${field}=text or --type ${field}=bigint`,
     );
   warn(
-    `number ${fieldOf(place)}`,
+    `number ${fieldOf(path)}`,
     `${field}: ${excerpt(digits)} is rounded to ${number}; --type ${field}=text keeps all digits`,
   );
   return number;
 }
 
 /** Converts the numerals in a value. */
-function withNumbers(
-  value: unknown,
-  place: Place,
-  convert: (digits: string, place: Place) => number,
-): unknown {
+function withNumbers(value: unknown, path: Place, convert: (digits: string, path: Place) => number): unknown {
   const digits = digitsOf(value);
-  if (digits !== undefined) return convert(digits, place);
-  if (Array.isArray(value)) return value.map((item, at) => withNumbers(item, [...place, at], convert));
-  if (value instanceof Set) return new Set(withNumbers([...value], place, convert) as unknown[]);
-  if (value instanceof Map) return new Map(withNumbers([...value], place, convert) as [unknown, unknown][]);
+  if (digits !== undefined) return convert(digits, path);
+  if (Array.isArray(value)) return value.map((item, at) => withNumbers(item, [...path, at], convert));
+  if (value instanceof Set) return new Set(withNumbers([...value], path, convert) as unknown[]);
+  if (value instanceof Map) return new Map(withNumbers([...value], path, convert) as [unknown, unknown][]);
   if (!isPlain(value)) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([name, each]) => [name, withNumbers(each, [...place, name], convert)]),
+    Object.entries(value).map(([name, each]) => [name, withNumbers(each, [...path, name], convert)]),
   );
 }

@@ -15,18 +15,18 @@ export function warnOfDropped(
   output: unknown,
   shape: Shape,
   warn: Warn,
-  place: Place = [],
+  path: Place = [],
 ): void {
   if (Array.isArray(input))
-    input.forEach((item, at) => warnOfDropped(item, own(output, at), itemShape(shape), warn, [...place, at]));
+    input.forEach((item, at) => warnOfDropped(item, own(output, at), itemShape(shape), warn, [...path, at]));
   if (input === output || !isPlain(input) || !isPlain(output)) return;
   for (const [name, value] of Object.entries(input)) {
-    const inner = [...place, name];
+    const inner = [...path, name];
     if (Object.hasOwn(output, name)) {
       if (typeof value === 'object') warnOfDropped(value, output[name], fieldShape(shape, name), warn, inner);
     } else if (!declaredNames(shape).includes(name)) {
       const remedy =
-        place.length === 0
+        path.length === 0
           ? `add --rename ${name}=FIELD, or --ignore ${name}`
           : 'add it to the schema to keep it';
       warn(`dropped ${fieldOf(inner)}`, `the schema drops ${inner.join('.')}; ${remedy}`);
@@ -51,20 +51,20 @@ export function warnOfUnconverted(
   }
 }
 
-function warnOfWrappers(value: unknown, place: Place, warn: Warn): void {
+function warnOfWrappers(value: unknown, path: Place, warn: Warn): void {
   if (!isPlain(value) && !Array.isArray(value)) return;
   const wrapper = Object.keys(value).find(isWrapper);
   if (wrapper === undefined) {
-    for (const [name, each] of Object.entries(value)) warnOfWrappers(each, [...place, name], warn);
+    for (const [name, each] of Object.entries(value)) warnOfWrappers(each, [...path, name], warn);
     return;
   }
-  const message = `${place.join('.')} has ${wrapper} of MongoDB Extended JSON, and stays an object; --format mongodb converts ids, numbers, dates and binary data in a JSON file`;
-  warn(`wrapper ${fieldOf(place)}`, message);
+  const message = `${path.join('.')} has ${wrapper} of MongoDB Extended JSON, and stays an object; --format mongodb converts ids, numbers, dates and binary data in a JSON file`;
+  warn(`wrapper ${fieldOf(path)}`, message);
 }
 
 /** Names a field without the positions in its lists. */
-export function fieldOf(place: Place): string {
-  return place.filter((name, at) => at === 0 || !/^\d+$/.test(String(name))).join('.');
+export function fieldOf(path: Place): string {
+  return path.filter((name, at) => at === 0 || !/^\d+$/.test(String(name))).join('.');
 }
 
 /** Returns the field of a document whose name differs from a missing one only in letter case. */

@@ -37,7 +37,7 @@ const BROKEN = 'an invariant is violated, so the run is stopped. Rewind it, or s
 export class InteractiveRun {
   readonly #options: InteractiveRunOptions;
   #run: PlayedRun;
-  #story = new Story();
+  #timeline = new Story();
   /** The invariant violation found by the `judge` command, if any. */
   #violation: Failure | undefined;
   #isPlaying = true;
@@ -48,8 +48,8 @@ export class InteractiveRun {
   #hasUpdate = true;
   #shownActions = '';
   #shownStory: Story['lines'] | undefined;
-  #film: readonly Frame[] = [];
-  #shownFilm: readonly Frame[] = this.#film;
+  #frames: readonly Frame[] = [];
+  #shownFilm: readonly Frame[] = this.#frames;
 
   constructor(options: InteractiveRunOptions) {
     this.#options = options;
@@ -71,7 +71,7 @@ export class InteractiveRun {
     if (!this.#hasUpdate && !isWhole) return undefined;
     this.#hasUpdate = false;
     const { deeds, ...view } = viewOf(this.#run);
-    const { lines } = this.#story;
+    const { lines } = this.#timeline;
     const known = `${deeds.length} ${deeds.at(-1)?.atUs} ${deeds.at(-1)?.text}`;
     const update: PlayUpdate = {
       view:
@@ -79,11 +79,11 @@ export class InteractiveRun {
       clock: { isPlaying: this.#isPlaying, speed: this.#speed, furthestMs: this.#furthestUs / 1_000 },
       ...((isWhole || known !== this.#shownActions) && { deeds }),
       ...((isWhole || lines !== this.#shownStory) && { story: lines }),
-      ...((isWhole || this.#film !== this.#shownFilm) && { film: this.#film }),
+      ...((isWhole || this.#frames !== this.#shownFilm) && { film: this.#frames }),
     };
     this.#shownActions = known;
     this.#shownStory = lines;
-    this.#shownFilm = this.#film;
+    this.#shownFilm = this.#frames;
     return update;
   }
 
@@ -106,7 +106,7 @@ export class InteractiveRun {
     switch (order.kind) {
       case 'do':
         this.#run.do(order.text);
-        this.#story.sample(this.#run);
+        this.#timeline.sample(this.#run);
         this.#furthestUs = this.#run.nowUs;
         return '';
       case 'play':
@@ -141,24 +141,24 @@ export class InteractiveRun {
       RUN_MS_MAX * 1_000,
     );
     while (this.#run.nowUs < untilUs && !this.#isBroken && now() < startMs + POLL_BUDGET_MS)
-      this.#slice(this.#run, this.#story, Math.min(untilUs, this.#run.nowUs + SLICE_US));
+      this.#slice(this.#run, this.#timeline, Math.min(untilUs, this.#run.nowUs + SLICE_US));
     if (this.#isBroken || this.#run.nowUs >= Math.min(this.#untilUs, RUN_MS_MAX * 1_000))
       this.#isPlaying = false;
     this.#hasUpdate = true;
   }
 
-  #slice(run: PlayedRun, story: Story, untilUs: number): void {
+  #slice(run: PlayedRun, timeline: Story, untilUs: number): void {
     run.goTo(untilUs);
-    story.sample(run);
+    timeline.sample(run);
     this.#furthestUs = Math.max(this.#furthestUs, run.nowUs);
     this.#options.onAlive?.();
   }
 
   /** Advances time in slices, so that the thread can send heartbeats in between. */
-  #advance(run: PlayedRun, story: Story, toUs: number): void {
+  #advance(run: PlayedRun, timeline: Story, toUs: number): void {
     while (run.nowUs < toUs && run.stage.failure === undefined) {
       const sliceUs = toUs - run.nowUs > DETAILED_US ? LONG_SLICE_US : SLICE_US;
-      this.#slice(run, story, Math.min(toUs, run.nowUs + sliceUs));
+      this.#slice(run, timeline, Math.min(toUs, run.nowUs + sliceUs));
     }
   }
 
@@ -166,11 +166,11 @@ export class InteractiveRun {
     const untilUs = Math.min(Math.max(0, toUs), RUN_MS_MAX * 1_000);
     if (untilUs < this.#run.nowUs) {
       this.#run.goTo(0);
-      this.#story = new Story();
+      this.#timeline = new Story();
       this.#violation = undefined;
     }
     this.#isPlaying = false;
-    this.#advance(this.#run, this.#story, untilUs);
+    this.#advance(this.#run, this.#timeline, untilUs);
   }
 
   #step(): void {
@@ -178,7 +178,7 @@ export class InteractiveRun {
     const before = signatureOf(this.#run);
     for (let at = 0; at < STEP_EVENTS_MAX && !this.#isBroken && signatureOf(this.#run) === before; at++)
       this.#run.step();
-    this.#slice(this.#run, this.#story, this.#run.nowUs);
+    this.#slice(this.#run, this.#timeline, this.#run.nowUs);
   }
 
   #checkInvariants(): string {
@@ -192,23 +192,23 @@ export class InteractiveRun {
 
   #open(text: string, { plays = false }: { readonly plays?: boolean }): string {
     if (isScenario(text)) {
-      this.#film = scenarioFrames(text);
+      this.#frames = scenarioFrames(text);
       this.#isPlaying = false;
       return '';
     }
     const saved = readRun(text);
     const run = new PlayedRun(saved.setup, this.#options.subjectOf);
-    const story = new Story();
+    const timeline = new Story();
     for (const action of saved.actions) {
-      this.#advance(run, story, action.atUs);
+      this.#advance(run, timeline, action.atUs);
       run.repeat(action);
-      story.sample(run);
+      timeline.sample(run);
     }
-    this.#advance(run, story, saved.endUs);
+    this.#advance(run, timeline, saved.endUs);
     this.#run = run;
-    this.#story = story;
+    this.#timeline = timeline;
     this.#violation = undefined;
-    this.#film = [];
+    this.#frames = [];
     this.#furthestUs = run.nowUs;
     const { trace } = run;
     if (plays) this.#seek(0);

@@ -19,8 +19,8 @@ export function serveRun(port: MessagePort, options: Omit<InteractiveRunOptions,
   // `silentMs` rather than the longer `startMs`.
   send({ isReady: true });
   const run = new InteractiveRun({ ...options, now, onAlive });
-  port.on('message', (question: ThreadRequest) => {
-    if (question.kind === 'look') send({ answer: { news: run.poll(question.passedMs, question) } });
-    else send({ answer: { said: run.execute(question.order) } });
+  port.on('message', (request: ThreadRequest) => {
+    if (request.kind === 'look') send({ answer: { news: run.poll(request.passedMs, request) } });
+    else send({ answer: { said: run.execute(request.order) } });
   });
 }

@@ -28,7 +28,7 @@ export class ThreadEnded extends Error {
 }
 
 interface PendingRequest {
-  readonly resolve: (answer: ThreadResponse) => void;
+  readonly resolve: (result: ThreadResponse) => void;
   readonly reject: (error: ThreadEnded) => void;
 }
 
@@ -50,12 +50,12 @@ export class RunThread {
   }
 
   /** @throws ThreadEnded */
-  request(question: ThreadRequest): Promise<ThreadResponse> {
+  request(request: ThreadRequest): Promise<ThreadResponse> {
     return new Promise((resolve, reject) => {
       if (this.#end !== undefined) return reject(this.#end);
       this.#waiting.push({ resolve, reject });
       if (this.#waiting.length === 1) this.#resetWatchdog();
-      this.#worker.postMessage(question, []);
+      this.#worker.postMessage(request, []);
     });
   }
 

@@ -139,13 +139,13 @@ class PlaySite {
     }
     const order = await readPlayCommand(request, this.#limits.orderBytesMax);
     const run = this.#runs.get(page);
-    const answer = (await run?.execute(order)) ?? {
+    const result = (await run?.execute(order)) ?? {
       isDone: false,
       text: 'This page has no cluster. Reload it.',
     };
     response
       .writeHead(200, { ...PAGE_HEADERS, 'content-type': 'application/json' })
-      .end(JSON.stringify(answer));
+      .end(JSON.stringify(result));
     return undefined;
   }
 

@@ -27,7 +27,7 @@ export interface HttpResponse extends EventEmitter {
   writeHead(status: number, reason: string, fields: string[]): HttpResponse;
   flushHeaders(): void;
   /** Returns false if the caller should wait for `drain`. */
-  write(piece: string | Uint8Array): boolean;
-  end(piece?: string | Uint8Array): unknown;
+  write(chunk: string | Uint8Array): boolean;
+  end(chunk?: string | Uint8Array): unknown;
   destroy(): unknown;
 }

@@ -58,10 +58,10 @@ export class LinkedResponse extends EventEmitter implements HttpResponse, BodyHa
     this.#sendHead(false);
   }
 
-  write(piece: string | Uint8Array): boolean {
+  write(chunk: string | Uint8Array): boolean {
     if (this.writableEnded || this.destroyed) return true;
     this.#sendHead(false);
-    const bytes = bytesOf(piece);
+    const bytes = bytesOf(chunk);
     if (bytes.length > 0 && !this.#exchange.body(bytes, false)) {
       this.#needsDrain = true;
       this.writableLength = this.#link.waitingBytes;
@@ -69,11 +69,11 @@ export class LinkedResponse extends EventEmitter implements HttpResponse, BodyHa
     return !this.#needsDrain;
   }
 
-  end(piece: string | Uint8Array = NOTHING): this {
+  end(chunk: string | Uint8Array = NOTHING): this {
     if (this.writableEnded || this.destroyed) return this;
     this.writableEnded = true;
     this.req.isAnswered = true;
-    const bytes = bytesOf(piece);
+    const bytes = bytesOf(chunk);
     const isAlone = bytes.length === 0 && (this.#head !== undefined || !this.headersSent);
     this.#sendHead(isAlone);
     if (isAlone || this.#exchange.body(bytes, true)) this.#awaitWrite();
@@ -160,6 +160,6 @@ function withDate(fields: Fields): Fields {
   return fieldValue(fields, 'date') === undefined ? [...fields, 'Date', new Date().toUTCString()] : fields;
 }
 
-function bytesOf(piece: string | Uint8Array): Uint8Array {
-  return typeof piece === 'string' ? Buffer.from(piece) : piece;
+function bytesOf(chunk: string | Uint8Array): Uint8Array {
+  return typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
 }

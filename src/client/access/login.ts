@@ -49,8 +49,8 @@ export async function logIn(
   const signal = AbortSignal.timeout(Math.max(timeoutMs, LOGIN_TIMEOUT_MS));
   const body = JSON.stringify(request);
   const path = client === undefined ? '/login' : `/login?client=${encodeURIComponent(client)}`;
-  const answer = await requestNode(endpoint, open, { method: 'POST', path, body, signal, authorization });
-  return JSON.parse(await text(await expectOk(answer))) as LoggedIn;
+  const response = await requestNode(endpoint, open, { method: 'POST', path, body, signal, authorization });
+  return JSON.parse(await text(await expectOk(response))) as LoggedIn;
 }
 
 /** Logs a user in when the client first connects, and again before the login expires. */

@@ -26,12 +26,12 @@ export async function readNodeMetrics(response: IncomingMessage): Promise<Recent
 
 /** @throws StoreError UNREACHABLE if the response contains no metrics */
 export async function readMetricsResponse(response: AsyncIterable<Uint8Array>): Promise<RecentMetrics> {
-  let figures: RecentMetrics | undefined;
+  let metrics: RecentMetrics | undefined;
   try {
-    figures = parseRecentMetrics(JSON.parse(await boundedText(response, BYTES_MAX, 'the response')));
+    metrics = parseRecentMetrics(JSON.parse(await boundedText(response, BYTES_MAX, 'the response')));
   } catch (cause) {
     throw new StoreError('UNREACHABLE', `its metrics cannot be read: ${errorMessage(cause)}`, { cause });
   }
-  if (figures === undefined) throw new StoreError('UNREACHABLE', 'its response contains no metrics');
-  return figures;
+  if (metrics === undefined) throw new StoreError('UNREACHABLE', 'its response contains no metrics');
+  return metrics;
 }

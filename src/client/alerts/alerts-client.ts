@@ -130,9 +130,9 @@ export class AlertsClient {
   }
 
   /** Records an action that a process took automatically, and the reason. */
-  async note(act: RecordedAction, options: CallOptions = {}): Promise<void> {
+  async note(action: RecordedAction, options: CallOptions = {}): Promise<void> {
     checkArguments(arguments, { call: 'note()', effect: 'write', optionsAt: 1 });
-    await this.#command(withOwnFields({ kind: 'note' }, act), options);
+    await this.#command(withOwnFields({ kind: 'note' }, action), options);
   }
 
   /** Lists past events, oldest first: alerts, silences and automatic actions. */

@@ -98,9 +98,9 @@ export class CertificateRevocations {
   }
 
   /** Tracks a connection until it closes. Resolves when its certificate has been checked, if possible. Never rejects. */
-  readonly track = async (socket: Socket, shown: PresentedCertificate): Promise<void> => {
+  readonly track = async (socket: Socket, presented: PresentedCertificate): Promise<void> => {
     if (this.#closed.signal.aborted || socket.destroyed) return;
-    const claims = this.#claimsOf(shown);
+    const claims = this.#claimsOf(presented);
     const key = `${Buffer.from(claims.subjectHash).toString('hex')} ${claims.madeMs} ${claims.user ?? ''}`;
     const tracked = this.#certificates.get(key) ?? {
       claims,
@@ -111,9 +111,9 @@ export class CertificateRevocations {
     tracked.isDue = true;
     this.#certificates.set(key, tracked);
     this.#bySocket.set(socket, tracked);
-    tracked.connections.set(socket, shown);
+    tracked.connections.set(socket, presented);
     socket.once('close', () => tracked.connections.delete(socket));
-    shown.refusal = this.#refusalOf(tracked);
+    presented.refusal = this.#refusalOf(tracked);
     if (this.#isStoreAvailable) await this.#scheduleCheck();
     this.#admitted.add(socket);
   };
@@ -135,11 +135,11 @@ export class CertificateRevocations {
     clearInterval(this.#timer);
   }
 
-  #claimsOf(shown: PresentedCertificate): CertificateClaims {
-    const { identity, subjectHash, madeMs } = shown;
+  #claimsOf(presented: PresentedCertificate): CertificateClaims {
+    const { identity, subjectHash, madeMs } = presented;
     const user = identity?.kind === 'user' ? identity.name : undefined;
     const commonName =
-      this.#options.usesCommonNames === true && identity === undefined ? shown.commonName : undefined;
+      this.#options.usesCommonNames === true && identity === undefined ? presented.commonName : undefined;
     return {
       ...(isPossibleName(user) && { user }),
       ...(isPossibleName(commonName) && { commonName }),
@@ -180,11 +180,11 @@ export class CertificateRevocations {
   }
 
   #apply(tracked: TrackedCertificate): void {
-    for (const [socket, shown] of tracked.connections) {
-      const wasRefused = shown.refusal !== undefined;
-      shown.refusal = this.#refusalOf(tracked);
+    for (const [socket, presented] of tracked.connections) {
+      const wasRefused = presented.refusal !== undefined;
+      presented.refusal = this.#refusalOf(tracked);
       // A connection that opened with a revoked certificate is left to the server, which can respond with the reason.
-      if (shown.problem !== undefined && !wasRefused && this.#admitted.has(socket)) socket.destroy();
+      if (presented.problem !== undefined && !wasRefused && this.#admitted.has(socket)) socket.destroy();
       if (this.#users.has(socket) && this.#users.get(socket) !== tracked.status?.user) socket.destroy();
     }
   }

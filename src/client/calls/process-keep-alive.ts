@@ -7,7 +7,7 @@ import { clearInterval, setInterval } from '../../lib/process/node-globals.ts';
  */
 export class ProcessKeepAlive {
   #size = 0;
-  #isOver = false;
+  #isFinished = false;
   #timer: NodeJS.Timeout | undefined;
 
   get size(): number {
@@ -17,7 +17,7 @@ export class ProcessKeepAlive {
   /** Keeps the process alive until the returned function is called. */
   add(): () => void {
     this.#size++;
-    if (!this.#isOver) this.#timer ??= setInterval(() => undefined, TIMER_MS_MAX);
+    if (!this.#isFinished) this.#timer ??= setInterval(() => undefined, TIMER_MS_MAX);
     let isHeld = true;
     return () => {
       if (!isHeld) return;
@@ -29,7 +29,7 @@ export class ProcessKeepAlive {
 
   /** Lets the process exit from now on, regardless of what the application holds. */
   end(): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#clear();
   }
 

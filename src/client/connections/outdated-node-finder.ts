@@ -33,6 +33,6 @@ export class OutdatedNodeFinder {
       probeStatus(endpoint, this.#settings, { timeoutMs: PROBE_MS }),
     );
     const answers = await Promise.allSettled(probes);
-    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+    return answers.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   }
 }

@@ -52,8 +52,8 @@ export class PrefetchBuffer {
   }
 
   /** Records how long a job took that succeeded. */
-  onDone({ mayPrefetch }: QueueMessage, tookMs: number): void {
-    this.#shortJobs = mayPrefetch && tookMs < SHORT_JOB_MS ? this.#shortJobs + 1 : 0;
+  onDone({ mayPrefetch }: QueueMessage, durationMs: number): void {
+    this.#shortJobs = mayPrefetch && durationMs < SHORT_JOB_MS ? this.#shortJobs + 1 : 0;
   }
 
   /** Gives back all held jobs, and stops prefetching until jobs have been short again. */

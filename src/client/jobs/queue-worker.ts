@@ -140,10 +140,10 @@ export class QueueWorker implements AsyncDisposable {
   }
 
   /** @param tookMs - undefined after a failure, when the queue may be about to pause */
-  freeSlot(delivery: Delivery, message: QueueMessage, tookMs: number | undefined): void {
+  freeSlot(delivery: Delivery, message: QueueMessage, durationMs: number | undefined): void {
     this.#running.delete(delivery);
-    if (tookMs === undefined) this.#prefetched.release();
-    else this.#prefetched.onDone(message, tookMs);
+    if (durationMs === undefined) this.#prefetched.release();
+    else this.#prefetched.onDone(message, durationMs);
     this.#onFreed();
   }
 

@@ -74,8 +74,8 @@ export function asDeletedKeys({ result }: Reply): KvResult & { readonly kind: 'd
 
 /** Like `asDeletedKeys`, but undefined if the range has too many keys for the command. */
 export function asDeletedPart(reply: Reply): ReturnType<typeof asDeletedKeys> | undefined {
-  const answer = reply.result as KvResult;
-  return answer.kind === 'refused' && answer.reason === 'too-many-keys' ? undefined : asDeletedKeys(reply);
+  const result = reply.result as KvResult;
+  return result.kind === 'refused' && result.reason === 'too-many-keys' ? undefined : asDeletedKeys(reply);
 }
 
 export function asFailed(key: Bytes, { result, revision, index }: Reply): ConditionFailed | undefined {

@@ -18,7 +18,7 @@ export class KeyValue implements KvRecord {
 
   /** Key as a binary string, one character per byte. */
   readonly #key: string;
-  readonly #life: KvLife | undefined;
+  readonly #expiry: KvLife | undefined;
   readonly value: Uint8Array;
   /** Store revision at which the key was created. */
   readonly createRevision: number;
@@ -29,7 +29,7 @@ export class KeyValue implements KvRecord {
 
   constructor(binaryKey: string, record: KvRecord) {
     this.#key = binaryKey;
-    this.#life = record.life;
+    this.#expiry = record.life;
     this.value = record.value;
     this.createRevision = record.createRevision;
     this.modRevision = record.modRevision;
@@ -51,12 +51,12 @@ export class KeyValue implements KvRecord {
 
   /** Whether the key expires automatically, with a lease or after its own TTL. */
   get expires(): boolean {
-    return this.#life !== undefined;
+    return this.#expiry !== undefined;
   }
 
   /** Id of the lease that the key is attached to; undefined if there is none. */
   get lease(): LeaseId | undefined {
-    return typeof this.#life === 'string' ? fromLeaseId(this.#life) : undefined;
+    return typeof this.#expiry === 'string' ? fromLeaseId(this.#expiry) : undefined;
   }
 
   /** The value as UTF-8 text. */

@@ -101,13 +101,17 @@ export function requireLivingNode({ directory, endpoints }: ProjectCluster, endp
 }
 
 /** Throws StoreError CONFIG_INVALID for a copy of a local cluster that has not been started, and so still names the original. */
-export function refuseCopiedCluster(folder: string): void {
-  const { origin } = readIdentity(folder);
-  if (origin === undefined || !isCopyOf(folder, origin)) return;
-  throw new StoreError('CONFIG_INVALID', `${folder} is a copy of ${origin.path}, and has no running node`, {
-    advice:
-      'Start it with `npx kvorum dev` or `npx kvorum cluster start`. For another cluster, set KVORUM_ENDPOINTS.',
-  });
+export function refuseCopiedCluster(directory: string): void {
+  const { origin } = readIdentity(directory);
+  if (origin === undefined || !isCopyOf(directory, origin)) return;
+  throw new StoreError(
+    'CONFIG_INVALID',
+    `${directory} is a copy of ${origin.path}, and has no running node`,
+    {
+      advice:
+        'Start it with `npx kvorum dev` or `npx kvorum cluster start`. For another cluster, set KVORUM_ENDPOINTS.',
+    },
+  );
 }
 
 /**
@@ -144,8 +148,8 @@ export function checkProjectNode(
   return undefined;
 }
 
-function readIdentity(folder: string): ClusterIdentity {
-  return readFields<ClusterIdentity>(join(folder, CLUSTER_FILE));
+function readIdentity(directory: string): ClusterIdentity {
+  return readFields<ClusterIdentity>(join(directory, CLUSTER_FILE));
 }
 
 function readFields<Fields>(path: string): Partial<Fields> {

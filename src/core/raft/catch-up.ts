@@ -11,16 +11,16 @@ import type { Leading, RaftState } from './state.ts';
  */
 
 /** Returns why a member has not caught up, as the predicate of a sentence; undefined if it has caught up. */
-export function whyBehind(state: RaftState, leading: Leading, id: NodeId): string | undefined {
-  const progress = leading.followers.get(id);
-  if (progress === undefined || !isRecentlyActive(leading, id)) return 'has not responded recently';
+export function whyBehind(state: RaftState, leaderState: Leading, id: NodeId): string | undefined {
+  const progress = leaderState.followers.get(id);
+  if (progress === undefined || !isRecentlyActive(leaderState, id)) return 'has not responded recently';
   const lag = state.log.lastIndex - progress.matchIndex;
   const lagMax = state.log.lagLimit(state.config.promoteLagEntriesMax);
   if (lag > lagMax) return `lacks ${lag} entries, and may lack at most ${lagMax}`;
   if (progress.kind === 'snapshot') return 'is waiting for a snapshot';
   if (progress.kind === 'probe') return 'has not confirmed the end of its log';
   const { appliedIndex = Infinity } = progress;
-  if (appliedIndex >= dueIndex(leading)) return undefined;
+  if (appliedIndex >= dueIndex(leaderState)) return undefined;
   if (!progress.hasReportedApplied) return 'has not reported yet how far it has applied the log';
   return `has applied the log up to entry ${appliedIndex}, and the leader up to ${state.applying.index}`;
 }
@@ -38,8 +38,12 @@ export function tickCatchUp({ applying, config }: RaftState, { appliedAtTicks }:
 }
 
 /** Handles a follower's report. Notifies a follower that is behind, and stops sending entries to one that is far behind. */
-export function onAppliedReport(state: RaftState, leading: Leading, { from, index }: AppliedReport): void {
-  const progress = leading.followers.get(from);
+export function onAppliedReport(
+  state: RaftState,
+  leaderState: Leading,
+  { from, index }: AppliedReport,
+): void {
+  const progress = leaderState.followers.get(from);
   if (progress === undefined) return;
   const { log, config, applying } = state;
   progress.appliedIndex = index;
@@ -49,7 +53,7 @@ export function onAppliedReport(state: RaftState, leading: Leading, { from, inde
   const isFull = backlog > log.lagLimit(config.unappliedEntriesMax, config.unappliedBytesMax);
   // Once its next entry is compacted, the follower gets a snapshot, which replaces the backlog.
   progress.isBacklogFull = isFull && progress.nextIndex > log.base.index;
-  if (index < dueIndex(leading)) requestApplied(state, from, dueIndex(leading));
+  if (index < dueIndex(leaderState)) requestApplied(state, from, dueIndex(leaderState));
 }
 
 /** Forgets a peer's report and asks for another, because the peer is new, or may have restarted with fewer applied entries. */

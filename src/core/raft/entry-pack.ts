@@ -44,14 +44,15 @@ export class EntryPack {
 
   /** Bytes of data of the entries from `from` to `to`, both included. */
   bytesOf(from: Index, to: Index): number {
-    const place = from - this.first;
-    return (this.#bytesTo[to - this.first] ?? 0) - (place === 0 ? 0 : (this.#bytesTo[place - 1] ?? 0));
+    const position = from - this.first;
+    return (this.#bytesTo[to - this.first] ?? 0) - (position === 0 ? 0 : (this.#bytesTo[position - 1] ?? 0));
   }
 
   entryAt(index: Index): Entry {
-    const place = index - this.first;
-    const kind = present(KINDS[this.#kinds[place] ?? 0], 'an entry is of some kind');
-    const data = this.#long.get(place) ?? this.#data.subarray(this.#startOf(place), this.#ends[place]);
+    const position = index - this.first;
+    const kind = present(KINDS[this.#kinds[position] ?? 0], 'an entry is of some kind');
+    const data =
+      this.#long.get(position) ?? this.#data.subarray(this.#startOf(position), this.#ends[position]);
     return { index, term: this.termAt(index), kind, data };
   }
 
@@ -59,25 +60,25 @@ export class EntryPack {
   #fillColumns(entries: readonly Entry[]): void {
     let bytes = 0;
     let end = 0;
-    for (let place = 0; place < entries.length; place++) {
-      const { kind, data } = present(entries[place], 'a pack has no holes');
+    for (let position = 0; position < entries.length; position++) {
+      const { kind, data } = present(entries[position], 'a pack has no holes');
       bytes += data.length;
-      if (data.length > COPIED_BYTES_MAX) this.#long.set(place, data);
+      if (data.length > COPIED_BYTES_MAX) this.#long.set(position, data);
       else end += data.length;
-      this.#kinds[place] = KINDS.indexOf(kind);
+      this.#kinds[position] = KINDS.indexOf(kind);
       this.#bytesTo.push(bytes);
-      this.#ends[place] = end;
+      this.#ends[position] = end;
     }
   }
 
   #copy(entries: readonly Entry[]): void {
-    for (let place = 0; place < entries.length; place++) {
-      const { data } = present(entries[place], 'a pack has no holes');
-      if (data.length <= COPIED_BYTES_MAX) this.#data.set(data, this.#startOf(place));
+    for (let position = 0; position < entries.length; position++) {
+      const { data } = present(entries[position], 'a pack has no holes');
+      if (data.length <= COPIED_BYTES_MAX) this.#data.set(data, this.#startOf(position));
     }
   }
 
-  #startOf(place: number): number {
-    return place === 0 ? 0 : (this.#ends[place - 1] ?? 0);
+  #startOf(position: number): number {
+    return position === 0 ? 0 : (this.#ends[position - 1] ?? 0);
   }
 }

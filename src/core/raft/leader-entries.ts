@@ -10,7 +10,7 @@ import type { Leading, RaftState } from './state.ts';
  */
 export function appendAsLeader(
   state: RaftState,
-  leading: Leading,
+  leaderState: Leading,
   kind: EntryKind,
   payloads: readonly Uint8Array[],
 ): Index {
@@ -18,8 +18,8 @@ export function appendAsLeader(
   const { term } = state;
   const entries = payloads.map((data, n): Entry => ({ index: firstIndex + n, term, kind, data }));
   state.append(entries);
-  leading.uncommittedBytes += bytesOf(entries);
-  applyThriftyReplication(state, leading, entries);
+  leaderState.uncommittedBytes += bytesOf(entries);
+  applyThriftyReplication(state, leaderState, entries);
   return firstIndex;
 }
 
@@ -45,19 +45,19 @@ export function hasCommittedInCurrentTerm(state: RaftState): boolean {
  *
  * In a joint phase, one follower more than necessary may be chosen.
  */
-function applyThriftyReplication(state: RaftState, leading: Leading, entries: readonly Entry[]): void {
+function applyThriftyReplication(state: RaftState, leaderState: Leading, entries: readonly Entry[]): void {
   if (!isLone(state, entries)) return;
   const { lastIndex } = state.log;
-  for (const progress of leading.followers.values()) progress.skippedTo = lastIndex;
+  for (const progress of leaderState.followers.values()) progress.skippedTo = lastIndex;
   do {
-    const chosen = quickest(state, leading);
+    const chosen = quickest(state, leaderState);
     if (chosen === undefined) {
-      for (const progress of leading.followers.values()) progress.skippedTo = 0;
+      for (const progress of leaderState.followers.values()) progress.skippedTo = 0;
       return;
     }
     chosen.skippedTo = 0;
   } while (
-    !state.membership.isMajority((id) => id === state.id || leading.followers.get(id)?.skippedTo === 0)
+    !state.membership.isMajority((id) => id === state.id || leaderState.followers.get(id)?.skippedTo === 0)
   );
 }
 

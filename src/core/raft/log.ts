@@ -187,8 +187,8 @@ export class Log {
 
   #packOf(index: Index): EntryPack {
     const from = this.#packs[0]?.first ?? this.#recentFrom;
-    const place = Math.floor((index - from) / this.#packEntries);
-    return present(this.#packs[place], 'what is settled is in a pack');
+    const position = Math.floor((index - from) / this.#packEntries);
+    return present(this.#packs[position], 'what is settled is in a pack');
   }
 
   /** Whether a log that ends at `last` is at least as up to date as this one (Raft paper, section 5.4.1). */

@@ -40,18 +40,18 @@ export function memberStatuses(state: RaftState): readonly RaftMemberStatus[] {
   });
 }
 
-function progressOf(state: RaftState, leading: Leading, { id }: Member): Partial<RaftMemberStatus> {
+function progressOf(state: RaftState, leaderState: Leading, { id }: Member): Partial<RaftMemberStatus> {
   if (id === state.id) {
     return { matchIndex: state.writer.stableIndex, state: 'replicate', recentlyActive: true };
   }
-  const progress = leading.followers.get(id);
+  const progress = leaderState.followers.get(id);
   if (progress === undefined) return {};
   const { matchIndex, kind, appliedIndex, hasReportedApplied } = progress;
-  const behind = whyBehind(state, leading, id);
+  const behind = whyBehind(state, leaderState, id);
   return {
     matchIndex,
     state: kind,
-    recentlyActive: isRecentlyActive(leading, id),
+    recentlyActive: isRecentlyActive(leaderState, id),
     ...(hasReportedApplied && appliedIndex !== undefined && { appliedIndex }),
     ...(behind !== undefined && { behind }),
   };

@@ -49,12 +49,12 @@ export function hasReady(state: RaftState): boolean {
 }
 
 /** Whether this leader has something to send in the next Ready, such as a heartbeat, entries or a snapshot. */
-function isTurnDue(state: RaftState, leading: Leading): boolean {
-  if (leading.isHeartbeatDue) return true;
-  if (leading.reads.isRoundDue && hasCommittedInCurrentTerm(state)) return true;
-  if (isTimeoutNowDue(state, leading)) return true;
-  for (const [id, progress] of leading.followers) {
-    if (isAppendDue(state, leading, id, progress) || isSnapshotDue(state, id, progress)) return true;
+function isTurnDue(state: RaftState, leaderState: Leading): boolean {
+  if (leaderState.isHeartbeatDue) return true;
+  if (leaderState.reads.isRoundDue && hasCommittedInCurrentTerm(state)) return true;
+  if (isTimeoutNowDue(state, leaderState)) return true;
+  for (const [id, progress] of leaderState.followers) {
+    if (isAppendDue(state, leaderState, id, progress) || isSnapshotDue(state, id, progress)) return true;
   }
   return false;
 }

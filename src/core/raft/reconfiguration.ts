@@ -46,8 +46,12 @@ export interface RefusedChange {
 const NEW_LEADER = 'the leader has not committed an entry of its own term yet';
 
 /** Starts a membership change. It is complete once a configuration that is not joint is committed. */
-export function changeMembers(state: RaftState, leading: Leading, change: ConfigurationChange): ChangeResult {
-  const busy = whyBusy(state, leading);
+export function changeMembers(
+  state: RaftState,
+  leaderState: Leading,
+  change: ConfigurationChange,
+): ChangeResult {
+  const busy = whyBusy(state, leaderState);
   if (busy !== undefined) return refused('TOO_BUSY', busy);
   const { configuration } = state.configuration;
   if (isJoint(configuration)) return refused('TOO_BUSY', 'another change of the members is under way');
@@ -55,12 +59,12 @@ export function changeMembers(state: RaftState, leading: Leading, change: Config
   if ('refused' in next) return refused(next.refused, next.message);
   for (const step of change.changes) {
     if (step.kind !== 'promote') continue;
-    const behind = whyBehind(state, leading, step.id);
+    const behind = whyBehind(state, leaderState, step.id);
     if (behind !== undefined) return refused('LEARNER_BEHIND', `learner ${step.id} ${behind}`);
   }
   return (
-    refuseIfQuorumAtRisk(state, leading, configuration, next) ??
-    accepted(state, appendConfiguration(state, leading, next))
+    refuseIfQuorumAtRisk(state, leaderState, configuration, next) ??
+    accepted(state, appendConfiguration(state, leaderState, next))
   );
 }
 
@@ -70,7 +74,7 @@ export function changeMembers(state: RaftState, leading: Leading, change: Config
  */
 export function checkMembers(
   state: RaftState,
-  leading: Leading,
+  leaderState: Leading,
   change: ConfigurationChange,
 ): RefusedChange | undefined {
   // Until then, the leader does not know which members respond.
@@ -80,55 +84,56 @@ export function checkMembers(
   const next = applyChange(settled, change);
   return 'refused' in next
     ? refused(next.refused, next.message)
-    : refuseIfQuorumAtRisk(state, leading, settled, next);
+    : refuseIfQuorumAtRisk(state, leaderState, settled, next);
 }
 
 /** Leaves a joint phase that does not end automatically. */
-export function endJoint(state: RaftState, leading: Leading): ChangeResult {
-  const busy = whyBusy(state, leading);
+export function endJoint(state: RaftState, leaderState: Leading): ChangeResult {
+  const busy = whyBusy(state, leaderState);
   if (busy !== undefined) return refused('TOO_BUSY', busy);
   const { configuration } = state.configuration;
   if (!isJoint(configuration)) return refused('CHANGE_INVALID', 'no change of the members is under way');
-  return accepted(state, appendConfiguration(state, leading, leaveJoint(configuration)));
+  return accepted(state, appendConfiguration(state, leaderState, leaveJoint(configuration)));
 }
 
 /**
  * Writes the current configuration to the log, unless it came from the log. Initially no entry contains the founding
  * members of the cluster. Unlike a membership change, this entry changes no majority, so it can be appended at once.
  */
-export function recordConfiguration(state: RaftState, leading: Leading): void {
+export function recordConfiguration(state: RaftState, leaderState: Leading): void {
   if (state.configuration.index > 0) return;
-  appendConfiguration(state, leading, state.configuration.configuration);
+  appendConfiguration(state, leaderState, state.configuration.configuration);
 }
 
 /** Continues a membership change once its configuration is committed. */
-export function afterCommit(state: RaftState, leading: Leading): void {
+export function afterCommit(state: RaftState, leaderState: Leading): void {
   if (!state.isConfigurationCommitted) return;
   const { configuration } = state.configuration;
   if (!isJoint(configuration)) {
-    if (!state.membership.isVoter(state.id)) handOver(state, leading);
+    if (!state.membership.isVoter(state.id)) handOver(state, leaderState);
   } else if (configuration.autoLeave) {
-    appendConfiguration(state, leading, leaveJoint(configuration));
+    appendConfiguration(state, leaderState, leaveJoint(configuration));
   }
 }
 
 /** Starts tracking each new member. Removed members stay tracked for a while, so they receive the entry removing them. */
-export function trackMembers(state: RaftState, leading: Leading): void {
-  leading.ticksSinceRemoval = 0;
+export function trackMembers(state: RaftState, leaderState: Leading): void {
+  leaderState.ticksSinceRemoval = 0;
   for (const id of state.membership.peersOf(state.id)) {
-    if (leading.followers.has(id)) continue;
-    leading.followers.set(id, new Progress(state.log.lastIndex + 1, state.config.inflightAppendsMax));
+    if (leaderState.followers.has(id)) continue;
+    leaderState.followers.set(id, new Progress(state.log.lastIndex + 1, state.config.inflightAppendsMax));
     renewApplied(state, id);
   }
 }
 
 /** Stops tracking removed members after an election timeout, which gives them time to learn of their removal. */
-export function tickRemoved(state: RaftState, leading: Leading): void {
+export function tickRemoved(state: RaftState, leaderState: Leading): void {
   const { electionTicksMin } = state.config;
-  if (!state.isConfigurationCommitted || leading.ticksSinceRemoval >= electionTicksMin) return;
-  leading.ticksSinceRemoval += 1;
-  if (leading.ticksSinceRemoval < electionTicksMin) return;
-  for (const id of leading.followers.keys()) if (!state.membership.has(id)) leading.followers.delete(id);
+  if (!state.isConfigurationCommitted || leaderState.ticksSinceRemoval >= electionTicksMin) return;
+  leaderState.ticksSinceRemoval += 1;
+  if (leaderState.ticksSinceRemoval < electionTicksMin) return;
+  for (const id of leaderState.followers.keys())
+    if (!state.membership.has(id)) leaderState.followers.delete(id);
 }
 
 /**
@@ -140,14 +145,14 @@ export function isHeldBack(state: RaftState, id: NodeId): boolean {
   return !state.isConfigurationCommitted && !state.membership.has(id);
 }
 
-function appendConfiguration(state: RaftState, leading: Leading, configuration: Configuration): Index {
-  const index = appendAsLeader(state, leading, 'configuration', [encodeConfiguration(configuration)]);
-  trackMembers(state, leading);
+function appendConfiguration(state: RaftState, leaderState: Leading, configuration: Configuration): Index {
+  const index = appendAsLeader(state, leaderState, 'configuration', [encodeConfiguration(configuration)]);
+  trackMembers(state, leaderState);
   return index;
 }
 
-function whyBusy(state: RaftState, leading: Leading): string | undefined {
-  if (leading.transfer !== undefined) return `node ${leading.transfer.to} is about to lead`;
+function whyBusy(state: RaftState, leaderState: Leading): string | undefined {
+  if (leaderState.transfer !== undefined) return `node ${leaderState.transfer.to} is about to lead`;
   if (!hasCommittedInCurrentTerm(state)) return NEW_LEADER;
   if (!state.isConfigurationCommitted) return 'another change of the members is under way';
   return undefined;
@@ -159,13 +164,13 @@ function whyBusy(state: RaftState, leading: Leading): string | undefined {
  */
 function refuseIfQuorumAtRisk(
   state: RaftState,
-  leading: Leading,
+  leaderState: Leading,
   before: Configuration,
   after: Configuration,
 ): RefusedChange | undefined {
   if (before.voters.join() === after.voters.join()) return undefined;
   const isResponsive = new Membership({ ...after, outgoing: [] }).isMajority(
-    (id) => id === state.id || isRecentlyActive(leading, id) || before.learners.includes(id),
+    (id) => id === state.id || isRecentlyActive(leaderState, id) || before.learners.includes(id),
   );
   if (isResponsive) return undefined;
   return refused(

@@ -17,27 +17,27 @@ import type { Leading, RaftState } from './state.ts';
  */
 
 /** Sends each follower the entries that it lacks, as far as flow control allows. */
-export function broadcastAppends(state: RaftState, leading: Leading): void {
-  for (const [id, progress] of leading.followers) {
-    while (isAppendDue(state, leading, id, progress)) sendAppend(state, id, progress);
+export function broadcastAppends(state: RaftState, leaderState: Leading): void {
+  for (const [id, progress] of leaderState.followers) {
+    while (isAppendDue(state, leaderState, id, progress)) sendAppend(state, id, progress);
   }
-  leading.isCommitNoticeDue = false;
+  leaderState.isCommitNoticeDue = false;
 }
 
 /** Whether to send this follower a request now: entries, a probe, or the commit index. */
-export function isAppendDue(state: RaftState, leading: Leading, id: NodeId, progress: Progress): boolean {
+export function isAppendDue(state: RaftState, leaderState: Leading, id: NodeId, progress: Progress): boolean {
   if (progress.isPaused || isHeldBack(state, id)) return false;
   if (progress.kind === 'probe' || progress.nudge) return true;
   const { lastIndex } = state.log;
   if (progress.nextIndex <= lastIndex && progress.skippedTo < lastIndex) return true;
-  const isAwaited = leading.transfer?.to === id && state.applying.peers.has(id);
-  const isNoticeDue = leading.isCommitNoticeDue || isAwaited || !state.config.holdsCommitNotice;
+  const isAwaited = leaderState.transfer?.to === id && state.applying.peers.has(id);
+  const isNoticeDue = leaderState.isCommitNoticeDue || isAwaited || !state.config.holdsCommitNotice;
   return isNoticeDue && lacksCommitNotice(state, progress);
 }
 
 /** Whether some follower has not yet been sent the newest commit index or entries, and could be sent them now. */
-export function hasCommitNotice(state: RaftState, leading: Leading): boolean {
-  for (const [id, progress] of leading.followers) {
+export function hasCommitNotice(state: RaftState, leaderState: Leading): boolean {
+  for (const [id, progress] of leaderState.followers) {
     if (!progress.isPaused && lacksCommitNotice(state, progress) && !isHeldBack(state, id)) return true;
   }
   return false;
@@ -73,9 +73,13 @@ function sendAppend(state: RaftState, to: NodeId, progress: Progress): void {
  *
  * @param lagMax - assumed lag in entries, at the start of the term, of a follower that has not responded in this term
  */
-export function reachedByFollowers({ log, membership }: RaftState, leading: Leading, lagMax: number): Index {
+export function reachedByFollowers(
+  { log, membership }: RaftState,
+  leaderState: Leading,
+  lagMax: number,
+): Index {
   let reached = log.lastIndex;
-  for (const [id, progress] of leading.followers) {
+  for (const [id, progress] of leaderState.followers) {
     if (progress.kind === 'snapshot' || !membership.has(id)) continue;
     const { matchIndex, nextIndex } = progress;
     const isKnown = matchIndex > 0;
@@ -86,9 +90,9 @@ export function reachedByFollowers({ log, membership }: RaftState, leading: Lead
 }
 
 /** Returns the followers that need a snapshot now. Each is returned once. */
-export function takeSnapshotsWanted(state: RaftState, leading: Leading): readonly NodeId[] {
+export function takeSnapshotsWanted(state: RaftState, leaderState: Leading): readonly NodeId[] {
   const wanted: NodeId[] = [];
-  for (const [id, progress] of leading.followers) {
+  for (const [id, progress] of leaderState.followers) {
     if (!isSnapshotDue(state, id, progress)) continue;
     progress.snapshotAsked(state.appliedIndex);
     wanted.push(id);
@@ -105,29 +109,33 @@ export function isSnapshotDue(state: RaftState, id: NodeId, progress: Progress):
  * Handles a follower's acknowledgement of entries. The response has the current term, so its `matchIndex` refers to
  * this leader's log.
  */
-export function onAppendAccepted(state: RaftState, leading: Leading, response: AppendAccepted): void {
+export function onAppendAccepted(state: RaftState, leaderState: Leading, response: AppendAccepted): void {
   assert(response.matchIndex <= state.log.lastIndex, 'a follower holds no more than it was sent');
-  const progress = leading.followers.get(response.from);
+  const progress = leaderState.followers.get(response.from);
   if (progress === undefined) return;
-  if (response.matchIndex > progress.matchIndex) progress.lastAckOrder = ++leading.ackCount;
+  if (response.matchIndex > progress.matchIndex) progress.lastAckOrder = ++leaderState.ackCount;
   progress.accepted(response.matchIndex, state.log.base.index);
-  advanceCommit(state, leading);
+  advanceCommit(state, leaderState);
 }
 
 /** Handles a rejection: probes at an earlier position, or stops sending entries until the follower has a snapshot. */
-export function onAppendRejected(state: RaftState, leading: Leading, response: AppendRejected): void {
-  const progress = leading.followers.get(response.from);
+export function onAppendRejected(state: RaftState, leaderState: Leading, response: AppendRejected): void {
+  const progress = leaderState.followers.get(response.from);
   if (progress === undefined) return;
   if (response.needsSnapshot) progress.becomeSnapshot(response.hint.index);
   else progress.rejected(response.previousIndex, state.log.lastAgreement(response.hint).index);
 }
 
 /** Handles a heartbeat response, which may confirm reads and extend the lease. */
-export function onHeartbeatResponse(state: RaftState, leading: Leading, response: HeartbeatResponse): void {
-  const progress = leading.followers.get(response.from);
+export function onHeartbeatResponse(
+  state: RaftState,
+  leaderState: Leading,
+  response: HeartbeatResponse,
+): void {
+  const progress = leaderState.followers.get(response.from);
   if (progress === undefined) return;
   progress.heartbeatAnswered(state.log.lastIndex);
   progress.readRound = Math.max(progress.readRound, response.readRound);
-  leading.lease.answered(response, state.clock.nowMs);
-  confirmReads(state, leading);
+  leaderState.lease.answered(response, state.clock.nowMs);
+  confirmReads(state, leaderState);
 }

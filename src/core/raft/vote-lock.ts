@@ -49,8 +49,8 @@ export class VoteLock {
   }
 
   /** Holds the newest request of each candidate until the lock expires. */
-  hold(question: AnyVoteRequest): void {
-    this.#held.set(question.from, question);
+  hold(request: AnyVoteRequest): void {
+    this.#held.set(request.from, request);
   }
 
   /** Removes and returns the held requests, once the lock has expired. */

@@ -53,7 +53,8 @@ export class KeyNumbers {
     const ranks = this.#ranks;
     const first = from + this.#depth;
     const places = Math.min(to - first, POSITIONS);
-    for (let place = 0; place < places; place++) ranks[place * SYMBOLS + (bytes[first + place] ?? 0) + 1] = 1;
+    for (let position = 0; position < places; position++)
+      ranks[position * SYMBOLS + (bytes[first + position] ?? 0) + 1] = 1;
     if (places < this.#shortest) this.#shortest = places;
     if (places > this.#longest) this.#longest = places;
   }
@@ -75,10 +76,10 @@ export class KeyNumbers {
   numberOf(bytes: Uint8Array, from: number, to: number): number {
     const first = from + this.#depth;
     let number = 0;
-    for (const place of this.#differing) {
-      const at = first + place;
+    for (const position of this.#differing) {
+      const at = first + position;
       const sign = at < to ? (bytes[at] ?? 0) + 1 : 0;
-      number = number * (this.#symbols[place] ?? 0) + (this.#ranks[place * SYMBOLS + sign] ?? 0);
+      number = number * (this.#symbols[position] ?? 0) + (this.#ranks[position * SYMBOLS + sign] ?? 0);
     }
     return number;
   }

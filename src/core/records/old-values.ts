@@ -23,13 +23,13 @@ export class OldValues implements PinHolder {
 
   add(row: Row, { piece: chunk, value, bytes }: HeldValue): void {
     const { pieces: chunks, packer } = this.#journal;
-    const place = chunks.coldPlaceOf(chunk);
-    if (place === undefined) {
+    const location = chunks.coldPlaceOf(chunk);
+    if (location === undefined) {
       this.#copied.set(row, value === undefined ? packer?.copied(chunk, bytes) : value);
       return;
     }
-    const pinned = this.abortReason === undefined ? chunks.source?.pin(place, this) : undefined;
-    this.#pinned.set(row, { place: pinned ?? place, bytes });
+    const pinned = this.abortReason === undefined ? chunks.source?.pin(location, this) : undefined;
+    this.#pinned.set(row, { place: pinned ?? location, bytes });
   }
 
   /** Returns the place of a row's old value, if that was cold. Its checksum stays valid after an abort. */

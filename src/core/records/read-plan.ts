@@ -8,7 +8,7 @@ const PLAN_MAX = { records: 50_000, bytes: 256 * 1024 * 1024 } as const;
 /** Collects the cold values that are about to be read, to prefetch them. It affects only how long their reads block. */
 export class ReadPlan {
   readonly #chunks: RecordChunks;
-  readonly #places: ValuePlace[] = [];
+  readonly #locations: ValuePlace[] = [];
   #records = 0;
   #bytes = 0;
   /** Set by work that continues in further steps, which can be planned only after it has run. */
@@ -21,7 +21,7 @@ export class ReadPlan {
 
   /** Number of cold values. */
   get size(): number {
-    return this.#places.length;
+    return this.#locations.length;
   }
 
   get isFull(): boolean {
@@ -36,21 +36,21 @@ export class ReadPlan {
   }
 
   addRow(table: RecordTable, row: Row): number {
-    const place = table.has(row, COLD) ? this.#chunks.coldPlaceOf(table.pieceOf(row)) : undefined;
-    if (place !== undefined) this.addPlace(place);
+    const location = table.has(row, COLD) ? this.#chunks.coldPlaceOf(table.pieceOf(row)) : undefined;
+    if (location !== undefined) this.addPlace(location);
     return table.bytesOf(row);
   }
 
   /** Returns the length of the value. */
-  addPlace(place: ValuePlace): number {
-    this.#places.push(place);
-    this.#bytes += place.length;
-    return place.length;
+  addPlace(location: ValuePlace): number {
+    this.#locations.push(location);
+    this.#bytes += location.length;
+    return location.length;
   }
 
   /** Starts the prefetch. Returns false, and never calls `onDone`, if no value is cold. */
   prefetch(onDone: () => void): boolean {
-    if (this.size > 0) this.#chunks.source?.prefetch(this.#places, onDone);
+    if (this.size > 0) this.#chunks.source?.prefetch(this.#locations, onDone);
     return this.size > 0;
   }
 }

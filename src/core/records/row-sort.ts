@@ -82,10 +82,10 @@ function moveRows(from: Numbered, into: Numbered, ends: Int32Array, shift: numbe
   for (let at = from.rows.length - 1; at >= 0; at--) {
     const number = from.numbers[at] ?? 0;
     const value = (number >>> shift) & (VALUES - 1);
-    const place = (ends[value] ?? 0) - 1;
-    ends[value] = place;
-    into.rows[place] = from.rows[at] ?? 0;
-    into.numbers[place] = number;
+    const position = (ends[value] ?? 0) - 1;
+    ends[value] = position;
+    into.rows[position] = from.rows[at] ?? 0;
+    into.numbers[position] = number;
   }
 }
 

@@ -85,7 +85,7 @@ export class StorageAges {
   /** Index of the space that the garbage collection scan (`#walk`) has reached. */
   #space = 0;
   /** Whether all live records of the oldest generation have been rewritten, so that the storage may delete it. */
-  #isOver = false;
+  #isFinished = false;
   /** Bytes of the oldest generation that have been rewritten. */
   #renewedBytes = 0;
   /** Number of generations that the full collection has yet to delete; 0 if none is in progress. */
@@ -107,9 +107,9 @@ export class StorageAges {
   }
 
   /** Announces the storage size (`bytes`) of the next records to be loaded, and their generation (`place`; 0 is oldest). */
-  loads(place: number, bytes: number): void {
-    this.#bytes[place] = (this.#bytes[place] ?? 0) + bytes;
-    this.#journal.age = this.#numberOf(place);
+  loads(position: number, bytes: number): void {
+    this.#bytes[position] = (this.#bytes[position] ?? 0) + bytes;
+    this.#journal.age = this.#numberOf(position);
   }
 
   /** Starts a full collection if enough has been deleted since the last one. Call it regularly. */
@@ -135,7 +135,7 @@ export class StorageAges {
   get isCollecting(): boolean {
     if (this.#agesToCollect === 0) return false;
     const leftBytes = Math.min(this.#bytes[0] ?? 0, this.#neededBytes) - this.#renewedBytes;
-    return this.#isOver || leftBytes <= this.#freeBytes;
+    return this.#isFinished || leftBytes <= this.#freeBytes;
   }
 
   /**
@@ -143,7 +143,7 @@ export class StorageAges {
    * before taking the changes, and pass the result along with them.
    */
   begin(): AgeTransition {
-    const endsAge = this.#isOver;
+    const endsAge = this.#isFinished;
     if (endsAge) this.#endOldest();
     const neededBytes = this.#neededBytes;
     const bytesMax = Math.min(AGE_SHARE * neededBytes, Math.max(AGE_BYTES, LARGE_AGE_SHARE * neededBytes));
@@ -164,7 +164,7 @@ export class StorageAges {
       const changedRecords = (this.#journal.records * changedBytes) / Math.max(1, this.#neededBytes);
       const rowsMin = this.isCollecting ? SCANNED_ROWS.collecting : SCANNED_ROWS.min;
       this.#walk.rowsLeft = rowsMin + SCANNED_ROWS.perRecord * changedRecords;
-      this.#isOver = this.#renewOldest(spaces, changes);
+      this.#isFinished = this.#renewOldest(spaces, changes);
       this.#renewedBytes += changes.bytesBehind - changedBytes;
     }
     this.#bytes.push((this.#bytes.pop() ?? 0) + changes.bytesBehind);
@@ -182,13 +182,13 @@ export class StorageAges {
     this.#bytes.shift();
     this.#walk.age = this.#numberOf(1);
     this.#space = 0;
-    this.#isOver = false;
+    this.#isFinished = false;
     this.#renewedBytes = 0;
     this.#agesToCollect = Math.max(0, this.#agesToCollect - 1);
   }
 
-  #numberOf(place: number): number {
-    return ((this.#walk.age - 1 + place) % NUMBERS) + 1;
+  #numberOf(position: number): number {
+    return ((this.#walk.age - 1 + position) % NUMBERS) + 1;
   }
 
   get #storedBytes(): number {

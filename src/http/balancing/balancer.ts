@@ -54,7 +54,7 @@ export class Balancer<T extends Instance> {
   readonly #pool: MemberPool<T>;
   readonly #waitQueue = new WaitQueue<ChoiceRequest<T>>();
   readonly #owner: ChoiceOwner<T> = {
-    answered: (member, result, tookMs, nowMs) => this.#pool.answered(member, result, tookMs, nowMs),
+    answered: (member, result, durationMs, nowMs) => this.#pool.answered(member, result, durationMs, nowMs),
     count: (choice, change) => this.#count(choice, change),
     released: (nowMs) => this.#serveWaitQueue(nowMs),
     hasStreamCapacity: () => this.#streams < this.#limits.streamsMax,
@@ -172,8 +172,8 @@ export class Balancer<T extends Instance> {
   /** Chooses an instance for a retry, preferring those that the request has not tried yet. */
   #chooseForRetry(failed: Choice<T>, nowMs: number): Member<T> {
     const candidates = this.#pool.candidatesAt(nowMs);
-    const place = candidates.members.indexOf(failed.member);
-    const left = place < 0 || candidates.size === 1 ? undefined : place;
+    const position = candidates.members.indexOf(failed.member);
+    const left = position < 0 || candidates.size === 1 ? undefined : position;
     const member = candidates.at(this.#policy(candidates, nowMs, left));
     return failed.tried.includes(member) ? (this.#untried(failed, nowMs) ?? member) : member;
   }

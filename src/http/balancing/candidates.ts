@@ -52,12 +52,12 @@ export class Candidates<T extends Instance> {
     return this.members.length;
   }
 
-  at(place: number): Member<T> {
-    return present(this.members[place], 'a candidate has this place');
+  at(position: number): Member<T> {
+    return present(this.members[position], 'a candidate has this place');
   }
 
-  weightAt(place: number): number {
-    return present(this.weights[place], 'a candidate has this place');
+  weightAt(position: number): number {
+    return present(this.weights[position], 'a candidate has this place');
   }
 
   /** Whether the member is eligible for the next request. */
@@ -68,8 +68,8 @@ export class Candidates<T extends Instance> {
   /** Returns a uniformly random member index. `left`, if given, is an index to exclude. */
   draw(random: Random, left?: number): number {
     if (left === undefined) return random.integer(0, this.size - 1);
-    const place = random.integer(0, this.size - 2);
-    return place < left ? place : place + 1;
+    const position = random.integer(0, this.size - 2);
+    return position < left ? position : position + 1;
   }
 
   /**
@@ -81,9 +81,9 @@ export class Candidates<T extends Instance> {
     const point = (random.integer(0, 2 ** 32 - 1) / 2 ** 32) * (total - leftWeight);
     if (left === undefined) return this.#indexOf(point);
     const isBefore = point < (this.#sums[left - 1] ?? 0);
-    const place = this.#indexOf(isBefore ? point : point + leftWeight);
+    const position = this.#indexOf(isBefore ? point : point + leftWeight);
     // Because of rounding in the sums, a point on a boundary may still select the excluded index.
-    return place === left ? (left + 1) % this.size : place;
+    return position === left ? (left + 1) % this.size : position;
   }
 
   /** Returns the first index whose cumulative weight exceeds the point. */

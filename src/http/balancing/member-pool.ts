@@ -69,18 +69,18 @@ export class MemberPool<T extends Instance> {
   }
 
   /** Records the result of a request in the instance's response time and circuit breaker. */
-  answered(member: Member<T>, result: Result, tookMs: number, nowMs: number): void {
+  answered(member: Member<T>, result: Result, durationMs: number, nowMs: number): void {
     const { response, circuitBreaker } = member;
     const verdict = classifyResult(result);
     switch (verdict) {
       case 'nothing':
         return response.abandoned(0, nowMs);
       case 'success':
-        this.#mean.add(tookMs);
+        this.#mean.add(durationMs);
         circuitBreaker.succeeded();
-        return response.succeeded(tookMs, nowMs);
+        return response.succeeded(durationMs, nowMs);
       default:
-        response.failed(tookMs, this.#mean.valueMs, nowMs);
+        response.failed(durationMs, this.#mean.valueMs, nowMs);
         if (verdict === 'failure') circuitBreaker.failed(result);
         if (circuitBreaker.shouldOpen) this.#eject(member, nowMs);
     }
@@ -171,8 +171,8 @@ class MeanResponseTime {
     return this.#valueMs;
   }
 
-  add(tookMs: number): void {
+  add(durationMs: number): void {
     this.#samples = Math.min(this.#samples + 1, SAMPLES_MAX);
-    this.#valueMs += (tookMs - this.#valueMs) / this.#samples;
+    this.#valueMs += (durationMs - this.#valueMs) / this.#samples;
   }
 }

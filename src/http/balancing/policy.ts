@@ -52,11 +52,11 @@ export function createPolicy<T extends Instance>(name: PolicyName, random: Rando
   }
 }
 
-function loadOf<T extends Instance>(candidates: Candidates<T>, place: number): number {
-  return candidates.at(place).inFlight / candidates.weightAt(place);
+function loadOf<T extends Instance>(candidates: Candidates<T>, position: number): number {
+  return candidates.at(position).inFlight / candidates.weightAt(position);
 }
 
-function costOf<T extends Instance>(candidates: Candidates<T>, place: number, nowMs: number): number {
-  const { response, inFlight } = candidates.at(place);
-  return (response.expectedMs(nowMs) * (inFlight + 1)) / candidates.weightAt(place);
+function costOf<T extends Instance>(candidates: Candidates<T>, position: number, nowMs: number): number {
+  const { response, inFlight } = candidates.at(position);
+  return (response.expectedMs(nowMs) * (inFlight + 1)) / candidates.weightAt(position);
 }

@@ -44,9 +44,9 @@ export class ResponseTime {
     this.#outstanding++;
   }
 
-  succeeded(tookMs: number, nowMs: number): void {
+  succeeded(durationMs: number, nowMs: number): void {
     this.#consecutiveFailures = 0;
-    this.#recordResponse(tookMs, nowMs);
+    this.#recordResponse(durationMs, nowMs);
   }
 
   /**
@@ -54,10 +54,10 @@ export class ResponseTime {
    * consecutive failure counts as `meanMs × 2^n`, capped at `FAILURE_MAX_MS`, or as `tookMs` if that is larger. The
    * penalty starts small because a single failure may be caused by the request.
    */
-  failed(tookMs: number, meanMs: number, nowMs: number): void {
+  failed(durationMs: number, meanMs: number, nowMs: number): void {
     this.#consecutiveFailures++;
     const countedMs = Math.min(meanMs * 2 ** this.#consecutiveFailures, FAILURE_MAX_MS);
-    this.#recordResponse(Math.max(tookMs, countedMs), nowMs);
+    this.#recordResponse(Math.max(durationMs, countedMs), nowMs);
   }
 
   /** Records that the caller stopped waiting. The response would have taken at least `waitedMs`. */
@@ -75,9 +75,9 @@ export class ResponseTime {
     this.#consecutiveFailures = 0;
   }
 
-  #recordResponse(tookMs: number, nowMs: number): void {
-    const above = Math.max(0, this.#valueMs - tookMs);
-    this.#valueMs = tookMs + above * this.#decayFactor(nowMs);
+  #recordResponse(durationMs: number, nowMs: number): void {
+    const above = Math.max(0, this.#valueMs - durationMs);
+    this.#valueMs = durationMs + above * this.#decayFactor(nowMs);
     this.#atMs = nowMs;
     this.#waitingSinceMs = nowMs;
     this.#outstanding--;

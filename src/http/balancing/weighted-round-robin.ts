@@ -20,12 +20,12 @@ export class WeightedRoundRobin<T extends Instance> {
   next(candidates: Candidates<T>, left?: number): number {
     if (candidates !== this.#candidates) this.#rebuildHeap(candidates);
     if (this.#heap[0] === left) this.#skipFirst(candidates);
-    const place = present(this.#heap[0], 'there is a candidate');
-    const member = candidates.at(place);
+    const position = present(this.#heap[0], 'there is a candidate');
+    const member = candidates.at(position);
     this.#now = member.turn;
-    member.turn += 1 / candidates.weightAt(place);
+    member.turn += 1 / candidates.weightAt(position);
     this.#siftDown(candidates);
-    return place;
+    return position;
   }
 
   /** Skips the candidate at the top of the heap: swaps it with the second-earliest, and postpones it to that one's time. */
@@ -45,15 +45,15 @@ export class WeightedRoundRobin<T extends Instance> {
    */
   #rebuildHeap(candidates: Candidates<T>): void {
     this.#candidates = candidates;
-    for (const [place, member] of candidates.members.entries()) {
-      const interval = 1 / candidates.weightAt(place);
+    for (const [position, member] of candidates.members.entries()) {
+      const interval = 1 / candidates.weightAt(position);
       const turn = member.turn < 0 ? this.#now + interval / 2 : member.turn;
       // Clamp the instance's next turn to at most one interval from now and not into the past. So a previously excluded
       // instance does not catch up on missed turns, and an instance whose weight has increased does not wait long.
       member.turn = Math.min(Math.max(turn, this.#now), this.#now + interval);
     }
     // A sorted list is a heap.
-    this.#heap = candidates.members.map((_, place) => place);
+    this.#heap = candidates.members.map((_, position) => position);
     this.#heap.sort((one, other) => (isBefore(candidates, one, other) ? -1 : 1));
   }
 

@@ -72,7 +72,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   #isUnread = false;
   /** Ends the wait that `onCallerWait` has begun. */
   #stopWaiting: (() => void) | undefined;
-  #isOver = false;
+  #isFinished = false;
 
   /** Starts the call's deadline. `start` sends the call. */
   constructor(call: ServerCall, forwarder: Forwarder<T>) {
@@ -88,7 +88,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
 
   start(): void {
     this.onRequestData();
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     const { stickTo, isStrict, isBestEffort } = this.#forwarder.rules;
     const isStream = canStream(this.#call.rpc) && this.#deadline.timeMs > STREAM_MIN_MS;
     const onChosen = isBestEffort ? undefined : (choice: Choice<T>): void => this.#attempt(choice);
@@ -105,7 +105,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   }
 
   onRequestData(): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     const { body } = this.#call;
     const bytes = this.#call.head.length ?? body.bytes;
     if (bytes > this.#forwarder.rules.bodyBytesMax && !this.#isTunnel)
@@ -126,7 +126,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   }
 
   onCancel(): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     // An RPC client cancels its call when its deadline expires.
     const isLate = this.#call.rpc !== undefined && this.#deadline.isExpiring(performance.now());
     if (isLate) this.#call.status = 504;
@@ -203,7 +203,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   }
 
   onFailure(result: ExchangeFailure, reason: string): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.#exchange = undefined;
     const nowMs = performance.now();
     // Some gRPC servers reset a stream when the deadline that they were given expires.
@@ -326,7 +326,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   #updateCallerWait(): void {
     const choice = this.#choice;
     const isUploading = !this.#call.body.isComplete && !this.#isBlocked && choice?.isStream === false;
-    if (!this.#isOver && (this.#isUnread || (isUploading && !this.#isTunnel))) {
+    if (!this.#isFinished && (this.#isUnread || (isUploading && !this.#isTunnel))) {
       this.#stopWaiting ??= this.#forwarder.onCallerWait?.(this.#isUnread ? this.#call.link.waitingBytes : 0);
       choice?.clientAwaited(performance.now());
       return;
@@ -343,7 +343,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
 
   /** Ends a call that gets no complete response, in a way that its caller cannot mistake for one. */
   #fail(failure: CallFailure): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     const call = this.#call;
     const { status, reason } = failure;
     this.#end();
@@ -359,8 +359,8 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
 
   /** Releases the call's timers, exchange and body. A caller that has left is no failure of the instance. */
   #end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     this.#deadline.stop();
     if (this.#pause !== undefined) clearTimeout(this.#pause);
     this.#leaveQueue?.();

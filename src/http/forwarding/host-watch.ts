@@ -14,19 +14,19 @@ export interface WatchedConnection {
  * wait for their full timeout.
  */
 export class HostWatch {
-  readonly #place: InstanceAddress;
+  readonly #address: InstanceAddress;
   readonly #lostHostMs: number;
   readonly #connections: ReadonlySet<WatchedConnection>;
   readonly #onLost: () => void;
   #isProbing = false;
 
   constructor(
-    place: InstanceAddress,
+    address: InstanceAddress,
     lostHostMs: number,
     connections: ReadonlySet<WatchedConnection>,
     onLost: () => void,
   ) {
-    this.#place = place;
+    this.#address = address;
     this.#lostHostMs = lostHostMs;
     this.#connections = connections;
     this.#onLost = onLost;
@@ -47,7 +47,7 @@ export class HostWatch {
 
   async #probe(): Promise<void> {
     this.#isProbing = true;
-    const isLost = await isHostLost(this.#place, this.#lostHostMs);
+    const isLost = await isHostLost(this.#address, this.#lostHostMs);
     this.#isProbing = false;
     if (isLost && !this.#hasReceived()) this.#onLost();
   }

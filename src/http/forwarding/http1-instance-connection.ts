@@ -58,12 +58,12 @@ export class Http1InstanceConnection implements ExchangeHost {
     this.#head = error instanceof Error ? 'unsent' : 'written';
   };
 
-  constructor(place: InstanceAddress, limits: PoolLimits, owner: ConnectionOwner) {
+  constructor(address: InstanceAddress, limits: PoolLimits, owner: ConnectionOwner) {
     const { connectMs, silenceMs, answerHeadBytesMax } = limits;
     this.answerHeadBytesMax = answerHeadBytesMax;
     this.#owner = owner;
     this.#silenceMs = silenceMs;
-    const { address: host, port, tls } = place;
+    const { address: host, port, tls } = address;
     const socket =
       tls === undefined
         ? connect({ host, port, onread: sharedReads((bytes) => this.#read(bytes)) })

@@ -35,7 +35,7 @@ export class Http1InstanceExchange implements InstanceExchange {
   /** Remaining bytes of the response body; Infinity if its length is not known. */
   #left = Infinity;
   #isSent: boolean;
-  #isOver = false;
+  #isFinished = false;
 
   constructor(host: ExchangeHost, request: InstanceRequest, handler: InstanceHandler) {
     this.#host = host;
@@ -60,7 +60,7 @@ export class Http1InstanceExchange implements InstanceExchange {
   }
 
   body(bytes: Uint8Array, isEnd: boolean): boolean {
-    if (this.#isOver) return true;
+    if (this.#isFinished) return true;
     const { socket } = this.#host;
     const isTunnel = this.#head?.status === 101;
     this.#isSent = isEnd;
@@ -80,30 +80,30 @@ export class Http1InstanceExchange implements InstanceExchange {
   }
 
   trailers(fields: Fields): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.#isSent = true;
     if (this.request.length === undefined) this.#host.socket.write(`0\r\n${linesOf(fields)}\r\n`, 'latin1');
   }
 
   pause(): void {
-    if (!this.#isOver) this.#host.socket.pause();
+    if (!this.#isFinished) this.#host.socket.pause();
   }
 
   resume(): void {
-    if (!this.#isOver) this.#host.socket.resume();
+    if (!this.#isFinished) this.#host.socket.resume();
   }
 
   abort(): void {
-    if (!this.#isOver) this.#finish(undefined);
+    if (!this.#isFinished) this.#finish(undefined);
   }
 
   /** Processes bytes of the response. */
   read(bytes: Buffer): void {
     try {
       let rest: Buffer | undefined = bytes;
-      while (rest !== undefined && this.#head === undefined && !this.#isOver) rest = this.#readHead(rest);
+      while (rest !== undefined && this.#head === undefined && !this.#isFinished) rest = this.#readHead(rest);
       // The handler may have aborted the exchange on seeing the headers.
-      if (rest !== undefined && rest.length > 0 && !this.#isOver) this.#readBody(rest);
+      if (rest !== undefined && rest.length > 0 && !this.#isFinished) this.#readBody(rest);
     } catch (error) {
       this.abort();
       this.#handler.onFailure('malformed', errorMessage(error));
@@ -116,14 +116,14 @@ export class Http1InstanceExchange implements InstanceExchange {
    * @param failure - the failure to report if the response is incomplete
    */
   closed(failure: ExchangeFailure, reason: string, hadError: boolean): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.#finish(undefined);
     if (!hadError && this.#head?.framing === 'until-close') this.#handler.onBody(NOTHING, true);
     else this.#handler.onFailure(failure, reason);
   }
 
   drained(): void {
-    if (!this.#isOver) this.#handler.onWritable();
+    if (!this.#isFinished) this.#handler.onWritable();
   }
 
   /** Returns the bytes after the headers, or undefined if the headers are incomplete. */
@@ -164,10 +164,10 @@ export class Http1InstanceExchange implements InstanceExchange {
       if (surplus >= 0) this.#complete(surplus);
       return this.#handler.onBody(surplus > 0 ? bytes.subarray(0, -surplus) : bytes, surplus >= 0);
     }
-    const end = chunks.read(bytes, 0, (piece) => {
-      if (!this.#isOver) this.#handler.onBody(piece, false);
+    const end = chunks.read(bytes, 0, (chunk) => {
+      if (!this.#isFinished) this.#handler.onBody(chunk, false);
     });
-    if (!chunks.isDone || this.#isOver) return;
+    if (!chunks.isDone || this.#isFinished) return;
     this.#complete(bytes.length - end);
     if (chunks.trailers.length > 0) this.#handler.onTrailers(chunks.trailers);
     else this.#handler.onBody(NOTHING, true);
@@ -182,7 +182,7 @@ export class Http1InstanceExchange implements InstanceExchange {
   }
 
   #finish(keepAliveMs: number | undefined): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#host.release(keepAliveMs);
   }
 }

@@ -32,7 +32,7 @@ interface PinnedConnection {
 
 /** HTTP/1 connection pool for one instance. Connections are reused in LIFO order, so that surplus ones can expire. */
 export class Http1Pool implements ConnectionOwner, Pool {
-  readonly #place: InstanceAddress;
+  readonly #address: InstanceAddress;
   readonly #limits: PoolLimits;
   /** All connections, busy or idle. */
   readonly #all = new Set<Http1InstanceConnection>();
@@ -42,11 +42,11 @@ export class Http1Pool implements ConnectionOwner, Pool {
   readonly #watch: HostWatch;
   #isClosed = false;
 
-  constructor(place: InstanceAddress, limits: PoolLimits) {
-    this.#place = place;
+  constructor(address: InstanceAddress, limits: PoolLimits) {
+    this.#address = address;
     this.#limits = limits;
     // If the host is dead, idempotent requests are retried elsewhere.
-    this.#watch = new HostWatch(place, limits.lostHostMs, this.#all, () => {
+    this.#watch = new HostWatch(address, limits.lostHostMs, this.#all, () => {
       this.closeExpired(Infinity);
       for (const connection of this.#all) connection.giveUp();
     });
@@ -100,12 +100,12 @@ export class Http1Pool implements ConnectionOwner, Pool {
   onClosed(connection: Http1InstanceConnection): void {
     this.#all.delete(connection);
     this.#ofClients.remove(connection);
-    const place = this.#free.findIndex((free) => free.connection === connection);
-    if (place >= 0) this.#free.splice(place, 1);
+    const position = this.#free.findIndex((free) => free.connection === connection);
+    if (position >= 0) this.#free.splice(position, 1);
   }
 
   #open(): Http1InstanceConnection {
-    const connection = new Http1InstanceConnection(this.#place, this.#limits, this);
+    const connection = new Http1InstanceConnection(this.#address, this.#limits, this);
     this.#all.add(connection);
     return connection;
   }

@@ -13,15 +13,15 @@ import type {
 /** HTTP/2 connection pool for one instance. A new connection is opened only when all others are at their stream limit. */
 export class Http2Pool implements Pool, InstanceLinkPool {
   streamsMax: number | undefined;
-  readonly #place: InstanceAddress;
+  readonly #address: InstanceAddress;
   readonly #limits: PoolLimits;
   readonly #all = new Set<Http2InstanceConnection>();
   readonly #watch: HostWatch;
 
-  constructor(place: InstanceAddress, limits: PoolLimits) {
-    this.#place = place;
+  constructor(address: InstanceAddress, limits: PoolLimits) {
+    this.#address = address;
     this.#limits = limits;
-    this.#watch = new HostWatch(place, limits.lostHostMs, this.#all, () => {
+    this.#watch = new HostWatch(address, limits.lostHostMs, this.#all, () => {
       for (const connection of this.#all) connection.giveUp();
     });
   }
@@ -49,7 +49,7 @@ export class Http2Pool implements Pool, InstanceLinkPool {
 
   #connection(): Http2InstanceConnection {
     for (const connection of this.#all) if (connection.canSendRequest) return connection;
-    const link = new InstanceLink(this.#place, this.#limits, () => this.#all.delete(connection), this);
+    const link = new InstanceLink(this.#address, this.#limits, () => this.#all.delete(connection), this);
     const connection = new Http2InstanceConnection(link);
     this.#all.add(connection);
     return connection;

@@ -58,7 +58,7 @@ export class InstancePools<T extends Instance> {
   /** Closes the connections to all other instances, once their requests have completed. */
   retain(instances: readonly T[]): void {
     const places = instances.map((instance) => this.#dialer.addressOf(instance));
-    const used = new Set(places.flatMap((place) => [keyOf(place, true), keyOf(place, false)]));
+    const used = new Set(places.flatMap((address) => [keyOf(address, true), keyOf(address, false)]));
     for (const [key, pool] of this.#pools) {
       if (used.has(key)) continue;
       pool.close();
@@ -67,9 +67,9 @@ export class InstancePools<T extends Instance> {
   }
 
   #poolOf(instance: T, isHttp2: boolean): Pool {
-    const place = this.#dialer.addressOf(instance);
-    const key = keyOf(place, isHttp2);
-    const pool = this.#pools.get(key) ?? new (isHttp2 ? Http2Pool : Http1Pool)(place, this.#limits);
+    const address = this.#dialer.addressOf(instance);
+    const key = keyOf(address, isHttp2);
+    const pool = this.#pools.get(key) ?? new (isHttp2 ? Http2Pool : Http1Pool)(address, this.#limits);
     this.#pools.set(key, pool);
     this.#all.add(pool);
     this.#timer ??= setInterval(() => this.#maintain(), SECOND_MS).unref();

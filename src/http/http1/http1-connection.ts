@@ -22,7 +22,7 @@ export interface Http1ConnectionOptions {
    *
    * @param isInBody - whether `onRequest` has received the request, whose handler has been reset
    */
-  readonly onFault?: (fault: Http1Error, exchange: ServerExchange, isInBody: boolean) => void;
+  readonly onFault?: (error: Http1Error, exchange: ServerExchange, isInBody: boolean) => void;
   /** Gets any other exception. It is otherwise thrown, for a pipelined request at the code that ends the previous response. */
   readonly onBug?: (error: unknown) => void;
 }
@@ -50,7 +50,7 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
   #isLast = false;
   /** Whether the connection closes as soon as no request is pending. */
   #isFinishing = false;
-  #isOver = false;
+  #isFinished = false;
   #isLingering = false;
   /** Seconds since the current request started, or since the connection became idle. */
   #seconds = 0;
@@ -72,7 +72,7 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
   }
 
   get isOver(): boolean {
-    return this.#isOver;
+    return this.#isFinished;
   }
 
   get isLingering(): boolean {
@@ -185,7 +185,7 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
       this.#orFail(() => this.#reader.resume());
       this.#endIfFinished();
     } else if (this.#isLast) {
-      this.#isOver = true;
+      this.#isFinished = true;
       this.#isLingering = true;
       this.#seconds = 0;
     }
@@ -216,7 +216,7 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
     this.#reader.stop();
     this.#exchange = undefined;
     this.#unconsumedBytes = 0;
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#isLingering = false;
     this.output.onChange();
   }
@@ -233,18 +233,18 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
   }
 
   /** Handles a client error: sends an error response, unless a response has already started, and closes the connection. */
-  #fail(fault: Http1Error, reason: ResetReason = 'malformed'): void {
+  #fail(error: Http1Error, reason: ResetReason = 'malformed'): void {
     const before = this.#exchange;
     const isAnswerable = before === undefined || before.isUnanswered;
     this.#stop();
     before?.abortByPeer(reason);
     if (!isAnswerable) return;
-    this.#isOver = false;
+    this.#isFinished = false;
     this.#isLast = true;
     const exchange = new Http1Exchange(this, UNPARSED_REQUEST);
     this.#exchange = exchange;
     const { onFault: onError } = this.#options;
-    if (onError === undefined) exchange.head(fault.status, [], true);
-    else onError(fault, exchange, before !== undefined);
+    if (onError === undefined) exchange.head(error.status, [], true);
+    else onError(error, exchange, before !== undefined);
   }
 }

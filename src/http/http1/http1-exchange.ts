@@ -40,7 +40,7 @@ export class Http1Exchange implements ServerExchange {
   #left = 0;
   #isContinued = false;
   #needsDrain = false;
-  #isOver = false;
+  #isFinished = false;
 
   constructor(host: ExchangeHost, request: RequestInfo) {
     this.#host = host;
@@ -116,31 +116,31 @@ export class Http1Exchange implements ServerExchange {
   }
 
   consume(bytes: number): void {
-    if (!this.#isOver) this.#host.consume(bytes);
+    if (!this.#isFinished) this.#host.consume(bytes);
   }
 
   reset(): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.close();
     this.#host.abortConnection();
   }
 
   /** Reports that the socket accepts writes again. */
   drained(): void {
-    if (!this.#needsDrain || this.#isOver) return;
+    if (!this.#needsDrain || this.#isFinished) return;
     this.#needsDrain = false;
     this.handler?.onWritable();
   }
 
   /** Makes all further calls do nothing. */
   close(): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#stage = 'done';
   }
 
   /** Aborts the exchange because of the peer, and notifies the handler. */
   abortByPeer(reason: ResetReason): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.close();
     this.handler?.onReset(reason);
   }

@@ -54,7 +54,7 @@ interface ControlHeaders {
 export function readRequestHead(text: string, scheme: RequestHead['scheme']): ParsedRequest {
   const lines = splitLines(text);
   const { method, path, isHttp10 } = readRequestLine(lines[0] ?? '');
-  const facts: ControlHeaders = {
+  const headers: ControlHeaders = {
     length: undefined,
     coding: undefined,
     connection: '',
@@ -64,18 +64,19 @@ export function readRequestHead(text: string, scheme: RequestHead['scheme']): Pa
     upgrade: undefined,
   };
   const fields: string[] = [];
-  for (let at = 1; at < lines.length; at++) readField(lines[at] ?? '', fields, facts);
-  const { length, coding, connection } = facts;
+  for (let at = 1; at < lines.length; at++) readField(lines[at] ?? '', fields, headers);
+  const { length, coding, connection } = headers;
   if (hasAmbiguousLength(isHttp10, coding)) throw new Http1Error('HTTP/1.0 does not support chunked bodies');
   if (coding !== undefined && length !== undefined)
     throw new Http1Error('a request cannot have both Content-Length and Transfer-Encoding');
   const inTarget = path.startsWith('/') ? undefined : HOST_IN_TARGET.exec(path)?.[1];
-  const authority = unambiguousHost({ isHttp10, count: facts.hosts, host: facts.host, inTarget });
+  const authority = unambiguousHost({ isHttp10, count: headers.hosts, host: headers.host, inTarget });
   if (authority === undefined) throw new Http1Error('the request names no host, or several', 'unclear-host');
   const isEnd = coding === undefined && (length ?? 0) === 0;
-  const expectation = expectationOf(isHttp10, facts.expect);
-  if (expectation === 'unknown') fields.push('expect', facts.expect ?? '');
-  const offers = !isHttp10 && coding === undefined && facts.upgrade !== undefined && UPGRADE.test(connection);
+  const expectation = expectationOf(isHttp10, headers.expect);
+  if (expectation === 'unknown') fields.push('expect', headers.expect ?? '');
+  const offers =
+    !isHttp10 && coding === undefined && headers.upgrade !== undefined && UPGRADE.test(connection);
   const head: RequestHead = {
     version: isHttp10 ? '1.0' : '1.1',
     method,
@@ -85,7 +86,7 @@ export function readRequestHead(text: string, scheme: RequestHead['scheme']): Pa
     fields: withoutConnectionFields(fields, connection),
     length,
     isEnd,
-    upgrade: offers ? upgradeOf(facts.upgrade ?? '', isEnd && method === 'GET') : undefined,
+    upgrade: offers ? upgradeOf(headers.upgrade ?? '', isEnd && method === 'GET') : undefined,
     isAwaitingContinue: !isEnd && expectation === 'continue',
   };
   const isLast = CLOSE.test(connection) || (isHttp10 && !KEEP_ALIVE.test(connection));
@@ -135,7 +136,7 @@ export function readRequestLine(line: string): RequestLine {
   return { method, path, isHttp10: minor === '0' };
 }
 
-function readField(line: string, fields: string[], facts: ControlHeaders): void {
+function readField(line: string, fields: string[], headers: ControlHeaders): void {
   const colon = line.indexOf(':');
   const raw = line.slice(0, Math.max(colon, 0));
   const name = fieldNameOf(raw);
@@ -147,27 +148,27 @@ function readField(line: string, fields: string[], facts: ControlHeaders): void 
       fields.push(name.raw, value);
       return;
     case 'content-length':
-      if (facts.length !== undefined || !LENGTH.test(value))
+      if (headers.length !== undefined || !LENGTH.test(value))
         throw new Http1Error('the Content-Length is invalid or repeated');
-      facts.length = Number(value);
+      headers.length = Number(value);
       return;
     case 'transfer-encoding':
-      if (facts.coding !== undefined || value.toLowerCase() !== 'chunked')
+      if (headers.coding !== undefined || value.toLowerCase() !== 'chunked')
         throw new Http1Error('Transfer-Encoding must be chunked, and nothing else');
-      facts.coding = value;
+      headers.coding = value;
       return;
     case 'connection':
-      facts.connection += `${facts.connection === '' ? '' : ','}${value.toLowerCase()}`;
+      headers.connection += `${headers.connection === '' ? '' : ','}${value.toLowerCase()}`;
       return;
     case 'host':
-      facts.hosts++;
-      facts.host = value;
+      headers.hosts++;
+      headers.host = value;
       return;
     case 'expect':
-      facts.expect = facts.expect === undefined ? value : `${facts.expect}, ${value}`;
+      headers.expect = headers.expect === undefined ? value : `${headers.expect}, ${value}`;
       return;
     case 'upgrade':
-      facts.upgrade = value;
+      headers.upgrade = value;
       return;
     case 'te':
       // Forward `TE: trailers`, which gRPC servers require. Unlike the other values of `TE`, it applies end to end.

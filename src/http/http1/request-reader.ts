@@ -162,8 +162,8 @@ export class RequestReader {
   }
 
   #readChunks(chunks: ChunkedReader, bytes: Buffer, at: number): number {
-    const end = chunks.read(bytes, at, (piece) => {
-      if (this.#next === 'body') this.#handler.onBody(piece, false);
+    const end = chunks.read(bytes, at, (chunk) => {
+      if (this.#next === 'body') this.#handler.onBody(chunk, false);
     });
     if (!chunks.isDone || this.#next !== 'body') return end;
     this.#endBody(end < bytes.length);

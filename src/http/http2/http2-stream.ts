@@ -71,7 +71,7 @@ export class Http2Stream implements ServerExchange, Sender {
   #isComplete = false;
   #isSent = false;
   #isRead = false;
-  #isOver = false;
+  #isFinished = false;
 
   /**
    * @param window - the peer's initial flow-control window, in bytes
@@ -114,7 +114,7 @@ export class Http2Stream implements ServerExchange, Sender {
   }
 
   consume(bytes: number): void {
-    if (!this.#isOver) this.#consume(Math.min(bytes, this.#received.unconsumed));
+    if (!this.#isFinished) this.#consume(Math.min(bytes, this.#received.unconsumed));
   }
 
   reset(reason: ResetReason): void {
@@ -192,7 +192,7 @@ export class Http2Stream implements ServerExchange, Sender {
 
   /** Closes the stream and notifies the handler, without sending a frame. */
   onReset(reason: ResetReason): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     const handler = this.#isDropping ? undefined : this.#handler;
     this.#finish();
     handler?.onReset(reason);
@@ -200,14 +200,14 @@ export class Http2Stream implements ServerExchange, Sender {
 
   /** Resets the stream because of invalid input. */
   fail(problem: Http2ErrorCode): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.#host.sendReset(this.id, problem);
     this.onReset('malformed');
   }
 
   /** Resets the stream immediately, without notifying its handler. */
   end(problem: Http2ErrorCode): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.#host.sendReset(this.id, problem);
     this.#finish();
   }
@@ -228,7 +228,7 @@ export class Http2Stream implements ServerExchange, Sender {
 
   /** Called when the incoming message is complete. */
   #read(): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     if (this.#isSent) this.#finish();
     // The response completed before the request was fully sent, so the server does not need the rest of the request.
     else if (this.#host.isClient) this.end(HTTP2_ERROR_CODE.none);
@@ -247,7 +247,7 @@ export class Http2Stream implements ServerExchange, Sender {
   }
 
   #finish(): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#isComplete = true;
     // V8 keeps the former tables of a busy Map until its next full collection, and with them this stream.
     this.#handler = undefined;

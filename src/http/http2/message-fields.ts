@@ -43,9 +43,9 @@ export function readRequestHead(
   isEnd: boolean,
   { ignoresAuthority = false }: { readonly ignoresAuthority?: boolean | undefined } = {},
 ): RequestHead | string {
-  const facts = parseFields(all, REQUEST_PSEUDO_FIELDS);
-  if (typeof facts === 'string') return facts;
-  const { pseudo, fields, length, host, isAwaitingContinue } = facts;
+  const parsed = parseFields(all, REQUEST_PSEUDO_FIELDS);
+  if (typeof parsed === 'string') return parsed;
+  const { pseudo, fields, length, host, isAwaitingContinue } = parsed;
   const { ':method': method = '', ':path': path = '', ':scheme': named = '' } = pseudo;
   const authority = ignoresAuthority ? '' : (pseudo[':authority'] ?? host ?? '').replace(SCHEME_PREFIX, '');
   if (!METHOD.test(method)) return 'its :method is missing or malformed';
@@ -76,24 +76,24 @@ export function readRequestHead(
  * @returns the response head, or an error message
  */
 export function readResponseHead(all: Fields, isEnd: boolean): ResponseHead | string {
-  const facts = parseFields(all, RESPONSE_PSEUDO_FIELDS);
-  if (typeof facts === 'string') return facts;
-  const status = facts.pseudo[':status'] ?? '';
+  const parsed = parseFields(all, RESPONSE_PSEUDO_FIELDS);
+  if (typeof parsed === 'string') return parsed;
+  const status = parsed.pseudo[':status'] ?? '';
   // Status 101 is rejected because an HTTP/2 connection cannot switch protocols.
   if (!STATUS.test(status) || status === '101') return 'its :status is missing or malformed';
-  const { fields, length, hasTrailers } = facts;
+  const { fields, length, hasTrailers } = parsed;
   const head = { status: Number(status), reason: '', fields, length, isEnd };
   return hasTrailers ? { ...head, hasTrailers } : head;
 }
 
 /** Returns the trailers, or an error message. Fields that are only valid in headers are omitted. */
 export function readTrailers(all: Fields): Fields | string {
-  const facts = parseFields(all, NONE);
-  return typeof facts === 'string' ? facts : facts.fields;
+  const parsed = parseFields(all, NONE);
+  return typeof parsed === 'string' ? parsed : parsed.fields;
 }
 
 function parseFields(all: Fields, names: readonly PseudoField[]): ParsedFields | string {
-  const facts: ParsedFields = {
+  const parsed: ParsedFields = {
     pseudo: {
       ':method': undefined,
       ':scheme': undefined,
@@ -115,48 +115,48 @@ function parseFields(all: Fields, names: readonly PseudoField[]): ParsedFields |
     if (!isFieldValue(value)) return 'a header contains an invalid character';
     if (name.startsWith(':')) {
       const known = names.find((each) => each === name);
-      if (!isPseudo || known === undefined || facts.pseudo[known] !== undefined)
+      if (!isPseudo || known === undefined || parsed.pseudo[known] !== undefined)
         return 'a pseudo-header is unknown, repeated or out of order';
-      facts.pseudo[known] = value;
+      parsed.pseudo[known] = value;
       continue;
     }
     isPseudo = false;
-    const fault = readField(name, trimmedValue(value, 0, value.length), facts);
-    if (fault !== undefined) return fault;
+    const problem = readField(name, trimmedValue(value, 0, value.length), parsed);
+    if (problem !== undefined) return problem;
   }
-  if (facts.cookie !== undefined) facts.fields.push('cookie', facts.cookie);
-  return facts;
+  if (parsed.cookie !== undefined) parsed.fields.push('cookie', parsed.cookie);
+  return parsed;
 }
 
 /** Parses one field. Returns an error message if it is invalid. */
-function readField(raw: string, value: string, facts: ParsedFields): string | undefined {
+function readField(raw: string, value: string, parsed: ParsedFields): string | undefined {
   const name = fieldNameOf(raw);
   if (name === undefined || name.lower !== raw) return 'a header name is malformed';
   switch (name.kind) {
     case 'plain':
       // Clients send one field per cookie, but services expect a single field for all (RFC 9113, section 8.2.3).
-      if (raw !== 'cookie') facts.fields.push(raw, value);
-      else facts.cookie = facts.cookie === undefined ? value : `${facts.cookie}; ${value}`;
+      if (raw !== 'cookie') parsed.fields.push(raw, value);
+      else parsed.cookie = parsed.cookie === undefined ? value : `${parsed.cookie}; ${value}`;
       return undefined;
     case 'content-length':
-      if (!LENGTH.test(value) || facts.length !== undefined)
+      if (!LENGTH.test(value) || parsed.length !== undefined)
         return 'its content-length is invalid or repeated';
-      facts.length = Number(value);
+      parsed.length = Number(value);
       return undefined;
     case 'host':
-      if (facts.host !== undefined) return 'it names several hosts';
-      facts.host = value;
+      if (parsed.host !== undefined) return 'it names several hosts';
+      parsed.host = value;
       return undefined;
     case 'expect':
-      if (value.toLowerCase() === CONTINUE) facts.isAwaitingContinue = true;
-      else facts.fields.push(raw, value);
+      if (value.toLowerCase() === CONTINUE) parsed.isAwaitingContinue = true;
+      else parsed.fields.push(raw, value);
       return undefined;
     case 'te':
       if (value.toLowerCase() !== 'trailers') return 'its te header can only be trailers';
-      facts.fields.push(raw, value);
+      parsed.fields.push(raw, value);
       return undefined;
     case 'trailer':
-      facts.hasTrailers = true;
+      parsed.hasTrailers = true;
       return undefined;
     case 'proxy':
       return undefined;

@@ -111,12 +111,12 @@ export class SendQueue {
 
   #sendNextFrame(sender: Sender): void {
     const { chunks } = sender;
-    const piece = chunks[0] ?? NOTHING;
-    const length = this.#sendableBytes(sender, piece);
-    if (length === piece.length) chunks.shift();
-    else chunks[0] = piece.subarray(length);
+    const chunk = chunks[0] ?? NOTHING;
+    const length = this.#sendableBytes(sender, chunk);
+    if (length === chunk.length) chunks.shift();
+    else chunks[0] = chunk.subarray(length);
     const isAll = chunks.length === 0;
-    this.#write(sender, piece.subarray(0, length), isAll && sender.isEnding);
+    this.#write(sender, chunk.subarray(0, length), isAll && sender.isEnding);
     if (isAll) {
       if (sender.isPausing) this.#pausing.add(sender);
       sender.onSent();

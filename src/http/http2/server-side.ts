@@ -80,10 +80,10 @@ export class ServerSide {
   }
 }
 
-function refuse(stream: Http2Stream, fault: string, { onRefused }: ServerSideOptions): BodyHandler {
-  const status = fault === TOO_LONG ? 431 : 400;
-  onRefused?.(status, fault);
+function refuse(stream: Http2Stream, problem: string, { onRefused }: ServerSideOptions): BodyHandler {
+  const status = problem === TOO_LONG ? 431 : 400;
+  onRefused?.(status, problem);
   stream.head(status, ['content-type', 'text/plain; charset=utf-8'], false);
-  stream.body(Buffer.from(`This request cannot be processed: ${fault}.\n`), true);
+  stream.body(Buffer.from(`This request cannot be processed: ${problem}.\n`), true);
   return DISCARDING_HANDLER;
 }

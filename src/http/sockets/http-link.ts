@@ -131,10 +131,10 @@ export class HttpLink {
     const last = pieces.length - 1;
     if (last > 0) socket.cork();
     for (let at = 0; at <= last; at++) {
-      const piece = pieces[at] ?? '';
+      const chunk = pieces[at] ?? '';
       const done = at === last && onWritten.length > 0 ? () => callAll(onWritten) : undefined;
       const isWritable =
-        typeof piece === 'string' ? socket.write(piece, 'latin1', done) : socket.write(piece, done);
+        typeof chunk === 'string' ? socket.write(chunk, 'latin1', done) : socket.write(chunk, done);
       this.#needsDrain = !isWritable;
     }
     if (last > 0) socket.uncork();

@@ -59,13 +59,13 @@ export class InstanceLink {
   #reason = 'the instance closed the connection';
 
   constructor(
-    place: InstanceAddress,
+    address: InstanceAddress,
     limits: InstanceLinkLimits,
     onClosed: () => void,
     pool?: InstanceLinkPool,
   ) {
     const { connectMs, answerHeadBytesMax, idleConnectionMaxMs } = limits;
-    const { address: host, port, tls } = place;
+    const { address: host, port, tls } = address;
     this.scheme = tls === undefined ? 'http' : 'https';
     this.#onClosed = onClosed;
     this.#pool = pool;

@@ -148,9 +148,9 @@ export class EntryWriter implements EntryList {
   /** Copies a few bytes, for which a loop is faster than `set`. */
   #copy(source: Uint8Array, from: number, to: number): void {
     const target = this.#bytes;
-    let place = this.#at;
-    for (let at = from; at < to; at++) target[place++] = source[at] ?? 0;
-    this.#at = place;
+    let position = this.#at;
+    for (let at = from; at < to; at++) target[position++] = source[at] ?? 0;
+    this.#at = position;
   }
 }
 

@@ -344,10 +344,10 @@ class StringCache {
   find(bytes: Uint8Array, from: number, end: number): string | undefined {
     const length = end - from;
     if (length > CACHED_LENGTH_MAX) return undefined;
-    const place = slotOf(bytes, from, end);
-    const text = this.#texts[place];
+    const position = slotOf(bytes, from, end);
+    const text = this.#texts[position];
     if (text?.length !== length) return undefined;
-    let known = place * CACHED_LENGTH_MAX;
+    let known = position * CACHED_LENGTH_MAX;
     for (let at = from; at < end; at++) if (bytes[at] !== this.#bytes[known++]) return undefined;
     return text;
   }
@@ -355,10 +355,10 @@ class StringCache {
   /** Adds an ASCII string, in which each byte is one character. Ignores long strings. */
   note(bytes: Uint8Array, from: number, end: number, text: string): void {
     if (text.length > CACHED_LENGTH_MAX) return;
-    const place = slotOf(bytes, from, end);
-    let known = place * CACHED_LENGTH_MAX;
+    const position = slotOf(bytes, from, end);
+    let known = position * CACHED_LENGTH_MAX;
     for (let at = from; at < end; at++) this.#bytes[known++] = bytes[at] ?? 0;
-    this.#texts[place] = text;
+    this.#texts[position] = text;
   }
 }
 

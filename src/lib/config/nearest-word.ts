@@ -18,7 +18,7 @@ const LENGTH_MAX = 64;
 export function editDistance(one: string, other: string): number {
   if (Math.max(one.length, other.length) > LENGTH_MAX) return one === other ? 0 : Infinity;
   let beforeLast: readonly number[] = [];
-  let last: readonly number[] = Array.from({ length: other.length + 1 }, (_, place) => place);
+  let last: readonly number[] = Array.from({ length: other.length + 1 }, (_, position) => position);
   for (let row = 1; row <= one.length; row += 1) {
     const current = [row];
     for (let column = 1; column <= other.length; column += 1) {

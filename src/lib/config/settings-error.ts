@@ -19,12 +19,12 @@ export class SettingsError extends StoreError {
   readonly faults: readonly SettingsIssue[];
 
   /** @param source - name of the file or other source of the configuration */
-  constructor(source: string, faults: readonly SettingsIssue[]) {
-    const lines = faults.map(describeSettingsIssue);
+  constructor(source: string, issues: readonly SettingsIssue[]) {
+    const lines = issues.map(describeSettingsIssue);
     const message =
       lines.length === 1 ? `${source}: ${lines.join('')}` : [`${source}:`, ...lines].join('\n  ');
     super('CONFIG_INVALID', message, { advice: 'Correct what the message names; nothing was changed.' });
-    this.faults = faults;
+    this.faults = issues;
   }
 }
 

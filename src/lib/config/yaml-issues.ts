@@ -80,11 +80,11 @@ function overIndented({ code, pos: [at] }: YAMLParseError, text: string): YamlIs
 /** Finds aliases without an anchor. An unquoted `*` starts an alias, but usually means a wildcard: `*.example.com`. */
 function missingAnchors(document: Document): readonly YamlIssue[] {
   const anchors = new Set<string>();
-  const faults: YamlIssue[] = [];
+  const issues: YamlIssue[] = [];
   visit(document, {
     Alias: (_, { source, range }) => {
       if (anchors.has(source)) return;
-      faults.push({
+      issues.push({
         offset: range?.[0] ?? 0,
         detail: `a string that starts with \`*\` needs quotes: "*${source}"`,
       });
@@ -93,7 +93,7 @@ function missingAnchors(document: Document): readonly YamlIssue[] {
       if (anchor !== undefined) anchors.add(anchor);
     },
   });
-  return faults;
+  return issues;
 }
 
 /** A Windows drive letter followed by the control character that `\t` or `\n` has become. */
@@ -104,21 +104,21 @@ const BROKEN_ARGUMENT = /[ ="'][A-Z]:\p{Cc}\w/u;
 
 /** Finds strings that YAML silently parses as something other than what the author wrote. */
 function misreadStrings(document: Document): readonly YamlIssue[] {
-  const faults: YamlIssue[] = document.warnings
+  const issues: YamlIssue[] = document.warnings
     .filter(({ code }) => code === 'TAG_RESOLVE_FAILED')
     .map(({ pos: [offset] }) => ({ offset, detail: needsQuotes('!') }));
   visit(document, {
     Scalar: (_, { value, source, tag, anchor, range, type }) => {
       const offset = range?.[0] ?? 0;
-      if (source === '' && tag === '!') faults.push({ offset, detail: needsQuotes('!') });
-      if (source === '' && anchor !== undefined) faults.push({ offset, detail: needsQuotes('&') });
+      if (source === '' && tag === '!') issues.push({ offset, detail: needsQuotes('!') });
+      if (source === '' && anchor !== undefined) issues.push({ offset, detail: needsQuotes('&') });
       if (typeof value !== 'string') return;
       if (BROKEN_PATH.test(value) || (type === 'QUOTE_DOUBLE' && BROKEN_ARGUMENT.test(value)))
-        faults.push({ offset, detail: BACKSLASH });
-      if (value.includes('\0')) faults.push({ offset, detail: 'contains a NUL byte, which is not allowed' });
+        issues.push({ offset, detail: BACKSLASH });
+      if (value.includes('\0')) issues.push({ offset, detail: 'contains a NUL byte, which is not allowed' });
     },
   });
-  return faults;
+  return issues;
 }
 
 function needsQuotes(sign: string): string {

@@ -83,6 +83,6 @@ async function mountPointsIn(file: string): Promise<readonly string[]> {
   });
 }
 
-function isWithin(path: string, folder: string): boolean {
-  return folder !== sep && (path === folder || path.startsWith(`${folder}${sep}`));
+function isWithin(path: string, directory: string): boolean {
+  return directory !== sep && (path === directory || path.startsWith(`${directory}${sep}`));
 }

@@ -63,17 +63,17 @@ export class MetricsHistory {
 
   /** Records these samples, which completes the current sampling interval. */
   take(now: SampleTime, samples: readonly MetricsRowSample[]): void {
-    const place = this.#count % SPANS_MAX;
-    this.#ends[place] = Math.max(now.atMs, this.#last.atMs);
-    this.#lengths[place] = Math.max(0, now.awakeMs - this.#last.awakeMs);
+    const position = this.#count % SPANS_MAX;
+    this.#ends[position] = Math.max(now.atMs, this.#last.atMs);
+    this.#lengths[position] = Math.max(0, now.awakeMs - this.#last.awakeMs);
     for (const { lines } of this.#rows.values())
-      for (const [name, line] of lines) line[place] = isCounter(name) ? 0 : Number.NaN;
+      for (const [name, line] of lines) line[position] = isCounter(name) ? 0 : Number.NaN;
     this.#leftOut = 0;
     const capacity = this.#capacityByKind();
     for (const sample of samples) {
       const row = this.#rowOf(sample, capacity);
       if (row === undefined) continue;
-      for (const [name, value] of valuesOf(sample, row.before)) seriesOf(row, name)[place] = value;
+      for (const [name, value] of valuesOf(sample, row.before)) seriesOf(row, name)[position] = value;
       row.before = sample;
       row.seen = this.#count;
     }
@@ -86,7 +86,7 @@ export class MetricsHistory {
   report(now: SampleTime, samples: readonly MetricsRowSample[]): RecentMetrics {
     const spans = Math.min(this.#count, SPANS_MAX);
     const places = Array.from({ length: spans }, (_, at) => (this.#count - spans + at) % SPANS_MAX).filter(
-      (place) => now.atMs - (this.#ends[place] ?? 0) < HOUR_MS,
+      (position) => now.atMs - (this.#ends[position] ?? 0) < HOUR_MS,
     );
     const lengthMs = now.awakeMs - this.#last.awakeMs;
     const hasOpenSpan = lengthMs >= LENGTH_MIN_MS;
@@ -101,11 +101,11 @@ export class MetricsHistory {
       rows.push(reportOf(emptyRow(sample), places, valuesOf(sample, undefined)));
     return {
       agesMs: [
-        ...places.map((place) => Math.max(0, Math.round(now.atMs - (this.#ends[place] ?? 0)))),
+        ...places.map((position) => Math.max(0, Math.round(now.atMs - (this.#ends[position] ?? 0)))),
         ...(hasOpenSpan ? [0] : []),
       ],
       lengthsMs: [
-        ...places.map((place) => Math.round(this.#lengths[place] ?? 0)),
+        ...places.map((position) => Math.round(this.#lengths[position] ?? 0)),
         ...(hasOpenSpan ? [Math.round(lengthMs)] : []),
       ],
       rows,
@@ -193,7 +193,7 @@ function reportOf(
   const reported = Array.from(names).flatMap((name): readonly (readonly [MetricName, Series])[] => {
     const nothing = isCounter(name) ? 0 : null;
     const line = lines.get(name);
-    const values = places.map((place) => known(line?.[place], nothing));
+    const values = places.map((position) => known(line?.[position], nothing));
     const all = running === undefined ? values : [...values, known(running.get(name), nothing)];
     return all.every((value) => value === nothing) ? [] : [[name, all]];
   });

@@ -28,7 +28,7 @@ const imitatedSignals = new WeakMap<ChildProcess, NodeJS.Signals>();
 export function findProgram(name: string, moreFolders: readonly string[] = []): string | undefined {
   const { PATH = '/usr/bin:/bin' } = process.env;
   const folders = [...PATH.split(delimiter), ...moreFolders];
-  const paths = basename(name) === name ? folders.map((folder) => join(folder, name)) : [name];
+  const paths = basename(name) === name ? folders.map((directory) => join(directory, name)) : [name];
   const isComplete = process.platform !== 'win32' || WINDOWS_EXTENSIONS.includes(extname(name).toLowerCase());
   const extensions = isComplete ? [''] : WINDOWS_EXTENSIONS;
   return paths.flatMap((path) => extensions.map((extension) => path + extension)).find(isExecutable);

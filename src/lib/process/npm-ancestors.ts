@@ -37,9 +37,9 @@ export function npmAncestors(): readonly number[] {
 /** Whether the processes returned by `npmAncestors` are still running. */
 export function areAncestorsAlive(above: readonly number[]): boolean {
   let pid = process.ppid;
-  for (const [place, each] of above.entries()) {
+  for (const [position, each] of above.entries()) {
     if (each !== pid) return false;
-    if (place < above.length - 1) pid = parentOf(pid);
+    if (position < above.length - 1) pid = parentOf(pid);
   }
   return true;
 }

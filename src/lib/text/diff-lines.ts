@@ -10,12 +10,12 @@ const PAIRS_MAX = 10_000_000;
 export function diffLines(before: readonly string[], after: readonly string[]): readonly string[] {
   const lines = allLines(before, after);
   const isChanged = lines.map((line) => !line.startsWith(' '));
-  const isShown = lines.map((_, place) =>
-    isChanged.slice(Math.max(0, place - CONTEXT_LINES), place + CONTEXT_LINES + 1).includes(true),
+  const isShown = lines.map((_, position) =>
+    isChanged.slice(Math.max(0, position - CONTEXT_LINES), position + CONTEXT_LINES + 1).includes(true),
   );
-  return lines.flatMap((line, place) => {
-    if (isShown[place] === true) return [line];
-    return isShown[place - 1] === true || (place === 0 && isShown.includes(true)) ? ['…'] : [];
+  return lines.flatMap((line, position) => {
+    if (isShown[position] === true) return [line];
+    return isShown[position - 1] === true || (position === 0 && isShown.includes(true)) ? ['…'] : [];
   });
 }
 

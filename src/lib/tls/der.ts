@@ -48,11 +48,11 @@ export const text = (value: string): Uint8Array => der(UTF8_STRING, Buffer.from(
 export const yes = (): Uint8Array => der(BOOLEAN, Uint8Array.of(0xff));
 export const nothing = (): Uint8Array => der(NULL);
 /** Encodes a primitive value with a context-specific tag. */
-export const contextPrimitive = (place: number, content: Uint8Array): Uint8Array =>
-  der(CONTEXT_SPECIFIC + place, content);
+export const contextPrimitive = (position: number, content: Uint8Array): Uint8Array =>
+  der(CONTEXT_SPECIFIC + position, content);
 /** Like `contextPrimitive`, for a constructed value. */
-export const contextConstructed = (place: number, ...values: readonly Uint8Array[]): Uint8Array =>
-  der(CONTEXT_SPECIFIC + CONSTRUCTED + place, ...values);
+export const contextConstructed = (position: number, ...values: readonly Uint8Array[]): Uint8Array =>
+  der(CONTEXT_SPECIFIC + CONSTRUCTED + position, ...values);
 
 /** Encodes an integer from its big-endian bytes. The first bit is the sign, so it must be 0. */
 export function integer(bytes: Uint8Array): Uint8Array {

@@ -135,11 +135,11 @@ function checkPresented(
   try {
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return undefined;
-    const shown = new PresentedCertificate(certificate, socket, 'client', certificates);
-    PRESENTED.set(socket, shown);
-    if (onCertificate === undefined || shown.problem !== undefined) return undefined;
+    const presented = new PresentedCertificate(certificate, socket, 'client', certificates);
+    PRESENTED.set(socket, presented);
+    if (onCertificate === undefined || presented.problem !== undefined) return undefined;
     socket.on('error', () => socket.destroy());
-    return onCertificate(socket, shown).catch(fail);
+    return onCertificate(socket, presented).catch(fail);
   } catch (error) {
     fail(error);
     return undefined;

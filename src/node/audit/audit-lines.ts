@@ -58,7 +58,7 @@ export class AuditLines {
     if (at + beginning.length + key.length + END_BYTES_MAX > BUFFER_BYTES) return false;
     buffer.set(beginning, at);
     at += beginning.length;
-    for (let place = 0; place < key.length; place++) buffer[at++] = key.charCodeAt(place);
+    for (let position = 0; position < key.length; position++) buffer[at++] = key.charCodeAt(position);
     buffer.set(REVISION, at);
     at = putNumber(buffer, at + REVISION.length, revision);
     buffer.set(INDEX, at);
@@ -88,8 +88,8 @@ function onlyEvent({ record, actor }: AppliedChange): EventRecord | undefined {
 /** Whether a key needs neither escaping nor truncation in an audit log line. */
 function isSimple(key: string): boolean {
   if (key.length > KEY_LENGTH_MAX) return false;
-  for (let place = 0; place < key.length; place++) {
-    const code = key.charCodeAt(place);
+  for (let position = 0; position < key.length; position++) {
+    const code = key.charCodeAt(position);
     if (code < SPACE || code > TILDE || code === QUOTE || code === BACKSLASH) return false;
   }
   return true;
@@ -122,9 +122,9 @@ function putNumber(buffer: Uint8Array, at: number, number: number): number {
   let end = at + 1;
   for (let rest = number; rest >= 10; rest = Math.floor(rest / 10)) end++;
   let rest = number;
-  for (let place = end - 1; place >= at; place--) {
+  for (let position = end - 1; position >= at; position--) {
     const tens = Math.floor(rest / 10);
-    buffer[place] = DIGIT_ZERO + rest - 10 * tens;
+    buffer[position] = DIGIT_ZERO + rest - 10 * tens;
     rest = tens;
   }
   return end;

@@ -69,10 +69,10 @@ export class NodeAuth {
   /** Authenticates the sender of an HTTP request. */
   admit({ headers }: IncomingMessage, caller: Caller): AuthenticationResult | Promise<AuthenticationResult> {
     const { authorization } = headers;
-    const verdict = this.authenticator.admit({ ...caller, authorization });
-    if (authorization === undefined) return verdict;
+    const authentication = this.authenticator.admit({ ...caller, authorization });
+    if (authorization === undefined) return authentication;
     const logged = (found: AuthenticationResult): AuthenticationResult => this.#logRejection(found, caller);
-    return verdict instanceof Promise ? verdict.then(logged) : logged(verdict);
+    return authentication instanceof Promise ? authentication.then(logged) : logged(authentication);
   }
 
   /** Whether this node knows if a user may still have access. Operators need a node that cannot recover. */
@@ -83,16 +83,16 @@ export class NodeAuth {
   /** Authenticates like `admit`, but refuses retryably while the stored state may lack a revocation. */
   async admitIfCurrent(request: IncomingMessage, caller: Caller): Promise<AuthenticationResult> {
     const pending = this.admit(request, caller);
-    const verdict = pending instanceof Promise ? await pending : pending;
-    if ('refusal' in verdict || this.canAuthorize(verdict.principal)) return verdict;
+    const authentication = pending instanceof Promise ? await pending : pending;
+    if ('refusal' in authentication || this.canAuthorize(authentication.principal)) return authentication;
     return { refusal: LACKS_STATE, isUnsure: true };
   }
 
   /** Logs each rejected token, since the caller may be guessing. */
-  #logRejection(verdict: AuthenticationResult, { address }: Caller): AuthenticationResult {
-    if ('refusal' in verdict && verdict.isUnsure !== true)
-      this.#log.warn('token refused', { remoteAddress: address, message: verdict.refusal });
-    return verdict;
+  #logRejection(authentication: AuthenticationResult, { address }: Caller): AuthenticationResult {
+    if ('refusal' in authentication && authentication.isUnsure !== true)
+      this.#log.warn('token refused', { remoteAddress: address, message: authentication.refusal });
+    return authentication;
   }
 
   /** Authorizes an HTTP request. Returns the error response, or undefined if the sender may use the route. */
@@ -103,15 +103,15 @@ export class NodeAuth {
   ): Promise<NodeHttpResponse | undefined> {
     if (access.kind === 'public') return undefined;
     const { may, part } = access;
-    const verdict = DIAGNOSTIC_PARTS.includes(part)
+    const authentication = DIAGNOSTIC_PARTS.includes(part)
       ? await this.admit(request, caller)
       : await this.admitIfCurrent(request, caller);
-    if ('refusal' in verdict) {
-      const { status, code, message } = refusalBy(verdict);
+    if ('refusal' in authentication) {
+      const { status, code, message } = refusalBy(authentication);
       const answer = refusal(status, code, message);
       return status === 401 ? { ...answer, headers: { 'www-authenticate': 'Bearer' } } : answer;
     }
-    const message = this.authenticator.refuse(verdict.principal, may, part);
+    const message = this.authenticator.refuse(authentication.principal, may, part);
     return message === undefined ? undefined : refusal(403, 'DENIED', message);
   }
 }

@@ -36,14 +36,14 @@ export function whoamiRoute({ clusterId, records, admit }: WhoamiSource): HttpRo
     methods: ['GET', 'HEAD'],
     access: { kind: 'public', reason: 'it authenticates its caller, and describes no other user' },
     answer: async (request) => {
-      const verdict = await admit(request);
+      const authentication = await admit(request);
       const space = records()?.space(AUTH);
-      if ('refusal' in verdict) {
-        const { status, code, message } = refusalBy(verdict);
+      if ('refusal' in authentication) {
+        const { status, code, message } = refusalBy(authentication);
         return refusal(status, code, message);
       }
       if (space === undefined) return refusal(503, 'NO_LEADER', 'this node is starting: try another one');
-      const { user } = verdict.principal;
+      const { user } = authentication.principal;
       const { mode } = readAuth(space);
       const roles = getUser(space, user)?.roles ?? [];
       const permissions = permissionsOfRoles(space, roles);

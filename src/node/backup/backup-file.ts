@@ -84,7 +84,7 @@ export async function* encodeBackup(begin: () => BackupState): AsyncGenerator<Ui
   const { header, view } = begin();
   const hash = createHash('sha256');
   const withHash = (...pieces: readonly Uint8Array[]): readonly Uint8Array[] => {
-    for (const piece of pieces) hash.update(piece);
+    for (const chunk of pieces) hash.update(chunk);
     return [...pieces, hash.copy().digest()];
   };
   try {
@@ -206,9 +206,9 @@ class ByteSource {
   /** Returns the next bytes without consuming them; fewer at the end of the stream. */
   async peek(length: number): Promise<Buffer> {
     while (this.#rest.length < length) {
-      const piece = await this.#next();
-      if (piece === undefined) break;
-      this.#rest = Buffer.concat([this.#rest, piece]);
+      const chunk = await this.#next();
+      if (chunk === undefined) break;
+      this.#rest = Buffer.concat([this.#rest, chunk]);
     }
     return this.#rest.subarray(0, length);
   }
@@ -218,9 +218,9 @@ class ByteSource {
     for (;;) {
       const end = this.#rest.indexOf('\n');
       if (end >= 0) return (await this.take(end + 1)).toString('utf8', 0, end);
-      const piece = this.#rest.length > bytesMax ? undefined : await this.#next();
-      if (piece === undefined) throw damaged('it is not a backup, or is truncated');
-      this.#rest = Buffer.concat([this.#rest, piece]);
+      const chunk = this.#rest.length > bytesMax ? undefined : await this.#next();
+      if (chunk === undefined) throw damaged('it is not a backup, or is truncated');
+      this.#rest = Buffer.concat([this.#rest, chunk]);
     }
   }
 
@@ -242,10 +242,10 @@ class ByteSource {
     const pieces = [this.#rest];
     let held = this.#rest.length;
     while (held < length) {
-      const piece = await this.#next();
-      if (piece === undefined) throw damaged('it is truncated');
-      pieces.push(piece);
-      held += piece.length;
+      const chunk = await this.#next();
+      if (chunk === undefined) throw damaged('it is truncated');
+      pieces.push(chunk);
+      held += chunk.length;
     }
     const bytes = pieces.length === 1 ? this.#rest : Buffer.concat(pieces);
     this.#rest = bytes.subarray(length);

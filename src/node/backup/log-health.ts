@@ -71,13 +71,13 @@ export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
 
 function problemOf(range: LogRange, ageMs: number): string | undefined {
   const { from, followsGap, check } = range;
-  const fault = check?.fault?.replace(/\.$/, '');
-  if (isRolledBack(range)) return `has stopped: ${fault}`;
+  const problem = check?.fault?.replace(/\.$/, '');
+  if (isRolledBack(range)) return `has stopped: ${problem}`;
   if (ageMs > LOG_LATE_MS) {
     const minutes = Math.floor(ageMs / 60_000);
     return `has stored no segment for ${minutes} minutes: check \`npx kvorum backup run --continuous\` and its destination`;
   }
-  if (check !== undefined && check.failures >= CHECK_FAILURES_MAX) return `cannot be verified: ${fault}`;
+  if (check !== undefined && check.failures >= CHECK_FAILURES_MAX) return `cannot be verified: ${problem}`;
   return from === undefined && followsGap ? 'has a gap, and waits for a new full backup' : undefined;
 }
 

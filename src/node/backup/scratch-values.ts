@@ -73,8 +73,8 @@ export class ScratchValues implements ValueSource {
   }
 
   /** The file only grows, so every value stays where it is. */
-  pin(place: ValuePlace): ValuePlace {
-    return place;
+  pin(location: ValuePlace): ValuePlace {
+    return location;
   }
 
   unpin(): void {}
@@ -85,7 +85,7 @@ export class ScratchValues implements ValueSource {
   }
 
   #append(value: ByteRange): ValuePlace {
-    const place = placeOf(Math.floor(this.#length / EXTENT_BYTES), this.#length % EXTENT_BYTES, value);
+    const location = placeOf(Math.floor(this.#length / EXTENT_BYTES), this.#length % EXTENT_BYTES, value);
     for (let { from } = value; from < value.to;) {
       const written = onDisk(() =>
         writeSync(this.#descriptor, value.bytes, from, value.to - from, this.#length),
@@ -93,7 +93,7 @@ export class ScratchValues implements ValueSource {
       from += written;
       this.#length += written;
     }
-    return place;
+    return location;
   }
 }
 

@@ -32,10 +32,10 @@ const FINAL_ERROR_CODES: readonly ErrorCode[] = [
  * @throws StoreError CONFIG_INVALID if no node has the key, UNREACHABLE if an unresponsive node may have it, or the
  *   error from the node with the key
  */
-export async function requestFromSigners(question: SignersRequest): Promise<unknown> {
+export async function requestFromSigners(request: SignersRequest): Promise<unknown> {
   const faults: string[] = [];
-  for (const node of question.nodes) {
-    const answer = await ask(node, question);
+  for (const node of request.nodes) {
+    const answer = await ask(node, request);
     if (!(answer instanceof StoreError)) return answer;
     if (FINAL_ERROR_CODES.includes(answer.code)) throw answer;
     if (answer.reason !== 'no-signer') faults.push(`node ${node.id}: ${answer.message}`);

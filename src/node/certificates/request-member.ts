@@ -48,7 +48,7 @@ export async function requestMember(
     },
   });
   try {
-    const answer = await sendRequest({
+    const response = await sendRequest({
       method,
       path,
       headers: { host: address, 'content-length': Buffer.byteLength(body) },
@@ -56,7 +56,7 @@ export async function requestMember(
       signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
       body,
     });
-    return { status: answer.statusCode ?? 0, text: await text(answer) };
+    return { status: response.statusCode ?? 0, text: await text(response) };
   } finally {
     socket.destroy();
   }

@@ -106,24 +106,24 @@ export class ClientConnection implements Receiver {
 
   constructor(
     socket: WebSocket,
-    wire: Socket,
+    tcpSocket: Socket,
     client: ClientTraits,
     handler: ClientConnectionHandler,
     limits: ClientLimits,
     stages: StageClock,
   ) {
-    this.remoteAddress = wire.remoteAddress ?? 'unknown';
+    this.remoteAddress = tcpSocket.remoteAddress ?? 'unknown';
     this.client = client;
     this.#socket = socket;
-    this.wire = wire;
-    this.#writer = new MessageWriter(socket, wire, 'server');
+    this.wire = tcpSocket;
+    this.#writer = new MessageWriter(socket, tcpSocket, 'server');
     this.#handler = handler;
     this.#limits = limits;
     this.#stages = stages;
     this.#helloTimer = setTimeout(() => this.close('TIMEOUT', 'no hello in time'), limits.helloMs);
     socket.on('message', (data: Buffer) => this.#onMessage(data));
     socket.on('error', (error) => this.#end(socketError(error)));
-    wire.on('end', () => handler.onGone());
+    tcpSocket.on('end', () => handler.onGone());
     socket.on('close', () => {
       handler.onGone();
       this.#end(undefined);

@@ -88,9 +88,9 @@ export class Formation implements PeerHandshake {
     return this.#recordProtocol(hello, this.#validateResponse(peer, hello));
   }
 
-  #recordProtocol(hello: PeerHelloFrame, verdict: PeerDecision): PeerDecision {
-    if (verdict.kind === 'accept') this.protocols.set(hello.nodeId, hello.protocol);
-    return verdict;
+  #recordProtocol(hello: PeerHelloFrame, decision: PeerDecision): PeerDecision {
+    if (decision.kind === 'accept') this.protocols.set(hello.nodeId, hello.protocol);
+    return decision;
   }
 
   #validateCaller(hello: PeerHelloFrame): PeerDecision {

@@ -15,12 +15,12 @@ export class Liveness {
    * @param wire - the WebSocket's underlying socket
    */
   constructor(
-    wire: Socket,
+    tcpSocket: Socket,
     intervalMs: number,
     missedMax: number,
     handlers: { readonly onInterval: () => void; readonly onSilence: () => void },
   ) {
-    wire.on('data', () => (this.#missed = 0));
+    tcpSocket.on('data', () => (this.#missed = 0));
     this.#timer = setInterval(() => {
       this.#missed++;
       if (this.#missed > missedMax) {

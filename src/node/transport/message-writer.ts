@@ -23,16 +23,16 @@ export function withScratch(allocate: BufferAllocator): BufferAllocator {
  */
 export class MessageWriter {
   readonly #socket: WebSocket;
-  readonly #wire: Socket;
+  readonly #tcpSocket: Socket;
   readonly #maskBytes: number;
 
   /**
    * @param wire - the WebSocket's underlying socket
    * @param side - a client must mask its frames; it uses the all-zero mask, which leaves the bytes unchanged
    */
-  constructor(socket: WebSocket, wire: Socket, side: 'client' | 'server') {
+  constructor(socket: WebSocket, tcpSocket: Socket, side: 'client' | 'server') {
     this.#socket = socket;
-    this.#wire = wire;
+    this.#tcpSocket = tcpSocket;
     this.#maskBytes = side === 'client' ? MASK_BYTES : 0;
   }
 
@@ -48,8 +48,8 @@ export class MessageWriter {
       this.#socket.send(message, onSent);
       return true;
     }
-    const isQueued = this.#wire.writableLength > 0;
-    this.#wire.write(this.#frame(message, isQueued ? 'own' : 'pooled'), isQueued ? onSent : undefined);
+    const isQueued = this.#tcpSocket.writableLength > 0;
+    this.#tcpSocket.write(this.#frame(message, isQueued ? 'own' : 'pooled'), isQueued ? onSent : undefined);
     return isQueued;
   }
 

@@ -13,7 +13,7 @@ export interface PeerSecurity {
    */
   connect(address: string, peer: NodeId | undefined): Promise<Socket>;
   /** Returns why a connection's certificate is no longer valid for this peer, or undefined if it is valid. */
-  problemWith(wire: Socket, peer: NodeId): string | undefined;
+  problemWith(tcpSocket: Socket, peer: NodeId): string | undefined;
 }
 
 /** Returns the options for a WebSocket to another node. They are empty if all connections are plaintext. */

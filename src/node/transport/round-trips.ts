@@ -27,9 +27,9 @@ export class RoundTrips {
   /** Records a pong, and returns its round-trip time. Pongs for earlier pings are ignored. */
   end(number: number): number | undefined {
     if (number !== this.#number) return undefined;
-    const tookMs = this.#nowMs() - this.#sentMs;
-    this.#times = [...this.#times, tookMs].slice(-ROUND_TRIP_SAMPLES);
-    return tookMs;
+    const durationMs = this.#nowMs() - this.#sentMs;
+    this.#times = [...this.#times, durationMs].slice(-ROUND_TRIP_SAMPLES);
+    return durationMs;
   }
 
   /** Minimum recent round-trip time; undefined before the first pong. */

@@ -15,13 +15,13 @@ import { openStorage } from './storage/open-storage.ts';
  * @throws OperationError NOT_FOUND, AMBIGUOUS_HISTORY
  */
 export async function findNewestInDirectory(
-  folder: string,
+  directory: string,
   reading: BackupReading,
   cluster?: LineageChoice,
 ): Promise<string> {
-  await reading.storage.check(folder);
+  await reading.storage.check(directory);
   const { backups, unread } = await chooseHistory(
-    folder,
+    directory,
     { revision: Infinity, wallMs: Infinity },
     cluster,
     reading,
@@ -32,7 +32,7 @@ export async function findNewestInDirectory(
     ...others.map(({ path, modifiedMs = Date.now() }) => ({ path, takenMs: modifiedMs })),
   ].sort((one, other) => other.takenMs - one.takenMs);
   if (newest === undefined)
-    throw new OperationError('NOT_FOUND', `there is no intact backup of that cluster in ${folder}`);
+    throw new OperationError('NOT_FOUND', `there is no intact backup of that cluster in ${directory}`);
   return newest.path;
 }
 

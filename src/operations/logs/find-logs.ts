@@ -18,25 +18,25 @@ const DATA_DIRECTORY = 'data';
  * Finds the logs in a directory and its immediate subdirectories, such as `n1/node.log` of a local cluster. The process
  * is named after the subdirectory, or after the file if the file is directly in `folder`.
  */
-export async function findLogs(folder: string): Promise<readonly FoundLog[]> {
-  const entries = await entriesOf(folder);
+export async function findLogs(directory: string): Promise<readonly FoundLog[]> {
+  const entries = await entriesOf(directory);
   const own = entries.filter((entry) => entry.isFile() && LOG_FILE_PATTERN.test(entry.name));
   const below = await Promise.all(
     entries
       .filter((entry) => entry.isDirectory() && entry.name !== DATA_DIRECTORY)
       .map(async ({ name }) => {
-        const files = await entriesOf(join(folder, name));
+        const files = await entriesOf(join(directory, name));
         return files
           .filter((file) => file.isFile() && LOG_FILE_PATTERN.test(file.name))
-          .map((file) => join(folder, name, file.name));
+          .map((file) => join(directory, name, file.name));
       }),
   );
   return [
-    ...own.map(({ name }) => ({ path: join(folder, name), program: name.replace(LOG_FILE_PATTERN, '') })),
+    ...own.map(({ name }) => ({ path: join(directory, name), program: name.replace(LOG_FILE_PATTERN, '') })),
     ...below.flat().map((path) => ({ path, program: basename(dirname(path)) })),
   ];
 }
 
-async function entriesOf(folder: string): Promise<readonly Dirent[]> {
-  return (await unlessMissing(readdir(folder, { withFileTypes: true }))) ?? [];
+async function entriesOf(directory: string): Promise<readonly Dirent[]> {
+  return (await unlessMissing(readdir(directory, { withFileTypes: true }))) ?? [];
 }

@@ -46,10 +46,10 @@ export class LocalCallProxy {
   readonly #ticker: NodeJS.Timeout;
   readonly opened: Promise<ServiceConnection>;
 
-  constructor(parts: LocalCallProxyDependencies) {
-    this.#dependencies = parts;
+  constructor(dependencies: LocalCallProxyDependencies) {
+    this.#dependencies = dependencies;
     this.#route = {
-      ...parts,
+      ...dependencies,
       send: (instance, request, handler) => this.#pools.send(instance, request, handler),
     };
     this.#ticker = setInterval(() => this.#secondPassed(), SECOND_MS).unref();

@@ -40,7 +40,7 @@ export interface CallRoute extends CallUpstream<ServiceInstance> {
   /** Returns whether the instances have been read from the registry. */
   hasList(): boolean;
   /** Called when a call is over, with the time until its response began. */
-  onResult(result: string, tookMs: number): void;
+  onResult(result: string, durationMs: number): void;
 }
 
 /** Forwards a call from a client in this process to an instance. Returns the call. */

@@ -101,7 +101,7 @@ export class MetricsCollector {
 
   async #queryNodes(): Promise<Omit<CollectedMetrics, 'addresses'>> {
     const reports = await this.#client.statusAll({ timeoutMs: RESPONSE_TIMEOUT_MS });
-    const silent = reports
+    const unresponsive = reports
       .filter((report) => 'error' in report)
       .map(({ endpoint: address, error }): UnresponsiveSource => ({
         kind: 'node',
@@ -119,7 +119,7 @@ export class MetricsCollector {
       return [{ source, ask }];
     });
     const asked = await this.#queryAll(queries);
-    return { told: asked.told, silent: [...silent, ...asked.silent] };
+    return { told: asked.told, silent: [...unresponsive, ...asked.silent] };
   }
 
   /** Returns the queries for instances that advertise metrics: gateways first, then round-robin across the services. */

@@ -19,7 +19,7 @@ export class HostWatch implements Disposable {
   readonly #controller = new AbortController();
   readonly #instance: ServiceInstance;
   #timer: NodeJS.Timeout | undefined;
-  #isOver = false;
+  #isFinished = false;
 
   constructor(instance: ServiceInstance) {
     this.#instance = instance;
@@ -31,7 +31,7 @@ export class HostWatch implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     clearTimeout(this.#timer);
   }
 
@@ -41,7 +41,7 @@ export class HostWatch implements Disposable {
 
   async #probe(): Promise<void> {
     const isLost = await sharedProbe(this.#instance);
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     if (!isLost) return this.#wait();
     discardConnections(this.#instance);
     const cause = Object.assign(new Error('the host is gone'), { code: 'EHOSTUNREACH', syscall: 'read' });

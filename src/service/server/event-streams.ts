@@ -8,7 +8,7 @@ import type { Writable } from 'node:stream';
 export class EventStreams {
   readonly #open = new Set<Writable>();
   readonly #drainMs: number;
-  #isOver = false;
+  #isFinished = false;
 
   constructor(drainMs: number) {
     this.#drainMs = drainMs;
@@ -19,13 +19,13 @@ export class EventStreams {
     this.#open.add(response);
     response.once('close', () => this.#open.delete(response));
     // The handler runs first, since it expects an open response.
-    if (this.#isOver) setImmediate(() => response.destroy());
+    if (this.#isFinished) setImmediate(() => response.destroy());
   }
 
   /** Closes the streams once their time has passed. After `end`, the application's next write would throw. */
   drain(): void {
     const close = (): void => {
-      this.#isOver = true;
+      this.#isFinished = true;
       for (const response of this.#open) response.destroy();
     };
     setTimeout(close, this.#drainMs).unref();

@@ -23,8 +23,8 @@ export function speaksHttp1(server: JoinedServer, protocol: JoinProtocol): serve
 
 /** @throws TypeError if the protocol is unknown or the server does not support it */
 export function checkProtocol(server: JoinedServer, protocol: JoinProtocol): void {
-  const fault = protocolError(server, protocol);
-  if (fault !== undefined) throw new TypeError(fault);
+  const problem = protocolError(server, protocol);
+  if (problem !== undefined) throw new TypeError(problem);
 }
 
 function protocolError(server: JoinedServer, protocol: JoinProtocol): string | undefined {

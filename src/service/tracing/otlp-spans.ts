@@ -101,10 +101,10 @@ function partSpan(part: RequestPart, requestMs: number, { traceId, spanId }: Tra
   };
 }
 
-function timesOf(startMs: number, tookMs: number): object {
+function timesOf(startMs: number, durationMs: number): object {
   return {
     startTimeUnixNano: nanoseconds(startMs),
-    endTimeUnixNano: nanoseconds(startMs + Math.max(0, tookMs)),
+    endTimeUnixNano: nanoseconds(startMs + Math.max(0, durationMs)),
   };
 }
 

@@ -35,7 +35,7 @@ export function callsTo<Definition>(
   submit: Submit,
 ): TypedCalls<Definition> {
   // The casts to `Done` are safe, because the state machine returns the declared result type for each kind of call.
-  type Done = (answer: SimulatedAnswer) => void;
+  type Done = (response: SimulatedAnswer) => void;
   return {
     command: (body, done) => submit({ kind: 'command', machine, body }, done as Done | undefined),
     query: (body, done) =>
@@ -53,8 +53,9 @@ export function checkedWorkload(workload: Workload, machines: readonly AnyMachin
     name: workload.name,
     next: (random, submit) =>
       workload.next(random, (call, done) => {
-        const fault = validationError(named.get(call.machine), call);
-        if (fault !== undefined) throw new Violation('a workload sends only what its machine takes', fault);
+        const problem = validationError(named.get(call.machine), call);
+        if (problem !== undefined)
+          throw new Violation('a workload sends only what its machine takes', problem);
         submit(call, done);
       }),
   };

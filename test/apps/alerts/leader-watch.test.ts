@@ -45,8 +45,8 @@ function watch(
 }
 
 test('operators are notified that an outage is resolved, even if the process restarts in between', async () => {
-  const folder = temporaryDirectory();
-  const keep = join(folder, 'alerts', 'outage.json');
+  const directory = temporaryDirectory();
+  const keep = join(directory, 'alerts', 'outage.json');
   const sent: Message[] = [];
   const first = watch({ term: 5 }, sent, keep);
   await until('the file', () => existsSync(keep));
@@ -58,8 +58,8 @@ test('operators are notified that an outage is resolved, even if the process res
 });
 
 test('an outage is persisted even if the process stops right after notifying operators', async () => {
-  const folder = temporaryDirectory();
-  const keep = join(folder, 'outage.json');
+  const directory = temporaryDirectory();
+  const keep = join(directory, 'outage.json');
   const sent: Message[] = [];
   const stop = watch({ term: 5 }, sent, keep, 60_000);
   await until('the message', () => sent.length === 1);

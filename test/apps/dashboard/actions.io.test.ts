@@ -36,8 +36,8 @@ test('a local viewer can drain, edit, roll back, silence and manage queues, and 
     { kind: 'queue', queue: 'mails', verb: 'pause' },
   ];
   const done: unknown[] = [];
-  for (const act of acts) {
-    const [status, text] = await send(url, act);
+  for (const action of acts) {
+    const [status, text] = await send(url, action);
     done.push([status, (JSON.parse(text) as { readonly isDone: boolean }).isDone]);
   }
   const wanted = [true, false, true, false, false, true, true, false, true, true, true, true, true];

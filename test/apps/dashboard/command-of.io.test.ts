@@ -76,6 +76,6 @@ test.each<readonly [DashboardAction, string | undefined]>([
     `npx kvorum collection update --endpoints h:1,h:2 -- users '"42"' '{"n":{"$bigint":"1"}}'`,
   ],
   [{ kind: 'edit-document', ...DOCUMENT, set: [], unset: ['n'] }, undefined],
-])('the displayed command is equivalent to the action on the page: %#', (act, command) => {
-  expect(commandOf(act, ['h:1', 'h:2'])).toBe(command);
+])('the displayed command is equivalent to the action on the page: %#', (action, command) => {
+  expect(commandOf(action, ['h:1', 'h:2'])).toBe(command);
 });

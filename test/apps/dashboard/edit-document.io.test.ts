@@ -67,8 +67,8 @@ async function shown(id: string, stored: object): Promise<ShownDocument> {
   return document as ShownDocument;
 }
 
-async function perform(url: string, act: DashboardAction): Promise<CommandResult> {
-  return JSON.parse((await send(url, act))[1]) as CommandResult;
+async function perform(url: string, action: DashboardAction): Promise<CommandResult> {
+  return JSON.parse((await send(url, action))[1]) as CommandResult;
 }
 
 function edit(
@@ -135,11 +135,14 @@ test('an edit refuses a value that the published shape lacks, unless it is force
   const { url } = await serve(cluster);
   const schema = z.object({ id: z.string(), status: z.enum(['open', 'done']) });
   await client.collection(defineCollection('things', { schema, key: 'id' })).ready();
-  const act = edit(await shown('shaped', { status: 'open' }), [
+  const action = edit(await shown('shaped', { status: 'open' }), [
     { name: 'status', type: 'text', text: 'dnoe' },
   ]);
-  expect(await perform(url, act)).toEqual({ isDone: false, text: expect.stringContaining('status must be') });
-  expect(await perform(url, { ...act, force: true } as DashboardAction)).toMatchObject({ isDone: true });
+  expect(await perform(url, action)).toEqual({
+    isDone: false,
+    text: expect.stringContaining('status must be'),
+  });
+  expect(await perform(url, { ...action, force: true } as DashboardAction)).toMatchObject({ isDone: true });
   await client.collections.drop('things');
 });
 

@@ -76,8 +76,8 @@ test('retry, signal and cancel affect one run, and a cancelled run no longer wai
   const store = await start(ids, broken);
   const runs = () => Promise.all(ids.map((id) => store.queue('order').getRun(id)));
   const [retried = 0, , signalled = 0, cancelled = 0] = (await runs()).map((run) => run?.id);
-  const perform = async (act: RunAction): Promise<boolean> =>
-    (await performAction(act, { client: store, guide: GATEWAY_GUIDE, user: '' })).isDone;
+  const perform = async (action: RunAction): Promise<boolean> =>
+    (await performAction(action, { client: store, guide: GATEWAY_GUIDE, user: '' })).isDone;
   const signal = { kind: 'signal-run', queue: 'order', id: signalled, name: 'paid' } as const;
   expect(await perform({ ...signal, data: 'not JSON' })).toBe(false);
   broken.clear();
@@ -86,7 +86,7 @@ test('retry, signal and cancel affect one run, and a cancelled run no longer wai
     { ...signal, data: '{"by":"ann"}' },
     { kind: 'cancel-run', queue: 'order', id: cancelled, reason: 'a mistake' },
   ];
-  for (const act of acts) expect([await perform(act), await perform(act)]).toEqual([true, false]);
+  for (const action of acts) expect([await perform(action), await perform(action)]).toEqual([true, false]);
   await store.runDueJobs();
   const after = await runs();
   expect(after.map((run) => run?.state)).toEqual([

@@ -34,10 +34,10 @@ test('with a certificate, clients are served only over TLS', async () => {
 });
 
 test('with a client CA, only clients with a certificate from that CA are served', async () => {
-  const folder = temporaryDirectory();
-  const certificate = writeCertificate(folder, 'server', { hosts: ['localhost'] });
-  const own = writeCertificate(folder, 'client', { identity: { kind: 'user', name: 'ada' } });
-  const clientCa = join(folder, 'ca.pem');
+  const directory = temporaryDirectory();
+  const certificate = writeCertificate(directory, 'server', { hosts: ['localhost'] });
+  const own = writeCertificate(directory, 'client', { identity: { kind: 'user', name: 'ada' } });
+  const clientCa = join(directory, 'ca.pem');
   writeFileSync(clientCa, CA.cert);
   const { server } = await EtcdFixture.start({ calls: TEST_CALLS, certificate, clientCa });
   const url = server.url.replace('127.0.0.1', 'localhost');

@@ -56,8 +56,8 @@ test('a run without a page expires, and the page can restore it from its saved t
 });
 
 test('a run stuck in an infinite loop is terminated and restarted without the last action', async () => {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'loops.mjs');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'loops.mjs');
   const workload = "{ name: 'looping', next: () => { for (;;); } }";
   writeFileSync(file, `export const simulation = () => ({ machines: [], workload: ${workload} });`);
   const page = new TestPage(await serve({ test: file, limits: { silentMs: 1_000 } }), 'one');

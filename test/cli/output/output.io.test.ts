@@ -15,8 +15,8 @@ test('a table can have 200,000 rows', () => {
 
 /** Runs a shell command that prints the help page, which is longer than a disk block. */
 function printPage(line: string): { readonly status: number | null; readonly stderr: string } {
-  const folder = temporaryDirectory();
-  return spawnSync('sh', ['-c', line, process.execPath, PROGRAM], { cwd: folder, encoding: 'utf8' });
+  const directory = temporaryDirectory();
+  return spawnSync('sh', ['-c', line, process.execPath, PROGRAM], { cwd: directory, encoding: 'utf8' });
 }
 
 test.runIf(process.platform === 'linux')('a full disk makes a command fail with an error', () => {

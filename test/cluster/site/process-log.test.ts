@@ -48,14 +48,14 @@ test('a log continues in a new file after an operator has deleted or renamed it'
 });
 
 test('a long log is rotated, and an unusable log directory does not stop the process', async () => {
-  const folder = temporaryDirectory();
-  const path = join(folder, 'a.log');
+  const directory = temporaryDirectory();
+  const path = join(directory, 'a.log');
   await writeFile(path, 'old\n');
   await truncate(path, 17 * 1_024 * 1_024);
   const log = new ProcessLog(path, 'a');
   log.input()('new\n');
   await log.close();
-  expect(await readdir(folder)).toEqual(['a.log', 'a.log.1']);
+  expect(await readdir(directory)).toEqual(['a.log', 'a.log.1']);
   expect(await readFile(path, 'utf8')).toContain('"new"');
   const nowhere = new ProcessLog(join(path, 'b.log'), 'b');
   nowhere.input()('lost\n');

@@ -46,6 +46,6 @@ test.each([
   [String.raw`A="C:\new"`, '`A` is a path in double quotes, where `\\n` means a newline: use single quotes'],
   ['secret', 'is not a variable; each line must be NAME=value'],
   ['set A=1', 'is not a variable; each line must be NAME=value'],
-])('the ambiguous line %j is rejected without echoing its value', (text, fault) => {
-  expect(readEnvironment(text).faults).toEqual([`line 1: ${fault}`]);
+])('the ambiguous line %j is rejected without echoing its value', (text, problem) => {
+  expect(readEnvironment(text).faults).toEqual([`line 1: ${problem}`]);
 });

@@ -25,15 +25,15 @@ test('after a stop, a new configuration starts no process', async () => {
 });
 
 test('only one supervisor can run the processes of a configuration file', () => {
-  const folder = temporaryDirectory();
-  claimSite(folder, note);
-  claimSite(folder, note);
-  writeJson(join(folder, '.keeper.json'), identify(process.ppid));
-  expect(() => claimSite(folder, note)).toThrow(
+  const directory = temporaryDirectory();
+  claimSite(directory, note);
+  claimSite(directory, note);
+  writeJson(join(directory, '.keeper.json'), identify(process.ppid));
+  expect(() => claimSite(directory, note)).toThrow(
     `is already running for this file, as process ${process.ppid}`,
   );
-  writeJson(join(folder, '.keeper.json'), { pid: process.ppid, startedAt: 'long ago' });
-  expect(() => claimSite(folder, note)).not.toThrow();
+  writeJson(join(directory, '.keeper.json'), { pid: process.ppid, startedAt: 'long ago' });
+  expect(() => claimSite(directory, note)).not.toThrow();
 });
 
 function plan(name: string): PlannedProgram {

@@ -9,13 +9,13 @@ test('a joint phase needs majorities of the old and the new voters to commit', (
   // A majority of the new voters 1, 4 and 5 is reachable, but no majority of the outgoing voters 1, 2 and 3.
   play.cut(1, 2);
   play.cut(1, 3);
-  const answer = play.change([
+  const result = play.change([
     { kind: 'promote', id: four },
     { kind: 'promote', id: five },
     { kind: 'remove', id: 2 },
     { kind: 'remove', id: 3 },
   ]);
-  expect(answer).toMatchObject({ kind: 'accepted', index: 4 });
+  expect(result).toMatchObject({ kind: 'accepted', index: 4 });
   expect(play.configuration(four)).toEqual({ voters: [1, 4, 5], outgoing: [1, 2, 3], learners: [] });
   expect(play.stateOf(1)).toMatchObject({ commitIndex: 3 });
   play.heal();

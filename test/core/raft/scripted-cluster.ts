@@ -90,14 +90,14 @@ export class ScriptedCluster {
     changes: readonly MemberChange[],
     transition: ConfigurationChange['transition'] = 'auto',
   ): ChangeResult {
-    const answer = this.leader.changeMembers({ changes, transition });
+    const result = this.leader.changeMembers({ changes, transition });
     this.settle();
-    return answer;
+    return result;
   }
 
   mustChange(...changes: readonly MemberChange[]): void {
-    const answer = this.change(changes);
-    assert(answer.kind === 'accepted', `the change is taken: ${JSON.stringify(answer)}`);
+    const result = this.change(changes);
+    assert(result.kind === 'accepted', `the change is taken: ${JSON.stringify(result)}`);
   }
 
   propose(id: NodeId, count = 1): string {

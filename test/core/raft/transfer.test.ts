@@ -107,7 +107,7 @@ test('a transfer waits until a membership change is complete', () => {
   const play = ScriptedCluster.withLeader(3);
   const four = play.addLearner();
   play.lost.add('append-accepted');
-  const answer = play.raft(1).changeMembers({
+  const result = play.raft(1).changeMembers({
     changes: [
       { kind: 'promote', id: four },
       { kind: 'remove', id: 2 },
@@ -115,7 +115,7 @@ test('a transfer waits until a membership change is complete', () => {
     transition: 'auto',
   });
   play.settle();
-  expect(answer.kind).toBe('accepted');
+  expect(result.kind).toBe('accepted');
   expect(play.raft(1).transferLeadership(four)).toMatchObject({ to: 4 });
   play.settle();
   expect(play.raft(1).hasHandedOver).toBe(false);

@@ -12,9 +12,9 @@ const steps = fc.array(fc.record({ size: sizes, byte: fc.nat(255), releases: fc.
   maxLength: 300,
 });
 
-function store(arena: RecordArena, piece: Uint8Array): Handle {
-  const handle = arena.take(piece.length);
-  arena.seek(handle).set(piece, arena.from);
+function store(arena: RecordArena, chunk: Uint8Array): Handle {
+  const handle = arena.take(chunk.length);
+  arena.seek(handle).set(chunk, arena.from);
   return handle;
 }
 
@@ -45,7 +45,7 @@ test('an arena chunk does not change until it is released', () => {
 test('the arena grows with its content, and frees its pages when it is empty', () => {
   const arena = new RecordArena();
   const pieces = Array.from({ length: 50_000 }, (_, at) => new Uint8Array(250).fill(at));
-  const handles = pieces.map((piece) => store(arena, piece));
+  const handles = pieces.map((chunk) => store(arena, chunk));
   expect(arena.bytes).toBeGreaterThan(pieces.length * 250);
   expect(arena.bytes).toBeLessThan(pieces.length * 300);
   expect(new Set(handles).size).toBe(pieces.length);

@@ -159,8 +159,8 @@ test('the balancer accepts instances in the form that the registry returns', () 
   const name = { service: 'users', address: '10.0.0.1', meta: { weight: '2' } };
   store.run('registry', { kind: 'register', id: 'a', port: 1, ...name });
   store.run('registry', { kind: 'register', id: 'b', port: 2, ...name });
-  const answer = store.ask<RegistryQueryResult>('registry', { kind: 'lookup', service: 'users' });
-  const instances = answer.kind === 'lookup' ? answer.instances : [];
+  const result = store.ask<RegistryQueryResult>('registry', { kind: 'lookup', service: 'users' });
+  const instances = result.kind === 'lookup' ? result.instances : [];
   const balancer = new Balancer<ServiceInstance>({ random: new SeededRandom(1), policy: 'round-robin' });
   balancer.update(instances, 0);
   const chosen = [balancer.choose({}, 0), balancer.choose({}, 0)];

@@ -7,8 +7,8 @@ const FOUR = ['a', 'b', 'c', 'd'].map((id) => instance(id));
 const BUSY = { perSecond: 1_000, seconds: 20, serve: () => ({ tookMs: 50 }) };
 
 /** One instance takes this long, and the others 20 ms. */
-function serveSlowly(slow: string, tookMs: number): Load['serve'] {
-  return (id) => ({ tookMs: id === slow ? tookMs : 20 });
+function serveSlowly(slow: string, durationMs: number): Load['serve'] {
+  return (id) => ({ tookMs: id === slow ? durationMs : 20 });
 }
 
 test.each(POLICIES)('%s spreads requests evenly over equal instances', (policy) => {

@@ -282,9 +282,9 @@ test('the header size limit is exact, however the bytes are fragmented', () => {
 test('the owner can send its own response to a protocol error', () => {
   const faults: Http1Error[] = [];
   const recorded = new RecordedConnection(echo, {
-    onFault: (fault, exchange) => {
-      faults.push(fault);
-      exchange.head(fault.status, ['content-length', '3'], false, 'Odd');
+    onFault: (error, exchange) => {
+      faults.push(error);
+      exchange.head(error.status, ['content-length', '3'], false, 'Odd');
       exchange.body(Buffer.from('odd'), true);
     },
   }).read('odd');

@@ -56,9 +56,9 @@ export class RecordedConnection {
   read(text: string, cuts: readonly number[] = []): this {
     let from = 0;
     for (const to of [...cuts, text.length]) {
-      const piece = Buffer.from(text.slice(from, to), 'latin1');
-      if (piece.length > 0) this.connection.read(piece);
-      piece.fill('?');
+      const chunk = Buffer.from(text.slice(from, to), 'latin1');
+      if (chunk.length > 0) this.connection.read(chunk);
+      chunk.fill('?');
       from = to;
     }
     return this;
@@ -66,8 +66,8 @@ export class RecordedConnection {
 
   /** Everything that the connection has written so far. */
   get written(): string {
-    for (const piece of this.connection.output.take())
-      this.#written += typeof piece === 'string' ? piece : Buffer.from(piece).toString('latin1');
+    for (const chunk of this.connection.output.take())
+      this.#written += typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString('latin1');
     return this.#written;
   }
 

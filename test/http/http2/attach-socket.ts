@@ -7,7 +7,7 @@ export function attachSocket(socket: Socket, connection: HttpConnection): () => 
   const write = (): void => {
     if (isBlocked || socket.destroyed) return;
     socket.cork();
-    for (const piece of connection.output.take()) isBlocked = !socket.write(piece, 'latin1');
+    for (const chunk of connection.output.take()) isBlocked = !socket.write(chunk, 'latin1');
     socket.uncork();
     if (connection.isOver) socket.end();
     if (connection.isFull) socket.pause();

@@ -36,7 +36,7 @@ export function bytes(text: string): Buffer {
 
 /** Takes all pending output of a connection. */
 export function written(output: Output): Buffer {
-  return Buffer.concat(output.take().map((piece) => (typeof piece === 'string' ? bytes(piece) : piece)));
+  return Buffer.concat(output.take().map((chunk) => (typeof chunk === 'string' ? bytes(chunk) : chunk)));
 }
 
 const KINDS = Object.keys(FRAME);

@@ -39,10 +39,10 @@ class Upload implements BodyHandler {
   onWritable(): void {
     let isWritable = true;
     while (isWritable && this.#left > 0) {
-      const piece = CHUNK.subarray(0, this.#left);
-      this.#left -= piece.length;
-      this.sentBytes += piece.length;
-      isWritable = this.#exchange.body(piece, this.#left === 0);
+      const chunk = CHUNK.subarray(0, this.#left);
+      this.#left -= chunk.length;
+      this.sentBytes += chunk.length;
+      isWritable = this.#exchange.body(chunk, this.#left === 0);
     }
   }
 
@@ -161,9 +161,9 @@ function roundTripsOf(untaken?: UnconsumedBytes, { isClosed = true } = {}): numb
     ...(untaken !== undefined && { untaken }),
     onRequest: (_, exchange) => ({
       ...DISCARDING_HANDLER,
-      onBody: (piece) => {
-        upload.left -= piece.length;
-        exchange.consume(piece.length);
+      onBody: (chunk) => {
+        upload.left -= chunk.length;
+        exchange.consume(chunk.length);
       },
     }),
   });
@@ -183,7 +183,7 @@ function roundTripsOf(untaken?: UnconsumedBytes, { isClosed = true } = {}): numb
       sent.push(next);
       client.drained();
     }
-    for (const piece of sent) server.read(piece);
+    for (const chunk of sent) server.read(chunk);
     client.read(written(server.output));
   }
   if (isClosed) server.closed();

@@ -18,28 +18,28 @@ test.skipIf(LoopDisk.missing() !== undefined)(
     const disk = new LoopDisk(temporaryDirectory(), 'disk', 32 * 1024 * 1024);
     onTestFinished(() => disk.removeNow());
     await disk.create();
-    const folder = join(disk.path, 'new/within');
-    makeFolder(folder);
-    writeFileSync(join(folder, 'replaced'), 'old');
+    const directory = join(disk.path, 'new/within');
+    makeFolder(directory);
+    writeFileSync(join(directory, 'replaced'), 'old');
     await disk.sync();
-    await persistFile(join(folder, 'replaced'), 'new');
-    persistFileSync(join(folder, 'key'), 'secret', 0o600);
+    await persistFile(join(directory, 'replaced'), 'new');
+    persistFileSync(join(directory, 'key'), 'secret', 0o600);
     makeFolder(join(disk.path, 'last/one'));
     await LoopDisk.cutPower([disk]);
     await disk.remount();
-    expect(readFileSync(join(folder, 'replaced'), 'utf8')).toBe('new');
-    expect(readFileSync(join(folder, 'key'), 'utf8')).toBe('secret');
+    expect(readFileSync(join(directory, 'replaced'), 'utf8')).toBe('new');
+    expect(readFileSync(join(directory, 'key'), 'utf8')).toBe('secret');
     expect(readdirSync(join(disk.path, 'last'))).toEqual(['one']);
-    removeFileSync(join(folder, 'key'));
+    removeFileSync(join(directory, 'key'));
     await LoopDisk.cutPower([disk]);
     await disk.remount();
-    expect(readdirSync(folder)).toEqual(['replaced']);
+    expect(readdirSync(directory)).toEqual(['replaced']);
   },
 );
 
 test('a write that fails leaves the old file unchanged', async () => {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'list');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'list');
   await persistFile(file, 'old', { mode: 0o640 });
   expect(statSync(file).mode & 0o777).toBe(0o640);
   const failing = persistFileBy(file, async (output) => {
@@ -47,34 +47,34 @@ test('a write that fails leaves the old file unchanged', async () => {
     throw new Error('the rest is missing');
   });
   await expect(failing).rejects.toThrow('the rest is missing');
-  expect(readdirSync(folder)).toEqual(['list']);
+  expect(readdirSync(directory)).toEqual(['list']);
   expect(readFileSync(file, 'utf8')).toBe('old');
 });
 
 test('a file that is replaced several times concurrently ends up with the last contents', async () => {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'list');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'list');
   const failing = persistFileBy(file, () => Promise.reject(new Error('the first one fails')));
   const others = Array.from({ length: 20 }, (_, at) => persistFile(file, 'x'.repeat(20 - at)));
   await expect(failing).rejects.toThrow('the first one fails');
   await Promise.all(others);
   expect(readFileSync(file, 'utf8')).toBe('x');
-  expect(readdirSync(folder)).toEqual(['list']);
+  expect(readdirSync(directory)).toEqual(['list']);
 });
 
 test('a directory, a device and a file in a missing directory are rejected', async () => {
-  const folder = temporaryDirectory();
-  mkdirSync(join(folder, 'folder'));
-  for (const place of [join(folder, 'folder'), '/dev/null', join(folder, 'missing/file')])
+  const directory = temporaryDirectory();
+  mkdirSync(join(directory, 'folder'));
+  for (const place of [join(directory, 'folder'), '/dev/null', join(directory, 'missing/file')])
     await expect(checkOutputPath(place)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
-  expect(await checkOutputPath(join(folder, 'file'))).toBe(false);
+  expect(await checkOutputPath(join(directory, 'file'))).toBe(false);
 });
 
 test('a directory is created through a path that leaves a new one', () => {
-  const folder = temporaryDirectory();
-  mkdirSync(join(folder, 'old'));
-  makeFolder(`${folder}/old/new/../../other`);
-  expect(readdirSync(folder)).toEqual(['old', 'other']);
+  const directory = temporaryDirectory();
+  mkdirSync(join(directory, 'old'));
+  makeFolder(`${directory}/old/new/../../other`);
+  expect(readdirSync(directory)).toEqual(['old', 'other']);
 });
 
 test('removing a file of a missing directory does nothing', () => {

@@ -18,8 +18,8 @@ class CountingProcess {
   #requests = 0;
   readonly hour = new MetricsHistory(this.#clock);
 
-  request(tookMs: number, times = 1): void {
-    for (let count = 0; count < times; count++) this.#durations.observe(tookMs);
+  request(durationMs: number, times = 1): void {
+    for (let count = 0; count < times; count++) this.#durations.observe(durationMs);
     this.#requests += times;
   }
 

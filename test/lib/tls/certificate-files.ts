@@ -17,12 +17,12 @@ export const CA: KeyedCertificate = createAuthority({ name: 'Test CA' });
 
 /** Writes a new certificate and its key to a directory, and returns the paths of both files. */
 export function writeCertificate(
-  folder: string,
+  directory: string,
   name: string,
   wanted: CertificateRequest,
   authority: KeyedCertificate = CA,
 ): { readonly cert: string; readonly key: string } {
-  const files = { cert: join(folder, `${name}.pem`), key: join(folder, `${name}-key.pem`) };
+  const files = { cert: join(directory, `${name}.pem`), key: join(directory, `${name}-key.pem`) };
   const { cert, key } = issueCertificate(authority, wanted);
   writeFileSync(files.key, key);
   writeFileSync(files.cert, cert);
@@ -47,7 +47,7 @@ export async function requestSecurely(
   } & Partial<KeyedCertificate> & { readonly ca?: string } = {},
 ): Promise<SecureResponse> {
   const { body, headers, ...others } = options;
-  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const call = request(
       {
         host: '127.0.0.1',
@@ -64,5 +64,5 @@ export async function requestSecurely(
     call.on('error', reject);
     call.end(body);
   });
-  return { status: answer.statusCode ?? 0, headers: answer.headers, body: await text(answer) };
+  return { status: response.statusCode ?? 0, headers: response.headers, body: await text(response) };
 }

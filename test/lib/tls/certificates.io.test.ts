@@ -137,8 +137,8 @@ test('both ends of a connection accept the certificates', async () => {
 });
 
 test('changed certificate files are reloaded together, and an invalid file leaves the old pair in use', async () => {
-  const folder = temporaryDirectory();
-  const files = { cert: join(folder, 'cert.pem'), key: join(folder, 'key.pem') };
+  const directory = temporaryDirectory();
+  const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
   const [first, second] = [issueCertificate(CA, {}), issueCertificate(CA, {})];
   writeFileSync(files.cert, first.cert);
   writeFileSync(files.key, first.key);
@@ -165,8 +165,8 @@ test('changed certificate files are reloaded together, and an invalid file leave
 });
 
 test('a new certificate is used as soon as it is valid, and its errors are reported once', async () => {
-  const folder = temporaryDirectory();
-  const files = { cert: join(folder, 'cert.pem'), key: join(folder, 'key.pem') };
+  const directory = temporaryDirectory();
+  const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
   const former = issueCertificate(CA, {});
   writeFileSync(files.cert, former.cert);
   writeFileSync(files.key, former.key);
@@ -178,5 +178,5 @@ test('a new certificate is used as soon as it is valid, and its errors are repor
   writeFileSync(files.key, early.key);
   await vi.waitFor(() => expect(tls.options.cert).toBe(early.cert), { timeout: 60_000 });
   expect(tls.reloadError).toBeUndefined();
-  expect(faults.filter((fault) => fault.includes('is not valid before')).length).toBeLessThanOrEqual(1);
+  expect(faults.filter((problem) => problem.includes('is not valid before')).length).toBeLessThanOrEqual(1);
 });

@@ -44,11 +44,11 @@ test('one port speaks HTTP and HTTPS', async () => {
 });
 
 test('each host gets the certificate that names it, and other hosts get the first certificate', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const { port } = await listening([
-    writeCertificate(folder, 'first', { hosts: ['first.example'] }),
-    writeCertificate(folder, 'star', { hosts: ['*.shop.example'] }),
-    writeCertificate(folder, 'one', { hosts: ['one.shop.example'] }),
+    writeCertificate(directory, 'first', { hosts: ['first.example'] }),
+    writeCertificate(directory, 'star', { hosts: ['*.shop.example'] }),
+    writeCertificate(directory, 'one', { hosts: ['one.shop.example'] }),
   ]);
   const nameFor = async (servername: string): Promise<string | string[] | undefined> => {
     const socket = connectSecurely({ host: '127.0.0.1', port, servername, rejectUnauthorized: false });
@@ -65,24 +65,24 @@ test('each host gets the certificate that names it, and other hosts get the firs
 });
 
 test('each host gets its certificate even if one has an RSA key and the first has an EC key', async () => {
-  const folder = temporaryDirectory();
-  const bought = { cert: join(folder, 'bought.pem'), key: join(folder, 'bought-key.pem') };
+  const directory = temporaryDirectory();
+  const bought = { cert: join(directory, 'bought.pem'), key: join(directory, 'bought-key.pem') };
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   writeFileSync(bought.cert, signCertificate(CA, { hosts: ['shop.example'] }, publicKey));
   writeFileSync(bought.key, privateKey.export({ type: 'pkcs8', format: 'pem' }));
-  const { port } = await listening([writeCertificate(folder, 'api', { hosts: ['api.example'] }), bought]);
+  const { port } = await listening([writeCertificate(directory, 'api', { hosts: ['api.example'] }), bought]);
   for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const)
     for (const host of ['api.example', 'shop.example'])
       expect(await requestSecurely(port, host, { maxVersion })).toMatchObject({ body: 'TLS 0' });
 });
 
 test('a host whose own certificate has expired gets a valid wildcard certificate', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const certificates = new HostCertificates();
   onTestFinished(() => certificates.close());
   const old = { from: new Date(Date.now() - 10 * 86_400_000), days: 1 };
-  const own = writeCertificate(folder, 'own', { hosts: ['one.shop.example'], ...old });
-  const star = writeCertificate(folder, 'star', { hosts: ['*.shop.example'] });
+  const own = writeCertificate(directory, 'own', { hosts: ['one.shop.example'], ...old });
+  const star = writeCertificate(directory, 'star', { hosts: ['*.shop.example'] });
   certificates.follow([own]);
   const expired = certificates.find('one.shop.example');
   expect(expired).toBeDefined();
@@ -95,14 +95,22 @@ function daysAgo(days: number): Date {
 }
 
 test('a server warns about the next certificate to expire, but not about a fresh short-lived one', () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const certificates = new HostCertificates();
   onTestFinished(() => certificates.close());
-  const short = writeCertificate(folder, 'short', { hosts: ['short.example'], days: 6 });
-  const year = writeCertificate(folder, 'year', { hosts: ['year.example'], from: daysAgo(300), days: 365 });
+  const short = writeCertificate(directory, 'short', { hosts: ['short.example'], days: 6 });
+  const year = writeCertificate(directory, 'year', {
+    hosts: ['year.example'],
+    from: daysAgo(300),
+    days: 365,
+  });
   certificates.follow([short, year]);
   expect(certificates.ending).toBeUndefined();
-  const late = writeCertificate(folder, 'late', { hosts: ['late.example'], from: daysAgo(355), days: 365 });
+  const late = writeCertificate(directory, 'late', {
+    hosts: ['late.example'],
+    from: daysAgo(355),
+    days: 365,
+  });
   certificates.follow([short, year, late]);
   expect(certificates.ending).toMatch(/^The certificate for late\.example expires on .* UTC$/);
 });

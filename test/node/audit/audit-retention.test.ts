@@ -12,14 +12,14 @@ import { SILENT_LOG } from '../../../src/node/event-log.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('a jump of the wall clock deletes no audit file that is still within its retention period', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const [old, recent, open] = [fileName(1, 1), fileName(2, 2), fileName(3, 3)];
-  for (const name of [old, recent, open]) writeFileSync(join(folder, name), '{}\n');
-  utimesSync(join(folder, old), 0, 0);
+  for (const name of [old, recent, open]) writeFileSync(join(directory, name), '{}\n');
+  utimesSync(join(directory, old), 0, 0);
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * AUDIT_LIMITS.auditDays * DAY_MS });
   onTestFinished(() => void vi.useRealTimers());
-  await applyRetention(folder, AUDIT_LIMITS, Infinity);
-  expect(readdirSync(folder).toSorted()).toEqual([`${recent}.gz`, open]);
+  await applyRetention(directory, AUDIT_LIMITS, Infinity);
+  expect(readdirSync(directory).toSorted()).toEqual([`${recent}.gz`, open]);
 });
 
 test.each([[[]], [[2]]])(
@@ -78,10 +78,10 @@ test.each([
 });
 
 test('a listed file can be read although it is compressed just before or after it is opened', async () => {
-  const folder = temporaryDirectory();
-  const path = join(folder, fileName(1, 1));
+  const directory = temporaryDirectory();
+  const path = join(directory, fileName(1, 1));
   writeFileSync(path, '{}\n');
-  const [file] = listFiles(folder);
+  const [file] = listFiles(directory);
   const early = openFile(file!);
   writeFileSync(`${path}.gz`, gzipSync('{}\n'));
   rmSync(path);
@@ -89,10 +89,10 @@ test('a listed file can be read although it is compressed just before or after i
 });
 
 test('the list of files stays complete while they are compressed', async () => {
-  const folder = temporaryDirectory();
-  for (let index = 1; index <= 40; index++) writeFileSync(join(folder, fileName(index, index)), '{}\n');
-  const compressed = applyRetention(folder, AUDIT_LIMITS, Infinity).then(() => true);
+  const directory = temporaryDirectory();
+  for (let index = 1; index <= 40; index++) writeFileSync(join(directory, fileName(index, index)), '{}\n');
+  const compressed = applyRetention(directory, AUDIT_LIMITS, Infinity).then(() => true);
   const lengths = new Set<number>();
-  while (!(await Promise.race([compressed, setImmediate(false)]))) lengths.add(listFiles(folder).length);
+  while (!(await Promise.race([compressed, setImmediate(false)]))) lengths.add(listFiles(directory).length);
   expect([...lengths]).toEqual([40]);
 });

@@ -34,13 +34,13 @@ test('a node without its records admits no new caller, but keeps the callers tha
   });
   authenticator.follow(tree);
   const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1' };
-  const verdict = await authenticator.admit(ada);
-  if (!('principal' in verdict)) throw new Error(verdict.refusal);
+  const authentication = await authenticator.admit(ada);
+  if (!('principal' in authentication)) throw new Error(authentication.refusal);
   records = undefined;
   expect(await authenticator.admit(ada)).toHaveProperty('isUnsure', true);
   expect(await authenticator.admit({ ...ada, authorization: undefined })).toHaveProperty('isUnsure', true);
-  expect(authenticator.refuse(verdict.principal, 'read', 'status')).toContain('try another one');
-  expect(verdict.principal.revalidate()).toBeUndefined();
+  expect(authenticator.refuse(authentication.principal, 'read', 'status')).toContain('try another one');
+  expect(authentication.principal.revalidate()).toBeUndefined();
   records = tree;
   expect(await authenticator.admit(ada)).toHaveProperty('principal');
   expect(await authenticator.admit({ ...ada, authorization: undefined })).not.toHaveProperty('isUnsure');
@@ -134,12 +134,12 @@ function authenticatorOf({ tree }: Store): { checked(certificate: CheckedCertifi
   return {
     checked: async (certificate) => {
       const known = knownCertificate(certificate, records);
-      const verdict = await authenticator.admit({
+      const authentication = await authenticator.admit({
         authorization: undefined,
         address: '::1',
         certificate: known,
       });
-      return 'principal' in verdict ? verdict.principal.user : verdict.refusal;
+      return 'principal' in authentication ? authentication.principal.user : authentication.refusal;
     },
   };
 }
@@ -181,11 +181,14 @@ test("the cluster's wall clock refuses an expired token, also on an open connect
     clusterWallMs: () => wallMs,
   });
   const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1' };
-  const verdict = await authenticator.admit(ada);
-  if (!('principal' in verdict)) throw new Error(verdict.refusal);
+  const authentication = await authenticator.admit(ada);
+  if (!('principal' in authentication)) throw new Error(authentication.refusal);
   wallMs++;
   const refusal = 'the token has expired: it was valid until 1970-01-01T01:24:21Z';
-  expect([await authenticator.admit(ada), verdict.principal.revalidate()]).toEqual([{ refusal }, refusal]);
+  expect([await authenticator.admit(ada), authentication.principal.revalidate()]).toEqual([
+    { refusal },
+    refusal,
+  ]);
   wallMs--;
   expect(await authenticator.admit(ada)).toHaveProperty('principal');
 });

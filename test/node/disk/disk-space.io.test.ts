@@ -25,10 +25,10 @@ test('the alarm is raised below the reserve or with a full log or state, and cle
     reserveBytes: 100,
     pollMs: 1,
     events: SILENT_LOG,
-    onChange: (room) => seen.push(`${room}, log keeps ${log.spares}`),
+    onChange: (capacity) => seen.push(`${capacity}, log keeps ${log.spares}`),
   });
-  const becomes = (room: DiskCapacity): Promise<unknown> =>
-    until(room, () => watch.level === room || undefined);
+  const becomes = (capacity: DiskCapacity): Promise<unknown> =>
+    until(capacity, () => watch.level === capacity || undefined);
   await watch.start();
   expect(watch.alarm).toBeUndefined();
   free = 99;

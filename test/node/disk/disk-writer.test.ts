@@ -121,8 +121,8 @@ test('after a slow write, synchronous writes are suspended for many writes', () 
   const meter = new WaitMeter(10);
   const bench = new Bench({ meter });
   bench.atOnce = () => true;
-  const isWrittenAfter = (tookMs: number): boolean => {
-    meter.wroteLog(tookMs);
+  const isWrittenAfter = (durationMs: number): boolean => {
+    meter.wroteLog(durationMs);
     return bench.disk.writeLogSync({ ...EMPTY_OUTPUT, write: write(1) });
   };
   expect([isWrittenAfter(49), isWrittenAfter(500)]).toEqual([true, false]);

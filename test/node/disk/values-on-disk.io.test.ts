@@ -181,14 +181,18 @@ test('bulk reads are prefetched', async () => {
   const counts = { blocking: 0, prefetched: 0 };
   const { read, prefetch } = ColdFiles.prototype;
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(ColdFiles.prototype, 'prefetch').mockImplementation(function (this: ColdFiles, places, onDone) {
+  vi.spyOn(ColdFiles.prototype, 'prefetch').mockImplementation(function (this: ColdFiles, locations, onDone) {
     const known = prefetched.get(this) ?? new Set();
     prefetched.set(this, known);
-    prefetch.call(this, places, () => (places.forEach(({ checksum }) => known.add(checksum)), onDone()));
+    prefetch.call(
+      this,
+      locations,
+      () => (locations.forEach(({ checksum }) => known.add(checksum)), onDone()),
+    );
   });
-  vi.spyOn(ColdFiles.prototype, 'read').mockImplementation(function (this: ColdFiles, place) {
-    counts[prefetched.get(this)?.has(place.checksum) === true ? 'prefetched' : 'blocking']++;
-    return read.call(this, place);
+  vi.spyOn(ColdFiles.prototype, 'read').mockImplementation(function (this: ColdFiles, location) {
+    counts[prefetched.get(this)?.has(location.checksum) === true ? 'prefetched' : 'blocking']++;
+    return read.call(this, location);
   });
   const { client } = cluster;
   const collection = client.collection(posts);

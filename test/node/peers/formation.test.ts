@@ -59,8 +59,8 @@ function configuration(ids: readonly number[], nextId: number): Configuration {
 
 /** Lets `caller` dial `callee`, and returns the decision: the callee's if it rejects, otherwise the caller's. */
 function dial(caller: Formation, callerId: number, callee: Formation, calleeId: number): string {
-  const verdict = callee.validateCaller(caller.helloTo(calleeId));
-  if (verdict.kind !== 'accept') return verdict.kind === 'refuse' ? verdict.code : verdict.kind;
+  const decision = callee.validateCaller(caller.helloTo(calleeId));
+  if (decision.kind !== 'accept') return decision.kind === 'refuse' ? decision.code : decision.kind;
   const answer = caller.validateResponder(calleeId, callee.helloTo(callerId));
   return answer.kind === 'refuse' ? `answer ${answer.code}` : answer.kind;
 }
@@ -147,8 +147,8 @@ test('another cluster, a wrong address and an unknown node get different errors'
   const one = founder(identity(1, 'i1'), MEMBERS);
   const hello = founder(identity(2, 'i2'), MEMBERS).helloTo(1);
   const code = (changes: object): string | undefined => {
-    const verdict = one.validateCaller({ ...hello, ...changes });
-    return verdict.kind === 'refuse' ? verdict.code : verdict.kind;
+    const decision = one.validateCaller({ ...hello, ...changes });
+    return decision.kind === 'refuse' ? decision.code : decision.kind;
   };
   expect(code({})).toBe('accept');
   expect(code({ clusterId: 'd' })).toBe('CLUSTER_MISMATCH');

@@ -372,8 +372,11 @@ const shortages: readonly (readonly [string, () => void])[] = [
     () => {
       const { sync } = StateDatabase.prototype;
       let failed = false;
-      vi.spyOn(StateDatabase.prototype, 'sync').mockImplementation(function (this: StateDatabase, mark) {
-        if (failed || mark.count === 0) return sync.call(this, mark);
+      vi.spyOn(StateDatabase.prototype, 'sync').mockImplementation(function (
+        this: StateDatabase,
+        checkpoint,
+      ) {
+        if (failed || checkpoint.count === 0) return sync.call(this, checkpoint);
         failed = true;
         return Promise.reject(noSpace());
       });

@@ -217,8 +217,8 @@ test('a purge that fails on a full disk leaves the values where they were', asyn
   const node = await filled();
   const { sync } = StateDatabase.prototype;
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(StateDatabase.prototype, 'sync').mockImplementation(function (this: StateDatabase, mark) {
-    return mark.count > 0 ? Promise.reject(FULL) : sync.call(this, mark);
+  vi.spyOn(StateDatabase.prototype, 'sync').mockImplementation(function (this: StateDatabase, checkpoint) {
+    return checkpoint.count > 0 ? Promise.reject(FULL) : sync.call(this, checkpoint);
   });
   await node.purge();
   expect(node.state.purgedIndex).toBe(0);

@@ -69,11 +69,11 @@ test('a resumed session, which lacks its intermediate CA, stays valid until a CA
   const other = foreignAuthority('other').cert;
   const tls = { ...loadTls({ ca: ROOT.cert }) };
   const leaf = new X509Certificate(foreignCertificate({}, foreignAuthority('issuing', ROOT)).cert);
-  const shown = new PresentedCertificate(leaf, { authorized: true } as TLSSocket, 'client', tls);
+  const presented = new PresentedCertificate(leaf, { authorized: true } as TLSSocket, 'client', tls);
   Object.assign(tls, loadTls({ ca: ROOT.cert + other }));
-  expect(shown.problem).toBeUndefined();
+  expect(presented.problem).toBeUndefined();
   Object.assign(tls, loadTls({ ca: other }));
-  expect(shown.problem).toContain('not by "other"');
+  expect(presented.problem).toContain('not by "other"');
 });
 
 test('the alarms follow the clock in both directions', () => {

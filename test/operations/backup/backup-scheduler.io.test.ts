@@ -98,7 +98,7 @@ test('a single host retries a failed backup with exponential backoff, and takes 
 
 test('a backup directory holds only complete backups, which only their owner can read', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const clock = new FastForwardClock(START);
   const left = 'kvorum-test-main-20260301T020000Z.backup.partial';
   const foreign = [
@@ -106,26 +106,26 @@ test('a backup directory holds only complete backups, which only their owner can
     'kvorum-other-main-20260301T020000Z.backup',
     'kvorum-test-main-20200101T020000Z.backup',
   ];
-  for (const name of [left, ...foreign]) writeFileSync(join(folder, name), 'mine');
-  const { scheduler } = createScheduler(client, folder, clock);
+  for (const name of [left, ...foreign]) writeFileSync(join(directory, name), 'mine');
+  const { scheduler } = createScheduler(client, directory, clock);
   const signal = new AbortController().signal;
   for (let day = 0; day < 9; day++) {
-    expect(await scheduler.runOnce(signal)).toMatchObject({ place: folder, host: expect.any(String) });
+    expect(await scheduler.runOnce(signal)).toMatchObject({ place: directory, host: expect.any(String) });
     clock.set(clock.nowMs() + DAY);
   }
-  const names = backupsIn(folder);
+  const names = backupsIn(directory);
   expect(names).toEqual(expect.arrayContaining(foreign));
   expect(names).not.toContain(left);
   const own = names.filter((name) => !foreign.includes(name));
   // The backup that is retained for the previous week is also among those of the last 7 days.
   expect(own).toHaveLength(7);
-  for (const name of own) expect(statSync(join(folder, name)).mode & 0o777).toBe(0o600);
+  for (const name of own) expect(statSync(join(directory, name)).mode & 0o777).toBe(0o600);
 });
 
 test('a backup whose read-back is interrupted stays as a draft that restores, and a damaged one does not', async () => {
   const { client } = await openCluster(1);
   const { revision } = await client.kv.put('a', 'b');
-  const [folder, stop] = [temporaryDirectory(), new AbortController()];
+  const [directory, stop] = [temporaryDirectory(), new AbortController()];
   let beforeRead: (path: string) => void;
   class Disk extends DiskStorage {
     override read(path: string, signal?: AbortSignal) {
@@ -133,77 +133,77 @@ test('a backup whose read-back is interrupted stays as a draft that restores, an
       return super.read(path, signal);
     }
   }
-  const target = folderTarget(client, folder, [], new Disk());
+  const target = folderTarget(client, directory, [], new Disk());
   const { scheduler } = createScheduler(client, target, new FastForwardClock(START));
   beforeRead = (path) => truncateSync(path, 100);
   expect(await scheduler.runOnce(stop.signal)).toHaveProperty('fault');
-  expect(backupsIn(folder)).toEqual([]);
+  expect(backupsIn(directory)).toEqual([]);
 
   beforeRead = () => stop.abort();
   await scheduler.runOnce(stop.signal);
-  expect(backupsIn(folder)).toEqual([expect.stringMatching(/\.backup\.partial$/)]);
+  expect(backupsIn(directory)).toEqual([expect.stringMatching(/\.backup\.partial$/)]);
   const point = { target: { revision: Infinity, wallMs: Infinity }, isLatest: true, modules: [] };
-  const { replay } = await replayToPoint(join(folder, backupsIn(folder)[0] ?? ''), point, readingOf());
+  const { replay } = await replayToPoint(join(directory, backupsIn(directory)[0] ?? ''), point, readingOf());
   expect(replay.header.revision).toBeGreaterThanOrEqual(revision);
 });
 
 test('clusters with the same id can share a backup directory, and delete only their own backups', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const { signal } = new AbortController();
   // Earlier releases recorded no cluster number. Only the first cluster has a record of one of these backups.
-  const known = writeEarlierBackup(folder, '20260302T020000Z', 1);
-  const unknown = writeEarlierBackup(folder, '20260303T020000Z', 2);
+  const known = writeEarlierBackup(directory, '20260302T020000Z', 1);
+  const unknown = writeEarlierBackup(directory, '20260303T020000Z', 2);
   const [first, second] = await Promise.all([openCluster(1), openCluster(1)]);
-  const bytes = statSync(join(folder, known)).size;
-  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, file: known, bytes };
+  const bytes = statSync(join(directory, known)).size;
+  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: directory, file: known, bytes };
   await new BackupsClient(first.client).report({ ...report, revision: 1 });
   const last: (string | undefined)[] = [];
   for (const [at, { client }] of [first, second].entries()) {
     const clock = new FastForwardClock(START);
-    const { scheduler } = createScheduler(client, folder, clock, { retention: keepLast(1) });
+    const { scheduler } = createScheduler(client, directory, clock, { retention: keepLast(1) });
     for (let hour = 0; hour < 2; hour++) {
       clock.set(Date.parse(START) + (2 * at + hour) * 3_600_000);
       last[at] = (await scheduler.runOnce(signal))?.file;
     }
   }
-  expect(new Set(backupsIn(folder))).toEqual(new Set([unknown, ...last]));
+  expect(new Set(backupsIn(directory))).toEqual(new Set([unknown, ...last]));
   // A drill does not guess between them.
-  await expect(findNewestInDirectory(folder, readingOf())).rejects.toMatchObject({
+  await expect(findNewestInDirectory(directory, readingOf())).rejects.toMatchObject({
     code: 'AMBIGUOUS_HISTORY',
   });
   const chosen = `test/${last[0]?.split('-')[3]}`;
-  expect(await findNewestInDirectory(folder, readingOf(), chosen)).toBe(join(folder, last[0] ?? ''));
+  expect(await findNewestInDirectory(directory, readingOf(), chosen)).toBe(join(directory, last[0] ?? ''));
 });
 
 test('a backup of an earlier release is pruned even after the cluster has dropped its record', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const { signal } = new AbortController();
   const { client } = await openCluster(1);
   const backups = new BackupsClient(client);
-  const known = writeEarlierBackup(folder, '20260302T020000Z', 1);
-  const unknown = writeEarlierBackup(folder, '20260303T020000Z', 2);
-  const bytes = statSync(join(folder, known)).size;
-  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, bytes, revision: 1 };
+  const known = writeEarlierBackup(directory, '20260302T020000Z', 1);
+  const unknown = writeEarlierBackup(directory, '20260303T020000Z', 2);
+  const bytes = statSync(join(directory, known)).size;
+  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: directory, bytes, revision: 1 };
   await backups.report({ ...report, file: known });
   const clock = new FastForwardClock(START);
   const take = async (last: number): Promise<string | undefined> => {
-    const { scheduler } = createScheduler(client, folder, clock, { retention: keepLast(last) });
+    const { scheduler } = createScheduler(client, directory, clock, { retention: keepLast(last) });
     clock.set(clock.nowMs() + 3_600_000);
     return (await scheduler.runOnce(signal))?.file;
   };
   await take(9);
   for (let run = 0; run < BACKUP_RUNS_MAX; run++) await backups.report({ ...report, file: `other-${run}` });
   const last = await take(1);
-  expect(new Set(backupsIn(folder))).toEqual(new Set([unknown, last]));
+  expect(new Set(backupsIn(directory))).toEqual(new Set([unknown, last]));
 });
 
 /** Writes a backup header as earlier releases did, and returns the file name. */
-function writeEarlierBackup(folder: string, stamp: string, revision: number): string {
+function writeEarlierBackup(directory: string, stamp: string, revision: number): string {
   const header = { clusterId: 'test', revision, position: { index: 1, term: 1 }, takenMs: 1 };
   const line = `kvorum-backup 1 ${JSON.stringify(header)}\n`;
   const file = `kvorum-test-main-${stamp}.backup`;
   writeFileSync(
-    join(folder, file),
+    join(directory, file),
     Buffer.concat([Buffer.from(line), createHash('sha256').update(line).digest()]),
   );
   return file;
@@ -211,22 +211,22 @@ function writeEarlierBackup(folder: string, stamp: string, revision: number): st
 
 test('a missing directory is not created, and a failed backup deletes no older backup', async () => {
   const { client } = await openCluster(1);
-  const folder = join(temporaryDirectory(), 'mounted');
+  const directory = join(temporaryDirectory(), 'mounted');
   const clock = new FastForwardClock(START);
-  const { scheduler } = createScheduler(client, folder, clock);
+  const { scheduler } = createScheduler(client, directory, clock);
   const { signal } = new AbortController();
   expect(await scheduler.runOnce(signal)).toMatchObject({ fault: expect.stringContaining('mkdir -m 700') });
-  mkdirSync(folder);
+  mkdirSync(directory);
   expect(await scheduler.runOnce(signal)).not.toHaveProperty('fault');
-  const before = backupsIn(folder);
-  const cut = createScheduler(client, folder, clock, {
-    request: () => Promise.resolve(firstBytes(join(folder, before[0] ?? ''))),
+  const before = backupsIn(directory);
+  const cut = createScheduler(client, directory, clock, {
+    request: () => Promise.resolve(firstBytes(join(directory, before[0] ?? ''))),
   });
   clock.set(clock.nowMs() + 400 * DAY);
   expect(await cut.scheduler.runOnce(signal)).toMatchObject({
     fault: expect.stringContaining('is truncated'),
   });
-  expect(backupsIn(folder)).toEqual(before);
+  expect(backupsIn(directory)).toEqual(before);
   const { runs, good } = await new BackupsClient(client).list();
   expect(runs.map(({ fault }) => fault === undefined)).toEqual([false, true, false]);
   expect(good).toEqual([runs[1]]);
@@ -238,17 +238,17 @@ async function* firstBytes(file: string): AsyncGenerator<Uint8Array> {
 
 test('a pipe command gets the complete backup and its name, and the backup fails if the command fails', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const clock = new FastForwardClock(START);
   const { signal } = new AbortController();
-  const copy = pipeTo(`dd status=none 'of=${folder}/my $KVORUM_BACKUP_FILE'`);
+  const copy = pipeTo(`dd status=none 'of=${directory}/my $KVORUM_BACKUP_FILE'`);
   const report = await createScheduler(client, copy, clock).scheduler.runOnce(signal);
   expect(report).toMatchObject({
     place: '| dd',
     file: expect.stringMatching(/^kvorum-test-main-[0-9a-f]{8}-20260309T120000Z\.backup$/),
   });
   expect(report).not.toHaveProperty('fault');
-  expect(readFileSync(join(folder, `my ${report?.file}`))).toHaveLength(report?.bytes ?? 0);
+  expect(readFileSync(join(directory, `my ${report?.file}`))).toHaveLength(report?.bytes ?? 0);
 
   const faults = [
     ['false', 'false exited with status 1'],
@@ -266,20 +266,20 @@ test('a pipe command gets the complete backup and its name, and the backup fails
 
 test('a pipe command never receives the end of a corrupt backup', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const clock = new FastForwardClock(START);
   const { signal } = new AbortController();
-  await createScheduler(client, folder, clock).scheduler.runOnce(signal);
-  const [name = ''] = backupsIn(folder);
-  const stored = join(folder, 'stored');
+  await createScheduler(client, directory, clock).scheduler.runOnce(signal);
+  const [name = ''] = backupsIn(directory);
+  const stored = join(directory, 'stored');
   const target = new PipeTarget(
     new UserCommand('--pipe', `sh -c 'cat > ${stored}.part && mv ${stored}.part ${stored}'`, process.env),
   );
   const report = await createScheduler(client, target, clock, {
-    request: () => Promise.resolve(firstBytes(join(folder, name))),
+    request: () => Promise.resolve(firstBytes(join(directory, name))),
   }).scheduler.runOnce(signal);
   expect(report).toMatchObject({ fault: expect.stringContaining('is truncated') });
-  expect(backupsIn(folder)).not.toContain('stored');
+  expect(backupsIn(directory)).not.toContain('stored');
 });
 
 test('a command that needs a shell is rejected unless it invokes one', () => {
@@ -298,8 +298,8 @@ test('a command that needs a shell is rejected unless it invokes one', () => {
 
 test('a backup counts as good even if a later step fails', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const { scheduler, events } = createScheduler(client, folder, new FastForwardClock(START), {
+  const directory = temporaryDirectory();
+  const { scheduler, events } = createScheduler(client, directory, new FastForwardClock(START), {
     after: () => Promise.reject(new Error('no mail')),
   });
   await scheduler.runOnce(new AbortController().signal);
@@ -330,10 +330,10 @@ test('a scheduler that loses its lock during a backup aborts it, and the next lo
 
 test('backups continue after an outage of the cluster', async () => {
   const { cluster, client } = await openCluster(1);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const clock = new FastForwardClock(START);
   const over = new AbortController();
-  const { scheduler, events } = createScheduler(client, folder, clock);
+  const { scheduler, events } = createScheduler(client, directory, clock);
   const good = (): number => events.filter(({ kind }) => kind === 'good').length;
   let isUnavailable = false;
   clock.onSlept = async () => {
@@ -364,25 +364,25 @@ test('the watchdog aborts a stalled backup, but not one that makes progress', as
 
 test('two backups within one second both stay, since the shipped log may start from the first', async () => {
   const { client } = await openCluster(1);
-  const [folder, clock] = [temporaryDirectory(), new FastForwardClock(START)];
+  const [directory, clock] = [temporaryDirectory(), new FastForwardClock(START)];
   const take = (): Promise<unknown> => {
-    return createScheduler(client, folder, clock, { retention: { last: 2 } }).scheduler.runOnce(
+    return createScheduler(client, directory, clock, { retention: { last: 2 } }).scheduler.runOnce(
       new AbortController().signal,
     );
   };
   await Promise.all([take(), take()]);
-  expect(backupsIn(folder)).toHaveLength(2);
+  expect(backupsIn(directory)).toHaveLength(2);
 });
 
 test('a single backup follows the retention of its plan, and prunes nothing beside a schedule', async () => {
   const { client } = await openCluster(1);
-  const [folder, clock] = [temporaryDirectory(), new FastForwardClock(START)];
+  const [directory, clock] = [temporaryDirectory(), new FastForwardClock(START)];
   const take = async (retention = {}): Promise<number> => {
     clock.set(clock.nowMs() + DAY);
-    await createScheduler(client, folder, clock, { retention }).scheduler.runOnce(
+    await createScheduler(client, directory, clock, { retention }).scheduler.runOnce(
       new AbortController().signal,
     );
-    return backupsIn(folder).length;
+    return backupsIn(directory).length;
   };
   await take(keepLast(9));
   for (let day = 2; day <= 10; day++) expect(await take()).toBe(Math.min(day, 9));
@@ -393,18 +393,18 @@ test('a single backup follows the retention of its plan, and prunes nothing besi
 
 test('an empty directory in the place of a used one is refused, and an emptied one is not', async () => {
   const { client } = await openCluster(1);
-  const [folder, clock] = [join(temporaryDirectory(), 'mounted'), new FastForwardClock(START)];
+  const [directory, clock] = [join(temporaryDirectory(), 'mounted'), new FastForwardClock(START)];
   const take = (): Promise<unknown> =>
-    createScheduler(client, folder, clock).scheduler.runOnce(new AbortController().signal);
-  mkdirSync(folder);
+    createScheduler(client, directory, clock).scheduler.runOnce(new AbortController().signal);
+  mkdirSync(directory);
   await take();
-  for (const name of backupsIn(folder)) rmSync(join(folder, name));
+  for (const name of backupsIn(directory)) rmSync(join(directory, name));
   expect(await take()).not.toHaveProperty('fault');
-  renameSync(folder, `${folder}.disk`);
-  mkdirSync(folder);
+  renameSync(directory, `${directory}.disk`);
+  mkdirSync(directory);
   expect(await take()).toMatchObject({ fault: expect.stringContaining('probably not mounted') });
-  expect(readdirSync(folder)).toEqual([]);
-  writeFileSync(join(folder, '.kvorum-destination'), '');
+  expect(readdirSync(directory)).toEqual([]);
+  writeFileSync(join(directory, '.kvorum-destination'), '');
   expect(await take()).not.toHaveProperty('fault');
 });
 
@@ -418,12 +418,12 @@ test('a project that receives a backup can still hold a local cluster', async ()
 
 test('a backup is dated by the cluster, even if the clock of its host has jumped', async () => {
   const { client } = await openCluster(1);
-  const [folder, beforeMs] = [temporaryDirectory(), Date.now()];
+  const [directory, beforeMs] = [temporaryDirectory(), Date.now()];
   await client.kv.put('a', '');
   const now = Date.now;
   onTestFinished(() => void (Date.now = now));
   Date.now = () => now() + 3_600_000;
-  const { scheduler } = createScheduler(client, folder, new FastForwardClock(START), {
+  const { scheduler } = createScheduler(client, directory, new FastForwardClock(START), {
     clock: clusterClock(client),
   });
   const report = await scheduler.runOnce(new AbortController().signal);

@@ -72,13 +72,13 @@ test.each(PRUNING_WAYS)(
 
 test('a backup that was stored but never reported follows retention', async () => {
   const { client } = await openCluster(1);
-  const [folder, clock] = [temporaryDirectory(), new FastForwardClock('2026-03-09T12:00Z')];
-  const crashing = createScheduler(client, folder, clock, { notify: () => expect.fail('crash') });
+  const [directory, clock] = [temporaryDirectory(), new FastForwardClock('2026-03-09T12:00Z')];
+  const crashing = createScheduler(client, directory, clock, { notify: () => expect.fail('crash') });
   await expect(crashing.scheduler.runOnce(signal)).rejects.toThrow('crash');
-  expect(backupsIn(folder)).toHaveLength(1);
-  const { scheduler, events } = createScheduler(client, folder, clock, { retention: keepLast(1) });
+  expect(backupsIn(directory)).toHaveLength(1);
+  const { scheduler, events } = createScheduler(client, directory, clock, { retention: keepLast(1) });
   const report = await scheduler.runOnce(signal);
-  expect([backupsIn(folder), events]).toMatchObject([[report?.file], [{ kind: 'good' }]]);
+  expect([backupsIn(directory), events]).toMatchObject([[report?.file], [{ kind: 'good' }]]);
 });
 
 test.each([
@@ -86,30 +86,30 @@ test.each([
   ['02:01:01', 'T020101Z'],
 ])('a piped backup that is due at 02:00 and starts at %s is named %s', async (time, stamp) => {
   const { client } = await openCluster(1);
-  const [folder, over] = [temporaryDirectory(), new AbortController()];
+  const [directory, over] = [temporaryDirectory(), new AbortController()];
   const target = new PipeTarget(
-    new UserCommand('--pipe', `dd status=none of=${folder}/$KVORUM_BACKUP_FILE`, process.env),
+    new UserCommand('--pipe', `dd status=none of=${directory}/$KVORUM_BACKUP_FILE`, process.env),
   );
   const clock = new FastForwardClock(`2020-03-09T${time}Z`);
   await createScheduler(client, target, clock, { notify: () => over.abort() }).scheduler.run(over.signal);
-  expect(backupsIn(folder)).toEqual([expect.stringContaining(stamp)]);
+  expect(backupsIn(directory)).toEqual([expect.stringContaining(stamp)]);
 });
 
 test("a restored cluster has its users' locks, but not those of its predecessor's backups", async () => {
   const { client } = await openCluster(1);
-  const [folder, over] = [temporaryDirectory(), new AbortController()];
+  const [directory, over] = [temporaryDirectory(), new AbortController()];
   const lock = (name: string) => client.locks.mutex(name).lock({ ttlMs: 600_000, signal: over.signal });
   for (const name of ['kvorum/backup/main', 'mine']) await lock(name);
   const standby = lock('kvorum/backup/main').catch(() => undefined);
   await until('the standby', async () => (await client.locks.get('kvorum/backup/main'))?.waiting === 1);
   const report = await createScheduler(
     client,
-    folder,
+    directory,
     new FastForwardClock('2026-03-09T12:00Z'),
   ).scheduler.runOnce(signal);
   over.abort();
   await standby;
-  await using restored = await startRestored(storedBackup(join(folder, report!.file)));
+  await using restored = await startRestored(storedBackup(join(directory, report!.file)));
   expect(await restored.client.locks.list()).toMatchObject([{ name: 'mine' }]);
 });
 

@@ -12,10 +12,13 @@ const shownAt = (timeMs: number): string => new Date(BERLIN.wallClockMs(timeMs))
 test('a month of backups follows its schedule despite leader changes, lost hosts and daylight saving time', async () => {
   const { cluster, client } = await openCluster(3);
   await using other = connect(cluster.members.map(({ address }) => address));
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const clock = new FastForwardClock('2026-03-09T12:00Z');
   const over = new AbortController();
-  const [first, second] = [createScheduler(client, folder, clock), createScheduler(other, folder, clock)];
+  const [first, second] = [
+    createScheduler(client, directory, clock),
+    createScheduler(other, directory, clock),
+  ];
   let stopFirst = new AbortController();
   const running = [first.scheduler.run(stopFirst.signal), second.scheduler.run(over.signal)];
   let day = clock.nowMs();
@@ -46,11 +49,11 @@ test('a month of backups follows its schedule despite leader changes, lost hosts
   );
   expect(runs.filter(({ fault }) => fault !== undefined)).toEqual([]);
 
-  const retained = backupsIn(folder);
+  const retained = backupsIn(directory);
   const days = ['0322', '0329', '0331', '0403', '0404', '0405', '0406', '0407', '0408', '0409'];
   expect(retained.map((name) => name.slice(-23, -15))).toEqual(days.map((each) => `2026${each}`));
   for (const name of retained) {
-    const restored = await restoreBackup(storedBackup(join(folder, name)), temporaryDirectory());
+    const restored = await restoreBackup(storedBackup(join(directory, name)), temporaryDirectory());
     expect(restored.header.clusterId).toBe('test');
   }
 });

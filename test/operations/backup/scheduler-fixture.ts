@@ -31,8 +31,8 @@ export const keepLast = (last: number): BackupSchedulerOptions['retention'] => (
   monthly: 0,
 });
 
-export const backupsIn = (folder: string): readonly string[] =>
-  readdirSync(folder)
+export const backupsIn = (directory: string): readonly string[] =>
+  readdirSync(directory)
     .filter((name) => name !== DESTINATION_MARKER)
     .toSorted();
 
@@ -46,11 +46,11 @@ export function readingOf(
 
 export function folderTarget(
   client: Client,
-  folder: string,
+  directory: string,
   recipients: readonly string[] = [],
   storage: BackupStorage = new DiskStorage(),
 ): StorageTarget {
-  return new StorageTarget(new Inventory(storage, folder), recipients, () =>
+  return new StorageTarget(new Inventory(storage, directory), recipients, () =>
     new BackupsClient(client).list(),
   );
 }

@@ -6,9 +6,9 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 
 test('a new node does not start in a directory whose disk is not mounted yet', async () => {
-  const folder = temporaryDirectory();
-  const tables = { wanted: join(folder, 'fstab'), mounted: join(folder, 'mounts') };
-  const disk = join(folder, 'my disk');
+  const directory = temporaryDirectory();
+  const tables = { wanted: join(directory, 'fstab'), mounted: join(directory, 'mounts') };
+  const disk = join(directory, 'my disk');
   const place = disk.replace(' ', String.raw`\040`);
   await mkdir(disk);
   const root = '/dev/sda1 / ext4 rw 0 0\n';
@@ -20,7 +20,7 @@ test('a new node does not start in a directory whose disk is not mounted yet', a
   const said: unknown[] = [];
   const note = (event: string, fields: unknown): void => void said.push([event, fields]);
   const log = { info: note, warn: note, error: note };
-  await waitForDisk(join(folder, 'elsewhere'), log, tables);
+  await waitForDisk(join(directory, 'elsewhere'), log, tables);
   expect(said).toEqual([]);
   const begun = waitForDisk(join(disk, 'node'), log, tables);
   await until('the warning', () => said.length > 0);

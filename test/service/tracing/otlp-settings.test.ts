@@ -13,13 +13,13 @@ test.each([
   [{ ...ENDPOINT, OTEL_SDK_DISABLED: 'True' }, undefined],
   [{ ...ENDPOINT, OTEL_TRACES_EXPORTER: 'none' }, undefined],
 ])('%o sends spans to %s', (variables, url) => {
-  expect(otlpSettings(variables, (fault) => expect.fail(fault))?.url).toBe(url);
+  expect(otlpSettings(variables, (problem) => expect.fail(problem))?.url).toBe(url);
 });
 
 test('invalid variables are reported by name, and do not stop a service', () => {
   const faults: string[] = [];
   const read = (variables: object): unknown =>
-    otlpSettings({ ...ENDPOINT, ...variables }, (fault) => faults.push(fault));
+    otlpSettings({ ...ENDPOINT, ...variables }, (problem) => faults.push(problem));
   expect(read({ OTEL_EXPORTER_OTLP_ENDPOINT: 'collector:4318' })).toBeUndefined();
   expect(read({ OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' })).toBeUndefined();
   expect(read({ OTEL_TRACES_SAMPLER: 'xray' })).toBeDefined();

@@ -20,7 +20,7 @@ export class Http2LoadConnection implements LoadConnection {
     const stream = this.#begin(request);
     let [status, bytes] = [0, 0];
     stream.on('response', (headers) => (status = headers[':status'] ?? 0));
-    stream.on('data', (piece: Buffer) => (bytes += piece.length));
+    stream.on('data', (chunk: Buffer) => (bytes += chunk.length));
     stream.end(request.body);
     try {
       await once(stream, 'close');

@@ -15,14 +15,14 @@ const RINGS = ['lib/base', 'core/raft'];
  * @param build - directory with the output of `tsc`: `dist`, or the build of a mutant
  */
 export async function loadOpenCore(build: string): Promise<typeof Raft> {
-  const folder = mkdtempSync(join(tmpdir(), 'kvorum-open-core-'));
+  const directory = mkdtempSync(join(tmpdir(), 'kvorum-open-core-'));
   try {
-    writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
-    for (const ring of RINGS) openRing(join(build, 'src', ring), join(folder, ring));
-    const module: unknown = await import(pathToFileURL(join(folder, 'core/raft/raft.js')).href);
+    writeFileSync(join(directory, 'package.json'), '{"type":"module"}');
+    for (const ring of RINGS) openRing(join(build, 'src', ring), join(directory, ring));
+    const module: unknown = await import(pathToFileURL(join(directory, 'core/raft/raft.js')).href);
     return (module as { readonly Raft: typeof Raft }).Raft;
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

@@ -68,12 +68,12 @@ function searchAll({ search, moves }: Exploration): Counterexample | undefined {
   for (;;) {
     const outcome = search.run(STEP);
     const now = Date.now();
-    const isOver = outcome !== 'paused';
-    if (isOver || now - reported >= REPORT_EVERY_MS) {
+    const isFinished = outcome !== 'paused';
+    if (isFinished || now - reported >= REPORT_EVERY_MS) {
       reported = now;
       report({ search, moves }, (now - began) / 1000);
     }
-    if (isOver) return outcome === 'done' ? undefined : outcome;
+    if (isFinished) return outcome === 'done' ? undefined : outcome;
   }
 }
 

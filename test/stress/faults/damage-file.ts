@@ -12,9 +12,9 @@ export interface Damage {
  * Flips a bit in each of 1 to 64 bytes of a file, to simulate silent disk corruption. The file is chosen at random among
  * those below `folder` whose path matches `wanted`; returns undefined if there is none. Its node must not be running.
  */
-export function damageFile(folder: string, wanted: RegExp, random: Random): Damage | undefined {
-  const files = readdirSync(folder, { recursive: true })
-    .map((name) => join(folder, String(name)))
+export function damageFile(directory: string, wanted: RegExp, random: Random): Damage | undefined {
+  const files = readdirSync(directory, { recursive: true })
+    .map((name) => join(directory, String(name)))
     .filter((path) => wanted.test(path) && statSync(path).isFile() && statSync(path).size > 0)
     .sort();
   if (files.length === 0) return undefined;

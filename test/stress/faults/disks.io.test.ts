@@ -101,9 +101,9 @@ test.skipIf(noStrace)('strace can delay the syncs of a running process, and make
 });
 
 test('an in-process shim can delay syncs, and make them fail', async () => {
-  const folder = temporaryDirectory();
-  const disk = new InjectedDisk(folder, 'd');
-  const writer = child(WRITER, { FILE: join(folder, 'file'), ...disk.environment });
+  const directory = temporaryDirectory();
+  const disk = new InjectedDisk(directory, 'd');
+  const writer = child(WRITER, { FILE: join(directory, 'file'), ...disk.environment });
   await writer.until('a sync', fast);
   disk.set({ syncDelayMs: 300 });
   await writer.until('a slow sync', slow);
@@ -115,9 +115,9 @@ test('an in-process shim can delay syncs, and make them fail', async () => {
 });
 
 test('on a simulated full disk, files cannot grow but can be overwritten', async () => {
-  const folder = temporaryDirectory();
-  const disk = new InjectedDisk(folder, 'd');
-  const file = join(folder, 'file');
+  const directory = temporaryDirectory();
+  const disk = new InjectedDisk(directory, 'd');
+  const file = join(directory, 'file');
   const grows = child(WRITER, { FILE: file, GROWS: '1', ...disk.environment });
   const stays = child(WRITER, { FILE: `${file}2`, ...disk.environment });
   await Promise.all([grows.until('a sync', fast), stays.until('a sync', fast)]);
@@ -129,17 +129,17 @@ test('on a simulated full disk, files cannot grow but can be overwritten', async
 });
 
 test('random bytes of a file can be corrupted and restored', () => {
-  const folder = temporaryDirectory();
-  const path = join(folder, 'a.log');
+  const directory = temporaryDirectory();
+  const path = join(directory, 'a.log');
   writeFileSync(path, 'x'.repeat(1_000) + '\0'.repeat(1_000));
   const random = new SeededRandom(5);
   for (let round = 0; round < 50; round++) {
-    const damage = damageFile(folder, /\.log$/, random);
+    const damage = damageFile(directory, /\.log$/, random);
     expect(damage?.path).toBe(path);
     expect(damage?.offset).toBeLessThan(1_000); // Not in the zero-filled tail.
     expect(readFileSync(path, 'utf8')).not.toBe('x'.repeat(1_000) + '\0'.repeat(1_000));
     if (damage !== undefined) repairFile(damage);
     expect(readFileSync(path, 'utf8')).toBe('x'.repeat(1_000) + '\0'.repeat(1_000));
   }
-  expect(damageFile(folder, /nothing/, random)).toBeUndefined();
+  expect(damageFile(directory, /nothing/, random)).toBeUndefined();
 });

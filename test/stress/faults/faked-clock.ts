@@ -20,8 +20,8 @@ export class FakedClock {
   /** Rate of the wall clock and the monotonic clock from the node's next start on; 1 is real time. */
   rate = 1;
 
-  constructor(folder: string, name: string, options: { readonly fromInside: boolean }) {
-    this.#path = join(folder, `${name}.clock`);
+  constructor(directory: string, name: string, options: { readonly fromInside: boolean }) {
+    this.#path = join(directory, `${name}.clock`);
     this.#library = options.fromInside ? undefined : library();
     this.setOffset(0);
   }

@@ -8,9 +8,9 @@ export class InjectedDisk {
   readonly #path: string;
   readonly #countsPath: string;
 
-  constructor(folder: string, name: string) {
-    this.#path = join(folder, `${name}.disk`);
-    this.#countsPath = join(folder, `${name}.disk-counts`);
+  constructor(directory: string, name: string) {
+    this.#path = join(directory, `${name}.disk`);
+    this.#countsPath = join(directory, `${name}.disk-counts`);
     this.set({});
   }
 

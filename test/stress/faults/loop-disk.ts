@@ -37,10 +37,10 @@ export class LoopDisk {
   readonly #type: FileSystemType;
   #mounted = '';
 
-  constructor(folder: string, name: string, bytes: number, type: FileSystemType = 'ext4') {
+  constructor(directory: string, name: string, bytes: number, type: FileSystemType = 'ext4') {
     this.#type = type;
-    this.path = join(folder, name);
-    this.image = join(folder, `${name}.img`);
+    this.path = join(directory, name);
+    this.image = join(directory, `${name}.img`);
     this.#bytes = bytes;
   }
 

@@ -19,17 +19,17 @@ export class RecordedDisk {
   readonly #copy: string;
   readonly #device: string;
   readonly #journal: string;
-  readonly #fault: string;
+  readonly #problem: string;
   #recorded: Promise<unknown> | undefined;
   #events: readonly DiskEvent[] = [];
 
-  constructor(folder: string, name: string, type: FileSystemType) {
-    this.#disk = new LoopDisk(folder, name, BYTES, type);
+  constructor(directory: string, name: string, type: FileSystemType) {
+    this.#disk = new LoopDisk(directory, name, BYTES, type);
     this.path = this.#disk.path;
     this.#copy = `${this.path}.copy`;
     this.#device = `${this.path}.device`;
     this.#journal = `${this.path}.journal`;
-    this.#fault = `${this.path}.fault`;
+    this.#problem = `${this.path}.fault`;
   }
 
   /** Returns what this host lacks for such a disk; undefined if nothing is missing. */
@@ -53,11 +53,11 @@ export class RecordedDisk {
 
   /** Makes the nth write from now on fail with EIO. */
   failWrite(nth: number): Promise<void> {
-    return replaceFile(this.#fault, String(nth));
+    return replaceFile(this.#problem, String(nth));
   }
 
   get isFaultPending(): boolean {
-    return existsSync(this.#fault);
+    return existsSync(this.#problem);
   }
 
   /** Unmounts the file system, which stops a recording. */
@@ -92,7 +92,7 @@ export class RecordedDisk {
   async #record(): Promise<void> {
     await this.#rebuild([]);
     writeFileSync(this.#device, '');
-    const args = [RECORDER, this.#copy, this.#device, this.#journal, this.#fault];
+    const args = [RECORDER, this.#copy, this.#device, this.#journal, this.#problem];
     // Detached, because the file system needs its device until it is unmounted, also after Ctrl-C.
     const recorder = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'], detached: true });
     this.#recorded = once(recorder, 'exit');

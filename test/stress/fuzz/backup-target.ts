@@ -37,9 +37,9 @@ export const BACKUP_TARGET: Target = {
 function backup(random: SeededRandom | undefined): Uint8Array {
   const hash = createHash('sha256');
   const pieces: Uint8Array[] = [];
-  const add = (piece: Uint8Array): void => {
-    hash.update(piece);
-    pieces.push(piece, hash.copy().digest());
+  const add = (chunk: Uint8Array): void => {
+    hash.update(chunk);
+    pieces.push(chunk, hash.copy().digest());
   };
   const header = random?.chance(0.5) === true ? mutate(HEADER, random) : HEADER;
   add(Buffer.from(`kvorum-backup 1 ${JSON.stringify(header)}\n`));

@@ -83,21 +83,24 @@ function anyFrame(random: SeededRandom, ordinary: Fields): string {
 class CheckedResponseHandler implements ResponseHandler {
   heads = 0;
   #isRead = false;
-  #isOver = false;
+  #isFinished = false;
 
   onHints({ status }: ResponseHead): void {
-    assert(status < 200 && this.heads === 0 && !this.#isOver, 'hints come before the answer');
+    assert(status < 200 && this.heads === 0 && !this.#isFinished, 'hints come before the answer');
   }
 
   onHead({ status, fields, isEnd }: ResponseHead): void {
-    assert(status >= 200 && this.heads === 0 && !this.#isOver, 'an answer has one head');
+    assert(status >= 200 && this.heads === 0 && !this.#isFinished, 'an answer has one head');
     assert(!/[\r\n\0]/.test(fields.join('')), 'no field ends another one');
     this.heads += 1;
     this.#isRead = isEnd;
   }
 
   onBody(_: Uint8Array, isEnd: boolean): void {
-    assert(this.heads === 1 && !this.#isRead && !this.#isOver, 'a body stands between its head and its end');
+    assert(
+      this.heads === 1 && !this.#isRead && !this.#isFinished,
+      'a body stands between its head and its end',
+    );
     this.#isRead = isEnd;
   }
 
@@ -108,8 +111,8 @@ class CheckedResponseHandler implements ResponseHandler {
   onWritable(): void {}
 
   onReset(): void {
-    assert(!this.#isOver, 'an exchange ends once');
-    this.#isOver = true;
+    assert(!this.#isFinished, 'an exchange ends once');
+    this.#isFinished = true;
   }
 }
 
@@ -127,24 +130,24 @@ class Service {
     assert(LINE.test(`${head.method} ${head.path}`), 'a request can be written in HTTP/1');
     assert(!/[\r\n\0]/.test([head.authority, ...head.fields].join('')), 'no field ends another one');
     let isRead = head.isEnd;
-    let isOver = false;
+    let isFinished = false;
     this.#act(exchange);
     return {
-      onBody: (piece, isEnd) => {
-        assert(!isRead && !isOver, 'no body follows the end');
+      onBody: (chunk, isEnd) => {
+        assert(!isRead && !isFinished, 'no body follows the end');
         isRead = isEnd;
-        if (this.#random.chance(0.5)) exchange.consume(piece.length);
+        if (this.#random.chance(0.5)) exchange.consume(chunk.length);
         this.#act(exchange);
       },
       onTrailers: () => {
-        assert(!isRead && !isOver, 'no trailers follow the end');
+        assert(!isRead && !isFinished, 'no trailers follow the end');
         isRead = true;
         this.#act(exchange);
       },
       onWritable: () => this.#act(exchange),
       onReset: () => {
-        assert(!isOver, 'an exchange ends once');
-        isOver = true;
+        assert(!isFinished, 'an exchange ends once');
+        isFinished = true;
       },
     };
   }

@@ -79,14 +79,14 @@ async function installPackage(root: string): Promise<void> {
 }
 
 /** Adds the images `kvorum:latest` and `kvorum:previous`, and their deployment files in `/root/latest` and `/root/previous`. */
-async function installImages(root: string, folder: string): Promise<void> {
-  const previous = join(folder, 'release');
+async function installImages(root: string, directory: string): Promise<void> {
+  const previous = join(directory, 'release');
   await shell('git', '-C', ROOT, 'archive', '--prefix=release/', `--output=${previous}.tar`, RELEASE);
-  await shell('tar', '-xf', `${previous}.tar`, '-C', folder);
+  await shell('tar', '-xf', `${previous}.tar`, '-C', directory);
   const docker = join(root, 'var/lib/docker');
   const tags: Record<string, string> = {};
   for (const [tag, clone] of Object.entries({ latest: ROOT, previous })) {
-    tags[`kvorum:${tag}`] = await storeImage(docker, tag, await buildImage(join(folder, tag), clone));
+    tags[`kvorum:${tag}`] = await storeImage(docker, tag, await buildImage(join(directory, tag), clone));
     cpSync(join(clone, 'cluster/deploy'), join(root, 'root', tag, 'cluster/deploy'), { recursive: true });
   }
   writeFile(

@@ -168,9 +168,9 @@ async function localState(space: Workspace) {
   };
 }
 
-function filesOf(space: Workspace, folder: string): readonly string[] {
-  return readdirSync(space.pathOf(folder)).map((name) =>
-    space.read(join(folder, name)) === '' ? `empty ${name}` : name,
+function filesOf(space: Workspace, directory: string): readonly string[] {
+  return readdirSync(space.pathOf(directory)).map((name) =>
+    space.read(join(directory, name)) === '' ? `empty ${name}` : name,
   );
 }
 

@@ -98,15 +98,15 @@ async function catchUp(): Promise<void> {
   const orders = await target.client.collections.open('orders');
   const { revision } = await target.client.kv.put('mark', '');
   const id = await joinNode(cluster, { wantsVote: false, timeoutMs: TIMEOUT_MS });
-  const tookMs: number[] = [];
+  const durationMs: number[] = [];
   await step(
     'catch-up',
     async () => {
       while (((await fetchStatus(cluster.addressOf(id)))?.revision ?? 0) < revision) {
         for (let left = 100; left > 0; left--) {
           const beganMs = performance.now();
-          await orders.increment(orderAt((tookMs.length * 7_919) % count, 0).id, 'customer', 0);
-          tookMs.push(performance.now() - beganMs);
+          await orders.increment(orderAt((durationMs.length * 7_919) % count, 0).id, 'customer', 0);
+          durationMs.push(performance.now() - beganMs);
           await sleep(WRITE_PAUSE_MS);
         }
       }
@@ -114,7 +114,9 @@ async function catchUp(): Promise<void> {
     1,
     id,
   );
-  console.info(`${tookMs.length} writes beside it, the slowest in ${Math.round(Math.max(...tookMs))} ms`);
+  console.info(
+    `${durationMs.length} writes beside it, the slowest in ${Math.round(Math.max(...durationMs))} ms`,
+  );
   await cluster.stop([id]);
   await target.client.members.remove(id);
   rmSync(cluster.directory.dataPath(id), { recursive: true });

@@ -41,7 +41,7 @@ export function nodesFor(root: string, name: string): Nodes {
 /** Returns a copy of the build with a mutant and the partition properties. The caller must remove it. */
 export async function plantMutant(root: string, name: string): Promise<string> {
   const scratch = await applyMutant(root, name);
-  for (const path of [SEEK, ...NEEDED.map((folder) => `dist/${folder}`)])
+  for (const path of [SEEK, ...NEEDED.map((directory) => `dist/${directory}`)])
     cpSync(join(root, path), join(scratch, path), { recursive: true });
   symlinkSync(join(root, 'dist/package'), join(scratch, 'dist/package'));
   return scratch;

@@ -16,8 +16,8 @@ interface Report {
 }
 
 /** Runs unit tests against the sources in a directory, until one fails. */
-export async function runTests(folder: string, words: readonly string[]): Promise<SearchResult> {
-  const vitest = join(folder, 'node_modules/vitest/vitest.mjs');
+export async function runTests(directory: string, words: readonly string[]): Promise<SearchResult> {
+  const vitest = join(directory, 'node_modules/vitest/vitest.mjs');
   const report = join(mkdtempSync(join(tmpdir(), 'kvorum-report-')), 'report.json');
   const flags = ['run', '--config', 'test/vitest.config.ts', '--project', 'unit', '--bail', '1'];
   // The last line that `times` prints is the CPU time of all processes that the shell has started.
@@ -25,7 +25,7 @@ export async function runTests(folder: string, words: readonly string[]): Promis
     'sh',
     ['-c', '"$@" >&2; status=$?; times; exit $status', 'sh', process.execPath, vitest, ...flags, ...words],
     {
-      cwd: folder,
+      cwd: directory,
       env: { ...process.env, TEST_REPORT: report, THOROUGH: '1' },
       stdio: ['ignore', 'pipe', 'ignore'],
     },

@@ -127,12 +127,12 @@ function digestOf(files: Files): string {
 }
 
 function keep(files: Files): string {
-  const folder = mkdtempSync(join(tmpdir(), 'kvorum-failed-state-'));
+  const directory = mkdtempSync(join(tmpdir(), 'kvorum-failed-state-'));
   for (const [path, bytes] of files) {
-    mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), bytes);
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), bytes);
   }
-  return folder;
+  return directory;
 }
 
 function refuse(message: string): never {

@@ -68,9 +68,9 @@ export class Recorder {
     const callNs = nowNs();
     const base = { workload, client, ...intent };
     try {
-      const answer = await act();
-      if ('refused' in answer) return this.#add({ ...base, callNs, returnNs: nowNs(), outcome: 'fail' });
-      return this.#add({ ...base, ...answer, callNs, returnNs: nowNs(), outcome: 'ok' });
+      const result = await act();
+      if ('refused' in result) return this.#add({ ...base, callNs, returnNs: nowNs(), outcome: 'fail' });
+      return this.#add({ ...base, ...result, callNs, returnNs: nowNs(), outcome: 'ok' });
     } catch (error) {
       if (!(error instanceof StoreError || error instanceof EtcdFailure)) throw error;
       const outcome = reads || error.outcome === 'not-applied' ? 'fail' : 'unknown';

@@ -92,9 +92,9 @@ class NodeReader {
   }
 
   async instances(): Promise<readonly string[]> {
-    const answer = await this.#query<RegistryQueryResult>('registry', { kind: 'lookup', service: SERVICE });
-    if (answer.kind !== 'lookup') throw new TypeError('a lookup is answered by a lookup');
-    return answer.instances.map(({ id, status }) => `${id} ${status}`);
+    const result = await this.#query<RegistryQueryResult>('registry', { kind: 'lookup', service: SERVICE });
+    if (result.kind !== 'lookup') throw new TypeError('a lookup is answered by a lookup');
+    return result.instances.map(({ id, status }) => `${id} ${status}`);
   }
 
   close(): void {

@@ -161,8 +161,8 @@ class Run {
     const missing = new Set(durationMs < ALL_KINDS_MS ? [] : this.#kinds);
     for (const round of schedule(this.#kinds, seed)) {
       // On a busy host, the first calls alone may take longer than a short run.
-      const isOver = this.#nowMs() > durationMs && missing.size === 0 && this.#happened.length > 0;
-      if (isOver || this.#problems.length > 0) break;
+      const isFinished = this.#nowMs() > durationMs && missing.size === 0 && this.#happened.length > 0;
+      if (isFinished || this.#problems.length > 0) break;
       await this.#runRound(round);
       for (const { kind } of round.faults) missing.delete(kind);
       await sleep(Math.min(round.quietMs, Math.max(0, durationMs - this.#nowMs())));

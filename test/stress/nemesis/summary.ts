@@ -21,11 +21,11 @@ export function* summary(result: NemesisResult): Generator<string> {
     const mine = operations.filter((each) => loadOf(each) === workload);
     const count = (outcome: string): string =>
       String(mine.filter((each) => each.outcome === outcome).length).padStart(8);
-    const tookMs = mine
+    const durationMs = mine
       .filter(({ outcome }) => outcome === 'ok')
       .map(({ callNs, returnNs }) => (returnNs - callNs) / 1e6)
       .toSorted((a, b) => a - b);
-    const times = [0.5, 0.99, 1].map((share) => at(tookMs, share).toFixed(1).padStart(8)).join(' ');
+    const times = [0.5, 0.99, 1].map((share) => at(durationMs, share).toFixed(1).padStart(8)).join(' ');
     yield `${workload.padEnd(26)} ${count('ok')} ${count('fail')} ${count('unknown')} ${times}`;
   }
   const firstMs = heals.map((heal) => heal.firstMs).toSorted((a, b) => a - b);

@@ -70,6 +70,6 @@ export const AUTH_QUERIES: RequestGenerators<AuthQuery['kind']> = {
 
 function aboutRole(draw: Draw, field: string, fields: object): GeneratedRequest {
   const role = draw.role();
-  const rights = draw.content.roles.get(role) ?? [];
-  return { body: { ...fields, [field]: role }, need: (may) => mayPassOn(may, rights) };
+  const permissions = draw.content.roles.get(role) ?? [];
+  return { body: { ...fields, [field]: role }, need: (may) => mayPassOn(may, permissions) };
 }

@@ -42,16 +42,17 @@ export function comparePermissions(seed: number, requests: number): Comparison {
     const may = mayOf(world.content.users.get(user) ?? []);
     const isAllowed = need(may);
     if (isAllowed) allowed++;
-    const lack = missingPermission(world.store.tree, user, asked);
+    const missing = missingPermission(world.store.tree, user, asked);
     // A denial must name a permission that the user does not have.
-    const isTrue = lack === undefined || !may(lack.may, lack.machine, between(lack.from, lack.to));
-    if (isAllowed === (lack === undefined) && isTrue) continue;
+    const isTrue =
+      missing === undefined || !may(missing.may, missing.machine, between(missing.from, missing.to));
+    if (isAllowed === (missing === undefined) && isTrue) continue;
     const expected = isAllowed ? 'allowed' : 'refused';
     differences.push({
       user,
       asked,
       expected,
-      told: lack === undefined ? 'allowed' : describeDenial(user, lack),
+      told: missing === undefined ? 'allowed' : describeDenial(user, missing),
     });
   }
   return { requests, allowed, differences };

@@ -34,12 +34,12 @@ export const every: Keys = () => true;
  * Returns what a user with these permissions may do. A permission for `*` applies to all state machines, including
  * `cluster`.
  */
-export function mayOf(rights: readonly Permission[]): May {
+export function mayOf(permissions: readonly Permission[]): May {
   return (verb, machine, keys) => {
     // Any user who may write something may use leases.
-    if (machine === 'kvorum-lease' && verb === 'write' && rights.some(({ may }) => may !== 'read'))
+    if (machine === 'kvorum-lease' && verb === 'write' && permissions.some(({ may }) => may !== 'read'))
       return true;
-    const counting = rights.filter(
+    const counting = permissions.filter(
       (right) => (right.machine === machine || right.machine === '*') && includes(right.may, verb),
     );
     return EDGES.every((key) => !keys(key) || counting.some((right) => isWithin(right, key)));
@@ -58,7 +58,10 @@ function isWithin({ from, to }: Permission, key: string): boolean {
  * Owners may delegate permissions for the keys they own. Users who may administer the cluster's permissions may
  * delegate any permission.
  */
-export function mayPassOn(may: May, rights: readonly Permission[]): boolean {
+export function mayPassOn(may: May, permissions: readonly Permission[]): boolean {
   if (may('write', 'cluster', only('kvorum-auth'))) return true;
-  return rights.length > 0 && rights.every(({ machine, from, to }) => may('own', machine, between(from, to)));
+  return (
+    permissions.length > 0 &&
+    permissions.every(({ machine, from, to }) => may('own', machine, between(from, to)))
+  );
 }

@@ -32,10 +32,10 @@ let withoutStore: WrittenSamples;
 const away = await refusingPorts(3);
 
 /** Writes all of the manual's samples into a directory of the project. */
-function write(folder: string, nodes: readonly number[]): WrittenSamples {
+function write(directory: string, nodes: readonly number[]): WrittenSamples {
   const endpoints = nodes.map((port) => `127.0.0.1:${port}`);
   const paths = SAMPLES.map((sample) => {
-    const path = writeSample(join(project, folder), sample, nodes);
+    const path = writeSample(join(project, directory), sample, nodes);
     if (sample.text.includes(".pem'")) writeSecrets(dirname(path));
     return path;
   });

@@ -11,13 +11,13 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 
 /** Runs a command in a directory, and returns its output. On failure, the error contains all output. */
 export async function runIn(
-  folder: string,
+  directory: string,
   program: string,
   args: readonly string[],
   options: object = {},
 ): Promise<string> {
   try {
-    const { stdout } = await promisify(execFile)(program, args, { cwd: folder, ...options });
+    const { stdout } = await promisify(execFile)(program, args, { cwd: directory, ...options });
     return stdout.trim();
   } catch (error) {
     const { stdout, stderr } = error as { readonly stdout: string; readonly stderr: string };

@@ -30,9 +30,9 @@ async function startPebble(
   httpPort: number,
 ): Promise<{ readonly directory: string; readonly roots: string }> {
   const [port = 0, managementPort = 0, dnsPort = 0, dnsManagementPort = 0] = await freePorts(4);
-  const folder = temporaryDirectory();
-  const { cert: certificate, key: privateKey } = writeCertificate(folder, 'pebble', { hosts: [LOCAL] });
-  const config = `${folder}/pebble.json`;
+  const directory = temporaryDirectory();
+  const { cert: certificate, key: privateKey } = writeCertificate(directory, 'pebble', { hosts: [LOCAL] });
+  const config = `${directory}/pebble.json`;
   const pebble = {
     listenAddress: `${LOCAL}:${port}`,
     managementListenAddress: `${LOCAL}:${managementPort}`,

@@ -54,10 +54,10 @@ test("nginx with the manual's configuration serves a gateway over HTTPS", async 
   const { port, ca } = await startNginx(gateway.url);
   const options = { ca, servername: HOST, headers: { host: HOST }, agent: false } as const;
   const ask = async (path: string): Promise<readonly [status: number | undefined, body: string]> => {
-    const [answer] = (await once(get({ ...options, host: '127.0.0.1', port, path }), 'response')) as [
+    const [response] = (await once(get({ ...options, host: '127.0.0.1', port, path }), 'response')) as [
       IncomingMessage,
     ];
-    return [answer.statusCode, await text(answer)];
+    return [response.statusCode, await text(response)];
   };
   const [, body] = await until('nginx', () => ask('/a').catch(() => undefined));
   expect(JSON.parse(body)).toMatchObject({

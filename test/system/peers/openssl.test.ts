@@ -11,8 +11,8 @@ test.each([
   ['sslclient', { identity: { kind: 'user', name: 'Jörg' } }],
   ['sslserver', { hosts: ['*.example.com'], days: 10_000 }],
 ] as const)('openssl accepts a certificate as %s in strict mode', (purpose, request) => {
-  const folder = temporaryDirectory();
-  const [ca, cert] = [join(folder, 'ca.pem'), join(folder, 'cert.pem')];
+  const directory = temporaryDirectory();
+  const [ca, cert] = [join(directory, 'ca.pem'), join(directory, 'cert.pem')];
   const authority = createAuthority({ name: 'Köln', days: 20_000 });
   writeFileSync(ca, authority.cert);
   writeFileSync(cert, issueCertificate(authority, request).cert);

@@ -32,19 +32,19 @@ print(len(spans))
 
 /** Installs OpenTelemetry's published protobuf messages for Python. Returns the path of that Python. */
 async function installMessages(): Promise<string> {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const words = [
     'create',
     '--yes',
     '--quiet',
     '--prefix',
-    folder,
+    directory,
     '--channel',
     'conda-forge',
     'opentelemetry-proto',
   ];
   await promisify(execFile)('micromamba', words, { timeout: 240_000 });
-  return join(folder, 'bin/python');
+  return join(directory, 'bin/python');
 }
 
 test('spans have the format that OpenTelemetry specifies', async () => {

@@ -28,10 +28,10 @@ test(
   'rsyslog forwards the logs with the configuration from the manual',
   { timeout: 2 * TIMEOUT_MS },
   async () => {
-    const folder = temporaryDirectory();
+    const directory = temporaryDirectory();
     const receiver = await startReceiver();
-    const logs = join(folder, 'logs');
-    const errors = join(folder, 'errors.log');
+    const logs = join(directory, 'logs');
+    const errors = join(directory, 'errors.log');
     await mkdir(logs);
     const shown =
       codeBlocks('src/docs/operations/logging-and-audit.md').find(({ language }) => language === 'rsyslog')
@@ -41,12 +41,12 @@ test(
       .replace('/var/log/kvorum-errors.log', errors)
       .replace('logs.example.com', '127.0.0.1')
       .replace('5140', String(receiver.port));
-    const file = join(folder, 'rsyslog.conf');
+    const file = join(directory, 'rsyslog.conf');
     await writeFile(
       file,
-      `global(workDirectory="${folder}" localHostname="here" net.enableDNS="off")\n${settings}`,
+      `global(workDirectory="${directory}" localHostname="here" net.enableDNS="off")\n${settings}`,
     );
-    const words = ['-n', '-f', file, '-i', join(folder, 'pid')];
+    const words = ['-n', '-f', file, '-i', join(directory, 'pid')];
     const rsyslog = spawn('/usr/sbin/rsyslogd', words, { stdio: 'inherit' });
     const ended = once(rsyslog, 'exit');
     onTestFinished(async () => {

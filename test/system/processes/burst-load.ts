@@ -11,7 +11,7 @@ export class BurstLoad {
   single = 0;
   /** Number of bursts in which puts shared a log entry. */
   batched = 0;
-  #isOver = false;
+  #isFinished = false;
   readonly #done: Promise<void>;
 
   constructor(client: Client) {
@@ -19,12 +19,12 @@ export class BurstLoad {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isFinished = true;
     await this.#done;
   }
 
   async #run({ kv }: Client): Promise<void> {
-    for (let round = 1; !this.#isOver; round++) {
+    for (let round = 1; !this.#isFinished; round++) {
       const puts = await Promise.all(KEYS.map((key) => kv.put(key, String(round), { timeoutMs: 60_000 })));
       if (puts.some(({ version }) => version !== round))
         throw new Error(`round ${round} led to the versions ${puts.map(({ version }) => version).join()}`);

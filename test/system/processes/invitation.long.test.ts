@@ -10,11 +10,11 @@ import { until } from '../../support/until.ts';
 import { LoneNode } from './lone-node.ts';
 
 test('the first node creates its own certificate, and the next node gets one with a token', async () => {
-  const folder = temporaryDirectory();
-  const path = (name: string): string => join(folder, name);
+  const directory = temporaryDirectory();
+  const path = (name: string): string => join(directory, name);
   const [first = 0, second = 0] = await freePorts(2);
   const address = `127.0.0.1:${first}`;
-  const options: RunOptions = { cwd: folder, endpoints: [address], env: { KVORUM_CA: path('ca.pem') } };
+  const options: RunOptions = { cwd: directory, endpoints: [address], env: { KVORUM_CA: path('ca.pem') } };
   const kvorum = (line: string): ReturnType<typeof run> => run(line.split(' '), options);
 
   expect(await kvorum('cert ca')).toMatchObject({ status: 0 });

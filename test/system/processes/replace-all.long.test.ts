@@ -28,12 +28,12 @@ test('no call fails while five nodes are replaced one after another under load',
     local.forget(former);
     await cluster.statusWhere(id, 'follows', ({ leader }) => leader !== undefined);
   }
-  const tookMs = performance.now() - startedMs;
+  const durationMs = performance.now() - startedMs;
   const before = load.written;
   await until('more load', () => load.written > before + 200);
   const { failures, written, gapsMs } = await load.stop();
   console.info(
-    `replaced in ${Math.round(tookMs)} ms; ${written} writes; longest gaps ${gapsMs.join(' ')} ms`,
+    `replaced in ${Math.round(durationMs)} ms; ${written} writes; longest gaps ${gapsMs.join(' ')} ms`,
   );
   expect(failures).toEqual([]);
   await counter.check();

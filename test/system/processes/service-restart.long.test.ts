@@ -40,11 +40,11 @@ const WORKER = `
   client.job(defineJob('mails')).work(async (_, { id }) => void (await client.kv.put('sent/' + id, String(process.pid))));`;
 
 /** A release whose first instance runs `fault` once the second has started, however slow the host is. */
-const failingLate = (name: string, fault: string): string => `
+const failingLate = (name: string, problem: string): string => `
   import { appendFileSync, readFileSync } from 'node:fs';
   const starts = new URL('${name}', import.meta.url);
   appendFileSync(starts, '.');
-  if (readFileSync(starts).length === 1) setInterval(() => readFileSync(starts).length > 1 && ${fault}, 10).unref();
+  if (readFileSync(starts).length === 1) setInterval(() => readFileSync(starts).length > 1 && ${problem}, 10).unref();
   ${server(name)}`;
 
 async function startSite({ first = server('v1'), hasWorker = false } = {}) {

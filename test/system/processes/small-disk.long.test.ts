@@ -45,8 +45,8 @@ async function acceptsPuts(client: Client): Promise<true | undefined> {
 test.skipIf(LoopDisk.missing() !== undefined)(
   'nodes on the smallest disks accept puts again after deletions, and survive full disks',
   async () => {
-    const folder = temporaryDirectory();
-    const loops = [1, 2, 3].map((id) => new LoopDisk(folder, `n${id}`, DISK_BYTES));
+    const directory = temporaryDirectory();
+    const loops = [1, 2, 3].map((id) => new LoopDisk(directory, `n${id}`, DISK_BYTES));
     onTestFinished(() => loops.forEach((loop) => loop.removeNow()));
     for (const loop of loops) await loop.create();
     await using disks = await Disks.create(3);

@@ -129,11 +129,11 @@ test('one command runs a whole site, and restarts each process that dies', async
 
 test('a node that lost its disk rejoins, even if it starts before the others', async () => {
   const [one = 0, two = 0, three = 0] = await freePorts(3);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const endpoints = [one, two, three].map((port) => `127.0.0.1:${port}`);
   const node = (port: number): Running => {
     const words = ['node', '--hosts', endpoints.join(','), '--port', String(port), '--dir', `n${port}`];
-    return start(words, { cwd: folder });
+    return start(words, { cwd: directory });
   };
   const nodes = [node(one), node(two), node(three)];
   const client = connect(endpoints, { timeoutMs: TIMEOUT_MS });
@@ -141,7 +141,7 @@ test('a node that lost its disk rejoins, even if it starts before the others', a
   await client.kv.put('greeting', 'hi');
   for (const each of nodes) each.process.kill('SIGTERM');
   await Promise.all(nodes.map((each) => each.ended));
-  rmSync(join(folder, `n${two}`), { recursive: true });
+  rmSync(join(directory, `n${two}`), { recursive: true });
   const lost = node(two);
   await until('its first step', () => lost.stderr().includes('"forming"'));
   node(one);
@@ -161,11 +161,11 @@ test('a node that lost its disk rejoins, even if it starts before the others', a
 
 test('a node that restarts before the others have started still forms the cluster with them', async () => {
   const [one = 0, two = 0] = await freePorts(2);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const endpoints = [one, two].map((port) => `127.0.0.1:${port}`);
   const node = (port: number): Running =>
     start(['node', '--hosts', endpoints.join(','), '--port', String(port), '--dir', `n${port}`], {
-      cwd: folder,
+      cwd: directory,
     });
   const first = node(one);
   await until('its first step', () => first.stderr().includes('"forming"'));

@@ -19,7 +19,7 @@ import { ProcessCluster } from '../processes/process-cluster.ts';
 test('moments before, during and after the switch from 96b59f8d restore, and backups of 159d9b45 stay its own', async () => {
   const [older, previous] = [await builtCommit('159d9b45'), await builtCommit('96b59f8d')];
   await using cluster = await ProcessCluster.create(3);
-  const [{ local, endpoints }, folder] = [cluster, temporaryDirectory()];
+  const [{ local, endpoints }, directory] = [cluster, temporaryDirectory()];
   const at = ['--endpoints', endpoints.join(',')];
   const reach = async (version: number): Promise<void> => {
     for (const id of local.ids)
@@ -37,7 +37,7 @@ test('moments before, during and after the switch from 96b59f8d restore, and bac
     await until(value, async () => ((await ranges()).at(-1)?.to?.revision ?? 0) >= revision);
   };
   const ship = async (program: string | undefined, count: number): Promise<() => Promise<unknown>> => {
-    const child = launch(['backup', 'run', '--continuous', '--to', folder, ...at], program);
+    const child = launch(['backup', 'run', '--continuous', '--to', directory, ...at], program);
     onTestFinished(() => void child.kill('SIGKILL'));
     await until('the full backup', async () => (await ranges())[count - 1]?.from);
     return () => {
@@ -69,10 +69,10 @@ test('moments before, during and after the switch from 96b59f8d restore, and bac
   expect(await ranges()).toHaveLength(2);
 
   // This backup records that the number of 0.13 was this cluster's.
-  expect(await kvorum('backup', 'run', '--once', '--to', folder, ...at)).toMatchObject({ status: 0 });
+  expect(await kvorum('backup', 'run', '--once', '--to', directory, ...at)).toMatchObject({ status: 0 });
   for (const { revision, value } of [...moments, { revision: Infinity, value: 'with the new process' }]) {
     const point = { target: { revision, wallMs: Infinity }, isLatest: revision === Infinity, modules: [] };
-    const { replay } = await replayToPoint(folder, point, readingOf());
+    const { replay } = await replayToPoint(directory, point, readingOf());
     expect(Buffer.from(getKv(replay.records.space('kv'), 'k')!.value).toString()).toBe(value);
   }
   const undo = await kvorum(
@@ -91,7 +91,7 @@ test('moments before, during and after the switch from 96b59f8d restore, and bac
   expect(await kvorum('backup', 'prune', ...rules, '--keep-log', '0s', '--yes', ...at)).toMatchObject({
     status: 0,
   });
-  const numbers = readdirSync(folder, { recursive: true }).flatMap(
+  const numbers = readdirSync(directory, { recursive: true }).flatMap(
     (name) => /-main-(\w{8})-/.exec(String(name))?.[1] ?? [],
   );
   expect(new Set(numbers).size).toBe(1);

@@ -50,9 +50,9 @@ export class ReleasedProgram implements Disposable {
   }
 
   async stop(): Promise<LoadResult> {
-    const answer = once(this.#child, 'message') as Promise<[LoadResult]>;
+    const result = once(this.#child, 'message') as Promise<[LoadResult]>;
     this.#child.send('stop');
-    return (await answer)[0];
+    return (await result)[0];
   }
 
   [Symbol.dispose](): void {

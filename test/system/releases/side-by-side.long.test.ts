@@ -45,7 +45,7 @@ beforeAll(async () => {
 class GatewayTraffic {
   readonly failures: string[] = [];
   answered = 0;
-  #isOver = false;
+  #isFinished = false;
   readonly #done: Promise<void>;
 
   constructor(url: string) {
@@ -53,12 +53,12 @@ class GatewayTraffic {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isFinished = true;
     await this.#done;
   }
 
   async #visit(url: string): Promise<void> {
-    while (!this.#isOver) {
+    while (!this.#isFinished) {
       const answer = await fetch(url).then(
         async (response) => `${response.status} ${await response.text()}`,
         String,

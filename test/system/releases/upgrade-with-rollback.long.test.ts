@@ -48,14 +48,14 @@ test('an upgrade, a rollback and another upgrade lose no write, no open run and 
   const { commit, protocol } = RELEASES.at(-1)!;
   const last = await builtCommit(commit);
   await using cluster = await ProcessCluster.create(3);
-  const [{ local, endpoints }, folder] = [cluster, temporaryDirectory()];
+  const [{ local, endpoints }, directory] = [cluster, temporaryDirectory()];
   local.program = last.program;
   await local.start();
   await reach(cluster, protocol);
   await using client = connect(endpoints, { timeoutMs: 60_000 });
   const range = async () => (await new BackupsClient(client).list()).logRanges?.at(-1);
   const shipper = launch(
-    ['backup', 'run', '--continuous', '--to', folder, '--endpoints', endpoints.join(',')],
+    ['backup', 'run', '--continuous', '--to', directory, '--endpoints', endpoints.join(',')],
     last.program,
   );
   onTestFinished(() => void shipper.kill('SIGKILL'));
@@ -101,7 +101,7 @@ test('an upgrade, a rollback and another upgrade lose no write, no open run and 
   await until('the shipping', async () => ((await range())?.to?.revision ?? 0) >= moments.at(-1)!.revision);
   for (const { revision, keys } of moments) {
     const point = { target: { revision, wallMs: Infinity }, isLatest: false, modules: [] };
-    const { replay } = await replayToPoint(folder, point, readingOf());
+    const { replay } = await replayToPoint(directory, point, readingOf());
     expect(
       Array.from(rangeKv(replay.records.space('kv'), 'a', 'z', {}), ([key, { modRevision }]) => [
         key,

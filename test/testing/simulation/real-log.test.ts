@@ -25,15 +25,15 @@ test('after any crash, the log contains everything that was synced', () => {
     fc.property(fc.nat(), fc.constantFrom(512, 4096), fc.nat(3), (seed, sectorBytes, pending) => {
       const random = new SeededRandom(seed);
       const disk = diskOf(seed, sectorBytes);
-      const marks = new CoverageMarks();
-      disk.recover(PACKING, NO_CONFIGURATION, marks);
+      const coverage = new CoverageMarks();
+      disk.recover(PACKING, NO_CONFIGURATION, coverage);
       let last = 0;
       for (let life = 0; life < 4; life++) {
         write(disk, last + 1, 8, pending);
         const sure = last + 8 - pending;
-        disk.crash(random, 0.3, marks);
+        disk.crash(random, 0.3, coverage);
         // Throws a violation if any durable data is missing.
-        disk.recover(PACKING, NO_CONFIGURATION, marks);
+        disk.recover(PACKING, NO_CONFIGURATION, coverage);
         last = disk.lastIndex;
         expect(last).toBeGreaterThanOrEqual(sure);
       }
@@ -46,13 +46,13 @@ test('flipped bits and lost sectors in the log are detected or harmless', () => 
   let found = 0;
   for (let seed = 0; seed < 40; seed++) {
     const disk = diskOf(seed);
-    const marks = new CoverageMarks();
-    disk.recover(PACKING, NO_CONFIGURATION, marks);
+    const coverage = new CoverageMarks();
+    disk.recover(PACKING, NO_CONFIGURATION, coverage);
     write(disk, 1, 8, 0);
-    disk.crash(new SeededRandom(seed), 1, marks);
+    disk.crash(new SeededRandom(seed), 1, coverage);
     expect(disk.rot()).toBe(true);
-    const { damage, entries } = disk.recover(PACKING, NO_CONFIGURATION, marks);
-    found += marks.of('damage of the log found');
+    const { damage, entries } = disk.recover(PACKING, NO_CONFIGURATION, coverage);
+    found += coverage.of('damage of the log found');
     expect(damage?.anchor.index ?? entries.length).toBe(8);
   }
   expect(found).toBeGreaterThan(0);

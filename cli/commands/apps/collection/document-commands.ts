@@ -44,7 +44,7 @@ function addGetCommand(parent: Command): void {
   onCollection(
     command,
     async (
-      work,
+      cli,
       name: string,
       first: string,
       more: readonly string[],
@@ -53,8 +53,8 @@ function addGetCommand(parent: Command): void {
       const texts = [first, ...more];
       const found =
         flags.by === undefined
-          ? await getByKeys(work, name, texts)
-          : [await getByIndex(work, name, flags.by, texts)];
+          ? await getByKeys(cli, name, texts)
+          : [await getByIndex(cli, name, flags.by, texts)];
       const isIndented = context().stdout.isTTY && flags.json !== true;
       for (const document of found) {
         if (document instanceof CommandFailure) continue;
@@ -70,29 +70,29 @@ function addGetCommand(parent: Command): void {
 
 /** Returns a failure in the place of each missing document. */
 async function getByKeys(
-  work: CliContext,
+  cli: CliContext,
   name: string,
   texts: readonly string[],
 ): Promise<readonly (object | CommandFailure)[]> {
-  const located = await Promise.all(texts.map((text) => locate(work, name, text)));
+  const located = await Promise.all(texts.map((text) => locate(cli, name, text)));
   const keys = located.map(({ key }) => key);
   const { collection, key } = present(located[0], 'there is a key');
   // Only `get` works before the cluster has switched to version 14.
   const documents =
-    keys.length === 1 ? [await collection.get(key, work.call)] : await collection.getMany(keys, work.call);
+    keys.length === 1 ? [await collection.get(key, cli.call)] : await collection.getMany(keys, cli.call);
   return keys.map((each, at) => documents[at] ?? noDocument(name, each));
 }
 
 async function getByIndex(
-  work: CliContext,
+  cli: CliContext,
   name: string,
   by: string,
   texts: readonly string[],
 ): Promise<object | CommandFailure> {
-  const { collection, range } = await selectDocuments(work, name, by, { equal: texts.map((text) => [text]) });
+  const { collection, range } = await selectDocuments(cli, name, by, { equal: texts.map((text) => [text]) });
   const values = (range.equal ?? []).flatMap((value) => (value as AnyOf<IndexValue>).anyOf);
   return (
-    (await collection.getBy(by, values, work.call)) ??
+    (await collection.getBy(by, values, cli.call)) ??
     notFound(printable(`"${name}" has no document with ${texts.join(', ')} in ${by}`))
   );
 }
@@ -104,15 +104,15 @@ function addDeleteCommand(parent: Command): void {
     .aliases(['remove', 'rm'])
     .addHelpText('after', KEY_HELP);
   addConfirmFlags(command);
-  onCollection(command, async (work, name: string, text: string, flags: DataFlags & ConfirmFlags) => {
-    const { collection, key } = await locate(work, name, text);
+  onCollection(command, async (cli, name: string, text: string, flags: DataFlags & ConfirmFlags) => {
+    const { collection, key } = await locate(cli, name, text);
     const look = async () => {
-      const document = await collection.get(key, work.call);
+      const document = await collection.get(key, cli.call);
       if (document === undefined) throw noDocument(name, key);
       return { question: 'Delete this document?', gone: [shorten(toTypedJson(document), 200)] };
     };
     if (!(await isConfirmed(flags, look))) return;
-    if (!(await collection.delete(key, work.call))) throw noDocument(name, key);
+    if (!(await collection.delete(key, cli.call))) throw noDocument(name, key);
     printDone(flags, { collection: name, key }, `deleted ${printable(JSON.stringify(key))} from ${name}`);
   });
 }
@@ -148,19 +148,19 @@ function addIncrementCommand(parent: Command): void {
   onCollection(
     addForceFlag(command),
     async (
-      work,
+      cli,
       name: string,
       text: string,
       field: string,
       flags: DataFlags & ForceFlag & { readonly by: number },
     ) => {
-      const { collection, key } = await locate(work, name, text);
-      const shapes = await work.client.collections.shapesOf(name, work.call);
-      const stored = isAny(shapes.united) ? undefined : await collection.get(key, work.call);
+      const { collection, key } = await locate(cli, name, text);
+      const shapes = await cli.client.collections.shapesOf(name, cli.call);
+      const stored = isAny(shapes.united) ? undefined : await collection.get(key, cli.call);
       const old = stored && (summandAt(name, stored, field) ?? 0);
       if (typeof old === 'number')
         await checkWrite(shapes, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);
-      const value = await collection.increment(key, field, flags.by, work.call);
+      const value = await collection.increment(key, field, flags.by, cli.call);
       if (value === undefined) throw noDocument(name, key);
       printResult(flags, { value }, String(value));
     },

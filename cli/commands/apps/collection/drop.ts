@@ -27,15 +27,15 @@ export function addDropCommand(parent: Command): void {
     .option('--index <name>', 'drop only this index, and keep the documents')
     .addHelpText('after', HELP);
   addConfirmFlags(command);
-  onCollection(command, async (work, name: string, flags: DropFlags) => {
+  onCollection(command, async (cli, name: string, flags: DropFlags) => {
     const { index } = flags;
-    await runChange(work, flags, {
-      look: async () => lossOf(await statusOf(work, name), index),
+    await runChange(cli, flags, {
+      look: async () => lossOf(await statusOf(cli, name), index),
       change: async ({ client: { collections }, call }) => {
         if (index === undefined) {
           if (!(await collections.drop(name, call))) throw noCollection(name);
         } else if (!(await collections.dropIndex(name, index, call)))
-          throw missingIndex(await statusOf(work, name), index);
+          throw missingIndex(await statusOf(cli, name), index);
       },
       report: () =>
         index === undefined

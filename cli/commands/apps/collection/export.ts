@@ -31,14 +31,14 @@ export function addExportCommand(parent: Command): void {
     .option('--force', 'replace the file if it exists')
     .option('--snapshot', 'export all documents at one revision; holds them in memory first')
     .addHelpText('after', HELP);
-  onCollection(command, async (work, name: string, file: string = '-', flags: ExportFlags) => {
+  onCollection(command, async (cli, name: string, file: string = '-', flags: ExportFlags) => {
     if (file === '-') {
-      await writeDocuments(work, name, flags, toStdout);
+      await writeDocuments(cli, name, flags, toStdout);
       return;
     }
     const documents = await writeOutputFile(
       file,
-      (output) => writeDocuments(work, name, flags, (lines) => output.writeFile(lines)),
+      (output) => writeDocuments(cli, name, flags, (lines) => output.writeFile(lines)),
       { force: flags.force, mode: EXPORT_MODE },
     );
     const words = `${plural(documents, 'document')} written to ${file}`;
@@ -48,13 +48,13 @@ export function addExportCommand(parent: Command): void {
 
 /** Writes all documents, and returns their number. */
 async function writeDocuments(
-  work: CliContext,
+  cli: CliContext,
   name: string,
   flags: ExportFlags,
   write: (lines: string) => Promise<void>,
 ): Promise<number> {
-  const { client, call } = work;
-  const { key, documents: total } = await statusOf(work, name);
+  const { client, call } = cli;
+  const { key, documents: total } = await statusOf(cli, name);
   const collection = await client.collections.open(name, call);
   const progress = startProgress(flags);
   let [read, count, length] = [0, 0, 0];
@@ -78,6 +78,6 @@ async function writeDocuments(
   }
   await write(lines.join(''));
   // A dropped collection reads as empty, which must not pass for the end of the export.
-  await statusOf(work, name);
+  await statusOf(cli, name);
   return count;
 }

@@ -37,9 +37,9 @@ export function addListCommands(parent: Command): void {
 
   const summary = "Show a collection's size, quota, fields and indexes, and what violates them";
   const show = dataCommand(parent, 'show <collection>', summary, ['npx kvorum collection show tickets']);
-  onCollection(show, async (work, name: string, { json }: DataFlags) => {
-    const status = await statusOf(work, name);
-    const fields = fieldsOf(await work.client.collections.shapeOf(name, work.call));
+  onCollection(show, async (cli, name: string, { json }: DataFlags) => {
+    const status = await statusOf(cli, name);
+    const fields = fieldsOf(await cli.client.collections.shapeOf(name, cli.call));
     if (json === true) printJson({ ...status, ...(fields.length > 0 && { fields }) });
     else printStatus(status, fields);
   });

@@ -7,10 +7,10 @@ import { printable } from '../../../output/printable.ts';
 /** Like `onCluster`, but escapes control characters in errors, which quote the names of users' fields. */
 export function onCollection<Typed extends readonly unknown[]>(
   command: Command,
-  act: (work: CliContext, ...typed: Typed) => Promise<void>,
+  act: (cli: CliContext, ...typed: Typed) => Promise<void>,
 ): void {
-  onCluster(command, (work, ...typed: Typed) =>
-    act(work, ...typed).catch((cause: unknown) => {
+  onCluster(command, (cli, ...typed: Typed) =>
+    act(cli, ...typed).catch((cause: unknown) => {
       throw printableError(cause);
     }),
   );

@@ -62,8 +62,8 @@ export function addQueryCommands(parent: Command): void {
     'Count all documents, or those of a query',
     ['npx kvorum collection count tickets', 'npx kvorum collection count tickets byStatus --equal open'],
   );
-  onCollection(addQueryFlags(counting), (work, name: string, index: string | undefined, flags: ReadFlags) =>
-    query(work, name, index, { ...flags, count: true }),
+  onCollection(addQueryFlags(counting), (cli, name: string, index: string | undefined, flags: ReadFlags) =>
+    query(cli, name, index, { ...flags, count: true }),
   );
 
   const live = dataCommand(
@@ -86,8 +86,8 @@ export function addQueryCommands(parent: Command): void {
   ).requiredOption('--set <json>', 'the fields to merge into each document, as typed JSON');
   onCollection(
     addForceFlag(addConfirmFlags(addQueryFlags(updating))),
-    (work, name: string, index: string | undefined, flags: WriteFlags & { readonly set: string }) =>
-      writeMany(work, name, index, flags, parseFields('--set', flags.set)),
+    (cli, name: string, index: string | undefined, flags: WriteFlags & { readonly set: string }) =>
+      writeMany(cli, name, index, flags, parseFields('--set', flags.set)),
   );
 
   const deleting = dataCommand(
@@ -98,26 +98,26 @@ export function addQueryCommands(parent: Command): void {
   ).option('--force', 'accept a --where whose field or value is unknown');
   onCollection(
     addConfirmFlags(addQueryFlags(deleting)),
-    (work, name: string, index: string | undefined, flags: WriteFlags) =>
-      writeMany(work, name, index, flags, undefined),
+    (cli, name: string, index: string | undefined, flags: WriteFlags) =>
+      writeMany(cli, name, index, flags, undefined),
   );
 }
 
 async function query(
-  work: CliContext,
+  cli: CliContext,
   name: string,
   given: string | undefined,
   flags: ReadFlags,
 ): Promise<void> {
-  const selected = await selectDocuments(work, name, given, flags);
+  const selected = await selectDocuments(cli, name, given, flags);
   if (flags.count === true) {
-    const count = await countOf(work, selected, flags);
+    const count = await countOf(cli, selected, flags);
     return printResult(flags, { count }, String(count));
   }
   const { collection, index, range, paths } = selected;
   const page = { reverse: flags.reverse, limit: flags.limit, cursor: flags.cursor };
   const { documents, cursor, previous, revision } = await collection.query(index, {
-    ...work.call,
+    ...cli.call,
     ...range,
     ...page,
   });
@@ -128,19 +128,19 @@ async function query(
 }
 
 async function watch(
-  work: CliContext,
+  cli: CliContext,
   name: string,
   given: string | undefined,
   flags: ReadFlags,
 ): Promise<void> {
-  const { collection, index, range } = await selectDocuments(work, name, given, flags);
+  const { collection, index, range } = await selectDocuments(cli, name, given, flags);
   const { reverse, limit, afterRevision, json = false } = flags;
   for await (const change of collection.watch(index, {
     ...range,
     reverse,
     limit,
     afterRevision,
-    signal: work.signal,
+    signal: cli.signal,
   })) {
     const { revision, kind, key, document } = change;
     const line = `${revision}  ${kind.padEnd(6)}  ${toTypedJson(document ?? key)}`.trimEnd();
@@ -150,7 +150,7 @@ async function watch(
 
 /** @param patch - undefined deletes */
 async function writeMany(
-  work: CliContext,
+  cli: CliContext,
   name: string,
   given: string | undefined,
   flags: WriteFlags,
@@ -158,7 +158,7 @@ async function writeMany(
 ): Promise<void> {
   if ((given ?? flags.where) === undefined)
     throw badUsage('name an index, or select the documents with --where');
-  const selected = await selectDocuments(work, name, given, flags, ({ message, isWide }) => {
+  const selected = await selectDocuments(cli, name, given, flags, ({ message, isWide }) => {
     if (patch !== undefined || !isWide || flags.force === true) return printWarning(message);
     throw badUsage(
       printable(`${message}, so the condition would keep no document; correct it, or add --force`),
@@ -166,22 +166,22 @@ async function writeMany(
   });
   const { collection, index, range, collation } = selected;
   if (patch !== undefined)
-    await checkWrite(await work.client.collections.shapesOf(name, work.call), patch, emptied(patch), flags);
+    await checkWrite(await cli.client.collections.shapesOf(name, cli.call), patch, emptied(patch), flags);
   // A dry run and the question must not promise what the write refuses.
   checkWrittenRange({ name: index, collation }, range);
   const verb = patch === undefined ? 'Delete' : 'Update';
   const look = async () => ({
     question: `${verb} them?`,
-    gone: [`${plural(await countOf(work, selected, flags), 'document')} of ${name}`],
+    gone: [`${plural(await countOf(cli, selected, flags), 'document')} of ${name}`],
   });
   // Only an update can be refused, by a unique index or a quota.
   if (patch !== undefined)
-    await checkDryRun(work, flags, async ({ client, call, signal }) =>
+    await checkDryRun(cli, flags, async ({ client, call, signal }) =>
       (await client.collections.open(name, call)).updateMany(index, range, patch, { signal }),
     );
   if (!(await isExplicitlyConfirmed(flags, look))) return;
   // Without a timeout for the whole call, each step has its own.
-  const options = { signal: work.signal };
+  const options = { signal: cli.signal };
   const count = await (patch === undefined
     ? collection.deleteMany(index, range, options)
     : collection.updateMany(index, range, patch, options));

@@ -44,11 +44,11 @@ export function addConsulImportCommand(parent: Command): void {
     .option('--keep', 'do not overwrite existing keys')
     .addHelpText('after', HELP);
   addConfirmFlags(command);
-  onCluster(command, async (work, file: string, flags: ImportFlags) => {
+  onCluster(command, async (cli, file: string, flags: ImportFlags) => {
     const { keys, services } = await read(file);
-    const store = new KeyStore(work.client);
+    const store = new KeyStore(cli.client);
     const keeps = flags.keep === true;
-    await checkDryRun(work, flags, ({ client }) => putKeys(new KeyStore(client), keys, flags));
+    await checkDryRun(cli, flags, ({ client }) => putKeys(new KeyStore(client), keys, flags));
     if (!(await isConfirmed(flags, () => lossOf(store, keeps ? [] : keys)))) return;
     const { kept, replaced } = await putKeys(store, keys, flags);
     for (const { path, body } of services) await requestAgent(flags.http, path, body);

@@ -54,15 +54,15 @@ export function addEtcdImportCommand(parent: Command): void {
     .option('--etcd-user <name:password>', 'etcd user and password')
     .addHelpText('after', HELP);
   addConfirmFlags(command);
-  onCluster(command, async (work, place: string, flags: ImportFlags) => {
+  onCluster(command, async (cli, place: string, flags: ImportFlags) => {
     const isRunning = /^https?:\/\//.test(place);
     if (flags.follow === true && !isRunning)
       throw badUsage('--follow needs a running etcd: give its address, such as http://10.0.0.1:2379');
     if (flags.follow === true && flags.keep === true)
       throw badUsage('--follow overwrites keys that change in etcd, so it cannot be used with --keep');
     try {
-      if (isRunning) await importFrom(work, await openSourceEtcd(work, accessOf(place, flags)), flags);
-      else await importSnapshot(work, place, flags);
+      if (isRunning) await importFrom(cli, await openSourceEtcd(cli, accessOf(place, flags)), flags);
+      else await importSnapshot(cli, place, flags);
     } catch (error) {
       throw error instanceof EtcdRefusal ? badUsage(`etcd rejected the request: ${error.message}`) : error;
     }
@@ -107,16 +107,16 @@ async function lossOf({ client, call }: CliContext): Promise<ConfirmationPrompt 
   return undefined;
 }
 
-async function importSnapshot(work: CliContext, path: string, flags: ImportFlags): Promise<void> {
+async function importSnapshot(cli: CliContext, path: string, flags: ImportFlags): Promise<void> {
   await using snapshot = await readSnapshot(path).catch((error: unknown) => {
     const why = errorMessage(error);
     throw badUsage(`nothing was imported from ${path}: ${why}`);
   });
-  await importFrom(work, snapshot, flags);
+  await importFrom(cli, snapshot, flags);
 }
 
-async function importFrom(work: CliContext, source: EtcdSource, flags: ImportFlags): Promise<void> {
-  const writer = await KeyWriter.open(work.client, source, { isDryRun: flags.dryRun === true });
+async function importFrom(cli: CliContext, source: EtcdSource, flags: ImportFlags): Promise<void> {
+  const writer = await KeyWriter.open(cli.client, source, { isDryRun: flags.dryRun === true });
   const warnings: string[] = [];
   const warn = (message: string): void => {
     warnings.push(message);
@@ -127,18 +127,18 @@ async function importFrom(work: CliContext, source: EtcdSource, flags: ImportFla
       `the keys get new revisions and versions, because ${writer.obstacle}. Restart every client of etcd: a resumed ` +
         'watch would miss changes, and the order of lock waiters is lost.',
     );
-  await checkDryRun(work, flags, async (target) => {
+  await checkDryRun(cli, flags, async (target) => {
     using leases = new ImportedLeases(target.client);
     await copy(target, source, { leases, writer: writer.withClient(target.client) }, flags);
   });
-  if (!(await isConfirmed(flags, () => (flags.keep === true ? undefined : lossOf(work))))) return;
-  using leases = new ImportedLeases(work.client);
-  const copied = await copy(work, source, { leases, writer }, flags);
+  if (!(await isConfirmed(flags, () => (flags.keep === true ? undefined : lossOf(cli))))) return;
+  using leases = new ImportedLeases(cli.client);
+  const copied = await copy(cli, source, { leases, writer }, flags);
   const etcd = source instanceof RunningEtcd ? source : undefined;
   await leases.check(etcd);
   const revision =
     etcd !== undefined && flags.follow === true
-      ? await follow(work, etcd, { leases, writer }, warn)
+      ? await follow(cli, etcd, { leases, writer }, warn)
       : source.revision;
   if (writer.renumbered > 0)
     warn(

@@ -20,11 +20,11 @@ export interface Draft {
 }
 
 /** Reads a configuration file and compares it with the live configuration. Throws SettingsError with all its errors. */
-export async function readDraft(work: CliContext, file: string): Promise<Draft> {
+export async function readDraft(cli: CliContext, file: string): Promise<Draft> {
   const { loadFile } = await import('../../../../src/apps/gateway/settings/reading/load-file.ts');
   const { planSettings } = await import('../../../../src/apps/gateway/plan/plan-settings.ts');
   const { servicesOf } = await import('../../../../src/apps/gateway/settings/checking/name-errors.ts');
-  const [services, live] = await Promise.all([work.client.registry.services(work.call), readLive(work)]);
+  const [services, live] = await Promise.all([cli.client.registry.services(cli.call), readLive(cli)]);
   const before = await comparableSettings(live);
   // Services in live routes count as known, so that they are not reported as typos while they have no instances.
   const known = [...services.map(({ service }) => service), ...(before.routes ?? []).flatMap(servicesOf)];

@@ -26,8 +26,8 @@ export function addExplainCommand(parent: Command): void {
     .argument('[address]', 'path, or a full URL')
     .option('--header <name: value>', 'request header; may be given more than once', collect)
     .option('--file <file>', 'use the configuration in this file instead of the live one');
-  onCluster(command, (work, method: string, address: string | undefined, flags: Flags) =>
-    address === undefined ? explain(work, 'GET', method, flags) : explain(work, method, address, flags),
+  onCluster(command, (cli, method: string, address: string | undefined, flags: Flags) =>
+    address === undefined ? explain(cli, 'GET', method, flags) : explain(cli, method, address, flags),
   );
 }
 
@@ -35,7 +35,7 @@ const GATEWAYS_TIMEOUT_MS = 1_000;
 const ADD_ROUTE =
   'Add one to the configuration, such as `{ path: /search/*, to: search }`, and use `npx kvorum gateway apply`.';
 
-async function explain(work: CliContext, method: string, address: string, flags: Flags): Promise<void> {
+async function explain(cli: CliContext, method: string, address: string, flags: Flags): Promise<void> {
   const { explainAddress } = await import('../../../../src/apps/gateway/plan/explain-address.ts');
   const { describeRoute, destinationOf } =
     await import('../../../../src/apps/gateway/plan/describe-route.ts');
@@ -44,7 +44,7 @@ async function explain(work: CliContext, method: string, address: string, flags:
     throw badUsage(`${address} is not a path that starts with a slash`);
   const headers = Object.fromEntries((flags.header ?? []).map(parseHeader));
   const { file } = flags;
-  const settings = file === undefined ? settingsIn(await readLive(work)) : await loadFile(file);
+  const settings = file === undefined ? settingsIn(await readLive(cli)) : await loadFile(file);
   const found = explainAddress(settings, { method, address, headers });
   if (found.kind === 'refused') throw refused(found.reason, found.advice);
   if (found.kind === 'own') {
@@ -59,12 +59,12 @@ async function explain(work: CliContext, method: string, address: string, flags:
   }
   const { route, table, others, isEndless, needsShop, rewritten } = found;
   const [instances, gateways] = await Promise.all([
-    instancesOf(work, route, table).catch((error: unknown) => {
+    instancesOf(cli, route, table).catch((error: unknown) => {
       // With `--file`, tolerate an unavailable store: only the list of instances needs it.
-      if (file !== undefined && error instanceof StoreError && !work.signal.aborted) return undefined;
+      if (file !== undefined && error instanceof StoreError && !cli.signal.aborted) return undefined;
       throw error;
     }),
-    gatewaysOf(work, file),
+    gatewaysOf(cli, file),
   ]);
   const rules = {
     ...describeRoute(route, responseTimeoutsOf(gateways)),

@@ -17,18 +17,18 @@ export function addRotateKeysCommand(parent: Command): void {
   const command = dataCommand(parent, 'rotate-keys', "Replace the keys that sign callers' identities", [
     'npx kvorum gateway rotate-keys',
   ]).addHelpText('after', HELP);
-  onCluster(addConfirmFlags(command), async (work, flags: DataFlags & ConfirmFlags) => {
-    const isShared = settingsIn(await readLive(work)).sharedKey !== false;
+  onCluster(addConfirmFlags(command), async (cli, flags: DataFlags & ConfirmFlags) => {
+    const isShared = settingsIn(await readLive(cli)).sharedKey !== false;
     const gone = [
       "identities signed with the gateways' current keys",
       'sticky sessions: their clients may reach another instance',
     ];
     const { addSigningKeys, replaceSigningKeys } =
       await import('../../../../src/apps/gateway/guards/replace-signing-keys.ts');
-    await checkDryRun(work, flags, ({ client, call }) => addSigningKeys(client, { isShared }, call));
+    await checkDryRun(cli, flags, ({ client, call }) => addSigningKeys(client, { isShared }, call));
     if (!(await announceAndConfirm(flags, { question: 'Replace the signing keys?', gone }))) return;
     if (flags.json !== true) note('Waiting until the gateways sign with the new keys…');
-    const unconfirmed = (await replaceSigningKeys(work.client, { isShared }, work.call)).map(addressOf);
+    const unconfirmed = (await replaceSigningKeys(cli.client, { isShared }, cli.call)).map(addressOf);
     const retiredMs = Date.now();
     const refusedMs = retiredMs + RENEWAL_MS;
     if (flags.json === true)

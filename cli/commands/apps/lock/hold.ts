@@ -40,7 +40,7 @@ export function addLockHoldCommand(parent: Command): Command {
         usual: '10s',
       }),
     )
-    .action((name: string, words: readonly string[], flags: HoldFlags) => runLocked(name, words, flags));
+    .action((name: string, args: readonly string[], flags: HoldFlags) => runLocked(name, args, flags));
 }
 
 function lockTakenError(name: string): CommandFailure {
@@ -48,8 +48,8 @@ function lockTakenError(name: string): CommandFailure {
   return new CommandFailure('LOCK_TAKEN', EXIT.notFoundOrFalse, message);
 }
 
-function runLocked(name: string, words: readonly string[], flags: HoldFlags): Promise<void> {
-  checkArguments(words);
+function runLocked(name: string, args: readonly string[], flags: HoldFlags): Promise<void> {
+  checkArguments(args);
   return withClient(flags, async ({ client, call, signal }) => {
     await client.ready(call);
     const parent = connectedParent(await programConnection(flags));
@@ -58,7 +58,7 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
     const lockOptions = {
       signal,
       ttlMs: flags.ttl,
-      program: words.join(' ').slice(0, LOCK_OWNER_LENGTH_MAX),
+      program: args.join(' ').slice(0, LOCK_OWNER_LENGTH_MAX),
     };
     await using held =
       flags.wait === 0
@@ -73,7 +73,7 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
       program.forwardSignal(stop, isAgain);
     });
     releaseWarnings();
-    const program = new UserProgram(words, { parent, environment });
+    const program = new UserProgram(args, { parent, environment });
     const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
     if (fault !== undefined) {
       context().setExitStatus(fault);
@@ -82,7 +82,7 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
     const graceMs = Math.min(flags.ttl * GRACE_TTL_FRACTION, TIMER_MS_MAX);
     program.stopIfParentKilled(graceMs);
     const stop = (): void => {
-      note(`lost the lock ${name}: stopping ${words[0]}`);
+      note(`lost the lock ${name}: stopping ${args[0]}`);
       program.kill('SIGTERM');
       setTimeout(() => program.kill('SIGKILL'), graceMs).unref();
     };

@@ -47,8 +47,8 @@ function addLockShowCommand(parent: Command): void {
   const command = dataCommand(parent, 'show <name>', 'Show the holder of a lock, and the number of waiters', [
     'npx kvorum lock show backup',
   ]);
-  onCluster(command, async (work, name: string, flags: DataFlags) => {
-    const lock = await lockNamed(work, name);
+  onCluster(command, async (cli, name: string, flags: DataFlags) => {
+    const lock = await lockNamed(cli, name);
     if (flags.json === true) printJson(lock);
     else printLocks([lock]);
   });
@@ -66,11 +66,11 @@ export function addBreakCommand(
     [example, `${example} --dry-run`],
   ).aliases(['delete', 'remove', 'rm'].filter(isFree));
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, flags: DataFlags & ConfirmFlags) => {
-    const { client, call } = work;
+  onCluster(command, async (cli, name: string, flags: DataFlags & ConfirmFlags) => {
+    const { client, call } = cli;
     const look = async () => ({
       question: `Force-release ${name}?`,
-      gone: (await lockNamed(work, name)).holders.map(
+      gone: (await lockNamed(cli, name)).holders.map(
         ({ program, host, since }) =>
           `${program} on ${host} must stop; it has held the lock since ${formatTimestamp(since)}`,
       ),

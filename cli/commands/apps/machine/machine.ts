@@ -50,8 +50,8 @@ function addListCommand(parent: Command): void {
     .alias('ls')
     .addHelpText('after', LIST_HELP);
   addLimitFlag(command);
-  onCluster(command, async (work, flags: DataFlags & LimitFlag) => {
-    const { nodes, answering, fault } = await inspectCluster(work);
+  onCluster(command, async (cli, flags: DataFlags & LimitFlag) => {
+    const { nodes, answering, fault } = await inspectCluster(cli);
     if (answering === 0 && fault !== undefined) throw fault;
     const machines = summarizeMachines(nodes.flatMap(({ status }) => status ?? [])).slice(0, flags.limit);
     if (flags.json === true) return printJson(machines);

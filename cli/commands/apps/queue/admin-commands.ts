@@ -69,14 +69,14 @@ function addReturnCommand(parent: Command): void {
       'retry a child whose parent has gone on; with --from-step, repeat steps that have no undo',
     );
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, given: JobId | undefined, flags: ReturnFlags) => {
+  onCluster(command, async (cli, name: string, given: JobId | undefined, flags: ReturnFlags) => {
     const retry = withoutUndefined({ steps: flags.step, from: flags.fromStep, force: flags.force });
     const isByStep = Object.keys(retry).length > 0;
     if (isByStep && given === undefined)
       throw badUsage('--step, --from-step and --force need the id of a run');
-    const id = typeof given === 'string' ? await idOf(work, name, given) : given;
+    const id = typeof given === 'string' ? await idOf(cli, name, given) : given;
     const look = async () => {
-      const failed = await failedMessages(work, name, id);
+      const failed = await failedMessages(cli, name, id);
       if (failed.length === 0) return undefined;
       const count = failed.length === 1 ? 'this message' : `these ${failed.length} messages`;
       return { question: `Redeliver ${count} to consumers?`, gone: failed.map(describe) };
@@ -85,17 +85,17 @@ function addReturnCommand(parent: Command): void {
       isByStep && id !== undefined
         ? Number(await client.workflow(defineWorkflow(name)).retry(id, { ...retry, signal }))
         : client.queue(name).returnFailed(id, { signal });
-    await checkDryRun(work, flags, requeue);
+    await checkDryRun(cli, flags, requeue);
     // Requeueing a single message by id has little impact, so it needs no confirmation.
     const isAsked = id === undefined || flags.dryRun === true;
     if (isAsked && !(await isConfirmed(flags, look))) return;
-    const returned = await requeue(work);
+    const returned = await requeue(cli);
     printDone(flags, { queue: name, returned }, `${returned} requeued`);
   });
 }
 
-async function idOf(work: CliContext, name: string, customId: string): Promise<number> {
-  const message = await findMessage(work, name, customId);
+async function idOf(cli: CliContext, name: string, customId: string): Promise<number> {
+  const message = await findMessage(cli, name, customId);
   if (message === undefined) throw noMessage(name, customId);
   return message.id;
 }
@@ -108,15 +108,15 @@ function addPurgeCommand(parent: Command): void {
     ['npx kvorum queue purge mails'],
   );
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, flags: Flags) => {
-    const failed = await failedMessages(work, name, undefined);
+  onCluster(command, async (cli, name: string, flags: Flags) => {
+    const failed = await failedMessages(cli, name, undefined);
     warnOfCompensations(name, failed);
     const look = () => {
       if (failed.length === 0) return undefined;
       return { question: `Delete ${plural(failed.length, 'failed message')}?`, gone: failed.map(describe) };
     };
     if (!(await isConfirmed(flags, look))) return;
-    const purged = await work.client.queue(name).purgeFailed({ signal: work.signal });
+    const purged = await cli.client.queue(name).purgeFailed({ signal: cli.signal });
     printDone(flags, { queue: name, purged }, `${purged} deleted`);
   });
 }
@@ -143,18 +143,18 @@ function addDeleteCommand(parent: Command): void {
     .argument('[id]', ID_HELP, parseJobId)
     .option('--schedule', 'delete the schedule, once no process uses it');
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, id: JobId | undefined, flags: DeleteFlags) => {
+  onCluster(command, async (cli, name: string, id: JobId | undefined, flags: DeleteFlags) => {
     if ((id === undefined) === (flags.schedule === undefined))
       throw badUsage('specify what to delete: the id of a message, or --schedule');
-    if (id === undefined) return forgetSchedule(work, name, flags);
-    const message = await findMessage(work, name, id);
-    if (message === undefined) return forgetRun(work, name, id, flags);
+    if (id === undefined) return forgetSchedule(cli, name, flags);
+    const message = await findMessage(cli, name, id);
+    if (message === undefined) return forgetRun(cli, name, id, flags);
     warnOfCompensations(name, [message]);
     const look = () => ({
       question: 'Delete this message? It will never be processed.',
       gone: [describe(message)],
     });
-    await runChange(work, flags, {
+    await runChange(cli, flags, {
       look,
       change: async ({ client, call }) => {
         if (!(await client.queue(name).remove(message.id, call))) throw noMessage(name, id);
@@ -169,16 +169,16 @@ function warnOfCompensations(name: string, messages: readonly ListedMessage[]): 
   if (warning !== undefined) noteWarning(warning);
 }
 
-async function forgetRun(work: CliContext, name: string, id: JobId, flags: Flags): Promise<void> {
+async function forgetRun(cli: CliContext, name: string, id: JobId, flags: Flags): Promise<void> {
   const look = async () => {
-    const run = await findRun(work, name, id);
+    const run = await findRun(cli, name, id);
     // An ID that a sender has chosen can outlive the history of its run.
     if (run === undefined && typeof id === 'number') throw noMessage(name, id);
     const question = 'Delete this run from the history? Its ID can then start a new run.';
     return { question, gone: [`${id} (${run?.state ?? 'not in the history'})`] };
   };
   if (typeof id === 'number') await look();
-  await runChange(work, flags, {
+  await runChange(cli, flags, {
     look,
     change: async ({ client, call }) => {
       if (!(await client.queue(name).forgetRun(id, call))) throw noMessage(name, id);
@@ -187,12 +187,12 @@ async function forgetRun(work: CliContext, name: string, id: JobId, flags: Flags
   });
 }
 
-async function forgetSchedule(work: CliContext, name: string, flags: Flags): Promise<void> {
-  const { schedule } = await work.client.queue(name).summary(work.call);
+async function forgetSchedule(cli: CliContext, name: string, flags: Flags): Promise<void> {
+  const { schedule } = await cli.client.queue(name).summary(cli.call);
   if (schedule === undefined) throw notFound(`the queue ${JSON.stringify(name)} has no schedule`);
   const look = () => ({ question: 'Delete this schedule?', gone: [`${name}: ${schedule}`] });
   const words = `deleted the schedule of ${name}. A process that still uses it will recreate it.`;
-  await runChange(work, flags, {
+  await runChange(cli, flags, {
     look,
     change: ({ client, call }) => client.queue(name).forgetSchedule(call),
     report: () => printDone(flags, { queue: name, schedule }, words),

@@ -43,9 +43,9 @@ export async function isLastPassing(
 }
 
 /** Describes in one line which instance is removed, and the effect on its service. */
-export async function lossOf(work: CliContext, instance: ServiceInstance): Promise<string> {
+export async function lossOf(cli: CliContext, instance: ServiceInstance): Promise<string> {
   const { service, id, status } = instance;
-  const end = (await isLastPassing(work, instance))
+  const end = (await isLastPassing(cli, instance))
     ? `; no instance of ${service} will then accept requests`
     : '';
   return `${service}/${id} at ${addressOf(instance)} (${status})${end}`;

@@ -28,9 +28,9 @@ export function describeInstance({
 }
 
 /** Parses the values of `--meta name=value`. Throws CommandFailure BAD_USAGE if a name is missing. */
-export function parseMeta(words: readonly string[]): Readonly<Record<string, string>> {
+export function parseMeta(args: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(
-    words.map((word) => {
+    args.map((word) => {
       const at = word.indexOf('=');
       if (at < 1) throw badUsage(`--meta must be name=value, not ${JSON.stringify(word)}`);
       return [word.slice(0, at), word.slice(at + 1)];

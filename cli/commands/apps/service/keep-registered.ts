@@ -17,11 +17,11 @@ const RECLAIM_INTERVAL_MS = 1_000;
 
 /** Keeps an instance registered until a stop signal. While another process has its id, waits until that one is gone. */
 export async function keepRegistered(
-  work: CliContext,
+  cli: CliContext,
   description: InstanceDescription,
   flags: AgentFlags,
 ): Promise<void> {
-  const { client, call } = work;
+  const { client, call } = cli;
   // Install the handler before registering, so that the instance is deregistered however early the signal arrives.
   const stopping = new AbortController();
   context().onStopSignal(() => stopping.abort());
@@ -39,7 +39,7 @@ export async function keepRegistered(
     note(
       `another process has registered ${service}/${id} and replaced this registration; waiting until it is gone`,
     );
-    registration = await reclaim(work, { ...description, id }, signal);
+    registration = await reclaim(cli, { ...description, id }, signal);
   }
   if (!clusterReplaced.aborted) await registration?.close({ timeoutMs: flags.timeout });
 }

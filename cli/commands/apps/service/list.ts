@@ -41,8 +41,8 @@ export function addServiceListCommand(parent: Command): void {
   addReadFlags(command);
   addLimitFlag(command);
   warnIfIgnored(command, 'without a service', ['--checks'], (_, operands) => operands.length === 0);
-  onCluster(command, (work, service: string | undefined, flags: ListFlags) =>
-    service === undefined ? listServices(work, flags) : listInstances(work, service, flags),
+  onCluster(command, (cli, service: string | undefined, flags: ListFlags) =>
+    service === undefined ? listServices(cli, flags) : listInstances(cli, service, flags),
   );
 }
 
@@ -123,6 +123,6 @@ function onOneLine(output: string): string {
   return shortenCell(output.trim().replaceAll(/\s+/g, ' '), OUTPUT_LENGTH_MAX);
 }
 
-export function listed(words: readonly string[]): string {
-  return words.length === 0 ? '-' : words.join(',');
+export function listed(args: readonly string[]): string {
+  return args.length === 0 ? '-' : args.join(',');
 }

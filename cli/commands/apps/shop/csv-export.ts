@@ -24,7 +24,7 @@ export interface CsvExport {
   readonly count: number;
 }
 
-type Exporter = (work: CliContext, format: FormatOptions) => Promise<CsvExport>;
+type Exporter = (cli: CliContext, format: FormatOptions) => Promise<CsvExport>;
 
 /** File mode of the export: the usual default, so that other users can read it like any other saved file. */
 const MODE = 0o666;
@@ -51,13 +51,13 @@ export function addCsvExport(command: Command, read: Exporter): void {
     .option('--force', 'replace the file if it exists')
     .addHelpText('after', HELP);
   warnIfIgnored(command, 'without a file', ['--force', '--json'], (_, [file = '-']) => file === '-');
-  onCluster(command, async (work, file: string, flags: Flags) => {
+  onCluster(command, async (cli, file: string, flags: Flags) => {
     if (file === '-') {
-      context().stdout.write((await exported(read, work, flags)).bytes);
+      context().stdout.write((await exported(read, cli, flags)).bytes);
       return;
     }
     const write = async (output: FileHandle): Promise<CsvExport> => {
-      const csv = await exported(read, work, flags);
+      const csv = await exported(read, cli, flags);
       await output.writeFile(csv.bytes);
       return csv;
     };
@@ -68,11 +68,11 @@ export function addCsvExport(command: Command, read: Exporter): void {
 
 async function exported(
   read: Exporter,
-  work: CliContext,
+  cli: CliContext,
   flags: Flags,
 ): Promise<CsvExport & { readonly bytes: Uint8Array }> {
   const separator = flags.separator === 'tab' ? '\t' : flags.separator;
   const { decimal = separator === ';' ? ',' : '.' } = flags;
-  const csv = await read(work, { separator, decimal });
+  const csv = await read(cli, { separator, decimal });
   return { ...csv, bytes: encodeList(csv.text, flags.encoding) };
 }

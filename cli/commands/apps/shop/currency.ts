@@ -10,12 +10,12 @@ export function addCurrencyCommand(parent: Command): void {
     'npx kvorum shop currency',
     'npx kvorum shop currency USD',
   ]).argument('[code]', 'ISO 4217 code; existing prices keep their number of minor units', parseCode);
-  onCluster(command, async (work, currency: string | undefined, flags: DataFlags) => {
+  onCluster(command, async (cli, currency: string | undefined, flags: DataFlags) => {
     if (currency === undefined) {
-      const current = await readCurrency(work);
+      const current = await readCurrency(cli);
       return printResult(flags, { currency: current }, current);
     }
-    accepted(await work.client.shop.setCurrency(currency, work.call));
+    accepted(await cli.client.shop.setCurrency(currency, cli.call));
     printDone(flags, { currency }, `the currency of the shop is ${currency}; no price was converted`);
   });
 }

@@ -37,15 +37,15 @@ export function addListOrdersCommand(parent: Command): void {
   addPeriodFlags(command);
   command.addOption(namingOption('user'));
   warnIfIgnored(command, 'without a user', ['--user-by'], (_, operands) => operands.length === 0);
-  onCluster(command, async (work, user: string | undefined, flags: ListFlags) => {
-    const { client, call } = work;
+  onCluster(command, async (cli, user: string | undefined, flags: ListFlags) => {
+    const { client, call } = cli;
     const { limit = Infinity, json } = flags;
     const filter = filterOf(flags);
     const isNewest = limit !== Infinity;
     const found =
       user === undefined
         ? ordersOfAll(client, filter, { ...call, newest: isNewest })
-        : ordersOf(client, await userIdOf(work, user, flags), filter, call);
+        : ordersOf(client, await userIdOf(cli, user, flags), filter, call);
     const orders: Order[] = [];
     for await (const order of found) {
       if (user === undefined && orders.length >= limit) break;
@@ -54,7 +54,7 @@ export function addListOrdersCommand(parent: Command): void {
     const shown =
       user === undefined && isNewest ? orders.toReversed() : orders.slice(Math.max(0, orders.length - limit));
     if (json === true) printJson({ orders: shown });
-    else await printOrders(shown, work);
+    else await printOrders(shown, cli);
   });
 }
 

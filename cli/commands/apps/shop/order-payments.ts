@@ -32,15 +32,15 @@ function addPayCommand(parent: Command): void {
   const command = dataCommand(parent, 'pay <order-id>', 'Record the payment of an order', [
     'npx kvorum shop order pay 31 --reference invoice-8812',
   ]).option('--reference <text>', 'reference of the payment in another system, such as an invoice number');
-  onCluster(command, async (work, id: string, flags: PayFlags) => {
+  onCluster(command, async (cli, id: string, flags: PayFlags) => {
     const payment = flags.reference === undefined ? {} : { paymentReference: flags.reference };
     const orderId = parseId(id);
-    const order = await recordOnce(work, orderId, flags, () =>
-      work.client.shop.orders.pay(orderId, { ...work.call, ...payment }),
+    const order = await recordOnce(cli, orderId, flags, () =>
+      cli.client.shop.orders.pay(orderId, { ...cli.call, ...payment }),
     );
     if (order === undefined) return;
     const amountMinor = order.payments?.at(-1)?.amountMinor ?? order.totalMinor;
-    await printMovement(order, { what: 'recorded a payment of', amountMinor }, flags, work);
+    await printMovement(order, { what: 'recorded a payment of', amountMinor }, flags, cli);
   });
 }
 
@@ -70,7 +70,7 @@ function addRecordPaymentCommand(parent: Command): void {
   onCluster(
     command,
     async (
-      work,
+      cli,
       id: string,
       provider: string,
       reference: string,
@@ -79,30 +79,30 @@ function addRecordPaymentCommand(parent: Command): void {
     ) => {
       const orderId = parseId(id);
       const { state, authorisation } = flags;
-      const amountMinor = await toMinor(work, amount);
+      const amountMinor = await toMinor(cli, amount);
       const payment = { provider, reference, amountMinor, state, ...withoutUndefined({ authorisation }) };
-      const order = await recordOnce(work, orderId, flags, () =>
-        work.client.shop.orders.recordPayment(orderId, payment, work.call),
+      const order = await recordOnce(cli, orderId, flags, () =>
+        cli.client.shop.orders.recordPayment(orderId, payment, cli.call),
       );
       if (order === undefined) return;
-      await printMovement(order, { ...payment, what: `recorded as ${state} a payment of` }, flags, work);
+      await printMovement(order, { ...payment, what: `recorded as ${state} a payment of` }, flags, cli);
     },
   );
 }
 
 /** Records a payment or refund, and returns the order. If the shop has ignored it, reports that, and returns undefined. */
 async function recordOnce(
-  work: CliContext,
+  cli: CliContext,
   orderId: number,
   flags: DataFlags,
   record: () => ReturnType<ShopOrders['pay']>,
   whyIgnored = 'it already has this payment or a later state of it, or costs nothing',
 ): Promise<Order | undefined> {
   // The reply does not say whether the order has changed.
-  const before = await ifAllowed(work.client.shop.orders.get(orderId, work.call));
-  const { order, revision } = await acceptedIn(work, record());
+  const before = await ifAllowed(cli.client.shop.orders.get(orderId, cli.call));
+  const { order, revision } = await acceptedIn(cli, record());
   if ((order.modRevision ?? revision) === revision && !isDeepStrictEqual(order, before)) return order;
-  await printOrder(order, flags, work);
+  await printOrder(order, flags, cli);
   if (flags.json !== true) printWarning(`order ${orderId} is unchanged: ${whyIgnored}`);
   return undefined;
 }
@@ -147,27 +147,27 @@ function addRefundCommand(parent: Command): void {
     ['--product-by'],
     ({ restock }) => restock === undefined,
   );
-  onCluster(command, async (work, id: string, amount: TypedPrice, flags: RefundFlags) => {
+  onCluster(command, async (cli, id: string, amount: TypedPrice, flags: RefundFlags) => {
     const { reason, restock, reference, providerReference, state } = flags;
     if (state !== 'done' && providerReference === undefined)
       throw badUsage(`--state ${state} needs --provider-reference, which identifies the refund`);
     const orderId = parseId(id);
     const refund = {
-      amountMinor: await toMinor(work, amount),
+      amountMinor: await toMinor(cli, amount),
       ...withoutUndefined({ reason, reference: providerReference }),
       ...(state === 'pending' && { pending: true }),
       ...(state === 'failed' && { failed: true }),
-      ...(restock !== undefined && { restock: await namedLines(work, restock, flags) }),
+      ...(restock !== undefined && { restock: await namedLines(cli, restock, flags) }),
     };
-    const record = () => refundOnce(work, orderId, refund, reference);
-    const order = await recordOnce(work, orderId, flags, record, 'it already has this refund');
+    const record = () => refundOnce(cli, orderId, refund, reference);
+    const order = await recordOnce(cli, orderId, flags, record, 'it already has this refund');
     // The provider may already have reported a later state.
     const stored = order?.refunds?.find(
       (each) => providerReference !== undefined && each.reference === providerReference,
     );
     const recorded = stored?.state ?? state;
     const what = recorded === 'done' ? 'recorded a refund of' : `recorded as ${recorded} a refund of`;
-    if (order !== undefined) await printMovement(order, { ...refund, what }, flags, work);
+    if (order !== undefined) await printMovement(order, { ...refund, what }, flags, cli);
   });
 }
 

@@ -22,9 +22,9 @@ export function parsePrice(text: string): TypedPrice {
 }
 
 /** Returns a price in minor units. Throws CommandFailure BAD_USAGE if it is invalid or ambiguous. */
-export async function toMinor(work: CliContext, typed: TypedPrice): Promise<number> {
+export async function toMinor(cli: CliContext, typed: TypedPrice): Promise<number> {
   if (typeof typed === 'number') return typed;
-  const currency = await readCurrency(work);
+  const currency = await readCurrency(cli);
   const digits = minorDigits(currency);
   try {
     return readPriceMinor(typed, { usualDecimal: '.', currency, digits });
@@ -48,17 +48,17 @@ export interface PriceStyle {
 const MINOR: PriceStyle = { unit: '', format: String };
 
 /** Returns the price format for tables: the shop's currency in a terminal, and minor units such as cents otherwise. */
-export async function priceStyle(work: CliContext): Promise<PriceStyle> {
+export async function priceStyle(cli: CliContext): Promise<PriceStyle> {
   if (!context().stdout.isTTY) return MINOR;
-  const currency = await readCurrency(work).catch(() => undefined);
+  const currency = await readCurrency(cli).catch(() => undefined);
   // Fall back to minor units: the user may lack permission to read the shop's configuration.
   if (currency === undefined) return MINOR;
   return { unit: ` ${currency}`, format: (priceMinor) => formatPrice(priceMinor, currency) };
 }
 
 /** Returns the function that writes an amount with the shop's currency, such as `12.50 EUR`. */
-export async function moneyFormat(work: CliContext): Promise<(amountMinor: number) => string> {
-  const currency = await readCurrency(work).catch(() => undefined);
+export async function moneyFormat(cli: CliContext): Promise<(amountMinor: number) => string> {
+  const currency = await readCurrency(cli).catch(() => undefined);
   return (amountMinor) =>
     currency === undefined
       ? `${amountMinor} in minor units`

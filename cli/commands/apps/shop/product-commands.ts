@@ -45,13 +45,13 @@ function addAddProductCommand(parent: Command): void {
     .option('--description <text>', 'description of the product')
     .option('--sku <number>', 'article number; unique, ignoring case')
     .option('--inactive', 'do not sell it yet');
-  onCluster(command, async (work, name: string, flags: AddFlags) => {
-    const { client, call } = work;
+  onCluster(command, async (cli, name: string, flags: AddFlags) => {
+    const { client, call } = cli;
     const { price, stock, description, sku, inactive } = flags;
-    const priceMinor = await toMinor(work, price);
+    const priceMinor = await toMinor(cli, price);
     const more = { ...withoutUndefined({ description, sku }), ...(inactive === true && { active: false }) };
     const reply = await client.shop.products.add({ name, priceMinor, stock, ...more }, call);
-    await printProduct(accepted(reply).product, flags, work);
+    await printProduct(accepted(reply).product, flags, cli);
   });
 }
 
@@ -80,19 +80,19 @@ function addUpdateProductCommand(parent: Command): void {
     .option('--no-active', 'stop selling the product')
     .option('--if-rev <revision>', 'only if the product was last changed at this revision', parseWhole);
   command.addOption(namingOption('product'));
-  onCluster(command, async (work, word: string, flags: UpdateFlags) => {
-    const { client, call } = work;
+  onCluster(command, async (cli, word: string, flags: UpdateFlags) => {
+    const { client, call } = cli;
     const { name, description, price, restock, sku, active, ifRev: ifRevision } = flags;
     const change = {
       ...withoutUndefined({ name, description }),
-      ...(price === undefined ? {} : { priceMinor: await toMinor(work, price) }),
+      ...(price === undefined ? {} : { priceMinor: await toMinor(cli, price) }),
       ...withoutUndefined({ restock, sku, active }),
     };
     if (Object.keys(change).length === 0) throw badUsage('name at least one change, such as --price');
-    const productId = await productIdOf(work, word, flags);
+    const productId = await productIdOf(cli, word, flags);
     const condition = ifRevision === undefined ? {} : { ifRevision };
     const reply = await client.shop.products.update(productId, { ...change, ...condition }, call);
-    await printProduct(accepted(reply).product, flags, work);
+    await printProduct(accepted(reply).product, flags, cli);
   });
 }
 
@@ -105,8 +105,8 @@ function addDeleteProductCommand(parent: Command): void {
   ).aliases(['remove', 'rm']);
   addConfirmFlags(command);
   command.addOption(namingOption('product'));
-  onCluster(command, async (work, word: string, flags: DataFlags & ConfirmFlags) => {
-    const { client, call } = work;
+  onCluster(command, async (cli, word: string, flags: DataFlags & ConfirmFlags) => {
+    const { client, call } = cli;
     const id = await productIdOf({ client, call }, word, flags);
     const look = async () => {
       const { productId, name, sku, stock } = await findProduct({ client, call }, String(id), {
@@ -117,9 +117,9 @@ function addDeleteProductCommand(parent: Command): void {
       const gone = [`product ${productId}, ${name}${number}, with ${stock} in stock`];
       return { question: 'Delete this product?', gone };
     };
-    await runChange(work, flags, {
+    await runChange(cli, flags, {
       look,
-      change: (target) => acceptedIn(work, target.client.shop.products.delete(id, call)),
+      change: (target) => acceptedIn(cli, target.client.shop.products.delete(id, call)),
       report: ({ productId }) =>
         printDone(flags, { productId, deleted: true }, `deleted product ${productId}`),
     });
@@ -138,13 +138,9 @@ function addShowProductCommand(parent: Command): void {
   ]).option('--sku', 'treat a number as an article number, even if it is also an id');
   command.addOption(namingOption('product'));
   warnIfIgnored<ShowFlags>(command, 'with --sku', ['--product-by'], ({ sku }) => sku === true);
-  onCluster(command, async (work, word: string, flags: ShowFlags) => {
-    const product = await findProduct(
-      work,
-      word,
-      flags.sku === true ? { ...flags, productBy: 'sku' } : flags,
-    );
-    await printProduct(product, flags, work);
+  onCluster(command, async (cli, word: string, flags: ShowFlags) => {
+    const product = await findProduct(cli, word, flags.sku === true ? { ...flags, productBy: 'sku' } : flags);
+    await printProduct(product, flags, cli);
   });
 }
 
@@ -164,8 +160,8 @@ function addListProductsCommand(parent: Command): void {
     .option('--active', 'only those on sale')
     .option('--no-active', 'only those not on sale');
   addLimitFlag(command);
-  onCluster(command, async (work, flags: ListFlags) => {
-    const { client, call } = work;
+  onCluster(command, async (cli, flags: ListFlags) => {
+    const { client, call } = cli;
     const { limit = Infinity } = flags;
     const products: Product[] = [];
     const filter = withoutUndefined({ namePrefix: flags.name, active: flags.active });
@@ -174,6 +170,6 @@ function addListProductsCommand(parent: Command): void {
       products.push(product);
     }
     if (flags.json === true) printJson({ products });
-    else await printProducts(products, work);
+    else await printProducts(products, cli);
   });
 }

@@ -13,8 +13,8 @@ export function addExportProductsCommand(parent: Command): void {
     'npx kvorum shop product export products.csv --separator ";"',
     'npx kvorum shop product export | head',
   ]);
-  addCsvExport(command, async (work, format) => {
-    const { products, ...shop } = await readShopCatalog(work);
+  addCsvExport(command, async (cli, format) => {
+    const { products, ...shop } = await readShopCatalog(cli);
     const text = formatProducts(products, { ...format, ...shop });
     return { text, records: 'products', count: products.length };
   });

@@ -62,18 +62,18 @@ export function accepted<T extends { readonly kind: string }>(reply: T | Refused
 
 /** Like {@link accepted}, but a refusal gives amounts in the shop's currency, and products by their SKU. */
 export async function acceptedIn<T extends { readonly kind: string }>(
-  work: CliContext,
+  cli: CliContext,
   call: Promise<T | Refused>,
 ): Promise<Exclude<T, Refused>> {
   const reply = await call;
   if (!isRefused(reply)) return accepted(reply);
   let { message } = reply;
   if (AMOUNTS.test(message)) {
-    const money = await moneyFormat(work);
+    const money = await moneyFormat(cli);
     message = message.replace(AMOUNTS, (text) => text.replaceAll(/\d+/g, (minor) => money(Number(minor))));
   }
   for (const [, id] of message.matchAll(/(?:^| of )product (\d+)\b/g)) {
-    const product = await work.client.shop.products.get(Number(id), work.call).catch(() => undefined);
+    const product = await cli.client.shop.products.get(Number(id), cli.call).catch(() => undefined);
     const sku = product?.sku;
     if (sku !== undefined)
       message = message.replace(new RegExp(`product ${id}\\b`), (text) => `${text} (${sku})`);

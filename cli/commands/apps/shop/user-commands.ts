@@ -185,10 +185,10 @@ function addDeleteUserCommand(parent: Command): void {
   ).aliases(['remove', 'rm']);
   addConfirmFlags(command);
   command.addOption(namingOption('user'));
-  onCluster(command, async (work, word: string, flags: DataFlags & ConfirmFlags) => {
-    const { userId, name, email } = await findUser(work, word, flags);
+  onCluster(command, async (cli, word: string, flags: DataFlags & ConfirmFlags) => {
+    const { userId, name, email } = await findUser(cli, word, flags);
     const gone = [`user ${userId}, ${name} (${email}), with all logins, and the addresses of all orders`];
-    await runChange(work, flags, {
+    await runChange(cli, flags, {
       look: () => ({ question: 'Delete this user?', gone }),
       change: async ({ client, call }) => accepted(await client.shop.users.delete(userId, call)),
       report: () => printDone(flags, { userId, deleted: true }, `deleted user ${userId}, ${name}`),

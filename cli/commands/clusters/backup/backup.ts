@@ -59,24 +59,21 @@ function addUnplanBackupsCommand(parent: Command): void {
     'after',
     '\nStop `kvorum backup run` first, or it creates the plan again. The backups are kept.',
   );
-  onCluster(
-    addConfirmFlags(command),
-    async (work, plan: string = 'main', flags: DataFlags & ConfirmFlags) => {
-      const look = async (): Promise<ConfirmationPrompt> => {
-        const { plans } = await new BackupsClient(work.client).list(work.call);
-        const found = plans.filter((each) => each.plan === plan);
-        const gone = found.map(({ schedule }) => `the alarm for overdue backups: ${schedule}`);
-        return { question: `Remove the backup plan ${plan}?`, gone };
-      };
-      await runChange(work, flags, {
-        look,
-        change: async ({ client, call }) => {
-          if (!(await new BackupsClient(client).unplan(plan, call)))
-            throw notFound(`there is no backup plan ${plan}`);
-        },
-        report: () =>
-          printDone(flags, { unplanned: plan }, `removed the backup plan ${plan}; its backups are kept`),
-      });
-    },
-  );
+  onCluster(addConfirmFlags(command), async (cli, plan: string = 'main', flags: DataFlags & ConfirmFlags) => {
+    const look = async (): Promise<ConfirmationPrompt> => {
+      const { plans } = await new BackupsClient(cli.client).list(cli.call);
+      const found = plans.filter((each) => each.plan === plan);
+      const gone = found.map(({ schedule }) => `the alarm for overdue backups: ${schedule}`);
+      return { question: `Remove the backup plan ${plan}?`, gone };
+    };
+    await runChange(cli, flags, {
+      look,
+      change: async ({ client, call }) => {
+        if (!(await new BackupsClient(client).unplan(plan, call)))
+          throw notFound(`there is no backup plan ${plan}`);
+      },
+      report: () =>
+        printDone(flags, { unplanned: plan }, `removed the backup plan ${plan}; its backups are kept`),
+    });
+  });
 }

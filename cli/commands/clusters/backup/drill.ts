@@ -82,9 +82,9 @@ async function findSource(
     return { file: await findNewestInDirectory(given, reading, fromCluster) };
   if (fromCluster !== undefined && !hasPoint(flags)) throw badUsage(FROM_CLUSTER_USAGE);
   if (given !== undefined) return { file: given };
-  return withClient(flags, async (work) => {
-    const file = await findNewestKnownToCluster(work.client, work.call);
-    return hasPoint(flags) ? { file: dirname(file), lineage: await readLineage(work) } : { file };
+  return withClient(flags, async (cli) => {
+    const file = await findNewestKnownToCluster(cli.client, cli.call);
+    return hasPoint(flags) ? { file: dirname(file), lineage: await readLineage(cli) } : { file };
   });
 }
 

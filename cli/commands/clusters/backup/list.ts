@@ -54,7 +54,7 @@ export function addListBackupsCommand(parent: Command): void {
   addIdentityFlag(addPeriodFlags(command)).action((given: string | undefined, flags: ListFlags) => {
     const destination = given ?? flags.to;
     return destination === undefined
-      ? withClient(flags, (work) => listRuns(work, flags))
+      ? withClient(flags, (cli) => listRuns(cli, flags))
       : listFiles(destination, flags);
   });
 }

@@ -63,11 +63,11 @@ export function addRestoreBackupCommand(parent: Command): void {
       const { prefix } = flags;
       if (directory !== undefined && prefix === undefined && flags.exact !== true)
         return restoreAll(file, directory, flags);
-      return withClient(flags, async (work) => {
+      return withClient(flags, async (cli) => {
         if (flags.exact === true && prefix === undefined) throw badUsage('--exact needs --prefix');
         if (directory !== undefined || prefix === undefined)
           throw badUsage('give either a directory or --prefix');
-        await restorePrefix(file, prefix, flags, work);
+        await restorePrefix(file, prefix, flags, cli);
       });
     });
 }
@@ -101,13 +101,13 @@ async function restorePrefix(
   file: string,
   prefix: string,
   flags: RestoreFlags,
-  work: CliContext,
+  cli: CliContext,
 ): Promise<void> {
-  const { client, call } = work;
+  const { client, call } = cli;
   const { overwrite = false, dryRun = false, json = false } = flags;
   const { readBackup } = await import('../../../../src/node/backup/backup-file.ts');
   if (file === '-') throw badUsage('--prefix needs a file, since the backup is checked first');
-  const lineage = hasPoint(flags) ? await readLineage(work) : undefined;
+  const lineage = hasPoint(flags) ? await readLineage(cli) : undefined;
   const source = new RestoreSource(file, flags, await identitiesOf(flags), lineage);
   const { BackupCounts } = await import('../../../../src/node/backup/backup-counts.ts');
   const counts = new BackupCounts();
@@ -133,9 +133,9 @@ async function restorePrefix(
   };
   const put = async (target: CliContext) =>
     putKeys(target, await open(), { prefix, overwrite, timeMs: times.timeMs });
-  await checkDryRun(work, flags, put);
+  await checkDryRun(cli, flags, put);
   if ((overwrite || dryRun) && !(await isConfirmed(flags, look))) return;
-  const { restored, kept } = await put(work);
+  const { restored, kept } = await put(cli);
   if (json) return printJson({ restored, kept });
   note(`restored ${restored} keys; ${kept} already existed and were not changed`);
 }

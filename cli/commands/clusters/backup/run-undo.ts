@@ -67,15 +67,15 @@ const SHIPPING_WAIT = { timeoutMs: 10_000, intervalMs: 200 } as const;
  *
  * @throws CommandFailure NOT_CONFIRMED; RESTORE_CONFLICT if the cluster has refused an item
  */
-export async function runUndo(work: CliContext, given: string | undefined, flags: UndoFlags): Promise<void> {
+export async function runUndo(cli: CliContext, given: string | undefined, flags: UndoFlags): Promise<void> {
   const { json = false, dryRun = false, onlyDeletions = false, machine: modules = [] } = flags;
-  const subject = subjectOf(dryRun ? withDryRunClient(work) : work, flags);
+  const subject = subjectOf(dryRun ? withDryRunClient(cli) : cli, flags);
   const window = windowOf(flags);
   const identities = await identitiesOf(flags);
-  await work.client.ready(work.call);
+  await cli.client.ready(cli.call);
   const askedMs = performance.now();
-  const { revision, wallMs, ...identity } = await describeCluster(work.client);
-  const list = await waitForShipping(work, {
+  const { revision, wallMs, ...identity } = await describeCluster(cli.client);
+  const list = await waitForShipping(cli, {
     ...window.upTo,
     revision: Math.min(revision, window.upTo.revision),
   });
@@ -104,7 +104,7 @@ export async function runUndo(work: CliContext, given: string | undefined, flags
     onlyDeletions,
     currentTimeMs,
   });
-  await checkErasure(work, plan, flags);
+  await checkErasure(cli, plan, flags);
   const writes = plan.items.filter(({ action }) => WRITING_ACTIONS.includes(action)).length;
   if (!json) printPreview(plan, subject);
   if (dryRun || writes === 0) {

@@ -37,9 +37,9 @@ export function addUndoCommand(parent: Command): void {
     .addHelpText('after', HELP);
   onCluster(
     addIdentityFlag(addConfirmFlags(command)),
-    async (work: CliContext, source: string | undefined, flags: UndoFlags) => {
+    async (cli: CliContext, source: string | undefined, flags: UndoFlags) => {
       const { runUndo } = await import('./run-undo.ts');
-      await runUndo(work, source, flags);
+      await runUndo(cli, source, flags);
     },
   );
 }

@@ -22,9 +22,9 @@ export async function findPart(
   const known = parts.map((part) => ({ id: part.id, address: part.address(), part }));
   const [found, ...others] = nodesNamed(name, known);
   if (found !== undefined && others.length === 0) return found.part;
-  const fault = found === undefined ? `there is no node '${word}'` : `'${word}' matches more than one node`;
+  const problem = found === undefined ? `there is no node '${word}'` : `'${word}' matches more than one node`;
   const names = parts.map(({ id }) => id).join(', ');
-  throw new ClusterError('bad-request', `${fault}; use leader or one of ${names}`);
+  throw new ClusterError('bad-request', `${problem}; use leader or one of ${names}`);
 }
 
 /** Resolves a name to a node id, like {@link findPart}. Throws ClusterError `no-leader` if no node is running. */

@@ -44,9 +44,9 @@ export function addDevCommand(program: Command): void {
     command,
     ['npx kvorum dev', 'npx kvorum dev -- node --watch server.js', 'npx kvorum dev -- npm test'],
     HELP,
-  ).action(async (words: readonly string[], flags: DevFlags) => {
+  ).action(async (args: readonly string[], flags: DevFlags) => {
     const { develop, projectDirectory } = await import('./develop.ts');
     const isDefault = command.getOptionValueSource('dir') === 'default';
-    await develop(words, isDefault ? { ...flags, dir: projectDirectory() } : flags);
+    await develop(args, isDefault ? { ...flags, dir: projectDirectory() } : flags);
   });
 }

@@ -43,18 +43,18 @@ export interface Copies {
 }
 
 /** Finds the copies that an erasure cannot remove. With `userId`, it omits archives and orders of other users. */
-export async function findCopies(work: CliContext, erasure: Erasure, userId?: number): Promise<Copies> {
+export async function findCopies(cli: CliContext, erasure: Erasure, userId?: number): Promise<Copies> {
   const filter = userId === undefined ? {} : { userId };
   return {
-    backups: await findBackups(work, erasure),
-    archives: await ifAllowed(findArchives(work, erasure, filter)),
-    openOrders: await ifAllowed(findOpenOrders(work, filter)),
+    backups: await findBackups(cli, erasure),
+    archives: await ifAllowed(findArchives(cli, erasure, filter)),
+    openOrders: await ifAllowed(findOpenOrders(cli, filter)),
   };
 }
 
 /** Returns the backup plans that have no full backup from after the erasure yet. */
-export async function plansWithoutBackup(work: CliContext, erasure: Erasure): Promise<readonly string[]> {
-  const plans = (await findBackups(work, erasure))?.plans ?? [];
+export async function plansWithoutBackup(cli: CliContext, erasure: Erasure): Promise<readonly string[]> {
+  const plans = (await findBackups(cli, erasure))?.plans ?? [];
   return plans.filter(({ after }) => after === undefined).map(({ plan }) => plan);
 }
 

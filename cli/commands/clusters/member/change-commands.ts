@@ -60,11 +60,11 @@ function addPromoteCommand(parent: Command): void {
     'Promote a learner (non-voting member) to voter, once it has caught up',
     ['npx kvorum member promote n4', 'npx kvorum member promote n4 --timeout 10m'],
   ).argument('<node>', `the learner: ${NODE_FORMS}`, parseNode);
-  onCluster(addConfirmFlags(command), async (work, node: string, flags: ChangeFlags) => {
-    const id = await findMember(node, work);
+  onCluster(addConfirmFlags(command), async (cli, node: string, flags: ChangeFlags) => {
+    const id = await findMember(node, cli);
     const request = ({ client, call }: Connected): Promise<void> => client.members.promote(id, call);
     const change = { question: `Promote node ${id} to voter?`, promoted: id, request };
-    const risk = await changeVoters(work, flags, change, () => onceCaughtUp(work, flags, id, request));
+    const risk = await changeVoters(cli, flags, change, () => onceCaughtUp(cli, flags, id, request));
     if (risk !== undefined) printDone(flags, { promoted: id }, `node ${id} is now a voter\n${risk}`);
   });
 }
@@ -81,13 +81,13 @@ function addReplaceCommand(parent: Command): void {
     .addHelpText('after', REPLACE_HELP);
   onCluster(
     addConfirmFlags(command),
-    async (work, formerName: string, learnerName: string, flags: ChangeFlags) => {
-      const [former, learner] = [await findMember(formerName, work), await findMember(learnerName, work)];
+    async (cli, formerName: string, learnerName: string, flags: ChangeFlags) => {
+      const [former, learner] = [await findMember(formerName, cli), await findMember(learnerName, cli)];
       const question = `Replace node ${former} with node ${learner}?`;
       const request = ({ client, call }: Connected): Promise<void> =>
         client.members.replace(former, learner, call);
       const change = { question, removed: former, promoted: learner, request };
-      const risk = await changeVoters(work, flags, change, () => onceCaughtUp(work, flags, learner, request));
+      const risk = await changeVoters(cli, flags, change, () => onceCaughtUp(cli, flags, learner, request));
       if (risk === undefined) return;
       const words = `replaced node ${former} with node ${learner}\n${risk}`;
       printDone(flags, { removed: former, promoted: learner }, words);
@@ -103,11 +103,11 @@ function addRemoveCommand(parent: Command): void {
     .aliases(['remove', 'rm'])
     .argument('<node>', `the member: ${NODE_FORMS}`, parseNode)
     .addHelpText('after', '\nThe node stops automatically. Its id is never reused.');
-  onCluster(addConfirmFlags(command), async (work, node: string, flags: ChangeFlags) => {
-    const id = await findMember(node, work);
+  onCluster(addConfirmFlags(command), async (cli, node: string, flags: ChangeFlags) => {
+    const id = await findMember(node, cli);
     const request = ({ client, call }: Connected): Promise<void> => client.members.remove(id, call);
     const change = { question: `Permanently remove node ${id}?`, removed: id, request };
-    const risk = await changeVoters(work, flags, change, () => request(work));
+    const risk = await changeVoters(cli, flags, change, () => request(cli));
     if (risk !== undefined) printDone(flags, { removed: id }, `removed node ${id}\n${risk}`);
   });
 }
@@ -120,9 +120,9 @@ export function addMemberMaintenanceCommands(parent: Command): void {
     .argument('<node>', `the member: ${NODE_FORMS}`, parseNode)
     .addOption(timeOption('--for <time>', 'duration of maintenance mode', { parse: parseTime, usual: '1h' }))
     .option('--reason <text>', 'comment for other operators');
-  onCluster(hold, async (work, node: string, { for: forMs, reason = '', ...flags }: HoldFlags) => {
-    const id = await findMember(node, work);
-    const held = await work.client.members.hold(id, { ...work.call, forMs, reason });
+  onCluster(hold, async (cli, node: string, { for: forMs, reason = '', ...flags }: HoldFlags) => {
+    const id = await findMember(node, cli);
+    const held = await cli.client.members.hold(id, { ...cli.call, forMs, reason });
     const ending = `\`npx kvorum member release n${id}\` ends it sooner`;
     printDone(
       flags,
@@ -133,9 +133,9 @@ export function addMemberMaintenanceCommands(parent: Command): void {
   const release = dataCommand(parent, 'release', 'Take a member out of maintenance mode', [
     'npx kvorum member release n2',
   ]).argument('<node>', `the member: ${NODE_FORMS}`, parseNode);
-  onCluster(release, async (work, node: string, flags: DataFlags) => {
-    const id = await findMember(node, work);
-    if (!(await work.client.members.release(id, work.call)))
+  onCluster(release, async (cli, node: string, flags: DataFlags) => {
+    const id = await findMember(node, cli);
+    if (!(await cli.client.members.release(id, cli.call)))
       throw notFound(`member ${id} is not in maintenance mode`);
     printDone(flags, { released: id }, `node ${id} has left maintenance mode, and raises alarms again`);
   });

@@ -21,18 +21,18 @@ export function addListMembersCommand(parent: Command): void {
     'npx kvorum member list',
     'npx kvorum member list --json',
   ]).alias('ls');
-  onCluster(command, async (work, flags: DataFlags) => {
-    const list = await listMembers(work);
+  onCluster(command, async (cli, flags: DataFlags) => {
+    const list = await listMembers(cli);
     const consistency = list.nodeId === list.leader ? 'linearizable' : 'stale';
-    const call = { ...work.call, consistency } as const;
+    const call = { ...cli.call, consistency } as const;
     // Ignore errors here: nodes of earlier releases support neither spares nor maintenance mode.
-    const spares = await work.client.spares.list(call).catch(() => undefined);
+    const spares = await cli.client.spares.list(call).catch(() => undefined);
     if (flags.json === true) return printJson({ ...toJson(list), ...spares });
     printMembers(list, new Set(spares?.spares.map(({ id }) => id)));
     // Without a leader, no spare can replace a member.
     for (const line of spares === undefined || list.leader === undefined ? [] : spareNotes(spares))
       note(line);
-    const holds = await work.client.members.holds(call).catch(() => []);
+    const holds = await cli.client.members.holds(call).catch(() => []);
     for (const { id, until, reason } of holds) {
       const why = reason === '' ? '' : ` (${reason})`;
       note(

@@ -46,10 +46,10 @@ function addInviteMemberCommand(parent: Command): void {
     .addOption(timeOption('--ttl <time>', 'time until the token expires', { parse: parseTime, usual: '1h' }))
     .option('--label <text>', 'what the token is for')
     .addHelpText('after', HELP);
-  onCluster(command, async (work, flags: Flags) => {
+  onCluster(command, async (cli, flags: Flags) => {
     const { label, ttl: ttlMs } = flags;
-    const options = { ...work.call, ttlMs, ...(label !== undefined && { label }) };
-    const { id, token } = accepted(await work.client.auth.invite(await authorityOf(work), options));
+    const options = { ...cli.call, ttlMs, ...(label !== undefined && { label }) };
+    const { id, token } = accepted(await cli.client.auth.invite(await authorityOf(cli), options));
     if (flags.json === true) return printJson({ id, token });
     print(token);
     note('Copy it to the host of the new node, and start the node with an empty directory:');
@@ -63,8 +63,8 @@ async function authorityOf({ client, call }: CliContext): Promise<string> {
   using answered = new AbortScope(call.signal);
   const signal = eitherSignal([answered.signal, AbortSignal.timeout(call.timeoutMs)]);
   const ask = async (endpoint: string): Promise<string> => {
-    const answer = await client.requestNode(endpoint, { method: 'GET', path: '/certificate', signal });
-    return (JSON.parse(await text(await requireAccepted(answer))) as { readonly ca: string }).ca;
+    const response = await client.requestNode(endpoint, { method: 'GET', path: '/certificate', signal });
+    return (JSON.parse(await text(await requireAccepted(response))) as { readonly ca: string }).ca;
   };
   try {
     return await Promise.any(client.endpoints.map(ask));

@@ -39,9 +39,9 @@ export function addSpareMemberCommand(parent: Command): void {
     .option('--dry-run', 'only report which voter would be replaced')
     .option('--off', 'make it a plain learner again')
     .addHelpText('after', HELP);
-  onCluster(command, async (work, node: string, flags: SpareFlags) => {
-    const { client, call } = work;
-    const id = await findMember(node, work);
+  onCluster(command, async (cli, node: string, flags: SpareFlags) => {
+    const { client, call } = cli;
+    const id = await findMember(node, cli);
     const { after: afterMs, dryRun = false, off = false, json = false } = flags;
     if (off) {
       if (!(await client.spares.withdraw(id, call))) throw notFound(`member ${id} is not a spare`);

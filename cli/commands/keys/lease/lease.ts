@@ -72,7 +72,7 @@ function addKeepAliveCommand(parent: Command): void {
   ])
     .argument('<id>', 'id of the lease', parseLeaseId)
     .option('--once', 'renew it only once');
-  onCluster(command, (work, id: LeaseId, flags: KeepAliveFlags) => keepAlive(work, id, flags));
+  onCluster(command, (cli, id: LeaseId, flags: KeepAliveFlags) => keepAlive(cli, id, flags));
 }
 
 /** Renews a lease. Each renewal after the first has the TTL as its timeout, so the command survives a leader failover. */

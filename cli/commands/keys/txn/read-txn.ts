@@ -107,8 +107,8 @@ function readStep(line: string): Step {
     const operation = op.command(machine, JSON.parse(body) as object);
     return { operation, line: (result) => JSON.stringify(result), json: (result) => result };
   }
-  const [verb = '', ...words] = wordsOf(line);
-  const flags = new OperationArguments(words);
+  const [verb = '', ...args] = wordsOf(line);
+  const flags = new OperationArguments(args);
   switch (verb) {
     case 'get':
       return readGet(flags);
@@ -229,30 +229,30 @@ function jsonOf({ keyBytes, value, createRevision, modRevision, version }: KeyVa
 
 /** The arguments of an operation. Flags may appear anywhere; a quoted argument is never a flag. */
 class OperationArguments {
-  readonly #words: string[];
+  readonly #args: string[];
 
-  constructor(words: readonly string[]) {
-    this.#words = [...words];
+  constructor(args: readonly string[]) {
+    this.#args = [...args];
   }
 
   has(flag: string): boolean {
-    const at = this.#words.indexOf(flag);
-    if (at !== -1) this.#words.splice(at, 1);
+    const at = this.#args.indexOf(flag);
+    if (at !== -1) this.#args.splice(at, 1);
     return at !== -1;
   }
 
   take<T>(flag: string, parse: (text: string) => T): T | undefined {
-    const at = this.#words.findIndex((word) => word === flag || word.startsWith(`${flag}=`));
+    const at = this.#args.findIndex((word) => word === flag || word.startsWith(`${flag}=`));
     if (at === -1) return undefined;
-    const [word = '', next = ''] = this.#words.splice(at, this.#words[at] === flag ? 2 : 1);
+    const [word = '', next = ''] = this.#args.splice(at, this.#args[at] === flag ? 2 : 1);
     return parse(unquoted(word === flag ? next : word.slice(flag.length + 1)));
   }
 
   /** Returns the remaining arguments, of which there must be between `least` and `most`. */
   finish(usage: string, least: number, most: number = least): readonly [string, ...string[]] {
-    const unknown = this.#words.find((word) => word.startsWith('--'));
+    const unknown = this.#args.find((word) => word.startsWith('--'));
     if (unknown !== undefined) throw new Error(`there is no flag ${unknown} here`);
-    const [first, ...rest] = this.#words.map(unquoted);
+    const [first, ...rest] = this.#args.map(unquoted);
     if (first === undefined || rest.length < least - 1 || rest.length >= most)
       throw new Error(`it must be ${usage}; put text with spaces in double quotes`);
     return [first, ...rest];
@@ -260,7 +260,7 @@ class OperationArguments {
 }
 
 function wordsOf(line: string): readonly string[] {
-  const words: string[] = [];
+  const args: string[] = [];
   for (let at = 0; at < line.length;) {
     if (/\s/.test(line[at] ?? '')) {
       at++;
@@ -269,10 +269,10 @@ function wordsOf(line: string): readonly string[] {
     WORD.lastIndex = at;
     const [word] = WORD.exec(line) ?? [];
     if (word === undefined) throw new Error(`the quote at character ${at + 1} is not closed`);
-    words.push(word);
+    args.push(word);
     at += word.length;
   }
-  return words;
+  return args;
 }
 
 /** Parses a double-quoted word as a JSON string, and strips single quotes. Returns any other word unchanged. */

@@ -76,11 +76,11 @@ function advanceTo(run: PlayedRun, untilUs: number, printEvents: (run: PlayedRun
 
 /** Returns a function that prints the events since its previous call. */
 function createEventPrinter(): (run: PlayedRun) => void {
-  const story = new Story();
+  const timeline = new Story();
   let last: Story['lines'][number] | undefined;
   return (run) => {
-    story.sample(run);
-    const { lines } = story;
+    timeline.sample(run);
+    const { lines } = timeline;
     for (const { atMs, text, isDeed } of lines.slice(last === undefined ? 0 : lines.indexOf(last) + 1))
       print(`${dim(`${(atMs / 1_000).toFixed(2).padStart(8)} s`)}  ${isDeed ? `> ${text}` : text}`);
     last = lines.at(-1);

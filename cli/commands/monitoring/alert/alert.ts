@@ -118,19 +118,19 @@ function addSilenceCommands(parent: Command): void {
     .option('--reason <text>', 'comment for other operators');
   onCluster(
     addConfirmFlags(silence),
-    async (work, name: string, text: string | undefined, flags: SilenceFlags) => {
-      const { client, call } = work;
+    async (cli, name: string, text: string | undefined, flags: SilenceFlags) => {
+      const { client, call } = cli;
       const { for: forMs, reason = '' } = flags;
-      const subject = await subjectOf(name, text ?? '', work);
+      const subject = await subjectOf(name, text ?? '', cli);
       const what = [name, subject].filter(Boolean).join(' ') || 'all alerts';
       const question = 'Silence all alerts?';
       const gone = [`notifications about ${what}, for ${formatTime(forMs)}; the alerts are still listed`];
       const isAll = name === '' && subject === '';
       const add = (target: CliContext) =>
         target.client.alerts.silence({ ...call, name, subject, forMs, reason });
-      await checkDryRun(work, flags, add);
+      await checkDryRun(cli, flags, add);
       if ((isAll || flags.dryRun === true) && !(await isConfirmed(flags, () => ({ question, gone })))) return;
-      const silenced = await add(work);
+      const silenced = await add(cli);
       if (flags.json === true) return printJson(silenced);
       const until = formatTimestamp(silenced.until);
       note(
@@ -191,9 +191,9 @@ function parseDismissible(text: string): string {
 }
 
 /** Returns the subject of an alert in its canonical form. A node address is resolved to a node id, such as `n2`. */
-async function subjectOf(name: string, text: string, work: CliContext): Promise<string> {
+async function subjectOf(name: string, text: string, cli: CliContext): Promise<string> {
   const isAddress = /:\d+$/.test(text) && readSubject(name, '1') === 'n1';
-  return isAddress ? `n${await findMember(text, work)}` : readSubject(name, text);
+  return isAddress ? `n${await findMember(text, cli)}` : readSubject(name, text);
 }
 
 function parseName(text: string): string {

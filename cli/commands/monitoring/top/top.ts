@@ -36,7 +36,7 @@ export function addTopCommand(program: Command): void {
   ])
     .option('--once', 'show the metrics once, and exit')
     .addHelpText('after', HELP)
-    .action((flags: TopFlags) => withClient(flags, (work) => showTraffic(flags, work)));
+    .action((flags: TopFlags) => withClient(flags, (cli) => showTraffic(flags, cli)));
 }
 
 async function showTraffic(

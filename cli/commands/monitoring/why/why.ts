@@ -66,8 +66,8 @@ export function addNoLeaderCommand(parent: Command): void {
   const command = dataCommand(parent, 'no-leader', 'Why writes are rejected for lack of a leader', [
     'npx kvorum why no-leader',
   ]);
-  onCluster(command, async (work, flags: DataFlags) => {
-    const state = await inspectCluster(work);
+  onCluster(command, async (cli, flags: DataFlags) => {
+    const state = await inspectCluster(cli);
     requireAccess(state);
     printFinding(explainLeader(state), flags);
   });

@@ -49,9 +49,9 @@ export function addAuditCommand(parent: Command): void {
         'list the largest bursts of similar changes, with their times and revisions',
       ).conflicts('limit'),
     );
-  onCluster(command, async (work, key: string | undefined, flags: AuditFlags) => {
-    const changes = readAuditEntries(work, filterOf(key, flags), note);
-    if (flags.summary === true) return summarize(work, changes, flags);
+  onCluster(command, async (cli, key: string | undefined, flags: AuditFlags) => {
+    const changes = readAuditEntries(cli, filterOf(key, flags), note);
+    if (flags.summary === true) return summarize(cli, changes, flags);
     const { json = false, limit = json ? Infinity : DEFAULT_TABLE_LIMIT } = flags;
     if (json && limit === Infinity) {
       for await (const change of changes) printJson(change);
@@ -62,12 +62,12 @@ export function addAuditCommand(parent: Command): void {
     if (newest.length > 0)
       printTable(['TIME', 'REVISION', 'USER', 'ADDRESS', 'CHANGE'], newest.flatMap(rowsOf));
     if (newest.length < total) note(`${total - newest.length} earlier changes: add --limit ${total}`);
-    if (total === 0) note(await explainEmptyResult(work));
+    if (total === 0) note(await explainEmptyResult(cli));
   });
 }
 
 async function summarize(
-  work: CliContext,
+  cli: CliContext,
   entries: AsyncIterable<AuditEntry>,
   { json }: AuditFlags,
 ): Promise<void> {
@@ -82,7 +82,7 @@ async function summarize(
   }
   if (json === true) burstsJson(bursts, BURST_HEADINGS).forEach(printJson);
   else if (bursts.count > 0) printBursts(bursts, BURST_HEADINGS);
-  else note(await explainEmptyResult(work));
+  else note(await explainEmptyResult(cli));
 }
 
 function filterOf(

@@ -31,8 +31,8 @@ export function addObserveCommand(parent: Command): void {
   const command = dataCommand(parent, 'observe', 'List the clients that authentication would deny', [
     'npx kvorum auth observe',
   ]).addHelpText('after', HELP);
-  onCluster(command, async (work, flags: DataFlags) => {
-    const { client, call } = work;
+  onCluster(command, async (cli, flags: DataFlags) => {
+    const { client, call } = cli;
     const mode = await client.auth.mode(call);
     if (mode === 'on') {
       const advice =
@@ -43,7 +43,7 @@ export function addObserveCommand(parent: Command): void {
       accepted(await client.auth.setMode('observe', call));
       return note('The nodes now record the requests they would deny. Run this again later.');
     }
-    const refusals = await readRefusals(work);
+    const refusals = await readRefusals(cli);
     if (flags.json === true) return refusals.forEach(printJson);
     if (refusals.length > 0)
       printTable(

@@ -34,15 +34,15 @@ function addRevokeCertCommand(parent: Command): void {
     'npx kvorum cert revoke ann',
   ]);
   addConfirmFlags(command);
-  onCluster(command, async (work, user: string, flags: DataFlags & ConfirmFlags) => {
+  onCluster(command, async (cli, user: string, flags: DataFlags & ConfirmFlags) => {
     const gone = [
       `every certificate issued to ${user} so far, on all hosts; clients that use one lose access`,
     ];
-    await runChange(work, flags, {
+    await runChange(cli, flags, {
       look: () => ({ question: 'Revoke them?', gone }),
       change: async ({ client, call }) => accepted(await client.auth.revokeCertificates(user, call)),
       report: async () => {
-        if ((await work.client.auth.user(user, work.call)) === undefined)
+        if ((await cli.client.auth.user(user, cli.call)) === undefined)
           note(`there is currently no user ${user}`);
         printDone(flags, { revoked: user }, `revoked all certificates of ${user}: create a new one`);
       },

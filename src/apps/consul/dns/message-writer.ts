@@ -43,36 +43,37 @@ export class MessageWriter {
    * @param bytesMax - maximum size of the message
    * @param isRecursive - whether the agent forwards queries for names outside its domain
    */
-  write(asked: DnsQuery, answer: DnsAnswer, bytesMax: number, isRecursive: boolean): Buffer {
+  write(request: DnsQuery, answer: DnsAnswer, bytesMax: number, isRecursive: boolean): Buffer {
     const { items, authority, rcode } = answer;
-    const endMax = Math.min(bytesMax, MESSAGE_BYTES_MAX) - (asked.payloadBytes === undefined ? 0 : OPT_BYTES);
+    const endMax =
+      Math.min(bytesMax, MESSAGE_BYTES_MAX) - (request.payloadBytes === undefined ? 0 : OPT_BYTES);
     this.#names.clear();
     this.#at = HEADER_BYTES;
-    if (asked.question.length > 0) {
-      this.#recordNameOffsets(asked.name, HEADER_BYTES);
-      this.#bytes.set(asked.question, this.#at);
-      this.#at += asked.question.length;
+    if (request.question.length > 0) {
+      this.#recordNameOffsets(request.name, HEADER_BYTES);
+      this.#bytes.set(request.question, this.#at);
+      this.#at += request.question.length;
     }
     const additionals: DnsRecord[] = [];
     const written = this.#writeItems(items, endMax, additionals);
     const isTruncated = written < items.length;
     if (authority !== undefined) this.#record(authority);
     for (const additional of additionals) this.#record(additional);
-    if (asked.payloadBytes !== undefined) this.#opt();
+    if (request.payloadBytes !== undefined) this.#opt();
     const flags =
       FLAGS.response |
       FLAGS.authoritative |
       (isTruncated ? FLAGS.truncated : 0) |
-      (asked.wantsRecursion ? FLAGS.recursion : 0) |
+      (request.wantsRecursion ? FLAGS.recursion : 0) |
       (isRecursive ? FLAGS.recursive : 0) |
       rcode;
     const counts = [
-      asked.question.length > 0 ? 1 : 0,
+      request.question.length > 0 ? 1 : 0,
       written,
       authority === undefined ? 0 : 1,
-      additionals.length + (asked.payloadBytes === undefined ? 0 : 1),
+      additionals.length + (request.payloadBytes === undefined ? 0 : 1),
     ];
-    for (const [at, value] of [asked.id, flags, ...counts].entries())
+    for (const [at, value] of [request.id, flags, ...counts].entries())
       this.#bytes.writeUInt16BE(value, at * 2);
     return Buffer.from(this.#bytes.subarray(0, this.#at));
   }

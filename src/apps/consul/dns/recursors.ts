@@ -34,13 +34,13 @@ export class Recursors {
    * Forwards a query to each upstream server until one says whether the name exists, and returns that response.
    * Otherwise returns the last response received, or undefined if there was none.
    */
-  async forward(question: Buffer, isTcp: boolean): Promise<Buffer | undefined> {
+  async forward(query: Buffer, isTcp: boolean): Promise<Buffer | undefined> {
     if (this.#waiting >= IN_FLIGHT_MAX) return undefined;
     this.#waiting++;
     try {
       let last: Buffer | undefined;
-      for (const place of this.#servers) {
-        const found = await (isTcp ? queryOverTcp(question, place) : queryOverUdp(question, place));
+      for (const address of this.#servers) {
+        const found = await (isTcp ? queryOverTcp(query, address) : queryOverUdp(query, address));
         last = found ?? last;
         if (found !== undefined && CONCLUSIVE_RCODES.has(found.readUInt8(RCODE_AT) & 0x0f)) return found;
       }
@@ -53,15 +53,15 @@ export class Recursors {
   /** Resolves a host name to its address records, preceded by any CNAME records. The list is empty if there are none. */
   async resolve(name: string, type: 'A' | 'AAAA'): Promise<readonly DnsRecord[]> {
     if (!this.exist) return [];
-    const question = encode({
+    const query = encode({
       type: 'query',
       id: randomInt(65_536),
       flags: RECURSION_DESIRED,
       questions: [{ type, name }],
     });
-    const first = await this.forward(question, false);
+    const first = await this.forward(query, false);
     const isCut = first !== undefined && (first.readUInt8(TRUNCATED_FLAG.at) & TRUNCATED_FLAG.bit) !== 0;
-    const found = isCut ? ((await this.forward(question, true)) ?? first) : first;
+    const found = isCut ? ((await this.forward(query, true)) ?? first) : first;
     // An upstream server may send malformed data.
     return found === undefined ? [] : tryOr(() => (decode(found).answers ?? []).flatMap(recordsOf), []);
   }
@@ -75,7 +75,7 @@ function recordsOf(answer: Answer): readonly DnsRecord[] {
   return [{ type, owner, ttl: answer.ttl ?? 0, address }];
 }
 
-function queryOverUdp(question: Buffer, { address, port }: HostPort): Promise<Buffer | undefined> {
+function queryOverUdp(query: Buffer, { address, port }: HostPort): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     // Each query uses its own source port, so that a spoofed response has to guess it.
     const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4');
@@ -88,19 +88,19 @@ function queryOverUdp(question: Buffer, { address, port }: HostPort): Promise<Bu
     const timer = setTimeout(() => end(undefined), TIMEOUT_MS);
     socket.on('error', () => end(undefined));
     socket.on('message', (bytes) => {
-      if (bytes.length >= 12 && bytes.readUInt16BE(0) === question.readUInt16BE(0)) end(bytes);
+      if (bytes.length >= 12 && bytes.readUInt16BE(0) === query.readUInt16BE(0)) end(bytes);
     });
-    socket.connect(port, address, () => socket.send(question));
+    socket.connect(port, address, () => socket.send(query));
   });
 }
 
-function queryOverTcp(question: Buffer, { address, port }: HostPort): Promise<Buffer | undefined> {
+function queryOverTcp(query: Buffer, { address, port }: HostPort): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     let found = Buffer.alloc(0);
     const socket = connect({ host: address, port, timeout: TIMEOUT_MS }, () => {
       const length = Buffer.alloc(2);
-      length.writeUInt16BE(question.length);
-      socket.write(Buffer.concat([length, question]));
+      length.writeUInt16BE(query.length);
+      socket.write(Buffer.concat([length, query]));
     });
     const end = (answer: Buffer | undefined): void => {
       socket.destroy();

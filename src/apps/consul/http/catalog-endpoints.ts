@@ -57,29 +57,29 @@ interface Registration {
   readonly foreign: readonly { readonly check: CheckDefinition; readonly other: ServiceDefinition }[];
 }
 
-function needsToRegister({ fields }: ConsulRequest, parts: ConsulDependencies): readonly Need[] {
-  const { wanted, foreign } = readRegistration(fields, parts);
+function needsToRegister({ fields }: ConsulRequest, dependencies: ConsulDependencies): readonly Need[] {
+  const { wanted, foreign } = readRegistration(fields, dependencies);
   const definitions = [wanted, ...foreign.map(({ check, other }) => ({ ...other, checks: [check] }))];
-  return toWrite(definitions.flatMap((each) => parts.agent.changedBy(each)));
+  return toWrite(definitions.flatMap((each) => dependencies.agent.changedBy(each)));
 }
 
-async function register(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
+async function register(request: ConsulRequest, dependencies: ConsulDependencies): Promise<ConsulResponse> {
   const { fields } = request;
-  const { agent, scopes } = parts;
-  const { wanted, foreign } = readRegistration(fields, parts);
-  const inherited = await checksToTakeOver(wanted, parts);
+  const { agent, scopes } = dependencies;
+  const { wanted, foreign } = readRegistration(fields, dependencies);
+  const inherited = await checksToTakeOver(wanted, dependencies);
   await scopes.admit('put', request, fields);
-  const headers = warnOfMesh(objectIn(fields, 'service'), wanted, parts);
+  const headers = warnOfMesh(objectIn(fields, 'service'), wanted, dependencies);
   const definition = withChecksOf({ ...wanted, checks: inherited }, wanted);
   // The inherited checks are known only now, and may displace others too.
-  await requireAll(() => toWrite(agent.changedBy(definition)), request, parts);
+  await requireAll(() => toWrite(agent.changedBy(definition)), request, dependencies);
   await agent.register(definition);
   for (const { check, other } of foreign) await agent.addCheck(check, other.id, wanted.node);
   return { ...DONE, headers };
 }
 
-function readRegistration(fields: LowerFields, parts: ConsulDependencies): Registration {
-  const { agent, catalog } = parts;
+function readRegistration(fields: LowerFields, dependencies: ConsulDependencies): Registration {
+  const { agent, catalog } = dependencies;
   const service = objectIn(fields, 'service');
   requireLocal({ ...fields, peername: fields['peername'] || service['peername'] });
   const node = textIn(fields, 'node');
@@ -96,7 +96,7 @@ function readRegistration(fields: LowerFields, parts: ConsulDependencies): Regis
   );
   const checks = givenChecks(fields).map((check, at) => ({
     check: readStaticCheck(check, `service:${definition.id}:${at + 1}`),
-    other: otherServiceOf(check, definition, parts),
+    other: otherServiceOf(check, definition, dependencies),
   }));
   const external = kept === undefined ? hostIn(fields) : noteOf(kept).external;
   const wanted = {
@@ -157,19 +157,19 @@ function instancesToDeregister(
   return catalog.instancesOn(node).filter((each) => id === '' || serviceIdOf(each) === id);
 }
 
-function needsToDeregister({ fields }: ConsulRequest, parts: ConsulDependencies): readonly Need[] {
-  return instancesToDeregister(fields, parts).flatMap((instance) => {
+function needsToDeregister({ fields }: ConsulRequest, dependencies: ConsulDependencies): readonly Need[] {
+  return instancesToDeregister(fields, dependencies).flatMap((instance) => {
     const { service } = instance;
-    const local = parts.agent.service(serviceIdOf(instance), textIn(fields, 'node'));
+    const local = dependencies.agent.service(serviceIdOf(instance), textIn(fields, 'node'));
     if (local !== undefined) return toWrite([service, local.definition.name]);
     return { may: 'write', service, needsNode: textIn(fields, 'checkid') === '' };
   });
 }
 
-async function deregister(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
+async function deregister(request: ConsulRequest, dependencies: ConsulDependencies): Promise<ConsulResponse> {
   const { fields } = request;
-  const { agent, client, scopes, sessions } = parts;
-  const instances = instancesToDeregister(fields, parts);
+  const { agent, client, scopes, sessions } = dependencies;
+  const instances = instancesToDeregister(fields, dependencies);
   const [node, id, check] = [textIn(fields, 'node'), textIn(fields, 'serviceid'), textIn(fields, 'checkid')];
   await scopes.admit('delete', request, fields);
   const localOf = (instance: ServiceInstance): LocalService | undefined =>

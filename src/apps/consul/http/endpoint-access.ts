@@ -27,19 +27,19 @@ export function toWrite(services: readonly string[]): readonly Need[] {
 export async function handleAuthorized(
   endpoint: Endpoint,
   request: ConsulRequest,
-  parts: ConsulDependencies,
+  dependencies: ConsulDependencies,
 ): Promise<ConsulResponse> {
   const { access } = endpoint;
-  if (access.kind === 'public') return endpoint.handle(request, parts);
+  if (access.kind === 'public') return endpoint.handle(request, dependencies);
   if (access.kind === 'services') {
     const named = (): readonly string[] => access.named?.(request) ?? [];
     const requireNamed = async (): Promise<void> => {
       for (const service of named())
-        await requireNeed({ may: 'read', service, ...sourceOf(request) }, request, parts);
+        await requireNeed({ may: 'read', service, ...sourceOf(request) }, request, dependencies);
     };
     let response: ConsulResponse;
     try {
-      response = await endpoint.handle(request, parts);
+      response = await endpoint.handle(request, dependencies);
     } catch (error) {
       // The cluster has refused the agent. A caller who lacks the permission too would retry in vain.
       if (isDeniedByNode(error)) await requireNamed();
@@ -49,12 +49,13 @@ export async function handleAuthorized(
     await requireNamed();
     return response;
   }
-  const needs = await requireAll(() => access.needs(request, parts), request, parts);
-  if (needs.length === 0) return access.ifNone?.(request, parts) ?? { status: 403, raw: 'Permission denied' };
-  const response = await endpoint.handle(request, parts);
+  const needs = await requireAll(() => access.needs(request, dependencies), request, dependencies);
+  if (needs.length === 0)
+    return access.ifNone?.(request, dependencies) ?? { status: 403, raw: 'Permission denied' };
+  const response = await endpoint.handle(request, dependencies);
   // A read may have waited for minutes.
   if (needs.every(({ may }) => may === 'read'))
-    for (const need of needs) await requireNeed(need, request, parts);
+    for (const need of needs) await requireNeed(need, request, dependencies);
   return response;
 }
 
@@ -76,14 +77,14 @@ function sourceOf({ source }: ConsulRequest): { readonly needsNode: boolean } {
 export async function requireAll(
   listNeeds: () => readonly Need[],
   request: ConsulRequest,
-  parts: ConsulDependencies,
+  dependencies: ConsulDependencies,
 ): Promise<readonly Need[]> {
   const granted = new Set<string>();
   for (;;) {
     const needs = listNeeds();
     const open = needs.filter((need) => !granted.has(JSON.stringify(need)));
     for (const need of open) {
-      await requireNeed(need, request, parts);
+      await requireNeed(need, request, dependencies);
       granted.add(JSON.stringify(need));
     }
     if (!open.some((need) => 'service' in need)) return needs;

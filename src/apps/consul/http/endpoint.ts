@@ -58,7 +58,7 @@ export type Access =
   | {
       readonly kind: 'checked';
       /** Returns the permissions for all that the request shows, changes or displaces. */
-      readonly needs: (request: ConsulRequest, parts: ConsulDependencies) => readonly Need[];
+      readonly needs: (request: ConsulRequest, dependencies: ConsulDependencies) => readonly Need[];
       /** Responds in place of the handler if that list is empty. By default, the request is denied. */
       readonly ifNone?: Endpoint['handle'];
     };
@@ -75,7 +75,7 @@ export interface Endpoint {
   readonly instead?: string;
   /** Whether the endpoint is a Kvorum extension that Consul lacks. */
   readonly isOwn?: boolean;
-  handle(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> | ConsulResponse;
+  handle(request: ConsulRequest, dependencies: ConsulDependencies): Promise<ConsulResponse> | ConsulResponse;
 }
 
 /** Maximum wait in ms for this agent's catalog to catch up with an index that the caller got from another agent. */
@@ -88,12 +88,12 @@ const CATCH_UP_WAIT_MS = 1_000;
  */
 export async function blockingQuery(
   request: ConsulRequest,
-  parts: ConsulDependencies,
+  dependencies: ConsulDependencies,
   topic: Topic,
   read: (catalog: Catalog) => unknown,
 ): Promise<ConsulResponse> {
   const { index, waitMs, signal } = request;
-  const { catalog } = parts;
+  const { catalog } = dependencies;
   // The getter throws on conflicting consistency parameters. Its value is not needed here.
   void request.freshness;
   if (index !== undefined) {
@@ -108,7 +108,7 @@ export async function blockingQuery(
   // An index from after the read could cover a change that the body lacks.
   const latest = Math.max(seen, catalog.indexOf(topic));
   return {
-    body: await read(await chooseCatalog(request, parts, /^service\/(.*)/s.exec(topic)?.[1])),
+    body: await read(await chooseCatalog(request, dependencies, /^service\/(.*)/s.exec(topic)?.[1])),
     index: latest,
   };
 }

@@ -63,10 +63,11 @@ const PROMETHEUS_ENDPOINTS: readonly Endpoint[] = [
     path: '/sd/prometheus',
     access: { kind: 'services', named: servicesIn },
     isOwn: true,
-    handle: async (request, parts) => {
-      const catalog = await chooseCatalog(request, parts);
+    handle: async (request, dependencies) => {
+      const catalog = await chooseCatalog(request, dependencies);
       const wanted = servicesIn(request);
-      const names = wanted.length > 0 ? wanted : await visibleServices(request, parts, catalog.services);
+      const names =
+        wanted.length > 0 ? wanted : await visibleServices(request, dependencies, catalog.services);
       const tags = request.query.getAll('tag').filter((tag) => tag !== '');
       const instances = names
         .flatMap((name) => catalog.instancesOf(name))

@@ -20,7 +20,7 @@ export const EVENT_ENDPOINTS: readonly Endpoint[] = [
     methods: ['PUT', 'POST'],
     path: '/v1/event/fire/{name}',
     access: requires(() => [{ may: 'write', keys: { prefix: eventKey('') } }]),
-    handle: async (request, parts) => {
+    handle: async (request, dependencies) => {
       const [node = '', service = '', tag = ''] = ['node', 'service', 'tag'].map((name) =>
         request.text(name),
       );
@@ -30,7 +30,13 @@ export const EVENT_ENDPOINTS: readonly Endpoint[] = [
       if (request.body.length > PAYLOAD_BYTES_MAX)
         throw new ConsulError(413, `the payload of an event must not exceed ${PAYLOAD_BYTES_MAX} bytes`);
       const payload = Buffer.from(request.body).toString('base64');
-      const event = await parts.events.fire({ name: request.part('name'), payload, node, service, tag });
+      const event = await dependencies.events.fire({
+        name: request.part('name'),
+        payload,
+        node,
+        service,
+        tag,
+      });
       return { body: eventShape(event, 0) };
     },
   },
@@ -43,18 +49,18 @@ export const EVENT_ENDPOINTS: readonly Endpoint[] = [
 ];
 
 /** Lists the events for this host, and blocks until the next one if the caller has seen the latest. */
-async function list(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
+async function list(request: ConsulRequest, dependencies: ConsulDependencies): Promise<ConsulResponse> {
   const { signal } = request;
   const name = request.text('name');
   const isSelected = filterIn(request, EVENT_FIELDS) ?? (() => true);
   const seen = request.text('index');
   const endMs = performance.now() + request.waitMs;
   for (;;) {
-    const { events, revision } = await parts.events.list(await chooseNode(request, parts));
+    const { events, revision } = await dependencies.events.list(await chooseNode(request, dependencies));
     const wanted = events.filter(
       (event) =>
         (name === undefined || event.name === name) &&
-        isFor(event, parts.agent) &&
+        isFor(event, dependencies.agent) &&
         isSelected(eventShape(event, event.revision)),
     );
     const last = wanted.at(-1);
@@ -64,7 +70,7 @@ async function list(request: ConsulRequest, parts: ConsulDependencies): Promise<
     if (
       seen !== index ||
       waitMs <= 0 ||
-      (await parts.keys.isUnchanged({ prefix }, revision, { waitMs, signal }, request.allowedRead))
+      (await dependencies.keys.isUnchanged({ prefix }, revision, { waitMs, signal }, request.allowedRead))
     )
       return {
         body: wanted.map((event) => eventShape(event, event.revision)),

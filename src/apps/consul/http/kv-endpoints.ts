@@ -24,7 +24,7 @@ export const KV_ENDPOINTS: readonly Endpoint[] = [
     methods: ['PUT', 'POST'],
     path: PATH,
     access: keyAccess('write', []),
-    handle: async (request, parts) => {
+    handle: async (request, dependencies) => {
       const { query } = request;
       refuseBoth(request, ['cas', 'acquire', 'release']);
       // Reject an empty session id. Otherwise a script with an unset variable would write without holding its lock.
@@ -32,7 +32,7 @@ export const KV_ENDPOINTS: readonly Endpoint[] = [
         if (query.get(name) === '') throw new ConsulError(400, `Missing session: ${name} is empty`);
       const flags = readFlags(query.get('flags') || '0');
       if (flags === undefined) throw new ConsulError(400, 'Invalid flags: must be a 64-bit integer');
-      return change(request, parts, {
+      return change(request, dependencies, {
         kind: 'set',
         key: requireKey(request.part('key')),
         value: request.body,
@@ -47,24 +47,24 @@ export const KV_ENDPOINTS: readonly Endpoint[] = [
     methods: ['DELETE'],
     path: PATH,
     access: keyAccess('write', ['recurse']),
-    handle: async (request, parts) => {
+    handle: async (request, dependencies) => {
       refuseBoth(request, ['cas', 'recurse']);
       if (!request.has('recurse'))
-        return change(request, parts, {
+        return change(request, dependencies, {
           kind: 'delete',
           key: requireKey(request.part('key')),
           cas: casIn(request),
         });
       const prefix = request.part('key');
-      await parts.scopes.admit('delete', request);
-      await parts.keys.deleteAll(prefix);
+      await dependencies.scopes.admit('delete', request);
+      await dependencies.keys.deleteAll(prefix);
       return { body: true };
     },
   },
 ];
 
-async function read(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
-  const { keys } = parts;
+async function read(request: ConsulRequest, dependencies: ConsulDependencies): Promise<ConsulResponse> {
+  const { keys } = dependencies;
   const isTree = request.has('recurse') || request.has('keys');
   const name = isTree ? request.part('key') : requireKey(request.part('key'));
   const { index, waitMs, signal } = request;
@@ -76,7 +76,7 @@ async function read(request: ConsulRequest, parts: ConsulDependencies): Promise<
       { waitMs, signal },
       request.allowedRead,
     ));
-  const options = await chooseNode(request, parts);
+  const options = await chooseNode(request, dependencies);
   const { states, revision } = isTree ? await keys.readAll(name, options) : await keys.readOne(name, options);
   const own = isTree ? revision : (states[0]?.entry?.modRevision ?? revision);
   const headers = { index: Math.max(1, isSame ? index : own) };
@@ -112,11 +112,11 @@ function names(states: readonly KeyState[], prefix: string, separator = ''): rea
 
 async function change(
   request: ConsulRequest,
-  parts: ConsulDependencies,
+  dependencies: ConsulDependencies,
   step: KeyStep,
 ): Promise<ConsulResponse> {
-  await parts.scopes.admit(step.kind === 'set' ? 'put' : 'delete', request);
-  const refusal = await parts.keys.change((tx) => applyKeyStep(tx, step));
+  await dependencies.scopes.admit(step.kind === 'set' ? 'put' : 'delete', request);
+  const refusal = await dependencies.keys.change((tx) => applyKeyStep(tx, step));
   return { body: refusal === undefined };
 }
 

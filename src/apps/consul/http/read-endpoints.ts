@@ -36,11 +36,11 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/catalog/nodes',
     access: FILTERED,
-    handle: (request, parts) =>
-      blockingQuery(request, parts, 'nodes', async (catalog) =>
+    handle: (request, dependencies) =>
+      blockingQuery(request, dependencies, 'nodes', async (catalog) =>
         filtered(
           request,
-          (await visibleNodes(request, { ...parts, catalog })).map(([first]) => nodeShape(first)),
+          (await visibleNodes(request, { ...dependencies, catalog })).map(([first]) => nodeShape(first)),
           NODE_FIELDS,
         ),
       ),
@@ -48,9 +48,9 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/catalog/services',
     access: FILTERED,
-    handle: (request, parts) =>
-      blockingQuery(request, parts, 'services', async (catalog) => {
-        const names = await visibleServices(request, parts, catalog.services);
+    handle: (request, dependencies) =>
+      blockingQuery(request, dependencies, 'services', async (catalog) => {
+        const names = await visibleServices(request, dependencies, catalog.services);
         const isSelected = filterIn(request, CATALOG_FIELDS);
         const found = names.map((name) => {
           const instances = catalog.instancesOf(name).filter((each) => isOnNode(request, each));
@@ -66,14 +66,14 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/catalog/service/{service}',
     access: OF_SERVICE,
-    handle: (request, parts) =>
-      ofService(request, parts, CATALOG_FIELDS, (instances) => instances.map(catalogShape)),
+    handle: (request, dependencies) =>
+      ofService(request, dependencies, CATALOG_FIELDS, (instances) => instances.map(catalogShape)),
   },
   {
     path: '/v1/catalog/node/{node}',
     access: FILTERED,
-    handle: (request, parts) =>
-      ofNode(request, parts, (instances) => {
+    handle: (request, dependencies) =>
+      ofNode(request, dependencies, (instances) => {
         const [first] = instances;
         if (first === undefined) return null;
         const services = filtered(request, instances.map(serviceShape), SERVICE_FIELDS);
@@ -86,8 +86,8 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/catalog/node-services/{node}',
     access: FILTERED,
-    handle: (request, parts) =>
-      ofNode(request, parts, (instances) => {
+    handle: (request, dependencies) =>
+      ofNode(request, dependencies, (instances) => {
         const [first] = instances;
         if (first === undefined) return null;
         const sorted = instances.toSorted((one, other) => byteOrder(serviceIdOf(one), serviceIdOf(other)));
@@ -100,8 +100,8 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/health/service/{service}',
     access: OF_SERVICE,
-    handle: (request, parts) =>
-      ofService(request, parts, HEALTH_FIELDS, (instances) => {
+    handle: (request, dependencies) =>
+      ofService(request, dependencies, HEALTH_FIELDS, (instances) => {
         const wanted = request.isOn('passing') ? instances.filter(isPassing) : instances;
         return wanted.map(healthShape);
       }),
@@ -109,11 +109,11 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/health/checks/{service}',
     access: OF_SERVICE,
-    handle: (request, parts) =>
-      ofService(request, parts, CHECK_FIELDS, (instances) =>
+    handle: (request, dependencies) =>
+      ofService(request, dependencies, CHECK_FIELDS, (instances) =>
         nearestFirst(
           request,
-          parts.agent,
+          dependencies.agent,
           instances.flatMap(serviceChecksOf).toSorted(byHostAndId),
           (check) => check['Node'],
         ),
@@ -122,16 +122,16 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/health/node/{node}',
     access: FILTERED,
-    handle: (request, parts) =>
-      ofNode(request, parts, (instances) => filtered(request, checksOn(instances), CHECK_FIELDS)),
+    handle: (request, dependencies) =>
+      ofNode(request, dependencies, (instances) => filtered(request, checksOn(instances), CHECK_FIELDS)),
   },
   {
     path: '/v1/health/state/{state}',
     access: FILTERED,
-    handle: (request, parts) =>
-      blockingQuery(request, parts, 'all', async (catalog) => {
+    handle: (request, dependencies) =>
+      blockingQuery(request, dependencies, 'all', async (catalog) => {
         const state = request.part('state');
-        const checks = (await visibleNodes(request, { ...parts, catalog })).flatMap(checksOn);
+        const checks = (await visibleNodes(request, { ...dependencies, catalog })).flatMap(checksOn);
         const wanted = checks.filter((check) => state === 'any' || check['Status'] === state);
         return filtered(request, wanted, CHECK_FIELDS);
       }),
@@ -139,16 +139,18 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/status/leader',
     access: STATUS,
-    handle: async (request, parts) => {
-      const { leader, members } = await parts.client.members.list(await chooseNode(request, parts));
+    handle: async (request, dependencies) => {
+      const { leader, members } = await dependencies.client.members.list(
+        await chooseNode(request, dependencies),
+      );
       return { body: members.find(({ id }) => id === leader)?.address ?? '' };
     },
   },
   {
     path: '/v1/status/peers',
     access: STATUS,
-    handle: async (request, parts) => {
-      const { members } = await parts.client.members.list(await chooseNode(request, parts));
+    handle: async (request, dependencies) => {
+      const { members } = await dependencies.client.members.list(await chooseNode(request, dependencies));
       return { body: members.filter(({ role }) => role === 'voter').map(({ address }) => address) };
     },
   },
@@ -163,32 +165,32 @@ function isPassing({ status, checks = [] }: ServiceInstance): boolean {
 
 function ofService(
   request: ConsulRequest,
-  parts: ConsulDependencies,
+  dependencies: ConsulDependencies,
   fields: FilterFields,
   shape: (instances: readonly ServiceInstance[]) => readonly unknown[],
 ): ReturnType<typeof blockingQuery> {
   const service = request.part('service');
-  return blockingQuery(request, parts, `service/${service}`, (catalog) => {
+  return blockingQuery(request, dependencies, `service/${service}`, (catalog) => {
     const all = catalog.instancesOf(service);
     const tags = request.query.getAll('tag').filter((tag) => tag !== '');
     const wanted = all
       .filter((each) => tags.every((tag) => each.tags.includes(tag)))
       .filter((each) => isOnNode(request, each));
-    return filtered(request, shape(nearestFirst(request, parts.agent, wanted, nodeOf)), fields);
+    return filtered(request, shape(nearestFirst(request, dependencies.agent, wanted, nodeOf)), fields);
   });
 }
 
 function ofNode(
   request: ConsulRequest,
-  parts: ConsulDependencies,
+  dependencies: ConsulDependencies,
   shape: (instances: readonly ServiceInstance[]) => unknown,
 ): ReturnType<typeof blockingQuery> {
-  const node = nodeNamed(parts.catalog, request.part('node'));
-  return blockingQuery(request, parts, `node/${node}`, async (catalog) => {
+  const node = nodeNamed(dependencies.catalog, request.part('node'));
+  return blockingQuery(request, dependencies, `node/${node}`, async (catalog) => {
     const found = catalog.instancesOn(node);
     const names = await visibleServices(
       request,
-      parts,
+      dependencies,
       found.map(({ service }) => service),
     );
     return shape(found.filter(({ service }) => names.includes(service)));
@@ -220,10 +222,10 @@ function nearestFirst<Item>(
 /** Returns the instances that the caller may see, grouped by host. */
 async function visibleNodes(
   request: ConsulRequest,
-  parts: ConsulDependencies,
+  dependencies: ConsulDependencies,
 ): Promise<readonly (readonly [ServiceInstance, ...ServiceInstance[]])[]> {
-  const { agent, catalog } = parts;
-  const names = new Set(await visibleServices(request, parts, catalog.services));
+  const { agent, catalog } = dependencies;
+  const names = new Set(await visibleServices(request, dependencies, catalog.services));
   return nearestFirst(request, agent, catalog.nodes, String).flatMap((node) => {
     const [first, ...others] = catalog
       .instancesOn(node)

@@ -27,20 +27,20 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
     methods: ['PUT', 'POST'],
     path: '/v1/session/create',
     access: WRITE,
-    handle: async (request, parts) => {
+    handle: async (request, dependencies) => {
       const fields = request.body.length === 0 ? {} : request.fields;
-      parts.scopes.check(request, fields);
-      const node = textIn(fields, 'node') || parts.agent.node;
-      if (node !== parts.agent.node && !parts.catalog.nodes.includes(node))
+      dependencies.scopes.check(request, fields);
+      const node = textIn(fields, 'node') || dependencies.agent.node;
+      if (node !== dependencies.agent.node && !dependencies.catalog.nodes.includes(node))
         throw new ConsulError(500, 'Missing node registration');
       const behavior = textIn(fields, 'behavior') || 'release';
       if (behavior !== 'release' && behavior !== 'delete')
         throw new ConsulError(500, `Invalid Behavior setting '${behavior.slice(0, 100)}'`);
       const checks = [...nodeChecksIn(fields), ...serviceChecksIn(fields)];
       for (const check of checks)
-        if (isCheckFailing(parts.agent, parts.catalog, node, check))
+        if (isCheckFailing(dependencies.agent, dependencies.catalog, node, check))
           throw new ConsulError(500, `Check '${check.slice(0, 100)}' is in critical state, or missing`);
-      const id = await parts.sessions.create({
+      const id = await dependencies.sessions.create({
         name: textIn(fields, 'name'),
         node,
         ttl: textIn({ ttl: typeof fields['ttl'] === 'string' ? fields['ttl'] : '' }, 'ttl'),
@@ -50,7 +50,7 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
         checks: checks.filter((check) => check !== AGENT_CHECK),
         serviceChecks: serviceChecksIn(fields),
         hasAgentCheck: checks.includes(AGENT_CHECK),
-        agent: parts.agent.node,
+        agent: dependencies.agent.node,
       });
       return { body: { ID: id } };
     },
@@ -59,9 +59,9 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
     methods: ['PUT', 'POST'],
     path: '/v1/session/renew/{id}',
     access: WRITE,
-    handle: async (request, parts) => {
+    handle: async (request, dependencies) => {
       const id = request.part('id');
-      const session = await parts.sessions.renew(id);
+      const session = await dependencies.sessions.renew(id);
       if (session === undefined) throw new ConsulError(404, `Session id '${id.slice(0, 100)}' not found`);
       return { body: [sessionShape(session)] };
     },
@@ -70,8 +70,8 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
     methods: ['PUT', 'POST'],
     path: '/v1/session/destroy/{id}',
     access: WRITE,
-    handle: async (request, parts) => {
-      await parts.sessions.destroy(request.part('id'));
+    handle: async (request, dependencies) => {
+      await dependencies.sessions.destroy(request.part('id'));
       return { body: true };
     },
   },
@@ -80,8 +80,11 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
     path: '/v1/session/info/{id}',
     access: READ,
     differs: NO_WAIT,
-    handle: async (request, parts) => {
-      const session = await parts.sessions.read(request.part('id'), await chooseNode(request, parts));
+    handle: async (request, dependencies) => {
+      const session = await dependencies.sessions.read(
+        request.part('id'),
+        await chooseNode(request, dependencies),
+      );
       return { body: session === undefined ? [] : [sessionShape(session)] };
     },
   },
@@ -89,9 +92,9 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
   { methods: ['GET'], path: '/v1/session/node/{node}', access: READ, differs: NO_WAIT, handle: list },
 ];
 
-async function list(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
+async function list(request: ConsulRequest, dependencies: ConsulDependencies): Promise<ConsulResponse> {
   const node = request.part('node');
-  const found = await parts.sessions.list(await chooseNode(request, parts));
+  const found = await dependencies.sessions.list(await chooseNode(request, dependencies));
   return { body: found.filter((each) => node === '' || each.node === node).map(sessionShape) };
 }
 

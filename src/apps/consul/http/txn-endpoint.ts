@@ -46,13 +46,13 @@ export const TXN_ENDPOINTS: readonly Endpoint[] = [
     path: '/v1/txn',
     access: requires(
       (request) => readOperations(request.json).map(needOf),
-      (request, parts) => commit(request, parts, []),
+      (request, dependencies) => commit(request, dependencies, []),
     ),
     differs: 'supports only KV operations',
-    handle: async (request, parts) => {
+    handle: async (request, dependencies) => {
       const operations = readOperations(request.json);
-      await admitScopes(request, parts, operations);
-      return commit(request, parts, operations);
+      await admitScopes(request, dependencies, operations);
+      return commit(request, dependencies, operations);
     },
   },
 ];
@@ -81,11 +81,13 @@ async function admitScopes(
 
 async function commit(
   request: ConsulRequest,
-  parts: ConsulDependencies,
+  dependencies: ConsulDependencies,
   operations: readonly Operation[],
 ): Promise<ConsulResponse> {
-  const { keys, contact } = parts;
-  const read = operations.every(({ verb }) => READS.has(verb)) ? await chooseNode(request, parts) : undefined;
+  const { keys, contact } = dependencies;
+  const read = operations.every(({ verb }) => READS.has(verb))
+    ? await chooseNode(request, dependencies)
+    : undefined;
   const { LastContact, KnownLeader } = queryMetaOf(request.source, contact);
   // A read-only transaction has these fields too. Go writes durations in nanoseconds.
   const facts = read && { Index: 0, LastContact: LastContact * 1e6, KnownLeader, ConsistencyLevel: '' };

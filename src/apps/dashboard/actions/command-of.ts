@@ -13,80 +13,92 @@ const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
  *
  * @param endpoints - addresses of the nodes
  */
-export function commandOf(act: DashboardAction, endpoints: readonly string[]): string | undefined {
+export function commandOf(action: DashboardAction, endpoints: readonly string[]): string | undefined {
   const nodes = endpoints.join(',');
   const flags = nodes === DEFAULT_ENDPOINTS || nodes === '' ? [] : ['--endpoints', shellWord(nodes)];
-  switch (act.kind) {
+  switch (action.kind) {
     case 'drain': {
       const words = [
         ...flags,
-        ...(act.undo ? ['--undo'] : []),
+        ...(action.undo ? ['--undo'] : []),
         '--',
-        shellWord(act.service),
-        shellWord(act.id),
+        shellWord(action.service),
+        shellWord(action.id),
       ];
       return ['npx kvorum service drain', ...words].join(' ');
     }
     case 'put':
-      return putCommand(act, flags);
+      return putCommand(action, flags);
     case 'delete':
-      if (act.key.startsWith('hex:')) return undefined;
-      return ['npx kvorum delete', ...flags, '--if-rev', act.ifRevision, '--', shellWord(act.key)].join(' ');
+      if (action.key.startsWith('hex:')) return undefined;
+      return ['npx kvorum delete', ...flags, '--if-rev', action.ifRevision, '--', shellWord(action.key)].join(
+        ' ',
+      );
     case 'rollback':
       return [
         'npx kvorum gateway rollback',
-        String(act.revision),
+        String(action.revision),
         ...flags,
-        ...given('--reason', act.reason),
+        ...given('--reason', action.reason),
       ].join(' ');
     case 'silence': {
-      const words = [...flags, '--for', `${act.hours}h`, ...given('--reason', act.reason), '--'];
-      return ['npx kvorum alert silence', ...words, shellWord(act.name), shellWord(act.subject)].join(' ');
+      const words = [...flags, '--for', `${action.hours}h`, ...given('--reason', action.reason), '--'];
+      return ['npx kvorum alert silence', ...words, shellWord(action.name), shellWord(action.subject)].join(
+        ' ',
+      );
     }
     case 'dismiss': {
-      const words = [...flags, ...given('--reason', act.reason), '--', SERVICE_DOWN, shellWord(act.service)];
+      const words = [
+        ...flags,
+        ...given('--reason', action.reason),
+        '--',
+        SERVICE_DOWN,
+        shellWord(action.service),
+      ];
       return ['npx kvorum alert dismiss', ...words].join(' ');
     }
     case 'queue':
-      return [`npx kvorum queue ${act.verb}`, ...flags, '--', shellWord(act.queue)].join(' ');
+      return [`npx kvorum queue ${action.verb}`, ...flags, '--', shellWord(action.queue)].join(' ');
     case 'edit-document':
     case 'delete-document':
-      return documentCommand(act, flags);
+      return documentCommand(action, flags);
     case 'retry-run':
     case 'retry-from':
     case 'promote-run':
     case 'signal-run':
     case 'cancel-run':
-      return runCommand(act, flags);
+      return runCommand(action, flags);
   }
 }
 
-function runCommand(act: RunAction, flags: readonly string[]): string {
-  const force = 'force' in act && act.force ? ['--force'] : [];
+function runCommand(action: RunAction, flags: readonly string[]): string {
+  const force = 'force' in action && action.force ? ['--force'] : [];
   const command = (verb: string, ...own: readonly string[]): string =>
-    ['npx kvorum queue', verb, ...flags, ...own, ...force, '--', shellWord(act.queue), act.id].join(' ');
-  switch (act.kind) {
+    ['npx kvorum queue', verb, ...flags, ...own, ...force, '--', shellWord(action.queue), action.id].join(
+      ' ',
+    );
+  switch (action.kind) {
     case 'retry-run':
       return command('return');
     case 'retry-from':
-      return command('return', ...given('--from-step', act.step));
+      return command('return', ...given('--from-step', action.step));
     case 'promote-run':
       return command('promote');
     case 'signal-run':
-      return `${command('signal', ...given('--data', act.data))} ${shellWord(act.name)}`;
+      return `${command('signal', ...given('--data', action.data))} ${shellWord(action.name)}`;
     case 'cancel-run':
-      return command('cancel', ...given('--reason', act.reason));
+      return command('cancel', ...given('--reason', action.reason));
   }
 }
 
-function documentCommand(act: DocumentAction, flags: readonly string[]): string | undefined {
-  const words = [...flags, '--', shellWord(act.collection), shellWord(JSON.stringify(act.key))];
-  if (act.kind === 'delete-document') return ['npx kvorum collection delete', ...words].join(' ');
+function documentCommand(action: DocumentAction, flags: readonly string[]): string | undefined {
+  const words = [...flags, '--', shellWord(action.collection), shellWord(JSON.stringify(action.key))];
+  if (action.kind === 'delete-document') return ['npx kvorum collection delete', ...words].join(' ');
   // A patch cannot remove a field, and it merges an object instead of replacing it.
-  if (act.unset.length > 0 || act.set.some(({ type, text }) => type === 'json' && /^\s*\{/.test(text)))
+  if (action.unset.length > 0 || action.set.some(({ type, text }) => type === 'json' && /^\s*\{/.test(text)))
     return undefined;
-  const patch = act.set.map((field) => `${JSON.stringify(field.name)}:${fieldJson(field)}`);
-  const force = act.force === true ? ['--force'] : [];
+  const patch = action.set.map((field) => `${JSON.stringify(field.name)}:${fieldJson(field)}`);
+  const force = action.force === true ? ['--force'] : [];
   return ['npx kvorum collection update', ...force, ...words, shellWord(`{${patch.join(',')}}`)].join(' ');
 }
 

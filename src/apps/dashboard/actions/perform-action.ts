@@ -26,9 +26,9 @@ export interface ActionContext {
 }
 
 /** Performs an action and describes the result. Rejects only for errors that are not a `StoreError`. */
-export async function performAction(act: DashboardAction, context: ActionContext): Promise<CommandResult> {
+export async function performAction(action: DashboardAction, context: ActionContext): Promise<CommandResult> {
   try {
-    return await perform(act, context);
+    return await perform(action, context);
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     const doubt = error.outcome === 'unknown' ? ' It may still have taken effect.' : '';
@@ -36,31 +36,31 @@ export async function performAction(act: DashboardAction, context: ActionContext
   }
 }
 
-function perform(act: DashboardAction, context: ActionContext): Promise<CommandResult> {
-  switch (act.kind) {
+function perform(action: DashboardAction, context: ActionContext): Promise<CommandResult> {
+  switch (action.kind) {
     case 'drain':
-      return drain(act, context);
+      return drain(action, context);
     case 'put':
-      return put(act, context);
+      return put(action, context);
     case 'delete':
-      return deleteKey(act, context);
+      return deleteKey(action, context);
     case 'rollback':
-      return rollBack(act, context);
+      return rollBack(action, context);
     case 'silence':
-      return silence(act, context);
+      return silence(action, context);
     case 'dismiss':
-      return dismiss(act, context);
+      return dismiss(action, context);
     case 'queue':
-      return changeQueue(act, context);
+      return changeQueue(action, context);
     case 'edit-document':
     case 'delete-document':
-      return changeDocument(act, context);
+      return changeDocument(action, context);
     case 'retry-run':
     case 'retry-from':
     case 'promote-run':
     case 'signal-run':
     case 'cancel-run':
-      return changeRun(act, context);
+      return changeRun(action, context);
   }
 }
 
@@ -157,20 +157,20 @@ async function changeQueue(
   }
 }
 
-async function changeDocument(act: DocumentAction, { client }: ActionContext): Promise<CommandResult> {
-  const collection = await client.collections.open(act.collection);
-  const { key = '' } = (await client.collections.describe(act.collection)) ?? {};
+async function changeDocument(action: DocumentAction, { client }: ActionContext): Promise<CommandResult> {
+  const collection = await client.collections.open(action.collection);
+  const { key = '' } = (await client.collections.describe(action.collection)) ?? {};
   // The filter runs in the transaction that writes, which makes it a compare-and-swap.
-  const range = { equal: [act.key], filter: (stored: Fieldset) => versionOf(stored) === act.version };
+  const range = { equal: [action.key], filter: (stored: Fieldset) => versionOf(stored) === action.version };
   const conflict = refused('The document was changed or deleted in the meantime, so nothing was written.');
-  if (act.kind === 'delete-document')
+  if (action.kind === 'delete-document')
     return (await collection.deleteMany(key, range)) === 0 ? conflict : done('The document was deleted.');
-  const set = act.set.map((field) => [field.name, valueOf(field)] as const);
-  const shapes = act.force === true ? undefined : await client.collections.shapesOf(act.collection);
+  const set = action.set.map((field) => [field.name, valueOf(field)] as const);
+  const shapes = action.force === true ? undefined : await client.collections.shapesOf(action.collection);
   const shape = (await shapes?.forWrite(toJson(Object.fromEntries(set)), undefined)) ?? ANY;
   const edit = (stored: Fieldset): Fieldset => {
     const edited = Object.fromEntries([
-      ...Object.entries(stored).filter(([name]) => !act.unset.includes(name)),
+      ...Object.entries(stored).filter(([name]) => !action.unset.includes(name)),
       ...set,
     ]);
     const error = checkShape(shape, toJson(edited), toJson(stored)).find(({ isError }) => isError);
@@ -182,15 +182,17 @@ async function changeDocument(act: DocumentAction, { client }: ActionContext): P
   return (await collection.updateMany(key, range, edit)) === 0 ? conflict : done('The document was saved.');
 }
 
-async function changeRun(act: RunAction, { client }: ActionContext): Promise<CommandResult> {
-  const { queue, id } = act;
-  switch (act.kind) {
+async function changeRun(action: RunAction, { client }: ActionContext): Promise<CommandResult> {
+  const { queue, id } = action;
+  switch (action.kind) {
     case 'retry-run':
       return (await client.queue(queue).returnFailed(id)) === 0
         ? refused('The run is no longer a dead letter.')
         : done('The run will be retried. Its completed steps do not run again.');
     case 'retry-from':
-      return (await client.workflow(defineWorkflow(queue)).retry(id, { from: act.step, force: act.force }))
+      return (await client
+        .workflow(defineWorkflow(queue))
+        .retry(id, { from: action.step, force: action.force }))
         ? done('The run will be retried. A worker first undoes that step and the later ones.')
         : refused('The run is no longer a dead letter.');
     case 'promote-run':
@@ -198,11 +200,14 @@ async function changeRun(act: RunAction, { client }: ActionContext): Promise<Com
         ? done('The next attempt is due now.')
         : refused('The run is no longer in backoff.');
     case 'signal-run':
-      return (await client.job(defineJob(queue)).signal(id, act.name, parseExactJson(act.data)))
+      return (await client.job(defineJob(queue)).signal(id, action.name, parseExactJson(action.data)))
         ? done('The run has the signal.')
         : refused('The run has ended or given up, its wait has timed out, or it already has this signal.');
     case 'cancel-run': {
-      const options = withoutUndefined({ reason: act.reason || undefined, force: act.force || undefined });
+      const options = withoutUndefined({
+        reason: action.reason || undefined,
+        force: action.force || undefined,
+      });
       return (await client.workflow(defineWorkflow(queue)).cancel(id, options))
         ? done('The run is cancelled. A worker undoes the steps that it has completed.')
         : refused('The run has ended, is already undoing its steps, or has begun its pivot step.');

@@ -63,7 +63,7 @@ function ConfirmDialog({
 }: ConfirmDialogProps & { readonly onClose: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [reason, setReason] = useState('');
-  const [answer, setAnswer] = useState<CommandResult>();
+  const [result, setAnswer] = useState<CommandResult>();
   const [isAsking, setAsking] = useState(false);
   useEffect(() => dialog.current?.showModal(), []);
   const wanted = act(reason);
@@ -75,7 +75,7 @@ function ConfirmDialog({
     setAnswer(said);
   };
   const close = (): void => {
-    if (answer?.isDone === true) onDone?.();
+    if (result?.isDone === true) onDone?.();
     onClose();
   };
   return (
@@ -89,7 +89,7 @@ function ConfirmDialog({
             class="wide"
             maxLength={500}
             value={reason}
-            disabled={answer !== undefined}
+            disabled={result !== undefined}
             onInput={({ currentTarget }) => setReason(currentTarget.value)}
           />
         </label>
@@ -102,17 +102,17 @@ function ConfirmDialog({
           </pre>
         </>
       )}
-      <div role="status" class={answer?.isDone === false ? 'sick' : ''}>
-        {answer?.text}
+      <div role="status" class={result?.isDone === false ? 'sick' : ''}>
+        {result?.text}
       </div>
       <div class="controls">
-        {answer?.isDone !== true && (
+        {result?.isDone !== true && (
           <button type="button" class="main" disabled={isAsking} onClick={() => void run()}>
             {label}
           </button>
         )}
         <button type="button" onClick={() => dialog.current?.close()}>
-          {answer?.isDone === true ? 'Close' : 'Cancel'}
+          {result?.isDone === true ? 'Close' : 'Cancel'}
         </button>
       </div>
     </dialog>

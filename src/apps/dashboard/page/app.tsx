@@ -33,12 +33,12 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
   const question = serverQueryOf(place);
   // A pause applies only to the view in which it started.
   const isPaused = pause?.question === question;
-  const shown = isPaused ? pause.shown : live;
+  const page = isPaused ? pause.shown : live;
   const cluster = live.summary?.cluster;
   useEffect(() => {
     document.title = [view.title, cluster, 'Kvorum'].filter(Boolean).join(' – ');
   }, [view, cluster]);
-  const { problem, isDenied } = shown.parts;
+  const { problem, isDenied } = page.parts;
   const isOneItem = place.has('run') || (place.has('collection') && place.has('key'));
   return (
     <>
@@ -52,7 +52,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
         <Navigation current={view} hasSql={live.hasSql === true} />
       </header>
       <main>
-        <Headline summary={shown.summary} isConnected={isConnected} />
+        <Headline summary={page.summary} isConnected={isConnected} />
         <div class="controls toolbar">
           <h2>{view.title}</h2>
           {!isOneItem && <SearchControls view={view} place={place} />}
@@ -69,8 +69,8 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
             {isDenied ? 'Permission denied' : 'This view is currently unavailable'}: {problem}
           </p>
         )}
-        <Endpoints.Provider value={endpointsOf(shown)}>
-          <view.Content key={view.name} shown={shown} place={place} filter={filterIn(place)} />
+        <Endpoints.Provider value={endpointsOf(page)}>
+          <view.Content key={view.name} shown={page} place={place} filter={filterIn(place)} />
         </Endpoints.Provider>
       </main>
     </>

@@ -9,13 +9,13 @@ export interface PageFilter {
   readonly onlyWrong: boolean;
 }
 
-export function filterIn(place: PageLocation): PageFilter {
-  return { text: place.get('q') ?? '', onlyWrong: place.get('only') === 'wrong' };
+export function filterIn(location: PageLocation): PageFilter {
+  return { text: location.get('q') ?? '', onlyWrong: location.get('only') === 'wrong' };
 }
 
 /** Returns the page's URL with another filter, which starts at the first page of rows. */
-export function urlWithFilter(place: PageLocation, changes: Readonly<Record<string, string>>): string {
-  return urlWith(place, { ...changes, cursor: undefined, skip: undefined });
+export function urlWithFilter(location: PageLocation, changes: Readonly<Record<string, string>>): string {
+  return urlWith(location, { ...changes, cursor: undefined, skip: undefined });
 }
 
 /** Whether a row passes the filter. */

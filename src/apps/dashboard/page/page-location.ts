@@ -16,8 +16,11 @@ export function readLocation(): PageLocation {
 }
 
 /** Returns the page's URL with some parameters changed. Empty and undefined parameters are removed. */
-export function urlWith(place: PageLocation, changes: Readonly<Record<string, string | undefined>>): string {
-  const query = new URLSearchParams(place);
+export function urlWith(
+  location: PageLocation,
+  changes: Readonly<Record<string, string | undefined>>,
+): string {
+  const query = new URLSearchParams(location);
   for (const [name, value = ''] of Object.entries(changes))
     if (value === '') query.delete(name);
     else query.set(name, value);
@@ -25,14 +28,14 @@ export function urlWith(place: PageLocation, changes: Readonly<Record<string, st
 }
 
 /** Returns the part of the query string that the server needs. */
-export function serverQueryOf(place: PageLocation): string {
-  if (place.has('collection') || place.has('queue')) return `?${place}`;
-  return urlWith(place, Object.fromEntries(FILTER_PARAMETERS.map((name) => [name, undefined])));
+export function serverQueryOf(location: PageLocation): string {
+  if (location.has('collection') || location.has('queue')) return `?${location}`;
+  return urlWith(location, Object.fromEntries(FILTER_PARAMETERS.map((name) => [name, undefined])));
 }
 
 /** Whether a view's data belongs to this URL. After a navigation, the previous data stays until new data arrives. */
-export function isCurrent({ query }: { readonly query?: string }, place: PageLocation): boolean {
-  return `?${query}` === serverQueryOf(place);
+export function isCurrent({ query }: { readonly query?: string }, location: PageLocation): boolean {
+  return `?${query}` === serverQueryOf(location);
 }
 
 /**
@@ -54,13 +57,13 @@ export function goTo(
 }
 
 /** Calls back whenever the page's URL changes, and intercepts links within the page. */
-export function followLocation(onPlace: (place: PageLocation) => void): void {
-  let place = readLocation();
+export function followLocation(onPlace: (location: PageLocation) => void): void {
+  let location = readLocation();
   addEventListener('popstate', ({ isTrusted }) => {
     // Back and Forward cannot be cancelled, only undone.
-    if (isTrusted && !mayLeave(place, readLocation())) history.pushState(undefined, '', `?${place}`);
-    place = readLocation();
-    onPlace(place);
+    if (isTrusted && !mayLeave(location, readLocation())) history.pushState(undefined, '', `?${location}`);
+    location = readLocation();
+    onPlace(location);
   });
   addEventListener('beforeunload', (event) => {
     if (hasDraft()) event.preventDefault();

@@ -36,7 +36,7 @@ export class RowOrder<Row extends object & Ranked> {
       (one, other) =>
         (isHeld ? this.#positionOf(one) - this.#positionOf(other) : 0) || rankOf(one) - rankOf(other),
     );
-    this.#positions = new Map(sorted.map((row, place) => [this.#keyOf(row), place]));
+    this.#positions = new Map(sorted.map((row, position) => [this.#keyOf(row), position]));
     this.#last = { rows, isHeld, sorted };
     return sorted;
   }

@@ -42,11 +42,11 @@ export function SearchControls({ view, place }: SearchControlsProps): JSX.Elemen
   );
 }
 
-function plainFilter(place: PageLocation): Search {
+function plainFilter(location: PageLocation): Search {
   return {
     label: 'Filter',
     placeholder: 'Filter',
-    text: filterIn(place).text,
-    urlOnInput: (q) => urlWithFilter(place, { q }),
+    text: filterIn(location).text,
+    urlOnInput: (q) => urlWithFilter(location, { q }),
   };
 }

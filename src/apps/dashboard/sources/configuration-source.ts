@@ -15,10 +15,10 @@ export const followConfiguration: ViewSource = (context) => {
   return polled(POLL_INTERVAL_MS, async ({ client, query, signal }): Promise<ConfigurationData> => {
     const revisions = await client.gateway.history({ signal, consistency: 'stale' });
     const asked = query.get('revision');
-    const place = asked === null ? 0 : revisions.findIndex(({ revision }) => String(revision) === asked);
-    const to = revisions[place]?.revision;
+    const position = asked === null ? 0 : revisions.findIndex(({ revision }) => String(revision) === asked);
+    const to = revisions[position]?.revision;
     if (to === undefined) return { revisions, diff: false };
-    const from = (query.get('against') === 'live' ? revisions[0] : revisions[place + 1])?.revision ?? 0;
+    const from = (query.get('against') === 'live' ? revisions[0] : revisions[position + 1])?.revision ?? 0;
     if (last === false || last.from !== from || last.to !== to) last = await diffOf(from, to, context);
     return { revisions, diff: last };
   })(context);

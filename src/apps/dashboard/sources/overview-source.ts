@@ -38,7 +38,7 @@ const readings = new WeakMap<Client, Reading>();
 async function readOverview({ client, signal }: SourceContext): Promise<OverviewData> {
   const call = { signal, consistency: 'stale' } as const;
   // Each read is optional: a viewer without permission for it still sees the nodes and services.
-  const [list, events, revisions, figures, collections = [], queues = []] = await Promise.all([
+  const [list, events, revisions, metrics, collections = [], queues = []] = await Promise.all([
     orNothing(client.alerts.list(call)),
     orNothing(client.alerts.events({ ...call, limit: CHANGES_MAX })),
     orNothing(client.gateway.history(call)),
@@ -55,7 +55,7 @@ async function readOverview({ client, signal }: SourceContext): Promise<Overview
   }));
   const changes = [...acts, ...(revisions ?? []).slice(0, CHANGES_MAX).map(changeOf)];
   return {
-    figures: figures ?? [],
+    figures: metrics ?? [],
     knowsAlerts: list !== undefined,
     alerts: alerts.slice(0, ALERTS_MAX),
     moreAlerts: Math.max(0, alerts.length - ALERTS_MAX),

@@ -55,8 +55,8 @@ export class PageFeed {
 
   /** Returns the next changes, or an empty update as a heartbeat; undefined once the feed or the view is closed. */
   async next(): Promise<DashboardUpdate | undefined> {
-    if (!this.#hasChanges && !this.#isOver) await this.#waitForChanges();
-    if (this.#isOver) return undefined;
+    if (!this.#hasChanges && !this.#isFinished) await this.#waitForChanges();
+    if (this.#isFinished) return undefined;
     const { summary, nodes, unserved, services: table } = this.#view;
     const services: ServiceRow[] = [];
     const gone: string[] = [];
@@ -92,7 +92,7 @@ export class PageFeed {
     this.#wake();
   }
 
-  get #isOver(): boolean {
+  get #isFinished(): boolean {
     return this.#isClosed || this.#view.isClosed;
   }
 
@@ -108,7 +108,7 @@ export class PageFeed {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, this.#limits.heartbeatMs);
       this.#wake = () => {
-        if (!this.#hasChanges && !this.#isOver) return;
+        if (!this.#hasChanges && !this.#isFinished) return;
         clearTimeout(timer);
         resolve();
       };

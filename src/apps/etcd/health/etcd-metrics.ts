@@ -17,7 +17,10 @@ interface NodeSample {
 }
 
 /** Returns the metrics of the server and its member. While the member is down, it has no leader and no other metrics. */
-export async function etcdMetrics(parts: DispatchDependencies, node: NodeView): Promise<readonly Metric[]> {
+export async function etcdMetrics(
+  dependencies: DispatchDependencies,
+  node: NodeView,
+): Promise<readonly Metric[]> {
   const timeoutMs = CHECK_TIMEOUT_MS;
   const [status, page] = await Promise.all([
     node.readOwnStatus(timeoutMs).catch(() => undefined),
@@ -31,7 +34,7 @@ export async function etcdMetrics(parts: DispatchDependencies, node: NodeView): 
     single('counter', 'etcd_server_leader_changes_seen_total', 'Elections seen.', node.leaderChanges),
     ...(status === undefined ? [] : sizeMetrics(status)),
     ...diskAndPeerMetrics(parseSamples(page)),
-    ...serverMetrics(parts),
+    ...serverMetrics(dependencies),
     ...(await processMetrics()),
   ];
 }

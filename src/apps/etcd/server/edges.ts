@@ -76,16 +76,16 @@ export class EdgeRegistration {
   }
 
   async #register(): Promise<void> {
-    const place = await this.#address.refresh();
+    const address = await this.#address.refresh();
     const node = this.#node.id;
-    if (node === undefined || place === undefined) return;
+    if (node === undefined || address === undefined) return;
     const id =
-      this.#description?.id ?? `node-${node}-${place.address}-${place.port}`.replaceAll(/[^\w.-]+/g, '-');
+      this.#description?.id ?? `node-${node}-${address.address}-${address.port}`.replaceAll(/[^\w.-]+/g, '-');
     const meta = { node: String(node), scheme: this.#scheme };
-    this.#description = { id, ...place, meta, ttlMs: TTL_MS, deregisterAfterMs: DEREGISTER_AFTER_MAX_MS };
-    this.#node.advertised = { node, url: urlOf({ ...place, meta }) };
+    this.#description = { id, ...address, meta, ttlMs: TTL_MS, deregisterAfterMs: DEREGISTER_AFTER_MAX_MS };
+    this.#node.advertised = { node, url: urlOf({ ...address, meta }) };
     this.#registrations ??= new Registrations(this.#registry, [EDGE_SERVICE], this.#description);
-    this.#registrations.moveTo(place);
+    this.#registrations.moveTo(address);
     await this.#registrations.complete();
     if (performance.now() < this.#cleanupMs) return;
     this.#cleanupMs = performance.now() + CLEANUP_INTERVAL_MS;

@@ -27,21 +27,26 @@ export class GrpcResponse {
   readonly #exchange: ServerExchange;
   readonly #link: HttpLink;
   readonly #tally: CallTally;
-  readonly #parts: ResponseDependencies;
+  readonly #dependencies: ResponseDependencies;
   readonly #startMs = performance.now();
   #hasHead = false;
-  #isOver = false;
+  #isFinished = false;
   #waiting: BufferedMessages | undefined;
 
-  constructor(exchange: ServerExchange, link: HttpLink, tally: CallTally, parts: ResponseDependencies) {
+  constructor(
+    exchange: ServerExchange,
+    link: HttpLink,
+    tally: CallTally,
+    dependencies: ResponseDependencies,
+  ) {
     this.#exchange = exchange;
     this.#link = link;
     this.#tally = tally;
-    this.#parts = parts;
+    this.#dependencies = dependencies;
   }
 
   get isOver(): boolean {
-    return this.#isOver;
+    return this.#isFinished;
   }
 
   /** Returns this many bytes to the caller's flow-control window. */
@@ -51,7 +56,7 @@ export class GrpcResponse {
 
   /** Sends the headers, so that the caller knows that its stream is open. */
   begin(): void {
-    if (this.#hasHead || this.#isOver) return;
+    if (this.#hasHead || this.#isFinished) return;
     this.#hasHead = true;
     this.#exchange.head(200, RESPONSE_FIELDS, false);
   }
@@ -61,7 +66,7 @@ export class GrpcResponse {
    * If the caller exceeds `unreadBytesMax`, the call is reset, so check `isOver` afterwards.
    */
   send<Name extends MessageName>(name: Name, message: Draft<Name>): Promise<void> | undefined {
-    if (this.#isOver) return undefined;
+    if (this.#isFinished) return undefined;
     const bytes = this.#encode(name, message);
     this.begin();
     return this.#exchange.body(bytes, false) ? undefined : this.#wait(bytes.length);
@@ -69,16 +74,16 @@ export class GrpcResponse {
 
   /** Completes the call after its last message. */
   finish(): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.begin();
     this.#tally.countSucceeded(this.#startMs);
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#exchange.trailers(SUCCESS_FIELDS);
   }
 
   refuse(error: EtcdError): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     this.#tally.countFailed(error.code, this.#startMs);
     const fields = errorFields(error);
     if (this.#hasHead) this.#exchange.trailers(fields);
@@ -91,20 +96,20 @@ export class GrpcResponse {
     const waiting = this.#waiting;
     if (waiting === undefined) return;
     this.#waiting = undefined;
-    this.#parts.unread.remove(this.#link, waiting.bytes);
+    this.#dependencies.unread.remove(this.#link, waiting.bytes);
     waiting.end();
   }
 
   /** Called when the caller cancels the call or disconnects. */
   onReset(): void {
-    if (!this.#isOver) this.#tally.countFailed('canceled', this.#startMs);
-    this.#isOver = true;
+    if (!this.#isFinished) this.#tally.countFailed('canceled', this.#startMs);
+    this.#isFinished = true;
     this.onDrain();
   }
 
   /** Encodes a message. The bytes are valid only until the next message is written. */
   #encode<Name extends MessageName>(name: Name, message: Draft<Name>): Uint8Array {
-    const { writer } = this.#parts;
+    const { writer } = this.#dependencies;
     writer.clear();
     MESSAGES[name].encode(writer, message);
     return framed(writer);
@@ -114,7 +119,7 @@ export class GrpcResponse {
     const isFirst = this.#waiting === undefined;
     const waiting = (this.#waiting ??= begin());
     waiting.bytes += bytes;
-    if (!this.#parts.unread.add(this.#link, bytes, { isFirst })) {
+    if (!this.#dependencies.unread.add(this.#link, bytes, { isFirst })) {
       this.#exchange.reset('closed');
       this.onReset();
     }

@@ -36,12 +36,12 @@ const JSON_PER_BYTE = 1.5;
 
 /** Serves etcd's RPCs as JSON, for applications without gRPC. */
 export class JsonGateway {
-  readonly #parts: DispatchDependencies;
+  readonly #dependencies: DispatchDependencies;
   readonly #calls: ReadonlyMap<string, EtcdCall>;
 
-  constructor(parts: DispatchDependencies) {
-    this.#parts = parts;
-    this.#calls = new Map(parts.calls.map((call) => [call.path, call]));
+  constructor(dependencies: DispatchDependencies) {
+    this.#dependencies = dependencies;
+    this.#calls = new Map(dependencies.calls.map((call) => [call.path, call]));
   }
 
   /** Handles a request. Never rejects. */
@@ -49,9 +49,9 @@ export class JsonGateway {
     // Earlier etcd versions used other path prefixes, and lease calls had a second path.
     const usual = path.replace(/^\/v3(?:alpha|beta)\//, '/v3/').replace('/v3/kv/lease/', '/v3/lease/');
     const call = this.#calls.get(usual);
-    const { running: calls } = this.#parts;
+    const { running: calls } = this.#dependencies;
     let running: RunningCall | undefined;
-    const tally = this.#parts.counts.of(call?.name ?? 'unknown');
+    const tally = this.#dependencies.counts.of(call?.name ?? 'unknown');
     const startMs = performance.now();
     const owner: CallOwner = {
       refuse: (error) => {
@@ -125,14 +125,14 @@ export class JsonGateway {
   }
 
   get #lengthMax(): number {
-    return Math.ceil(this.#parts.running.limits.requestBytesMax * JSON_PER_BYTE);
+    return Math.ceil(this.#dependencies.running.limits.requestBytesMax * JSON_PER_BYTE);
   }
 
   #explain(error: unknown, running: RunningCall | undefined): EtcdError {
     if (error instanceof MalformedMessage)
       return new EtcdError('invalid-argument', error.message, { prefix: '' });
     if (error instanceof Problem) return new TooLargeError();
-    return this.#parts.running.explain(error, running);
+    return this.#dependencies.running.explain(error, running);
   }
 }
 

@@ -9,7 +9,7 @@ import type { NodeView } from './node-view.ts';
 export async function statusPage(
   path: string,
   query: URLSearchParams,
-  parts: DispatchDependencies,
+  dependencies: DispatchDependencies,
   node: NodeView,
 ): Promise<StatusPage> {
   if (path === '/version') {
@@ -17,7 +17,7 @@ export async function statusPage(
     return { status: 200, type: 'application/json', text: JSON.stringify(version) };
   }
   if (path === '/metrics')
-    return { status: 200, type: METRICS_TYPE, text: metricsText(await etcdMetrics(parts, node)) };
+    return { status: 200, type: METRICS_TYPE, text: metricsText(await etcdMetrics(dependencies, node)) };
   if (path.startsWith('/v3/')) return { status: 405, type: 'text/plain', text: 'Method Not Allowed\n' };
   const probe = await healthPage(path, query, node);
   return probe ?? { status: 404, type: 'text/plain', text: '404 page not found\n' };

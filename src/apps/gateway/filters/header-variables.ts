@@ -6,12 +6,12 @@ import { isReserved } from '../proxy/request-headers.ts';
 import { escapedSearch, readTarget } from '../proxy/request-target.ts';
 import { canonicalName, isListed, VARIABLE, type VariableName } from './header-rules.ts';
 
-const VALUES: Readonly<Record<VariableName, (visit: ProxyContext, route: GatewayRoute) => string>> = {
+const VALUES: Readonly<Record<VariableName, (context: ProxyContext, route: GatewayRoute) => string>> = {
   clientAddress: ({ facts }) => facts.address,
   scheme: ({ facts }) => facts.proto,
   host: ({ facts }) => facts.forwardedHost,
   method: ({ call }) => call.method,
-  path: (visit, route) => clientUri(visit, route).split('?', 1)[0] ?? '',
+  path: (context, route) => clientUri(context, route).split('?', 1)[0] ?? '',
   uri: clientUri,
   requestId: ({ facts }) => facts.requestId,
   route: (_, { name }) => Buffer.from(name).toString('latin1'),
@@ -20,7 +20,7 @@ const VALUES: Readonly<Record<VariableName, (visit: ProxyContext, route: Gateway
 /** Replaces the variables in header rules. A header whose variables leave it empty or invalid is not added. */
 export function expandRules(
   rules: HeaderRules | undefined,
-  visit: ProxyContext,
+  context: ProxyContext,
   route: GatewayRoute,
   service?: GatewayService,
 ): HeaderRules | undefined {
@@ -31,8 +31,8 @@ export function expandRules(
     // One pass only: what a client has sent is never searched for variables.
     const text = template.replaceAll(VARIABLE, (_, variable: VariableName, header: string | undefined) =>
       header === undefined
-        ? VALUES[variable](visit, route)
-        : headerValue(header, visit, headerSource(header, name, route, service)),
+        ? VALUES[variable](context, route)
+        : headerValue(header, context, headerSource(header, name, route, service)),
     );
     const value = trimmedValue(text, 0, text.length);
     if (template === '' || (value !== '' && isFieldValue(value))) added.push(name, value);

@@ -121,7 +121,7 @@ export class CompressedResponse implements BodySink {
     this.#compressor = compressor;
     compressor.on('error', () => call.abort(500));
     compressor.on('drain', () => this.onDrain?.());
-    compressor.on('data', (piece: Buffer) => call.sendBody(piece, false) || compressor.pause());
+    compressor.on('data', (chunk: Buffer) => call.sendBody(chunk, false) || compressor.pause());
     compressor.on('end', () => {
       if (this.#trailers === undefined) call.sendBody(Buffer.alloc(0), true);
       else call.sendTrailers(this.#trailers);

@@ -172,12 +172,12 @@ export class CallerAuthenticator {
 
 /** Returns the identity in a connection's client certificate, or the reason why it is not accepted. */
 function checkCertificate({ socket }: HttpRequest): AuthenticatedCaller | string {
-  const shown = certificatePresentedBy(socket);
-  if (shown === undefined) return 'the caller presented no certificate';
-  if (shown.problem !== undefined) return `the certificate of the caller ${shown.problem}`;
-  if (shown.name === undefined)
+  const presented = certificatePresentedBy(socket);
+  if (presented === undefined) return 'the caller presented no certificate';
+  if (presented.problem !== undefined) return `the certificate of the caller ${presented.problem}`;
+  if (presented.name === undefined)
     return 'the certificate of the caller has neither a subject nor an alternative name';
-  return { identity: { kind: 'certificate', id: shown.name, roles: [] } };
+  return { identity: { kind: 'certificate', id: presented.name, roles: [] } };
 }
 
 function credentialsOf({ headers }: HttpRequest): Credentials {

@@ -193,22 +193,22 @@ class RouteGuard implements GatewayGuard {
     findings: CheckResults,
   ): Promise<Headers> {
     const { guards, api } = route;
-    const isOver = api !== undefined && isPastSunset(api);
-    let proof: AuthenticatedCaller | undefined;
+    const isFinished = api !== undefined && isPastSunset(api);
+    let caller: AuthenticatedCaller | undefined;
     try {
-      if (guards.auth.length > 0) proof = await this.#find(request, route);
+      if (guards.auth.length > 0) caller = await this.#find(request, route);
     } catch (error) {
       // After the sunset date, ignore authentication errors: the caller is identified only for the metrics.
-      if (!isOver) {
+      if (!isFinished) {
         const isWrong = error instanceof Problem && error.status === 401;
         if (isWrong) await this.#limits.takeRefused(route, address);
         throw error;
       }
     }
-    findings.proof = proof;
-    if (isOver) throw new Problem('api-ended', `${nameOfApi(api)} is past its sunset date`);
-    checkPermissions(proof, guards);
-    return this.#limits.take(route, proof?.identity, address);
+    findings.proof = caller;
+    if (isFinished) throw new Problem('api-ended', `${nameOfApi(api)} is past its sunset date`);
+    checkPermissions(caller, guards);
+    return this.#limits.take(route, caller?.identity, address);
   }
 
   #find(request: HttpRequest, route: GatewayRoute): Promise<AuthenticatedCaller> {
@@ -239,12 +239,12 @@ function warn(problem: string): void {
  * @throws Problem `token-needed` if the caller is not authenticated, or `not-allowed`
  */
 function checkPermissions(
-  proof: AuthenticatedCaller | undefined,
+  caller: AuthenticatedCaller | undefined,
   { roles, scopes }: Pick<RouteGuards, 'roles' | 'scopes'>,
 ): void {
   if (roles.length === 0 && scopes.length === 0) return;
-  if (proof === undefined) throw new Problem('token-needed', 'the route requires authentication');
-  const { identity, scopes: granted } = proof;
+  if (caller === undefined) throw new Problem('token-needed', 'the route requires authentication');
+  const { identity, scopes: granted } = caller;
   if (roles.length > 0 && !roles.some((role) => identity.roles.includes(role)))
     throw new Problem('not-allowed', `this route requires one of the roles ${roles.join(', ')}`);
   const missing = granted === undefined ? [] : scopes.filter((scope) => !granted.includes(scope));

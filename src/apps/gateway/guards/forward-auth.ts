@@ -55,7 +55,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
   readonly upstream: Upstream;
   readonly rules: CallRules;
   onDrain: (() => void) | undefined;
-  readonly #visit: ProxyContext;
+  readonly #context: ProxyContext;
   readonly #route: GatewayRoute;
   readonly #auth: ForwardAuthRules;
   readonly #dependencies: ForwardAuthDependencies;
@@ -72,18 +72,18 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
   #onAdmitted: (() => void) | undefined;
 
   constructor(
-    visit: ProxyContext,
+    context: ProxyContext,
     route: GatewayRoute,
     auth: ForwardAuthRules,
-    parts: ForwardAuthDependencies,
+    dependencies: ForwardAuthDependencies,
   ) {
-    const { head, socket } = visit.call;
-    this.#visit = visit;
+    const { head, socket } = context.call;
+    this.#context = context;
     this.#route = route;
     this.#auth = auth;
-    this.#dependencies = parts;
+    this.#dependencies = dependencies;
     this.#call = internalCall({ ...HEAD, scheme: head.scheme }, socket);
-    this.upstream = parts.upstreams.of(auth.service, parts.table);
+    this.upstream = dependencies.upstreams.of(auth.service, dependencies.table);
     this.rules = {
       timeoutMs: auth.timeoutMs,
       bodyBytesMax: 0,
@@ -96,7 +96,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     this.#hidden = hidden;
     this.#onAdmitted = onAdmitted;
     new ForwardedCall(this.#call, this).start();
-    this.#visit.call.onClose(() => {
+    this.#context.call.onClose(() => {
       // A client that leaves says nothing about the instance.
       this.#instanceId = undefined;
       this.#finish(0);
@@ -109,7 +109,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
   }
 
   requestFor(instance: GatewayInstance): OutgoingRequest {
-    const { call, facts } = this.#visit;
+    const { call, facts } = this.#context;
     const { service } = this.upstream;
     const { authority, method } = call.head;
     // Authentication services decide by host and address. So they get the host by which the request was routed and the
@@ -122,9 +122,9 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
       verified,
       { strip: '', more: undefined, revise: hideCredentials(this.#route.tokenLocations, this.#hidden) },
     );
-    own.push('X-Forwarded-Method', method, 'X-Forwarded-Uri', clientUri(this.#visit, this.#route));
+    own.push('X-Forwarded-Method', method, 'X-Forwarded-Uri', clientUri(this.#context, this.#route));
     own.push('X-Real-IP', forwardedFor);
-    const rules = expandRules(service.requestHeaders, this.#visit, this.#route, service);
+    const rules = expandRules(service.requestHeaders, this.#context, this.#route, service);
     const fields = rules === undefined ? own : [...changeHeaders(own, rules)];
     return {
       authority: authorityFor(service, instance, authority),
@@ -183,7 +183,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     if (onAdmitted === undefined) return;
     if (status >= 300) return this.#deny(status, fields);
     const cookies = keepFields(fields, (name) => name === 'set-cookie');
-    this.#visit.auth = {
+    this.#context.auth = {
       fields: keepFields(fields, (name) => isListed(this.#auth.headers, name)),
       // A shared cache must not store a renewed session together with a public response.
       responseFields: cookies.length === 0 ? cookies : [...cookies, 'Cache-Control', 'private'],
@@ -192,19 +192,19 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
   }
 
   #deny(status: number, fields: Fields): void {
-    const visit = this.#visit;
+    const context = this.#context;
     const detail = `${this.#auth.service} denied the request with status ${status}`;
-    visit.record.error = detail;
-    if (visit.call.rpc === undefined) {
-      const rules = expandRules(this.upstream.service.responseHeaders, visit, this.#route);
+    context.record.error = detail;
+    if (context.call.rpc === undefined) {
+      const rules = expandRules(this.upstream.service.responseHeaders, context, this.#route);
       const changed = rules === undefined ? fields : changeHeaders(fields, rules);
-      return respond(visit, { status, fields: changed, body: Buffer.concat(this.#chunks) });
+      return respond(context, { status, fields: changed, body: Buffer.concat(this.#chunks) });
     }
     // RPC clients can neither follow a redirect to a login page nor show one.
     const responseFields = keepFields(fields, (name) => name === 'set-cookie' || name === 'www-authenticate');
-    visit.auth = { fields: [], responseFields };
+    context.auth = { fields: [], responseFields };
     const code = status <= 401 ? 'token-needed' : status === 429 ? 'rate-limited' : 'not-allowed';
-    refuse(visit, { code, detail });
+    refuse(context, { code, detail });
   }
 
   #abort(status: number, reason: string): void {
@@ -214,7 +214,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
 
   #fail(status: number, reason: string, code: GatewayRefusal['code'] = 'auth-unavailable'): void {
     if (this.#finish(status) === undefined) return;
-    refuse(this.#visit, { code, detail: `${this.#auth.service}: ${reason}` });
+    refuse(this.#context, { code, detail: `${this.#auth.service}: ${reason}` });
   }
 
   /** Returns `onAdmitted` the first time, and undefined once the outcome is decided. */
@@ -223,7 +223,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     if (onAdmitted === undefined) return undefined;
     this.#onAdmitted = undefined;
     clearTimeout(this.#timer);
-    const { record } = this.#visit;
+    const { record } = this.#context;
     const nowMs = performance.now();
     record.admittedMs = nowMs - record.startMs;
     if (this.#instanceId !== undefined)

@@ -63,24 +63,24 @@ function originOf(referer: string | undefined): string | undefined {
 }
 
 /** Removes the tokens from a query string, which starts with its question mark. The rest is unchanged. */
-export function searchWithoutTokens(search: string, places: readonly TokenLocation[]): string {
-  if (search === '' || places.length === 0) return search;
-  const names = namesOf(places, 'query');
+export function searchWithoutTokens(search: string, locations: readonly TokenLocation[]): string {
+  if (search === '' || locations.length === 0) return search;
+  const names = namesOf(locations, 'query');
   const all = search.slice(1).split('&');
   const left = all.filter((part) => !names.includes(parameterIn(part)[0]));
   return left.length === all.length ? search : left.length === 0 ? '' : `?${left.join('&')}`;
 }
 
 /** Removes the tokens from the `Cookie` header. Returns an empty string if nothing is left. */
-export function cookiesWithoutTokens(header: string, places: readonly TokenLocation[]): string {
-  const names = namesOf(places, 'cookie');
+export function cookiesWithoutTokens(header: string, locations: readonly TokenLocation[]): string {
+  const names = namesOf(locations, 'cookie');
   const all = cookiesOf(header);
   const left = all.filter((part) => !names.includes(cookieIn(part)[0]));
   return left.length === all.length ? header : left.join('; ');
 }
 
-function namesOf(places: readonly TokenLocation[], kind: TokenLocation['kind']): readonly string[] {
-  return places.filter((place) => place.kind === kind).map(({ name }) => name);
+function namesOf(locations: readonly TokenLocation[], kind: TokenLocation['kind']): readonly string[] {
+  return locations.filter((place) => place.kind === kind).map(({ name }) => name);
 }
 
 function parameterIn(part: string): readonly [name: string, value: string] {

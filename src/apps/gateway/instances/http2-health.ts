@@ -29,20 +29,20 @@ export interface HealthCheckRequest {
 
 /** Runs an HTTP/2 or gRPC health check. Returns the problem, or undefined if the instance is healthy. */
 export function checkHttp2Health(
-  place: InstanceAddress,
+  address: InstanceAddress,
   { path, host, isGrpc }: HealthCheckRequest,
   limits: InstanceLinkLimits,
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const end = (fault: string | undefined): void => {
+    const end = (problem: string | undefined): void => {
       timer[Symbol.dispose]();
       connection.close();
-      resolve(fault);
+      resolve(problem);
     };
     const timer = new RunningTimer(HEALTH_CHECK_TIMEOUT_MS, () => end(NO_RESPONSE));
-    const connection = new InstanceLink(place, limits, () => undefined);
+    const connection = new InstanceLink(address, limits, () => undefined);
     const exchange = connection.sendRequest(
-      { ...healthRequestHead(place, path, isGrpc), ...(host !== undefined && { authority: host }) },
+      { ...healthRequestHead(address, path, isGrpc), ...(host !== undefined && { authority: host }) },
       new HealthResponseHandler(isGrpc, end),
     );
     if (isGrpc) exchange.body(encodeHealthRequest(path.slice(1)), true);
@@ -70,11 +70,11 @@ function healthRequestHead(
 
 class HealthResponseHandler implements ResponseHandler {
   readonly #isGrpc: boolean;
-  readonly #onFault: (fault: string | undefined) => void;
+  readonly #onFault: (problem: string | undefined) => void;
   /** Bytes of the gRPC message, including its 5-byte prefix. */
   #message: Buffer = Buffer.alloc(0);
 
-  constructor(isGrpc: boolean, onFault: (fault: string | undefined) => void) {
+  constructor(isGrpc: boolean, onFault: (problem: string | undefined) => void) {
     this.#isGrpc = isGrpc;
     this.#onFault = onFault;
   }

@@ -10,8 +10,8 @@ export class Upstreams {
   readonly #dependencies: UpstreamDependencies;
   #all = new Map<string, Upstream>();
 
-  constructor(parts: UpstreamDependencies) {
-    this.#dependencies = parts;
+  constructor(dependencies: UpstreamDependencies) {
+    this.#dependencies = dependencies;
   }
 
   get all(): readonly Upstream[] {

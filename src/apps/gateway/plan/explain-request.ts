@@ -20,8 +20,8 @@ export function matchingRoutes(settings: GatewaySettings, request: RoutedRequest
     const route = table.find(request);
     if (route === undefined) break;
     found.push(route);
-    const place = table.routes.indexOf(route);
-    routes = routes.filter((_, each) => each !== place);
+    const position = table.routes.indexOf(route);
+    routes = routes.filter((_, each) => each !== position);
   }
   return found;
 }

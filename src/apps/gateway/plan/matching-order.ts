@@ -17,8 +17,8 @@ export interface OrderedRoute {
 export function inMatchingOrder(settings: GatewaySettings, table: RouteTable): readonly OrderedRoute[] {
   const matches = allRoutes(settings).map(routeMatch);
   return table.routes
-    .flatMap((route, place) => {
-      const match = matches[place];
+    .flatMap((route, position) => {
+      const match = matches[position];
       return match === undefined ? [] : [{ route, match }];
     })
     .toSorted((one, other) => compare(one.match, other.match));

@@ -73,9 +73,9 @@ export function planSettings(
   return {
     changes: changesOf(live, draft),
     fields: fieldChanges(live, draft),
-    shadowed: own.flatMap((route, place) => shadowOf(route, draft.routes?.[place] ?? {}, table)),
+    shadowed: own.flatMap((route, position) => shadowOf(route, draft.routes?.[position] ?? {}, table)),
     endless: own
-      .filter((route, place) => isRedirectLoop(table, route, requestOf(draft.routes?.[place] ?? {})))
+      .filter((route, position) => isRedirectLoop(table, route, requestOf(draft.routes?.[position] ?? {})))
       .map(({ name }) => name),
     builtIn: builtIn.map(({ name }) => name),
     open: table.routes
@@ -114,8 +114,8 @@ function changesOf(live: GatewaySettings, draft: GatewaySettings): readonly Rout
 function byMatch(settings: GatewaySettings): ReadonlyMap<string, GatewayRoute> {
   const { routes } = compileSettings(settings, { revision: 0 });
   return new Map(
-    allRoutes(settings).flatMap((route, place) => {
-      const compiled = routes[place];
+    allRoutes(settings).flatMap((route, position) => {
+      const compiled = routes[position];
       return compiled === undefined
         ? []
         : [[JSON.stringify([routeMatch(route), route.version]), compiled] as const];

@@ -45,7 +45,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
   readonly upstream: Upstream;
   readonly rules: CallRules;
   readonly onRequestEnd: Forwarder<GatewayInstance>['onRequestEnd'];
-  readonly #visit: ProxyContext;
+  readonly #context: ProxyContext;
   readonly #route: GatewayRoute;
   readonly #target: ServiceTarget;
   readonly #admitted: Admitted;
@@ -53,32 +53,33 @@ export class Delivery implements Forwarder<GatewayInstance> {
   readonly #destination: Destination;
 
   constructor(
-    visit: ProxyContext,
+    context: ProxyContext,
     route: GatewayRoute,
     target: ServiceTarget,
     admitted: Admitted,
-    parts: DeliveryDependencies,
+    dependencies: DeliveryDependencies,
   ) {
-    this.#visit = visit;
+    this.#context = context;
     this.#route = route;
     this.#target = target;
     this.#admitted = admitted;
-    this.#dependencies = parts;
-    this.#destination = destinationOf(visit.call, route, visit.facts.proto, parts);
+    this.#dependencies = dependencies;
+    this.#destination = destinationOf(context.call, route, context.facts.proto, dependencies);
     const { upstream, stickTo } = this.#destination;
     const { name, sticky, responseHeaders } = upstream.service;
     const { grpcTimeoutMs, bodyBytesMax, filters } = route;
     // Only a route without a configured timeout has a separate one for gRPC.
-    const timeoutMs = (grpcTimeoutMs === undefined ? undefined : parts.limits.responseMs) ?? route.timeoutMs;
+    const timeoutMs =
+      (grpcTimeoutMs === undefined ? undefined : dependencies.limits.responseMs) ?? route.timeoutMs;
     this.upstream = upstream;
-    visit.record.service = name;
-    visit.rules = joinRules(
-      expandRules(responseHeaders, visit, route, upstream.service),
-      expandRules(filters?.responseHeaders, visit, route, upstream.service),
+    context.record.service = name;
+    context.rules = joinRules(
+      expandRules(responseHeaders, context, route, upstream.service),
+      expandRules(filters?.responseHeaders, context, route, upstream.service),
     );
     const drawn = filters?.mirrors?.filter(({ share }) => Math.random() < share);
-    const isMirrored = drawn !== undefined && drawn.length > 0 && visit.call.head.upgrade === undefined;
-    const { replayBodyBytesMax } = parts.limits;
+    const isMirrored = drawn !== undefined && drawn.length > 0 && context.call.head.upgrade === undefined;
+    const { replayBodyBytesMax } = dependencies.limits;
     const mirrorBytesMax = isMirrored ? (filters?.mirrorBytesMax ?? replayBodyBytesMax) : 0;
     this.onRequestEnd = isMirrored ? (body) => this.#mirror(drawn, body, mirrorBytesMax) : undefined;
     this.rules = {
@@ -86,14 +87,14 @@ export class Delivery implements Forwarder<GatewayInstance> {
       grpcTimeoutMs,
       bodyBytesMax,
       replayBytesMax: Math.max(replayBodyBytesMax, mirrorBytesMax),
-      replayMemory: parts.slowClients,
+      replayMemory: dependencies.slowClients,
       stickTo,
       isStrict: sticky === 'strict',
     };
   }
 
   onAttempt({ id }: GatewayInstance): void {
-    const { record } = this.#visit;
+    const { record } = this.#context;
     record.triedMs = performance.now() - record.startMs;
     if (record.tries === 0) record.chosenMs = record.triedMs;
     record.span = this.#dependencies.nextSpan();
@@ -102,7 +103,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
   }
 
   onRetry(result: Result, reason: string | undefined): void {
-    const { record } = this.#visit;
+    const { record } = this.#context;
     const { instance, span, triedMs } = record;
     const tookMs = performance.now() - record.startMs - triedMs;
     record.earlier = [...record.earlier, { instance, span, triedMs, tookMs, result }];
@@ -111,18 +112,21 @@ export class Delivery implements Forwarder<GatewayInstance> {
 
   requestFor(instance: GatewayInstance): OutgoingRequest {
     const request = this.#requestFor(this.upstream, instance);
-    const { context, span } = this.#visit.record;
+    const { context, span } = this.#context.record;
     if (context !== undefined) request.fields.push('traceparent', traceparentOf(context, span));
     request.fields.push('X-Kvorum-Span', span);
     return request;
   }
 
   filterTrailers(fields: Fields): Fields {
-    return serviceTrailers(fields, requestRulesOf(this.upstream.service, this.#visit, this.#route)?.dropped);
+    return serviceTrailers(
+      fields,
+      requestRulesOf(this.upstream.service, this.#context, this.#route)?.dropped,
+    );
   }
 
   onResponse(head: ResponseHead, instance: GatewayInstance): BodySink {
-    const { call, record } = this.#visit;
+    const { call, record } = this.#context;
     const { status, reason, length, isEnd, upgrade } = head;
     const { filters } = this.#route;
     const { isStopping, compressionBudget } = this.#dependencies;
@@ -130,7 +134,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
     if (isStopping()) call.link.connection.finish();
     const theirs = this.#withPublicPaths(head.fields, instance);
     const fields = clientHeaders(
-      this.#visit,
+      this.#context,
       length === undefined ? theirs : [...theirs, 'Content-Length', String(length)],
     );
     for (const cookie of this.#destination.cookiesFor(instance.id)) fields.push('set-cookie', cookie);
@@ -144,18 +148,18 @@ export class Delivery implements Forwarder<GatewayInstance> {
   }
 
   onFailure(failure: CallFailure): void {
-    const { call, record } = this.#visit;
+    const { call, record } = this.#context;
     const { kind, result, reason, isUnknown = false, retryAfterMs } = failure;
     record.failure = result;
     if (kind === 'no-response' || call.hasHead) record.error = reason;
     if (call.hasHead) return;
     const seconds = retryAfterMs === undefined ? undefined : Math.max(1, Math.ceil(retryAfterMs / 1_000));
     const headers = seconds === undefined ? {} : { 'retry-after': String(seconds) };
-    refuse(this.#visit, { ...this.#problemOf(failure), isUnknown, headers });
+    refuse(this.#context, { ...this.#problemOf(failure), isUnknown, headers });
   }
 
   onCallerWait(unreadBytes: number): () => void {
-    return this.#dependencies.slowClients.begin(this.#visit.record.client, unreadBytes);
+    return this.#dependencies.slowClients.begin(this.#context.record.client, unreadBytes);
   }
 
   #withPublicPaths(fields: Fields, instance: GatewayInstance): Fields {
@@ -163,7 +167,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
     if (!mayHavePaths(fields, route)) return fields;
     const { table } = this.#dependencies;
     return withPublicPaths(fields, {
-      visit: this.#visit,
+      visit: this.#context,
       table,
       route,
       service,
@@ -205,13 +209,13 @@ export class Delivery implements Forwarder<GatewayInstance> {
 
   /** Returns the operator's page for a service's error response, if the client is a browser. */
   #errorPage({ status, reason }: ResponseHead): string | undefined {
-    const { call, record, pages } = this.#visit;
+    const { call, record, pages } = this.#context;
     if (!prefersPage(call.headers['accept'])) return undefined;
     return replacedPage(status, STATUS_CODES[status] ?? reason, record.id, pages);
   }
 
   #requestFor({ service }: Upstream, instance: GatewayInstance): OutgoingRequest {
-    return requestFor(service, instance, this.#target, this.#visit, this.#route, this.#admitted);
+    return requestFor(service, instance, this.#target, this.#context, this.#route, this.#admitted);
   }
 
   #mirror(
@@ -220,7 +224,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
     bytesMax: number,
   ): void {
     const { mirrors, upstreams, table } = this.#dependencies;
-    const { call: original } = this.#visit;
+    const { call: original } = this.#context;
     // Connection-based authentication is valid only for the original service.
     const body = original.body.bytes > bytesMax || isLogin(original.head.fields) ? undefined : chunks;
     for (const { service } of targets) {

@@ -18,8 +18,8 @@ export interface GatewayRefusal {
 }
 
 /** Rejects a request: with an HTML page for browsers, a status for RPC clients, and RFC 9457 problem details for others. */
-export function refuse(visit: ProxyContext, refusal: GatewayRefusal): void {
-  const { call, record, pages } = visit;
+export function refuse(context: ProxyContext, refusal: GatewayRefusal): void {
+  const { call, record, pages } = context;
   const { code, detail, headers, isUnknown = false } = refusal;
   const status = statusOf(refusal);
   const fields = Object.entries({ ...(status === 503 && { 'retry-after': '1' }), ...headers }).flat();
@@ -29,7 +29,7 @@ export function refuse(visit: ProxyContext, refusal: GatewayRefusal): void {
     const error = { status, detail, isUnknown };
     const response = rpcRefusal(call.rpc, call.header('content-type') ?? '', error);
     call.grpcStatus = grpcCodeOf(error);
-    return respond(visit, { ...response, fields }, response.fields);
+    return respond(context, { ...response, fields }, response.fields);
   }
   const isPage = prefersPage(call.headers['accept']);
   const body = isPage
@@ -37,7 +37,7 @@ export function refuse(visit: ProxyContext, refusal: GatewayRefusal): void {
     : problemText(refusal, record.id);
   const type = isPage ? 'text/html; charset=utf-8' : 'application/problem+json';
   fields.push('x-content-type-options', 'nosniff');
-  respond(visit, { status, fields, body }, ['cache-control', 'no-store', 'content-type', type]);
+  respond(context, { status, fields, body }, ['cache-control', 'no-store', 'content-type', type]);
 }
 
 /**
@@ -45,10 +45,10 @@ export function refuse(visit: ProxyContext, refusal: GatewayRefusal): void {
  *
  * @param fixed - headers that the filters cannot change, with names in lower case
  */
-export function respond(visit: ProxyContext, response: OwnResponse, fixed: Fields = []): void {
+export function respond(context: ProxyContext, response: OwnResponse, fixed: Fields = []): void {
   for (let at = 0; at < fixed.length; at += 2)
-    visit.added = { ...visit.added, [fixed[at] ?? '']: fixed[at + 1] ?? '' };
-  visit.call.respond(response.status, clientHeaders(visit, response.fields), response.body);
+    context.added = { ...context.added, [fixed[at] ?? '']: fixed[at + 1] ?? '' };
+  context.call.respond(response.status, clientHeaders(context, response.fields), response.body);
 }
 
 function statusOf({ code, status }: GatewayRefusal): number {

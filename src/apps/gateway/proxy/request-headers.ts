@@ -90,7 +90,7 @@ export interface HeaderChanges {
 /** Returns the request headers for a service. */
 export function serviceHeaders(
   raw: Fields,
-  facts: ClientInfo,
+  clientInfo: ClientInfo,
   { strip, more, added = NOTHING, hasWeakTags = false, revise }: HeaderChanges,
 ): string[] {
   const fields: string[] = [];
@@ -98,18 +98,19 @@ export function serviceHeaders(
     const name = raw[at] ?? '';
     const lower = fieldNameOf(name)?.lower ?? name.toLowerCase();
     const read = canonicalName(lower);
-    if (isReserved(read) && !(facts.isFromProxy && FROM_PROXY.test(lower))) continue;
+    if (isReserved(read) && !(clientInfo.isFromProxy && FROM_PROXY.test(lower))) continue;
     const value = raw[at + 1] ?? '';
     const revised = revise === undefined ? value : revise(read, value);
     if (revised === undefined) continue;
     const isCondition = hasWeakTags && (lower === 'if-none-match' || lower === 'if-match');
     fields.push(name, isCondition ? withStrongTags(revised) : revised);
   }
-  fields.push('X-Forwarded-For', facts.forwardedFor, 'X-Forwarded-Proto', facts.proto);
-  if (facts.forwardedHost !== '') fields.push('X-Forwarded-Host', facts.forwardedHost);
-  const prefix = strip === '' ? facts.forwardedPrefix : `${facts.forwardedPrefix.replace(/\/$/, '')}${strip}`;
+  fields.push('X-Forwarded-For', clientInfo.forwardedFor, 'X-Forwarded-Proto', clientInfo.proto);
+  if (clientInfo.forwardedHost !== '') fields.push('X-Forwarded-Host', clientInfo.forwardedHost);
+  const prefix =
+    strip === '' ? clientInfo.forwardedPrefix : `${clientInfo.forwardedPrefix.replace(/\/$/, '')}${strip}`;
   if (prefix !== '') fields.push('X-Forwarded-Prefix', prefix);
-  fields.push('X-Request-Id', facts.requestId, ...added);
+  fields.push('X-Request-Id', clientInfo.requestId, ...added);
   if (more !== undefined) for (const [name, value] of Object.entries(more)) fields.push(name, value);
   return fields;
 }

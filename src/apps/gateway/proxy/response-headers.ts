@@ -12,12 +12,12 @@ const EXPOSED = 'access-control-expose-headers';
 const REPEATABLE_HEADERS: ReadonlySet<string> = new Set(['set-cookie', 'vary']);
 
 /** Returns the headers for the client, of a service's response or of the gateway's own. */
-export function clientHeaders(visit: ProxyContext, headers: readonly string[]): string[] {
-  const { rules, hasCors, added } = visit;
+export function clientHeaders(context: ProxyContext, headers: readonly string[]): string[] {
+  const { rules, hasCors, added } = context;
   const changed = rules === undefined ? headers : changeHeaders(headers, rules);
   const all = hasCors ? addHeadersWithCors(changed, added) : addHeaders(changed, added);
   // Browsers keep the last cookie of a name, so a renewed session must not undo the application's logout.
-  if (visit.auth !== undefined) all.unshift(...visit.auth.responseFields);
+  if (context.auth !== undefined) all.unshift(...context.auth.responseFields);
   if (fieldValue(all, 'date') === undefined) all.push('Date', new Date().toUTCString());
   return all;
 }

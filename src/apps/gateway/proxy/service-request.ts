@@ -25,14 +25,14 @@ export function requestFor(
   service: GatewayService,
   instance: GatewayInstance,
   target: ServiceTarget,
-  visit: ProxyContext,
+  context: ProxyContext,
   route: GatewayRoute,
   { callerHeaders, hidden }: Pick<Admitted, 'callerHeaders' | 'hidden'>,
 ): OutgoingRequest {
-  const { call, record, facts } = visit;
+  const { call, record, facts } = context;
   const { tokenLocations, filters } = route;
   const { method, authority } = call.head;
-  const rules = requestRulesOf(service, visit, route);
+  const rules = requestRulesOf(service, context, route);
   const url = urlAt(instance.basePath, target.url);
   const fields = serviceHeaders(call.head.fields, facts, {
     // Services prepend this prefix to their own paths, which is wrong if another one has replaced it.
@@ -54,17 +54,17 @@ export function requestFor(
 /** Returns the changes to a request's headers: those of forward authentication, then the service's, then the route's. */
 export function requestRulesOf(
   service: GatewayService,
-  visit: ProxyContext,
+  context: ProxyContext,
   route: GatewayRoute,
 ): HeaderRules | undefined {
   const configured = joinRules(
-    expandRules(service.requestHeaders, visit, route, service),
-    expandRules(route.filters?.requestHeaders, visit, route, service),
+    expandRules(service.requestHeaders, context, route, service),
+    expandRules(route.filters?.requestHeaders, context, route, service),
   );
   const dropped = authHeadersOf(route, service);
   return dropped === undefined
     ? configured
-    : joinRules({ dropped, added: visit.auth?.fields ?? [] }, configured);
+    : joinRules({ dropped, added: context.auth?.fields ?? [] }, configured);
 }
 
 /** Returns the `Host` header that a service's configuration chooses, given the one of the client. */
@@ -101,17 +101,17 @@ function hiddenFrom(
  * @param hidden - lower-case names of the headers to drop, such as those that hold an API key
  */
 export function hideCredentials(
-  places: readonly TokenLocation[] = [],
+  locations: readonly TokenLocation[] = [],
   hidden: readonly string[] = [],
 ): HeaderChanges['revise'] {
-  if (places.length + hidden.length === 0) return undefined;
+  if (locations.length + hidden.length === 0) return undefined;
   return (name, value) => {
     if (isListed(hidden, canonicalName(name))) return undefined;
-    if (name === 'cookie') return cookiesWithoutTokens(value, places) || undefined;
+    if (name === 'cookie') return cookiesWithoutTokens(value, locations) || undefined;
     if (name !== 'referer') return value;
     // Remove tokens from `Referer` too, because the referring page may have been opened with a token in its URL.
     const question = value.indexOf('?');
     if (question < 0) return value;
-    return `${value.slice(0, question)}${searchWithoutTokens(value.slice(question), places)}`;
+    return `${value.slice(0, question)}${searchWithoutTokens(value.slice(question), locations)}`;
   };
 }

@@ -51,8 +51,8 @@ export function compileRewrite({ path = '/*', rewrite = [] }: RouteSettings): re
 }
 
 /** Returns what a route's service gets for a request, or the reason why the request is ambiguous. */
-export function serviceTargetOf(route: GatewayRoute, asked: RequestTarget): ServiceTarget | string {
-  const target = withPlainSegments(asked, route);
+export function serviceTargetOf(route: GatewayRoute, request: RequestTarget): ServiceTarget | string {
+  const target = withPlainSegments(request, route);
   if (route.rewrites !== undefined)
     for (const rule of route.rewrites) {
       const match = matchPath(rule.from, target.path, target.spelled);

@@ -25,17 +25,17 @@ export class Traffic {
   readonly #retries = new Map<string, number>();
   readonly #limited = new Map<string, number>();
 
-  note({ route, service, instance, endedMs: tookMs, tries }: RequestRecord, status: number): void {
-    this.#byRoute.durationsOf(route, service, status).observe(tookMs);
+  note({ route, service, instance, endedMs: durationMs, tries }: RequestRecord, status: number): void {
+    this.#byRoute.durationsOf(route, service, status).observe(durationMs);
     if (tries > 1) this.#retries.set(service, (this.#retries.get(service) ?? 0) + tries - 1);
     if (status === TOO_MANY_REQUESTS && (this.#limited.size < ROWS_MAX || this.#limited.has(route)))
       this.#limited.set(route, (this.#limited.get(route) ?? 0) + 1);
-    if (instance !== '') this.noteInstance(service, instance, status, tookMs);
+    if (instance !== '') this.noteInstance(service, instance, status, durationMs);
   }
 
   /** Counts a request in the per-instance metrics only, such as a request mirrored to a test service. */
-  noteInstance(service: string, instance: string, status: number, tookMs: number): void {
-    this.#byInstance.durationsOf(service, instance, status).observe(tookMs);
+  noteInstance(service: string, instance: string, status: number, durationMs: number): void {
+    this.#byInstance.durationsOf(service, instance, status).observe(durationMs);
   }
 
   get routes(): readonly DurationSample[] {

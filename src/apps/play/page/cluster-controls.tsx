@@ -129,16 +129,18 @@ function FaultChoice({
       <summary>Random faults{chosen.length > 0 && ` (${chosen.length})`}</summary>
       <fieldset class="faults">
         <legend class="dim">One is injected about every five seconds.</legend>
-        {faults.map((fault) => (
-          <label key={fault}>
+        {faults.map((problem) => (
+          <label key={problem}>
             <input
               type="checkbox"
-              checked={chosen.includes(fault)}
+              checked={chosen.includes(problem)}
               onChange={() =>
-                choose(chosen.includes(fault) ? chosen.filter((each) => each !== fault) : [...chosen, fault])
+                choose(
+                  chosen.includes(problem) ? chosen.filter((each) => each !== problem) : [...chosen, problem],
+                )
               }
             />{' '}
-            {fault}
+            {problem}
           </label>
         ))}
       </fieldset>

@@ -42,11 +42,11 @@ async function send(order: PlayCommand): Promise<CommandResult> {
     state.setNotice('One moment: computing the run.');
     draw();
   }, SLOW_MS);
-  const answer = await sendPlayCommand(order);
+  const result = await sendPlayCommand(order);
   clearTimeout(timer);
-  state.setNotice(answer.text);
+  state.setNotice(result.text);
   draw();
-  return answer;
+  return result;
 }
 
 /** Reopens the run from the page's own copy if the server has terminated the run's thread. */

@@ -22,7 +22,7 @@ export interface PageSnapshot {
  */
 export class PlayState {
   readonly time: SmoothTime = new SmoothTime();
-  #shown: PageSnapshot = {
+  #page: PageSnapshot = {
     view: undefined,
     deeds: [],
     story: [],
@@ -34,13 +34,13 @@ export class PlayState {
 
   /** An immutable snapshot of the current state. */
   get shown(): PageSnapshot {
-    return this.#shown;
+    return this.#page;
   }
 
   applyUpdate({ view, deeds, story, clock, guide, notice, film }: PlayUpdate, nowMs: number): void {
-    const before = this.#shown;
+    const before = this.#page;
     if (view !== undefined) this.time.setTarget(view.nowMs, nowMs);
-    this.#shown = {
+    this.#page = {
       view: view === undefined ? before.view : reuseUnchangedParts(view, before.view),
       deeds: deeds ?? before.deeds,
       story: story ?? before.story,
@@ -52,12 +52,12 @@ export class PlayState {
   }
 
   setNotice(notice: string): void {
-    this.#shown = { ...this.#shown, notice };
+    this.#page = { ...this.#page, notice };
   }
 
   /** The run so far, as text; undefined before the first view. */
   get text(): string | undefined {
-    const { view, deeds } = this.#shown;
+    const { view, deeds } = this.#page;
     if (view === undefined) return undefined;
     const { setup, nowMs, done, trace } = view;
     return writeRun({ setup, actions: deeds.slice(0, done), endUs: Math.round(nowMs * 1_000), trace });

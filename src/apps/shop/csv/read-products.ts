@@ -108,7 +108,8 @@ function mayLackOther({ cells }: TableRow, { at }: ListColumns, style: NumberSty
   ] as const;
   const missing = numbers.filter(({ column }) => (at.get(column) ?? 0) >= cells.length);
   return cells.some(
-    (cell, place) => place !== at.get('sku') && missing.some(({ read }) => isReadable(cell, read, style)),
+    (cell, position) =>
+      position !== at.get('sku') && missing.some(({ read }) => isReadable(cell, read, style)),
   );
 }
 
@@ -131,7 +132,7 @@ function readProduct(
   { line, cells }: TableRow,
   { at }: ListColumns,
   style: NumberStyle,
-  faults: ListError[],
+  errors: ListError[],
 ): ListedProduct {
   const read = <Field extends string, T>(
     column: Column,
@@ -144,7 +145,7 @@ function readProduct(
       return { [field]: readCell(cell, style) } as { readonly [Key in Field]: T };
     } catch (error) {
       if (!(error instanceof CellFault)) throw error;
-      faults.push({ line, message: `${column} ${quote(cell)} ${error.message}` });
+      errors.push({ line, message: `${column} ${quote(cell)} ${error.message}` });
       return {};
     }
   };

@@ -78,11 +78,11 @@ function split(bytes: Buffer, options: Options): readonly TableRow[] {
     });
   } catch (error) {
     const { code, bytes: before } = error as CsvError & { readonly bytes: number };
-    const fault = CSV_ERROR_MESSAGES[code];
-    if (fault === undefined) throw error;
+    const problem = CSV_ERROR_MESSAGES[code];
+    if (problem === undefined) throw error;
     lines.next(before);
     throw unreadableList(
-      `line ${lines.next(before)}: ${fault}`,
+      `line ${lines.next(before)}: ${problem}`,
       'Put quotation marks around the whole cell, and double each one inside it.',
     );
   }

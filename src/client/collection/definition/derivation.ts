@@ -73,14 +73,14 @@ function firstUndeclared(derived: Fieldset, paths: readonly string[], prefix: st
 }
 
 /** Finds a nested field that the caller has given, and that an object of `derive` lacks. */
-function firstLost(given: Fieldset, derived: Fieldset, stored: unknown, place: Place): Place | undefined {
+function firstLost(given: Fieldset, derived: Fieldset, stored: unknown, path: Place): Place | undefined {
   for (const [name, value] of Object.entries(given)) {
     const [replacement, old] = [own(derived, name), own(stored, name)];
-    const isDropped = place.length > 0 && value !== undefined && !Object.hasOwn(derived, name);
-    if (isDropped && textOf(value) !== textOf(old)) return [...place, name];
+    const isDropped = path.length > 0 && value !== undefined && !Object.hasOwn(derived, name);
+    if (isDropped && textOf(value) !== textOf(old)) return [...path, name];
     const lost =
       isPlain(value) && isPlain(replacement)
-        ? firstLost(value, replacement, old, [...place, name])
+        ? firstLost(value, replacement, old, [...path, name])
         : undefined;
     if (lost !== undefined) return lost;
   }

@@ -37,19 +37,18 @@ export function findGuesses(update: Update): readonly Guess[] {
   const { stored, known, changed, output, result, input, positional, isRewrite } = update;
   const unknown = missingPlaces(stored, known);
   const isChanged = oncePerPlace(
-    (place) => firstChange(valueIn(changed, place), valueIn(output, place)) !== undefined,
+    (path) => firstChange(valueIn(changed, path), valueIn(output, path)) !== undefined,
   );
   const isAmbiguous = oncePerPlace((list) => hasEqualItems(update, list));
-  const problemAt = (place: Place): string | undefined => {
-    const [first, last] = [place.findIndex(isPosition), place.findLastIndex(isPosition)];
-    const [list, parent] = [place.slice(0, Math.max(0, first)), place.slice(0, -1)];
-    if (first >= 0 && isAny(place.slice(0, last).reduce(partShape, positional)) && isChanged(list))
+  const problemAt = (path: Place): string | undefined => {
+    const [first, last] = [path.findIndex(isPosition), path.findLastIndex(isPosition)];
+    const [list, parent] = [path.slice(0, Math.max(0, first)), path.slice(0, -1)];
+    if (first >= 0 && isAny(path.slice(0, last).reduce(partShape, positional)) && isChanged(list))
       return PROBLEMS.changedList;
-    const isRemoved = isRewrite && valueIn(changed, place) === undefined;
+    const isRemoved = isRewrite && valueIn(changed, path) === undefined;
     if (!isRemoved && isAny(parent.reduce(partShape, positional))) {
       const isUnreadable = isAny(parent.reduce(partShape, input));
-      if (isUnreadable ? isChanged(list) : place.reduce(partShape, input).length > 0)
-        return PROBLEMS.consumed;
+      if (isUnreadable ? isChanged(list) : path.reduce(partShape, input).length > 0) return PROBLEMS.consumed;
     }
     return !isRewrite && first >= 0 && isAmbiguous(list) ? PROBLEMS.equalItems : undefined;
   };
@@ -58,10 +57,10 @@ export function findGuesses(update: Update): readonly Guess[] {
     return problem === undefined ? [] : [{ place, problem }];
   });
   if (isRewrite) return guesses;
-  const fields = new Set(unknown.map((place) => describeField(stored, place)));
-  const moved = missingPlaces(changed, output).filter((place) => {
-    const field = describeField(changed, place);
-    return fields.has(field) && describeField(result, place) !== field;
+  const fields = new Set(unknown.map((path) => describeField(stored, path)));
+  const moved = missingPlaces(changed, output).filter((path) => {
+    const field = describeField(changed, path);
+    return fields.has(field) && describeField(result, path) !== field;
   });
   return [...guesses, ...moved.map((place) => ({ place, problem: PROBLEMS.moved }))];
 }
@@ -86,13 +85,13 @@ function hasEqualItems(versions: Versions, list: Place): boolean {
 }
 
 /** Caches a test of a list, which each of its items needs. */
-function oncePerPlace(test: (place: Place) => boolean): (place: Place) => boolean {
+function oncePerPlace(test: (path: Place) => boolean): (path: Place) => boolean {
   const results = new Map<string, boolean>();
-  return (place) => getOrInsert(results, JSON.stringify(place), () => test(place));
+  return (path) => getOrInsert(results, JSON.stringify(path), () => test(path));
 }
 
-function describeField(document: unknown, place: Place): string {
-  return `${place.at(-1)} ${textOf(valueIn(document, place))}`;
+function describeField(document: unknown, path: Place): string {
+  return `${path.at(-1)} ${textOf(valueIn(document, path))}`;
 }
 
 function isPosition(name: string | number): boolean {

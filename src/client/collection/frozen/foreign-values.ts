@@ -81,7 +81,7 @@ export class ForeignValues {
     const effectOn = tryValues(
       this.#runFor(this.#derived.flatMap(({ place }) => place)),
       withoutUnset(changed),
-      this.#kept.map((place) => [place, withoutGaps(valueIn(output, place))]),
+      this.#kept.map((path) => [path, withoutGaps(valueIn(output, path))]),
     );
     const wrong = this.#derived.filter(({ place }) => effectOn?.(place) === 'changed');
     this.stale.push(...wrong.filter(({ isSame }) => !isSame).map(({ place }) => place.join('.')));
@@ -91,8 +91,8 @@ export class ForeignValues {
     );
   }
 
-  #runFor(place: Place): RunSchema {
-    return place.some((name) => typeof name === 'number') ? this.#view.runInLists : this.#view.run;
+  #runFor(path: Place): RunSchema {
+    return path.some((name) => typeof name === 'number') ? this.#view.runInLists : this.#view.run;
   }
 
   #collect(stored: unknown, known: unknown, place: Place): void {
@@ -113,12 +113,12 @@ export class ForeignValues {
   }
 
   /** Stores the foreign values that the caller has passed along as they are. */
-  #withCarried(versions: Versions, place: Place): unknown {
-    if (this.#keeps(versions, place)) return versions.changed;
+  #withCarried(versions: Versions, path: Place): unknown {
+    if (this.#keeps(versions, path)) return versions.changed;
     const { output, changed, patch, stored } = versions;
     const inner = (name: string | number, given: unknown): unknown => {
       const each = { output: own(output, name), changed: own(changed, name), stored: own(stored, name) };
-      return this.#withCarried({ ...each, patch: given }, [...place, name]);
+      return this.#withCarried({ ...each, patch: given }, [...path, name]);
     };
     if (Array.isArray(output) && Array.isArray(changed)) {
       const items = new Set(patch !== undefined && Array.isArray(stored) ? stored.map(textOf) : []);

@@ -22,17 +22,17 @@ type Effect = 'changed' | 'same' | 'unknown';
 const TIMESTAMP_MIN = 1e12;
 
 /** Returns the origin of the schema's output at a place. In doubt it is `input`, which keeps the stored value. */
-export function originOf(run: RunSchema, document: unknown, place: Place): Origin {
-  if (!isRead(run, document, place)) return isRandom(run, document, place) ? 'input' : 'derived';
+export function originOf(run: RunSchema, document: unknown, path: Place): Origin {
+  if (!isRead(run, document, path)) return isRandom(run, document, path) ? 'input' : 'derived';
   let isTested = false;
-  for (const other of [undefined, ...otherValues(valueIn(document, place))]) {
-    const effect = tryValues(run, document, [[place, other]])?.(place);
+  for (const other of [undefined, ...otherValues(valueIn(document, path))]) {
+    const effect = tryValues(run, document, [[path, other]])?.(path);
     if (effect === 'changed' || (effect === 'unknown' && other !== undefined)) return 'input';
     isTested ||= effect === 'same';
   }
   if (!isTested) return 'input';
-  const output = run(withValues(document, [[place, Symbol('invalid')]]));
-  return output === undefined || (timeOf(valueIn(output, place)) ?? 0) >= TIMESTAMP_MIN
+  const output = run(withValues(document, [[path, Symbol('invalid')]]));
+  return output === undefined || (timeOf(valueIn(output, path)) ?? 0) >= TIMESTAMP_MIN
     ? 'derived'
     : 'fallback';
 }
@@ -42,13 +42,13 @@ export function tryValues(
   run: RunSchema,
   document: unknown,
   values: readonly (readonly [Place, unknown])[],
-): ((place: Place) => Effect) | undefined {
+): ((path: Place) => Effect) | undefined {
   // The runs before and after show what changes with the clock or at random.
   const outputs = [run(document), run(withValues(document, values))];
   if (outputs[1] === undefined) return undefined;
   outputs.push(run(document));
-  return (place) => {
-    const [before, tried, after] = outputs.map((output) => valueIn(output, place));
+  return (path) => {
+    const [before, tried, after] = outputs.map((output) => valueIn(output, path));
     const [from = Number.NaN, time = Number.NaN, to = Number.NaN] = [before, tried, after].map(timeOf);
     if (textOf(tried) === textOf(before) || (from <= time && time <= to)) return 'same';
     return tried === undefined || from <= to || textOf(before) === textOf(after) ? 'changed' : 'unknown';
@@ -56,8 +56,8 @@ export function tryValues(
 }
 
 /** Whether each run gives another value that is not a time, such as a generated ID or secret. */
-function isRandom(run: RunSchema, document: unknown, place: Place): boolean {
-  const next = (): unknown => valueIn(run(document), place);
+function isRandom(run: RunSchema, document: unknown, path: Place): boolean {
+  const next = (): unknown => valueIn(run(document), path);
   const first = next();
   if ((timeOf(first) ?? 0) >= TIMESTAMP_MIN) return false;
   // A clock in another format may tick once between the runs.
@@ -65,15 +65,15 @@ function isRandom(run: RunSchema, document: unknown, place: Place): boolean {
   return text !== textOf(first) && text !== textOf(next());
 }
 
-function isRead(run: RunSchema, document: unknown, place: Place): boolean {
+function isRead(run: RunSchema, document: unknown, path: Place): boolean {
   const copy = copyOf(document);
-  const value = valueIn(copy, place);
+  const value = valueIn(copy, path);
   let reads = 0;
   const get = (): unknown => {
     reads++;
     return value;
   };
-  defineAt(copy, place, { get });
+  defineAt(copy, path, { get });
   return run(copy) === undefined || reads > 0;
 }
 

@@ -417,8 +417,8 @@ export class Replay {
     for (const request of [...this.#pending.values(), ...(this.#wait ? [this.#wait] : [])])
       if (request.parent !== undefined || (this.#running === 0 && this.#ended === undefined))
         this.#deliver(request, { error });
-    const isOver = this.#running === 0 && (this.#ended !== undefined || this.#stop !== undefined);
-    if (isOver) this.#finish?.({ kind: 'ended', error });
+    const isFinished = this.#running === 0 && (this.#ended !== undefined || this.#stop !== undefined);
+    if (isFinished) this.#finish?.({ kind: 'ended', error });
   }
 }
 

@@ -52,7 +52,7 @@ export interface RequestDeclaration<Request> {
    * Declares the RBAC permissions that the request requires. Nodes authorize commands when they apply them, so a
    * change to this function may take effect only from a new cluster version.
    */
-  needs(request: Request, asked: PermissionCheck): void;
+  needs(request: Request, check: PermissionCheck): void;
   /** Cluster version that this kind of request requires, if it was added later than its state machine. */
   readonly since?: number;
   /** Set if the request is exempt from quotas, because it only renews or releases something that a client already has. */
@@ -116,7 +116,7 @@ export interface Requests<
   readonly comparison?: {
     readonly target: string;
     readonly fields: FieldMap;
-    needs(comparison: never, asked: PermissionCheck): void;
+    needs(comparison: never, check: PermissionCheck): void;
   };
   /**
    * The kinds of command whose dry run needs only read permission where the command needs more. Their results must reveal
@@ -126,7 +126,7 @@ export interface Requests<
   /** Set if a node refuses queries too while a member is older than `since`, as that member would. */
   readonly gatesQueries?: true;
   /** Declares the permissions that a watch requires. By default it requires read permission on the keys that it selects. */
-  watch?(keys: KeySelection, asked: PermissionCheck): void;
+  watch?(keys: KeySelection, check: PermissionCheck): void;
   /** Type-level marker only; this property does not exist at runtime. */
   readonly replies?: { readonly result: Result; readonly answer: Answer };
 }
@@ -164,18 +164,18 @@ export interface PermissionCheck {
 }
 
 /** Returns a `needs` function that requires an area of cluster administration, regardless of the request's content. */
-export function part(may: Verb, name: string): (request: unknown, asked: PermissionCheck) => void {
-  return (_, asked) => asked.part(may, name);
+export function part(may: Verb, name: string): (request: unknown, check: PermissionCheck) => void {
+  return (_, check) => check.part(may, name);
 }
 
 /** Requires the permissions for a watch on a machine whose event keys are a one-letter prefix followed by a name. */
 export function requireNamedWatch(
   machine: string,
   { key, prefix, to }: KeySelection,
-  asked: PermissionCheck,
+  check: PermissionCheck,
 ): void {
-  if (key === '' || prefix || to !== undefined) asked.all(machine, 'read');
-  else asked.key(machine, 'read', key.slice(1));
+  if (key === '' || prefix || to !== undefined) check.all(machine, 'read');
+  else check.key(machine, 'read', key.slice(1));
 }
 
 /** Finds the declaration of an unvalidated request; undefined if its kind is unknown. */

@@ -7,7 +7,7 @@ const PLANNED_ENTRIES_MAX = 256;
 
 /** Holds committed entries back until the cold values that they read are prefetched. */
 export class EntryPrefetcher {
-  readonly #parts: AppliedStateDependencies;
+  readonly #dependencies: AppliedStateDependencies;
   readonly #state: AppliedState;
   /** The last entry that was planned. */
   #planned: Index = 0;
@@ -16,8 +16,8 @@ export class EntryPrefetcher {
   #isWaiting = false;
   #blockingReads = 0;
 
-  constructor(parts: AppliedStateDependencies, state: AppliedState) {
-    this.#parts = parts;
+  constructor(dependencies: AppliedStateDependencies, state: AppliedState) {
+    this.#dependencies = dependencies;
     this.#state = state;
   }
 
@@ -34,7 +34,7 @@ export class EntryPrefetcher {
   }
 
   #plan(): void {
-    const { config, raft, root, codec, proposals } = this.#parts;
+    const { config, raft, root, codec, proposals } = this.#dependencies;
     const { tree, applied } = this.#state;
     const entries = raft.peekCommitted(this.#entriesMax);
     const plan = tree.planReads();

@@ -53,10 +53,10 @@ export class WaitMeter {
   }
 
   /** Records a log write that blocked the main thread. */
-  wroteLog(tookMs: number): void {
-    this.lastWriteMs = tookMs;
-    this.#writingMs += tookMs;
-    this.#record('blockingWrite', tookMs);
+  wroteLog(durationMs: number): void {
+    this.lastWriteMs = durationMs;
+    this.#writingMs += durationMs;
+    this.#record('blockingWrite', durationMs);
   }
 
   stateWriteBegan(): void {

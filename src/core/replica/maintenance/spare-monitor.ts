@@ -80,13 +80,13 @@ export class SpareMonitor {
     if (records.size === 0 || this.#versions.cluster < SINCE.spares) return undefined;
     const state = readSpares(records);
     const { members } = this.#raft;
-    const silent = this.#count(state, members, passedMs);
+    const unresponsive = this.#count(state, members, passedMs);
     const ready = this.#readySpares(state, members, passedMs);
     // Wait while a new leader has not had time to hear from all voters, or its last observation is not applied yet.
     if (this.#monitoredMs < 2 * this.#electionMs || isPending) return undefined;
     if (!this.#raft.areMembersSettled) return undefined;
     const mayChange = this.#mayChange(tree, members, now);
-    const note = this.#observe(state, members, silent, mayChange ? ready : []);
+    const note = this.#observe(state, members, unresponsive, mayChange ? ready : []);
     return note && { spares: note };
   }
 

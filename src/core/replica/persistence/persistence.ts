@@ -32,26 +32,26 @@ export class Persistence {
   readonly stateWrites: StateWrites;
   readonly logCompactor: LogCompactor;
   readonly purger: Purger;
-  readonly #parts: PersistenceDependencies;
+  readonly #dependencies: PersistenceDependencies;
   /** The cluster's secret at the last tick. */
   #secret: Uint8Array | undefined;
 
-  constructor(parts: PersistenceDependencies, restored: Restored) {
-    const { config, raft, root, snapshots, receiver, tree } = parts;
-    this.#parts = parts;
+  constructor(dependencies: PersistenceDependencies, restored: Restored) {
+    const { config, raft, root, snapshots, receiver, tree } = dependencies;
+    this.#dependencies = dependencies;
     this.#secret = getSecret(restored.tree.space(AUTH));
     this.stateWrites = new StateWrites(config, restored.applied);
     const logCompactor = new LogCompactor(config, raft, snapshots, tree, root.builtIn);
     this.logCompactor = logCompactor;
     const isReceiving = (): boolean => receiver.position !== undefined;
-    this.purger = new Purger({ ...parts, logCompactor, isReceiving }, restored.purged ?? 0);
+    this.purger = new Purger({ ...dependencies, logCompactor, isReceiving }, restored.purged ?? 0);
     this.purger.tick(restored.tree);
   }
 
   tick(): void {
     this.stateWrites.tick();
     this.logCompactor.tick();
-    const tree = this.#parts.tree();
+    const tree = this.#dependencies.tree();
     this.purger.tick(tree);
     // After a crash, a node accepts the operator token of its stored state, so that must not be a replaced one.
     const secret = getSecret(tree.space(AUTH));
@@ -67,10 +67,10 @@ export class Persistence {
    */
   take(applied: Position, isPartial: boolean): StateWork {
     const { stateWrites, purger } = this;
-    const tree = this.#parts.tree();
+    const tree = this.#dependencies.tree();
     if (
       isPartial ||
-      this.#parts.diskReclaimer.postpones(tree, stateWrites.writtenIndex) ||
+      this.#dependencies.diskReclaimer.postpones(tree, stateWrites.writtenIndex) ||
       purger.isRewriting
     )
       return NO_WORK;
@@ -81,8 +81,8 @@ export class Persistence {
 
   /** Returns the changes to store at shutdown, unless the disk has no space for them. */
   takeLast(applied: Position): StateWrite | undefined {
-    const tree = this.#parts.tree();
-    if (this.#parts.diskReclaimer.postpones(tree, this.stateWrites.writtenIndex)) return undefined;
+    const tree = this.#dependencies.tree();
+    if (this.#dependencies.diskReclaimer.postpones(tree, this.stateWrites.writtenIndex)) return undefined;
     return this.stateWrites.take(tree, applied, true);
   }
 }

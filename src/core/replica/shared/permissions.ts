@@ -36,15 +36,15 @@ export class Permissions {
     if (by === 'internal') return undefined;
     const mode = authMode(tree);
     if (mode === 'off') return undefined;
-    const lack = missingPermission(tree, by.user, wanted);
-    if (lack === undefined) {
+    const missing = missingPermission(tree, by.user, wanted);
+    if (missing === undefined) {
       // The server's own permissions count too. Otherwise it could change the password of the user that it acts for.
       if (by.via === undefined || wanted.kind !== 'command') return undefined;
       return this.refuse(tree, { user: by.via, address: by.address }, wanted);
     }
-    const message = explainDenial(by.user, lack);
+    const message = explainDenial(by.user, missing);
     if (mode === 'on') return message;
-    this.#recordDenial(by, lack, message);
+    this.#recordDenial(by, missing, message);
     return undefined;
   }
 

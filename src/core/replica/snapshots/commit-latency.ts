@@ -45,12 +45,12 @@ export class CommitLatency {
     }
     if (commitIndex < followed.index) return;
     this.#followed = undefined;
-    const tookMs = nowMs - followed.sinceMs;
-    if (nowMs - this.#recentAtMs > SAMPLE_AGE_MS_MAX) this.#recentMs = tookMs;
-    this.#recentMs += (tookMs - this.#recentMs) * RECENT_SHARE;
+    const durationMs = nowMs - followed.sinceMs;
+    if (nowMs - this.#recentAtMs > SAMPLE_AGE_MS_MAX) this.#recentMs = durationMs;
+    this.#recentMs += (durationMs - this.#recentMs) * RECENT_SHARE;
     this.#recentAtMs = nowMs;
-    this.#usualMs ??= tookMs;
-    if (isUsual) this.#usualMs += (tookMs - this.#usualMs) * USUAL_SHARE;
+    this.#usualMs ??= durationMs;
+    if (isUsual) this.#usualMs += (durationMs - this.#usualMs) * USUAL_SHARE;
   }
 
   /** Whether clients wait for their commits longer than usual. */

@@ -101,9 +101,9 @@ export function decodeChunk(codec: Codec, bytes: Uint8Array): SnapshotChunk | un
 }
 
 /** Encodes an acknowledgement as the data of a `SnapshotResponse`. */
-export function encodeAck(codec: Codec, answer: SnapshotAck): Uint8Array {
-  const held = answer.held.map(({ after, upTo, digest }) => [after, upTo ?? null, digest]);
-  return codec.encode([answer.stream, VERDICTS.indexOf(answer.verdict), held, answer.holdsMore]);
+export function encodeAck(codec: Codec, response: SnapshotAck): Uint8Array {
+  const held = response.held.map(({ after, upTo, digest }) => [after, upTo ?? null, digest]);
+  return codec.encode([response.stream, VERDICTS.indexOf(response.verdict), held, response.holdsMore]);
 }
 
 /** Decodes an acknowledgement. Returns undefined if the bytes are not a valid one. */

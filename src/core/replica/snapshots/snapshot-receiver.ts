@@ -255,16 +255,16 @@ export class SnapshotReceiver {
   #response(stream: Stream, verdict: SnapshotAck['verdict'], nextChunk: number): SnapshotResponse {
     const { number, position, isDead } = stream;
     const behind = this.#staged?.remainingRanges ?? { held: [], holdsMore: false };
-    const answer: SnapshotAck = isDead
+    const response: SnapshotAck = isDead
       ? { stream: number, verdict: 'unusable', held: [], holdsMore: false }
       : { stream: number, verdict, ...behind };
-    return this.#message(stream, position, nextChunk, answer);
+    return this.#message(stream, position, nextChunk, response);
   }
 
   /** Builds the response to the sender of a request or stream. */
-  #message(asked: Envelope, snapshot: Position, nextChunk: number, answer: SnapshotAck): SnapshotResponse {
+  #message(asked: Envelope, snapshot: Position, nextChunk: number, response: SnapshotAck): SnapshotResponse {
     const { from: to, to: from, term } = asked;
-    const data = encodeAck(this.#options.packing.codec, answer);
+    const data = encodeAck(this.#options.packing.codec, response);
     return { kind: 'snapshot-response', from, to, term, snapshot, nextChunk, data };
   }
 }

@@ -13,17 +13,17 @@ const REMEMBERED_MAX = 1_024;
  * If many of them are cold, it prefetches them, and has the client retry.
  */
 export class AdmissionPrefetcher {
-  readonly #parts: WriteContext;
+  readonly #context: WriteContext;
   /** Whether the prefetch is done, by session and sequence number. */
   readonly #prefetches = new Map<string, boolean>();
 
-  constructor(parts: WriteContext) {
-    this.#parts = parts;
+  constructor(context: WriteContext) {
+    this.#context = context;
   }
 
   isReady(command: Command, tree: RecordTree): boolean {
     if (tree.coldBytes === 0 || command.machine !== TXN) return true;
-    const { config, root, maintenance } = this.#parts;
+    const { config, root, maintenance } = this.#context;
     if (!(maintenance.lacksSpace(tree) && root.mayGrow(command)) && !hasCustomCommand(command)) return true;
     const id = `${command.session?.id} ${command.session?.sequence}`;
     const isDone = this.#prefetches.get(id);

@@ -9,16 +9,21 @@ import { checkCommand, CHECKS, type WriteContext } from './command-checks.ts';
  */
 export function answerDryRun(
   { commands }: DryRunQuery,
-  parts: WriteContext,
+  context: WriteContext,
   tree: RecordTree,
   wallMs: number,
 ): DryRunResult {
   const checked = commands.map((each) => {
     const command = { ...each, session: undefined };
     // The query has passed its own check of permissions.
-    return checkCommand(CHECKS.dryRun, { kind: 'command', caller: 0, command, by: 'internal' }, parts, tree);
+    return checkCommand(
+      CHECKS.dryRun,
+      { kind: 'command', caller: 0, command, by: 'internal' },
+      context,
+      tree,
+    );
   });
-  const { root, random, raft } = parts;
+  const { root, random, raft } = context;
   return {
     outcomes: applyAndUndo(checked, tree, { builtIn: root.builtIn, random, term: raft.term, wallMs }),
   };

@@ -34,7 +34,7 @@ interface AppendTurn {
 type Checked = Command | RequestRefusal;
 type Checks<State> = readonly ((
   command: Command,
-  parts: WriteContext,
+  context: WriteContext,
   state: State,
   input: CommandInput,
 ) => Checked)[];
@@ -65,20 +65,20 @@ const TOO_LATE = 'the command waited until its deadline';
 export function checkCommand<State>(
   checks: Checks<State>,
   input: CommandInput,
-  parts: WriteContext,
+  context: WriteContext,
   state: State,
 ): Checked {
   let checked: Checked = input.command;
   for (const check of checks) {
-    checked = check(checked, parts, state, input);
+    checked = check(checked, context, state, input);
     if ('code' in checked) break;
   }
   return checked;
 }
 
-function hasSpace(command: Command, parts: WriteContext, tree: RecordTree): Checked {
-  if (lackOfSpace(command, parts, tree) === undefined) return command;
-  return admitted(command, 'NO_SPACE', (each) => lackOfSpace(each, parts, tree));
+function hasSpace(command: Command, context: WriteContext, tree: RecordTree): Checked {
+  if (lackOfSpace(command, context, tree) === undefined) return command;
+  return admitted(command, 'NO_SPACE', (each) => lackOfSpace(each, context, tree));
 }
 
 /**
@@ -175,9 +175,9 @@ function isAuthorized(
  * Refuses a command that needs a member and names another ID. The latest configuration in the log counts, so a removal
  * either precedes the command and refuses it, or follows it and deletes its records.
  */
-function isAboutMembers(command: Command, parts: WriteContext): Checked {
-  let refusal = refuseUnknownMember(command, parts);
-  for (const part of commandsIn(command)) refusal ??= refuseUnknownMember(part, parts);
+function isAboutMembers(command: Command, context: WriteContext): Checked {
+  let refusal = refuseUnknownMember(command, context);
+  for (const part of commandsIn(command)) refusal ??= refuseUnknownMember(part, context);
   return refusal ?? command;
 }
 

@@ -40,9 +40,9 @@ export class PendingChanges {
 
   /** Starts the change, or leaves the joint phase if `change` is undefined. Returns a reply only for a rejection. */
   change(caller: CallerId, change: ConfigurationChange | undefined): ReplicaReply | undefined {
-    const answer = change === undefined ? this.#raft.leaveJoint() : this.#raft.changeMembers(change);
-    if (answer.kind === 'refused') return this.#refused(caller, answer);
-    const { index, term } = answer;
+    const result = change === undefined ? this.#raft.leaveJoint() : this.#raft.changeMembers(change);
+    if (result.kind === 'refused') return this.#refused(caller, result);
+    const { index, term } = result;
     this.#changes.push({ caller, index, term, endsJoint: change?.transition !== 'explicit' });
     return undefined;
   }
@@ -60,11 +60,11 @@ export class PendingChanges {
 
   transfer(input: TransferInput, ticksLeft: number = this.#transferTicks): ReplicaReply | undefined {
     const { caller, to } = input;
-    const answer = this.#raft.transferLeadership(to, input);
-    if (answer.kind === 'accepted')
-      this.#transfers.push({ caller, to: answer.to, ticksLeft: this.#transferTicks });
-    else if (answer.isBehind === true && ticksLeft > 0) this.#deferred.push({ input, ticksLeft });
-    else return this.#refused(caller, answer);
+    const result = this.#raft.transferLeadership(to, input);
+    if (result.kind === 'accepted')
+      this.#transfers.push({ caller, to: result.to, ticksLeft: this.#transferTicks });
+    else if (result.isBehind === true && ticksLeft > 0) this.#deferred.push({ input, ticksLeft });
+    else return this.#refused(caller, result);
     return undefined;
   }
 

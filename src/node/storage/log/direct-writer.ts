@@ -53,9 +53,9 @@ export class DirectWriter {
   write(write: LogWrite, next: () => FrameCursor): LogWriteTimes | undefined {
     const bytes = recordsBytes(write);
     if (bytes > BODY_BYTES_MAX) return undefined;
-    const place = this.#cursor ?? next();
-    if (!fitsIn(place, write, bytes)) return undefined;
-    const { segment, salt, sequence, before, at } = place;
+    const cursor = this.#cursor ?? next();
+    if (!fitsIn(cursor, write, bytes)) return undefined;
+    const { segment, salt, sequence, before, at } = cursor;
     const frame = this.#frame.subarray(0, frameBytesFor(bytes));
     const body = frame.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + bytes);
     const padding = frame.subarray(FRAME_HEADER_BYTES + bytes);
@@ -69,7 +69,7 @@ export class DirectWriter {
     const sinceMs = performance.now();
     file.write(frame, at);
     const syncMs = performance.now() - sinceMs;
-    this.#cursor = cursorAfter(place, frame.length, write.entries.length);
+    this.#cursor = cursorAfter(cursor, frame.length, write.entries.length);
     this.#sealing ??= this.#sealLater(sequence);
     return { writeMs: 0, syncMs };
   }
@@ -79,9 +79,9 @@ export class DirectWriter {
    * writer has written no frame since that thread last wrote.
    */
   release(): FrameCursor | undefined {
-    const place = this.#cursor;
+    const cursor = this.#cursor;
     this.#cursor = undefined;
-    return place;
+    return cursor;
   }
 
   close(): void {
@@ -108,15 +108,15 @@ export class DirectWriter {
   #sealLater(last: number): NodeJS.Timeout {
     return setTimeout(() => {
       this.#sealing = undefined;
-      const place = this.#cursor;
-      if (place === undefined) return;
-      if (place.sequence - 1 > last) this.#sealing = this.#sealLater(place.sequence - 1);
-      else this.#sealUpTo(place);
+      const cursor = this.#cursor;
+      if (cursor === undefined) return;
+      if (cursor.sequence - 1 > last) this.#sealing = this.#sealLater(cursor.sequence - 1);
+      else this.#sealUpTo(cursor);
     }, SEAL_MS).unref();
   }
 
-  #sealUpTo(place: FrameCursor): void {
-    const { segment, sequence, before, seal } = place;
+  #sealUpTo(cursor: FrameCursor): void {
+    const { segment, sequence, before, seal } = cursor;
     try {
       if (!this.#seal.isOpen) this.#seal.open();
       this.#seal.next = seal;
@@ -124,6 +124,6 @@ export class DirectWriter {
     } catch (error) {
       return this.#onFailure(error);
     }
-    this.#cursor = { ...place, seal: this.#seal.next };
+    this.#cursor = { ...cursor, seal: this.#seal.next };
   }
 }

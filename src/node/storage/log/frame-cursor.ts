@@ -24,11 +24,11 @@ const NUMBERS = 6;
 export const CURSOR_BYTES: number = NUMBERS * 8 + SUMMARY_BYTES;
 
 /** Encodes a write position into the first `CURSOR_BYTES` bytes. */
-export function writeFrameCursor(view: DataView, place: FrameCursor): void {
-  const { segment, salt, at, endsAt, sequence, seal } = place;
+export function writeFrameCursor(view: DataView, cursor: FrameCursor): void {
+  const { segment, salt, at, endsAt, sequence, seal } = cursor;
   const numbers = [segment, salt, at, endsAt, sequence, seal];
   for (const [nth, value] of numbers.entries()) setUint64(view, nth * 8, value);
-  writeSummary(view, NUMBERS * 8, place.before);
+  writeSummary(view, NUMBERS * 8, cursor.before);
 }
 
 /** Reads only the frame's sequence number from an encoded write position. */
@@ -76,8 +76,8 @@ export function fitsIn({ before, at, endsAt }: FrameCursor, write: LogWrite, bod
  * @param frameBytes - length of that frame
  * @param entries - number of entries in that frame, which must all have the log's last term
  */
-export function cursorAfter(place: FrameCursor, frameBytes: number, entries: number): FrameCursor {
-  const { segment, salt, at, endsAt, sequence, before, seal } = place;
+export function cursorAfter(cursor: FrameCursor, frameBytes: number, entries: number): FrameCursor {
+  const { segment, salt, at, endsAt, sequence, before, seal } = cursor;
   const { hardState, compacted, lastIndex, terms } = before;
   return {
     segment,

@@ -36,11 +36,11 @@ export class LogReader {
   #end: number = SEGMENT_HEADER_BYTES;
   #lastFrameAt: number | undefined;
 
-  constructor(segments: readonly Segment[], seal: Seal | undefined, flaws: Corruption[]) {
+  constructor(segments: readonly Segment[], seal: Seal | undefined, corruptions: Corruption[]) {
     const { before, firstFrame } = present(segments[0], 'there is a segment').header;
     this.#segments = segments;
     this.#seal = seal;
-    this.flaws = flaws;
+    this.flaws = corruptions;
     this.#tail = new LogTail(before);
     this.#nextFrame = firstFrame;
     this.held = new RecoveredEntries(before.compacted.index);

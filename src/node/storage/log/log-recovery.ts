@@ -33,12 +33,12 @@ export interface RecoveredLog extends LogEnd {
  */
 export function recoverLog(fileSystem: FileSystem, directory: string): RecoveredLog | undefined {
   const segments: Segment[] = [];
-  const flaws: Corruption[] = [];
+  const corruptions: Corruption[] = [];
   const paths = segmentPaths(fileSystem, directory);
   try {
     for (const { path, sequence } of paths) {
       const segment = openSegment(fileSystem, path, sequence);
-      if (segment === undefined) flaws.push({ path, offset: 0, what: 'both headers are invalid' });
+      if (segment === undefined) corruptions.push({ path, offset: 0, what: 'both headers are invalid' });
       else segments.push(segment);
     }
     const lastPath = paths.at(-1);
@@ -48,7 +48,7 @@ export function recoverLog(fileSystem: FileSystem, directory: string): Recovered
       throw corrupt(directory, 0, `segment ${seal.segment} is missing`);
     }
     checkNewest(lastPath, segments.at(-1), seal?.segment ?? 0);
-    const reader = new LogReader(segments, seal, flaws);
+    const reader = new LogReader(segments, seal, corruptions);
     const read = reader.read();
     return {
       contents: contentsOf(reader, directory),

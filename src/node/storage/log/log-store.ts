@@ -203,8 +203,8 @@ export class LogStore implements LogStorage {
 
   /** Lets the log's thread continue after the frames that this thread has written. */
   #handOver(): void {
-    const place = this.#direct.release();
-    if (place !== undefined) this.#sender.position = place;
+    const cursor = this.#direct.release();
+    if (cursor !== undefined) this.#sender.position = cursor;
   }
 
   #post(request: LogRequest, transfer: ArrayBuffer[] = []): void {

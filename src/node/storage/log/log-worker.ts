@@ -163,8 +163,8 @@ class LogWorker {
 
   /** Advances the log's position past any frames that the node's thread wrote while this thread was idle. */
   #adopt(): void {
-    const place = this.#receiver.positionAfter(this.#log.position.sequence);
-    if (place !== undefined) this.#log.adopt(place);
+    const cursor = this.#receiver.positionAfter(this.#log.position.sequence);
+    if (cursor !== undefined) this.#log.adopt(cursor);
   }
 
   #return(bodies: readonly Uint8Array[]): void {

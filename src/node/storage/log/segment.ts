@@ -103,13 +103,13 @@ export function openSegment(fileSystem: FileSystem, path: string, sequence: numb
 /** Rewrites the corrupt copy of the header. Returns whether that was necessary. A truncated file is left unchanged. */
 export function repairHeader({ header, file, bytes, damagedHeaders }: Segment): boolean {
   if (bytes !== header.bytes || damagedHeaders.length === 0) return false;
-  for (const place of damagedHeaders) file.write(encodeSegmentHeader(header), place);
+  for (const position of damagedHeaders) file.write(encodeSegmentHeader(header), position);
   file.sync();
   return true;
 }
 
-function readHeader(file: OpenFile, place: number): ReturnType<typeof decodeSegmentHeader> {
-  if (place < 0) return { kind: 'damaged' };
+function readHeader(file: OpenFile, position: number): ReturnType<typeof decodeSegmentHeader> {
+  if (position < 0) return { kind: 'damaged' };
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
-  return decodeSegmentHeader(bytes.subarray(0, file.read(bytes, place)));
+  return decodeSegmentHeader(bytes.subarray(0, file.read(bytes, position)));
 }

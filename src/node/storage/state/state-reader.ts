@@ -88,15 +88,15 @@ export async function readMark(level: Level<string, Uint8Array>, codec: Codec): 
 }
 
 /** Whether the loaded records match the record count and the sum of version stamps in the stored `StateMark`. */
-export function matchesMark(mark: StateMark, { count, sum }: Tally): boolean {
-  return mark.count === count && mark.sum === sum;
+export function matchesMark(checkpoint: StateMark, { count, sum }: Tally): boolean {
+  return checkpoint.count === count && checkpoint.sum === sum;
 }
 
 /** Verifies that the loaded records match the stored summary (`StateMark`). @throws DamagedStateError if they do not */
-export function checkMark(mark: StateMark, tally: Tally): void {
-  if (matchesMark(mark, tally)) return;
+export function checkMark(checkpoint: StateMark, tally: Tally): void {
+  if (matchesMark(checkpoint, tally)) return;
   throw new DamagedStateError(
-    `${mark.count} records were stored; the ${tally.count} that were found do not match them`,
+    `${checkpoint.count} records were stored; the ${tally.count} that were found do not match them`,
   );
 }
 
@@ -110,8 +110,8 @@ class ChunkReader {
   }
 
   /** Reads a chunk, which is valid until the next call. Returns undefined if the chunk is corrupted. */
-  read(place: ValueLocation): Promise<Uint8Array | undefined> {
-    return this.files.read(place, this.#scratch.take(place.length));
+  read(location: ValueLocation): Promise<Uint8Array | undefined> {
+    return this.files.read(location, this.#scratch.take(location.length));
   }
 }
 

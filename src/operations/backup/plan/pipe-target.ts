@@ -41,13 +41,13 @@ export class PipeTarget implements BackupTarget {
       let bytes = 0;
       let held: Uint8Array = new Uint8Array();
       async function* passed(): AsyncGenerator<Uint8Array> {
-        for await (const piece of stored.bytes) {
+        for await (const chunk of stored.bytes) {
           // If the command has exited early, `finish` reports its exit status, which explains why it stopped reading.
           if (running.hasExited) await running.finish();
           await running.write(held);
-          held = piece;
-          bytes += piece.length;
-          yield piece;
+          held = chunk;
+          bytes += chunk.length;
+          yield chunk;
         }
       }
       const { header } = await checkBackup(
@@ -71,7 +71,7 @@ export class PipeTarget implements BackupTarget {
         recipients: this.recipients,
         isCompressed,
       });
-      for await (const piece of bytes) await running.write(piece);
+      for await (const chunk of bytes) await running.write(chunk);
     });
   }
 }

@@ -51,10 +51,10 @@ export class StorageTarget implements BackupTarget {
     const encoded = await encodeStream(backup, { recipients: this.recipients, isCompressed });
     let bytes = 0;
     async function* counted(stored: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-      for await (const piece of stored) {
-        bytes += piece.length;
+      for await (const chunk of stored) {
+        bytes += chunk.length;
         onProgress();
-        yield piece;
+        yield chunk;
       }
     }
     let checked: BackupHeader | undefined;

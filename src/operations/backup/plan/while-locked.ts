@@ -13,16 +13,16 @@ export async function whileLocked<Result>(
   client: Client,
   name: string,
   signal: AbortSignal,
-  work: (turn: AbortSignal) => Promise<Result>,
+  work: (lockSignal: AbortSignal) => Promise<Result>,
 ): Promise<Result | undefined> {
   const options = { signal, ttlMs: LOCK_TTL_MS, program: `kvorum backup run ${process.pid}` };
-  let turn = signal;
+  let lockSignal = signal;
   try {
     await using held = await client.locks.mutex(BACKUP_LOCK_PREFIX + name).lock(options);
-    turn = eitherSignal([signal, held.signal]);
-    return await work(turn);
+    lockSignal = eitherSignal([signal, held.signal]);
+    return await work(lockSignal);
   } catch (error) {
-    if (!turn.aborted) throw error;
+    if (!lockSignal.aborted) throw error;
     return undefined;
   }
 }

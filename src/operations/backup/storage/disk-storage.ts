@@ -62,9 +62,9 @@ export class DiskStorage implements BackupStorage {
       path,
       async (output) => {
         const write = writeSynced(output);
-        for await (const piece of bytes) {
+        for await (const chunk of bytes) {
           signal.throwIfAborted();
-          await write(piece);
+          await write(chunk);
         }
       },
       {

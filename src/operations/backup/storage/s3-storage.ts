@@ -103,10 +103,10 @@ export class S3Storage implements BackupStorage {
       // A service may ignore the range, and send the whole object.
       let position = response.ContentRange === undefined ? 0 : offset;
       try {
-        for await (const piece of response.Body as AsyncIterable<Uint8Array>) {
-          position += piece.length;
+        for await (const chunk of response.Body as AsyncIterable<Uint8Array>) {
+          position += chunk.length;
           if (position <= offset) continue;
-          yield piece.subarray(offset - position);
+          yield chunk.subarray(offset - position);
           [offset, retries] = [position, connection.retries(download)];
         }
         return;
@@ -244,9 +244,9 @@ function bodyOf(Body: Buffer): { readonly Body: Buffer; readonly ContentMD5: str
 /** Yields parts of exactly `PART_BYTES`, as some services require, and then the rest. */
 async function* inParts(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, undefined, undefined> {
   let [pieces, length]: [Uint8Array[], number] = [[], 0];
-  for await (const piece of bytes) {
-    pieces.push(piece);
-    for (length += piece.length; length >= PART_BYTES; length -= PART_BYTES) {
+  for await (const chunk of bytes) {
+    pieces.push(chunk);
+    for (length += chunk.length; length >= PART_BYTES; length -= PART_BYTES) {
       const all = Buffer.concat(pieces);
       yield all.subarray(0, PART_BYTES);
       pieces = [all.subarray(PART_BYTES)];

@@ -28,8 +28,8 @@ interface HistoryRead {
  * @param truth - all events of the store, in order
  * @throws Violation
  */
-export function checkHistoryReads(calls: readonly CallRecord[], truth: readonly StoreEvent[]): void {
-  const events = truth.filter(({ machine }) => machine === 'kv');
+export function checkHistoryReads(calls: readonly CallRecord[], expected: readonly StoreEvent[]): void {
+  const events = expected.filter(({ machine }) => machine === 'kv');
   const state = new Map<string, KvRecord>();
   let next = 0;
   for (const read of readsOf(calls)) {

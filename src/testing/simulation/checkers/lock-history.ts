@@ -155,11 +155,11 @@ class LockModel {
     this.#drop(({ lease }) => lease === id);
   }
 
-  #drop(isGone: (asked: LockRequest) => boolean, name?: string): void {
+  #drop(isGone: (request: LockRequest) => boolean, name?: string): void {
     for (const [each, line] of this.#queues) {
       if (name !== undefined && each !== name) continue;
-      line.held = line.held.filter((asked) => !isGone(asked));
-      line.waiting = line.waiting.filter((asked) => !isGone(asked));
+      line.held = line.held.filter((request) => !isGone(request));
+      line.waiting = line.waiting.filter((request) => !isGone(request));
       grantWaiters(line);
     }
   }
@@ -175,7 +175,7 @@ function lockRequestOf({ lease, request, holders }: LockAcquire, token: number):
  */
 function grantWaiters(line: LockQueue): void {
   for (let [next] = line.waiting; next !== undefined; [next] = line.waiting) {
-    const allowed = Math.min(next.allowed, ...line.held.map((asked) => asked.allowed));
+    const allowed = Math.min(next.allowed, ...line.held.map((request) => request.allowed));
     if (line.held.length >= allowed) return;
     line.held = [...line.held, next];
     line.waiting = line.waiting.slice(1);

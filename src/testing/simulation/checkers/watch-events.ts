@@ -21,9 +21,9 @@ const NAME = 'watch';
  *
  * @throws Violation for an event that is missing, duplicated, out of order, altered or not selected
  */
-export function checkWatch(watch: WatchRecord, truth: readonly StoreEvent[]): void {
+export function checkWatch(watch: WatchRecord, expected: readonly StoreEvent[]): void {
   const { name, selection, fromRevision, toRevision, events } = watch;
-  const due = truth.filter(
+  const due = expected.filter(
     (event) => event.revision >= fromRevision && event.revision <= toRevision && selects(selection, event),
   );
   for (let at = 0; at < Math.max(due.length, events.length); at++) {

@@ -21,7 +21,7 @@ const TIMES_MIN = 2;
 export function driveJobRunners(world: World, random: SeededRandom): void {
   let times = 0;
   let isRefused = false;
-  let isOver = false;
+  let isFinished = false;
   const onTime = ({ kind, ...answer }: SimulatedAnswer): void => {
     // A rejection means that the store is full, or that some nodes run an earlier release.
     isRefused = kind === 'refused';
@@ -39,9 +39,9 @@ export function driveJobRunners(world: World, random: SeededRandom): void {
     get isDone() {
       return (isRefused || times >= TIMES_MIN) && countOpen(world) === 0;
     },
-    begin: () => resume(world, () => isOver),
+    begin: () => resume(world, () => isFinished),
     stop: () => {
-      isOver = true;
+      isFinished = true;
       for (const program of programs) program.stop();
     },
   });
@@ -61,9 +61,9 @@ function countOpen(world: World): number {
  */
 function resume(world: World, isOver: () => boolean): void {
   if (isOver()) return;
-  const notes = machineRecords(world.safety.reference.tree, 'kvorum-queue').get<QueueMetadata>(`x${JOBS}`);
+  const metadata = machineRecords(world.safety.reference.tree, 'kvorum-queue').get<QueueMetadata>(`x${JOBS}`);
   const body = { kind: 'resume', queue: JOBS };
-  if (notes?.isPaused === true)
+  if (metadata?.isPaused === true)
     world.clients[0]?.submit({ kind: 'command', machine: 'kvorum-queue', body }, () => undefined);
   world.events.after(RESUME_POLL_INTERVAL_MS * 1_000, () => resume(world, isOver));
 }

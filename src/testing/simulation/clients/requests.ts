@@ -57,8 +57,8 @@ export class Requests {
   #nextCaller: CallerId = 1;
   #nextWatch: WatchId = 1;
 
-  constructor(around: RequestsDependencies, random: SeededRandom, readGuarantees: ReadGuarantees) {
-    this.#dependencies = around;
+  constructor(dependencies: RequestsDependencies, random: SeededRandom, readGuarantees: ReadGuarantees) {
+    this.#dependencies = dependencies;
     this.#random = random;
     this.#readGuarantees = readGuarantees;
   }

@@ -28,7 +28,7 @@ export interface SimulatedClientDependencies extends Pick<
 
 interface Pending {
   readonly call: SimulatedCall;
-  readonly done: ((answer: SimulatedAnswer) => void) | undefined;
+  readonly done: ((response: SimulatedAnswer) => void) | undefined;
   readonly callUs: number;
   stamp: SessionStamp | undefined;
   attempts: number;
@@ -61,12 +61,12 @@ export class SimulatedClient {
   readonly #queue: Pick<Pending, 'call' | 'done'>[] = [];
   readonly #inFlight = new Set<Pending>();
 
-  constructor(id: number, around: SimulatedClientDependencies, random: SeededRandom) {
+  constructor(id: number, dependencies: SimulatedClientDependencies, random: SeededRandom) {
     this.id = id;
     this.#by = { user: userOf(id), address: 'simulated' };
-    this.#dependencies = around;
+    this.#dependencies = dependencies;
     this.#random = random;
-    this.#target = random.pick(around.endpoints);
+    this.#target = random.pick(dependencies.endpoints);
   }
 
   get idle(): boolean {
@@ -78,7 +78,7 @@ export class SimulatedClient {
     return this.#queue.length > IN_FLIGHT_MAX;
   }
 
-  submit(call: SimulatedCall, done?: (answer: SimulatedAnswer) => void): void {
+  submit(call: SimulatedCall, done?: (response: SimulatedAnswer) => void): void {
     this.#queue.push({ call, done });
     this.#next();
   }
@@ -87,7 +87,7 @@ export class SimulatedClient {
    * Starts a call immediately, ignoring the in-flight limit, in order to overload the cluster. The call is not
    * retried, so every rejection is recorded. If the client has no session yet, the call is queued normally.
    */
-  demand(call: SimulatedCall, done?: (answer: SimulatedAnswer) => void): void {
+  demand(call: SimulatedCall, done?: (response: SimulatedAnswer) => void): void {
     if (this.#session === undefined) {
       this.submit(call, done);
       return;
@@ -142,10 +142,10 @@ export class SimulatedClient {
     };
     this.#start(
       call,
-      (answer) => {
+      (response) => {
         this.#opening = false;
-        if (answer.kind === 'ok') {
-          this.#session = (answer.result as { readonly id: number }).id;
+        if (response.kind === 'ok') {
+          this.#session = (response.result as { readonly id: number }).id;
           this.#nextSequence = 1;
         }
         this.#next();

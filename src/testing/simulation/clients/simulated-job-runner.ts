@@ -37,7 +37,7 @@ export interface SimulatedJobRunnerOptions {
   /** Versions of the schedule, as before and after a deployment. Each new worker process picks one at random. */
   readonly schedules: readonly Schedule[];
   /** Called with the cluster's response each time the worker submits an occurrence of the schedule. */
-  readonly onTime: (answer: SimulatedAnswer) => void;
+  readonly onTime: (response: SimulatedAnswer) => void;
 }
 
 /**
@@ -110,12 +110,12 @@ export class SimulatedJobRunner implements WatchReader {
       waits: true,
       rate: RATE,
     } as const;
-    this.#submit(command, (answer) => {
-      if (answer.kind !== 'ok') return this.#later(RETRY_DELAY_MS, () => this.#receive());
-      const result = answer.result as QueueResult & { readonly kind: 'received' };
+    this.#submit(command, (response) => {
+      if (response.kind !== 'ok') return this.#later(RETRY_DELAY_MS, () => this.#receive());
+      const result = response.result as QueueResult & { readonly kind: 'received' };
       for (const message of result.messages) this.#work(message);
       this.#waiter = result.waiter;
-      this.#after = answer.revision;
+      this.#after = response.revision;
       if (result.waiter === undefined)
         this.#later(this.#random.integer(1, RETRY_DELAY_MS), () => this.#receive());
       else this.#listen();
@@ -157,8 +157,8 @@ export class SimulatedJobRunner implements WatchReader {
     if (choice === 1) return;
     if (choice === 2) return fail(this.#random.chance(0.2));
     if (choice === 3) this.#submit({ kind: 'extend', ...place, finishMs: FINISH_MS, progress: '1 of 2' });
-    const tookMs = choice === 4 ? 2 * FINISH_MS : this.#random.integer(0, FINISH_MS / 2);
-    this.#later(tookMs, () => {
+    const durationMs = choice === 4 ? 2 * FINISH_MS : this.#random.integer(0, FINISH_MS / 2);
+    this.#later(durationMs, () => {
       const client = this.#random.pick(this.#world.clients);
       client.submit(acknowledgeWithEffect(WORKED, place), ({ kind }) => {
         if (kind === 'refused') fail(false);
@@ -174,20 +174,20 @@ export class SimulatedJobRunner implements WatchReader {
       return this.#later(times.next(nowMs) - nowMs, () => this.#runSchedule(times));
     const { text: schedule } = times;
     const command = { ...SCHEDULED, dueWallMs, schedule, ...(times.isJoining && { isJoining: true }) };
-    this.#submit(command, (answer) => {
-      this.#options.onTime(answer);
-      if (answer.kind !== 'ok') return this.#later(RETRY_DELAY_MS, () => this.#runSchedule(times));
-      const result = answer.result as QueueResult;
+    this.#submit(command, (response) => {
+      this.#options.onTime(response);
+      if (response.kind !== 'ok') return this.#later(RETRY_DELAY_MS, () => this.#runSchedule(times));
+      const result = response.result as QueueResult;
       times.onResult(dueWallMs, nowMs, result.kind === 'skipped' ? result.wallMs : undefined);
       this.#runSchedule(times);
     });
   }
 
-  #submit(body: QueueCommand, done: (answer: SimulatedAnswer) => void = () => undefined): void {
+  #submit(body: QueueCommand, done: (response: SimulatedAnswer) => void = () => undefined): void {
     const life = this.#life;
     const call = { kind: 'command', machine: 'kvorum-queue', body } as const;
-    this.#random.pick(this.#world.clients).submit(call, (answer) => {
-      if (life === this.#life) done(answer);
+    this.#random.pick(this.#world.clients).submit(call, (response) => {
+      if (life === this.#life) done(response);
     });
   }
 

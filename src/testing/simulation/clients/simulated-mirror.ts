@@ -77,12 +77,12 @@ class SimulatedMirror implements WatchReader {
   read(): void {
     const client = this.#random.pick(this.#world.clients);
     const call = { kind: 'query', machine: 'kv', body: ALL, consistency: 'linearizable' } as const;
-    client.submit(call, (answer) => {
-      if (answer.kind !== 'ok') return this.#retryLater(() => this.read());
-      const { entries } = answer.result as KvQueryResult & { readonly kind: 'range' };
+    client.submit(call, (response) => {
+      if (response.kind !== 'ok') return this.#retryLater(() => this.read());
+      const { entries } = response.result as KvQueryResult & { readonly kind: 'range' };
       const found = entries.map(({ key, modRevision, value }) => ({ key, modRevision, entry: value }));
       if (this.#states.length > 0) this.#world.marks.count('mirror read again');
-      this.#recordChanges(this.#keys.replace(found, answer.revision));
+      this.#recordChanges(this.#keys.replace(found, response.revision));
       this.#connect();
     });
   }
@@ -108,14 +108,14 @@ class SimulatedMirror implements WatchReader {
   }
 
   /** Compares each state that the mirror exposed with the store's state at that revision. */
-  check(truth: readonly StoreEvent[]): void {
+  check(expected: readonly StoreEvent[]): void {
     const state = new Map<string, Revision>();
     let next = 0;
     for (const { revision, keys } of this.#states) {
       for (
-        let event = truth[next];
+        let event = expected[next];
         event !== undefined && event.revision <= revision;
-        event = truth[++next]
+        event = expected[++next]
       ) {
         if (event.machine !== 'kv' || !event.key.startsWith('k')) continue;
         if (event.kind === 'delete') state.delete(event.key);

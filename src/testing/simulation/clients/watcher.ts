@@ -41,7 +41,7 @@ export interface WatchReader {
   /** Reports that a node went down. */
   nodeDown(node: NodeId): void;
   /** Checks everything that the reader has received, at the end of the run. */
-  check?(truth: readonly StoreEvent[]): void;
+  check?(expected: readonly StoreEvent[]): void;
 }
 
 /** A client with a watch. It keeps reconnecting to random nodes, and resumes after the last revision it received. */
@@ -66,14 +66,14 @@ export class Watcher implements WatchReader {
   constructor(
     name: string,
     selection: WatchTarget,
-    around: WatcherDependencies,
+    dependencies: WatcherDependencies,
     random: SeededRandom,
     guard?: WatchGuard,
   ) {
     this.#guard = guard;
     this.name = name;
     this.#selection = selection;
-    this.#dependencies = around;
+    this.#dependencies = dependencies;
     this.#random = random;
   }
 

@@ -138,10 +138,10 @@ export class SimulatedDisk implements DurableLog {
    * Simulates a crash during the writes in progress: the oldest writes survive completely, the next one may be torn,
    * and the rest are lost.
    */
-  crash(random: Random, keepChance: number, marks: CoverageMarks): void {
+  crash(random: Random, keepChance: number, coverage: CoverageMarks): void {
     // If only the process dies, everything that it wrote reaches the disk.
     const keepsAll = random.chance(keepChance);
-    if (this.#real === undefined) this.#crashLog(random, keepsAll, marks);
+    if (this.#real === undefined) this.#crashLog(random, keepsAll, coverage);
     else {
       this.#surelyTo = this.#pending.reduce(
         (sure, { reset, truncateFrom }) =>
@@ -151,7 +151,7 @@ export class SimulatedDisk implements DurableLog {
       this.#real.crash(this.#pending, { power: !keepsAll });
     }
     this.#pending = [];
-    this.state.crash(random, keepsAll, marks);
+    this.state.crash(random, keepsAll, coverage);
   }
 
   /**
@@ -159,9 +159,9 @@ export class SimulatedDisk implements DurableLog {
    *
    * @throws StoreError LOG_CORRUPT
    */
-  recover(packing: Packing, configuration: Configuration, marks: CoverageMarks): Restored {
+  recover(packing: Packing, configuration: Configuration, coverage: CoverageMarks): Restored {
     const { applied } = this.state;
-    const damage = this.#openLog(applied, marks);
+    const damage = this.#openLog(applied, coverage);
     const { hardState, base, entries: held } = this.#log;
     // If the stored state is ahead of the log or contradicts it, a snapshot was installed but the matching log write
     // was lost. The log is then reset to the state's position.
@@ -176,11 +176,11 @@ export class SimulatedDisk implements DurableLog {
   }
 
   /** Opens the log with the production code, and checks what it recovers. */
-  #openLog(applied: Position, marks: CoverageMarks): LogDamage | undefined {
+  #openLog(applied: Position, coverage: CoverageMarks): LogDamage | undefined {
     if (this.#real === undefined) return undefined;
     const opened = this.#real.open();
     this.#checkRecovered(opened);
-    if (opened.damage !== undefined) marks.count('damage of the log found');
+    if (opened.damage !== undefined) coverage.count('damage of the log found');
     // The corruption remains until the repair has been written.
     this.#rotten &&= opened.damage !== undefined;
     const { contents, rebase } = rebaseDamagedLog(opened, applied);
@@ -213,14 +213,14 @@ export class SimulatedDisk implements DurableLog {
     }
   }
 
-  #crashLog(random: Random, keepsAll: boolean, marks: CoverageMarks): void {
+  #crashLog(random: Random, keepsAll: boolean, coverage: CoverageMarks): void {
     const whole = keepsAll ? this.#pending.length : random.integer(0, this.#pending.length);
     for (const write of this.#pending.slice(0, whole)) this.#apply(write, Number.POSITIVE_INFINITY);
     const torn = this.#pending[whole];
     if (torn === undefined) return;
     const records = random.integer(0, 3 + torn.entries.length);
-    if (records > 0) marks.count('write torn in a crash');
-    else marks.count('write lost in a crash');
+    if (records > 0) coverage.count('write torn in a crash');
+    else coverage.count('write lost in a crash');
     this.#apply(torn, records);
   }
 

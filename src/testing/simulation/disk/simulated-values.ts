@@ -54,12 +54,12 @@ export class SimulatedValues implements ValueSource {
     for (const extent of extents) this.#extents.delete(extent);
   }
 
-  pin(place: ValuePlace, holder: PinHolder): ValuePlace {
+  pin(location: ValuePlace, holder: PinHolder): ValuePlace {
     const extents = this.#pinned.get(holder) ?? [];
     this.#pinned.set(holder, extents);
     extents.push(++this.#last);
-    this.#extents.set(this.#last, this.#extents.get(place.extent) ?? new Uint8Array());
-    return { ...place, extent: this.#last };
+    this.#extents.set(this.#last, this.#extents.get(location.extent) ?? new Uint8Array());
+    return { ...location, extent: this.#last };
   }
 
   unpin(holder: PinHolder): void {

@@ -134,17 +134,17 @@ export class StateDisk {
     return this.#synced.index;
   }
 
-  crash(random: Random, keepsAll: boolean, marks: CoverageMarks): void {
+  crash(random: Random, keepsAll: boolean, coverage: CoverageMarks): void {
     let surviving = keepsAll ? this.#steps.length : random.integer(0, this.#steps.length);
     const unfinished = this.#steps.findIndex((step) => step.kind === 'replace' && !step.by.done);
     if (unfinished >= 0) {
       // A replacement is atomic: the disk holds either the entire old state or the entire new state. Later writes are
       // lost, because they were waiting for the replacement.
       surviving = random.chance(0.5) ? Math.min(surviving, unfinished) : unfinished + 1;
-      marks.count('crash while a snapshot was stored');
+      coverage.count('crash while a snapshot was stored');
     }
-    if (surviving < this.#steps.length) marks.count('state batch lost in a crash');
-    if (this.#stage.size > 0) marks.count('crash while a snapshot was staged');
+    if (surviving < this.#steps.length) coverage.count('state batch lost in a crash');
+    if (this.#stage.size > 0) coverage.count('crash while a snapshot was staged');
     this.#fold(surviving);
     this.#steps = [];
     this.#stage.clear();
@@ -176,14 +176,14 @@ export class StateDisk {
 
   /** Stores a value that may be cold, and adds its extent to a list: by default, that of the newest age. */
   #place(key: string, encoded: Uint8Array, extents = this.#extents.at(-1)): ValuePlace | undefined {
-    const place = this.values?.store(key, encoded);
-    if (place !== undefined) extents?.push(place.extent);
-    return place;
+    const location = this.values?.store(key, encoded);
+    if (location !== undefined) extents?.push(location.extent);
+    return location;
   }
 
   #placed(placements: Placements, change: RecordChange, encoded: Uint8Array): void {
-    const place = this.#place(change.key, encoded);
-    if (place !== undefined) change.placed?.(placements, place);
+    const location = this.#place(change.key, encoded);
+    if (location !== undefined) change.placed?.(placements, location);
   }
 
   #fold(steps: number): void {

@@ -43,11 +43,11 @@ export class MemberNemesis {
 
   /** @param isAlive returns whether a majority of a configuration's voters still have their data */
   constructor(
-    around: MemberNemesisDependencies,
+    dependencies: MemberNemesisDependencies,
     random: SeededRandom,
     isAlive: (configuration: Configuration) => boolean,
   ) {
-    this.#dependencies = around;
+    this.#dependencies = dependencies;
     this.#isAlive = isAlive;
     this.#random = random;
   }

@@ -39,10 +39,10 @@ export class Nemesis {
   /** Nodes whose logs may lack entries. */
   readonly #damaged = new Set<NodeId>();
 
-  constructor(around: NemesisDependencies, random: SeededRandom) {
-    this.#dependencies = around;
+  constructor(dependencies: NemesisDependencies, random: SeededRandom) {
+    this.#dependencies = dependencies;
     this.#random = random;
-    this.#members = new MemberNemesis(around, random, (next) => isMinority(this.#lost(), next));
+    this.#members = new MemberNemesis(dependencies, random, (next) => isMinority(this.#lost(), next));
   }
 
   perform(action: FaultAction): void {
@@ -140,13 +140,13 @@ export class Nemesis {
     if (action.stallsDisk) leader.stallDisk(action.lastsMs);
     const untilUs = events.nowUs + action.lastsMs * 1000;
     const poll = (): void => {
-      const isOver = this.#dependencies.calmed || events.nowUs > untilUs;
-      if (!isOver && (this.#dependencies.leader ?? leader) === leader) {
+      const isFinished = this.#dependencies.calmed || events.nowUs > untilUs;
+      if (!isFinished && (this.#dependencies.leader ?? leader) === leader) {
         events.after(POLL_INTERVAL_MS * 1000, poll);
         return;
       }
-      events.after(isOver ? 0 : action.leadsMs * 1000, () => {
-        if (!isOver && !this.#dependencies.calmed) this.#depose(action, times - 1);
+      events.after(isFinished ? 0 : action.leadsMs * 1000, () => {
+        if (!isFinished && !this.#dependencies.calmed) this.#depose(action, times - 1);
         for (const [from, to] of links) network.join(from, to);
       });
     };

@@ -126,18 +126,18 @@ function finishCalls(world: World): void {
 /** Retries the call until it succeeds, and checks that it does so within the time limit. */
 function mustSucceed(world: World, call: SimulatedCall): void {
   const [client] = world.clients;
-  let answer: SimulatedAnswer | undefined;
+  let response: SimulatedAnswer | undefined;
   const ask = (): void => {
     client?.submit(call, (outcome) => {
-      answer = outcome;
+      response = outcome;
       if (outcome.kind !== 'ok' && !isOver()) ask();
     });
   };
   const untilUs = world.events.nowUs + RESPONSE_LIMIT_MS * 1000;
   const isOver = (): boolean => world.events.nowUs >= untilUs;
   ask();
-  const answered = world.runUntil(() => answer?.kind === 'ok', RESPONSE_LIMIT_MS);
-  claim(answered, NAME, () => `a ${call.kind} did not succeed in time: ${JSON.stringify(answer)}`);
+  const answered = world.runUntil(() => response?.kind === 'ok', RESPONSE_LIMIT_MS);
+  claim(answered, NAME, () => `a ${call.kind} did not succeed in time: ${JSON.stringify(response)}`);
 }
 
 /**

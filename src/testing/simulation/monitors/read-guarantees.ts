@@ -17,14 +17,14 @@ const NAME = 'stale reads keep their bound';
 export class ReadGuarantees {
   readonly #swarm: Swarm;
   readonly #events: EventQueue;
-  readonly #marks: CoverageMarks;
+  readonly #coverage: CoverageMarks;
   readonly #clockBound: ClockBound;
   readonly #staleness = new Staleness();
 
-  constructor(nodes: readonly SimulatedNode[], swarm: Swarm, events: EventQueue, marks: CoverageMarks) {
+  constructor(nodes: readonly SimulatedNode[], swarm: Swarm, events: EventQueue, coverage: CoverageMarks) {
     this.#swarm = swarm;
     this.#events = events;
-    this.#marks = marks;
+    this.#coverage = coverage;
     const clocks = (): readonly NodeClock[] => nodes.map(({ clock }) => clock);
     this.#clockBound = new ClockBound(clocks, swarm.clockDriftMax, swarm.electionTicksMin * swarm.tickMs);
   }
@@ -37,7 +37,7 @@ export class ReadGuarantees {
   /** Records that the rate of a clock has changed. */
   clockChanged(): void {
     this.#clockBound.changed(this.#events.nowUs);
-    if (!this.areClocksBound) this.#marks.count('clocks differ by more than leases allow');
+    if (!this.areClocksBound) this.#coverage.count('clocks differ by more than leases allow');
   }
 
   /**
@@ -59,14 +59,14 @@ export class ReadGuarantees {
     if (call.kind !== 'query' || reply.kind !== 'result') return reply;
     const raft = node.replica?.inspect();
     if (reply.index < (node.replica?.applied.index ?? 0))
-      this.#marks.count('query answered after later entries were applied');
+      this.#coverage.count('query answered after later entries were applied');
     const slowness = Math.max(1, (1 - this.#swarm.clockDriftMax) / node.clock.slowest);
     if (this.#staleness.check(call, askedUs, reply, slowness))
-      this.#marks.count('stale read held to its bound');
+      this.#coverage.count('stale read held to its bound');
     if (call.consistency === 'linearizable' && raft?.role !== 'leader')
-      this.#marks.count('linearizable read answered by a node that does not lead');
+      this.#coverage.count('linearizable read answered by a node that does not lead');
     if (call.consistency !== 'lease') return reply;
-    if (raft?.holdsLease === true) this.#marks.count('read answered by a leader with a lease');
+    if (raft?.holdsLease === true) this.#coverage.count('read answered by a leader with a lease');
     return this.areClocksBound ? reply : { ...reply, staleMs: undefined };
   }
 }

@@ -83,7 +83,7 @@ export class Safety {
   readonly #cluster: ClusterView;
   readonly #root: Root;
   readonly #codec: Codec;
-  readonly #marks: CoverageMarks;
+  readonly #coverage: CoverageMarks;
   readonly #properties: readonly Property[];
   /** The `afterTurn` methods of all safety properties, bound in advance to avoid a method lookup on every call. */
   readonly #checks: readonly Property['afterTurn'][];
@@ -99,7 +99,7 @@ export class Safety {
     this.#cluster = cluster;
     this.#root = root;
     this.#codec = codec;
-    this.#marks = marks;
+    this.#coverage = marks;
     this.#snapshotMarks = new SnapshotMarks(codec, marks);
     this.#appendMarks = new AppendMarks(inflightAppendsMax, marks);
     this.#spareReplacement = new SpareReplacementChecker(marks);
@@ -178,7 +178,7 @@ export class Safety {
       'reads are right',
       () => `a query of ${call.machine} at index ${reply.index} gave ${JSON.stringify(reply.result)}`,
     );
-    this.#marks.count('query held to the reference');
+    this.#coverage.count('query held to the reference');
   }
 
   /**
@@ -209,25 +209,25 @@ export class Safety {
     for (const reply of replies) {
       if (reply.kind !== 'error') continue;
       if (reply.code === 'LEADERSHIP_LOST')
-        this.#marks.count('command given up by a node that no longer leads');
+        this.#coverage.count('command given up by a node that no longer leads');
     }
     for (const message of send) {
       this.#snapshotMarks.observe(message);
       if (message.kind === 'append-request') this.#appendMarks.sent(message, node.replica?.inspect());
-      if (message.kind === 'state-hash') this.#marks.count('state hash sent to a peer');
+      if (message.kind === 'state-hash') this.#coverage.count('state hash sent to a peer');
     }
     if (write?.truncateFrom !== undefined) {
-      this.#marks.count('conflicting entries cut');
+      this.#coverage.count('conflicting entries cut');
       if (write.truncateFrom <= node.disk.lastIndex)
-        this.#marks.count('conflicting entries cut that were on disk');
+        this.#coverage.count('conflicting entries cut that were on disk');
     }
     const { configurationIndex = 0 } = node.replica?.inspect() ?? {};
     if (configurationIndex < (this.#configurationIndex.get(node.id) ?? 0))
-      this.#marks.count('configuration rolled back');
+      this.#coverage.count('configuration rolled back');
     this.#configurationIndex.set(node.id, configurationIndex);
-    if (replaceState !== undefined) this.#marks.count('snapshot installed');
-    if (write?.compactTo !== undefined) this.#marks.count('log compacted');
-    if (inputs.length > 1) this.#marks.count('turn of several inputs');
+    if (replaceState !== undefined) this.#coverage.count('snapshot installed');
+    if (write?.compactTo !== undefined) this.#coverage.count('log compacted');
+    if (inputs.length > 1) this.#coverage.count('turn of several inputs');
   }
 }
 
@@ -248,12 +248,12 @@ function checksOf(properties: readonly Property[]): readonly Property['afterTurn
 /** Counts how often a leader reaches its limit of in-flight append requests to a follower. */
 class AppendMarks {
   readonly #max: number;
-  readonly #marks: CoverageMarks;
+  readonly #coverage: CoverageMarks;
   readonly #requests = new Map<string, Requests>();
 
-  constructor(max: number, marks: CoverageMarks) {
+  constructor(max: number, coverage: CoverageMarks) {
     this.#max = max;
-    this.#marks = marks;
+    this.#coverage = coverage;
   }
 
   sent({ from, to, term, entries }: AppendRequest, raft: RaftInspection | undefined): void {
@@ -267,28 +267,28 @@ class AppendMarks {
     // A leader that resends entries has abandoned its earlier requests for them.
     const open = [...earlier.filter((index) => index < last.index), last.index];
     this.#requests.set(name, { term, open });
-    if (open.length === this.#max) this.#marks.count('appends in flight at their limit');
+    if (open.length === this.#max) this.#coverage.count('appends in flight at their limit');
   }
 }
 
 /** Counts interruptions, retransmissions and other events during snapshot transfers. */
 class SnapshotMarks {
   readonly #codec: Codec;
-  readonly #marks: CoverageMarks;
+  readonly #coverage: CoverageMarks;
   readonly #sent = new Map<NodeId, Sent>();
 
-  constructor(codec: Codec, marks: CoverageMarks) {
+  constructor(codec: Codec, coverage: CoverageMarks) {
     this.#codec = codec;
-    this.#marks = marks;
+    this.#coverage = coverage;
   }
 
   observe(message: Message): void {
     if (message.kind === 'snapshot-request') this.#request(message);
     if (message.kind !== 'snapshot-response') return;
-    const answer = decodeAck(this.#codec, message.data);
-    if (answer?.verdict === 'again') this.#marks.count('snapshot chunk asked for again');
-    if (answer?.verdict === 'unusable') this.#marks.count('snapshot stream refused');
-    if (answer?.holdsMore === true) this.#marks.count('snapshot held of which a part was reported');
+    const response = decodeAck(this.#codec, message.data);
+    if (response?.verdict === 'again') this.#coverage.count('snapshot chunk asked for again');
+    if (response?.verdict === 'unusable') this.#coverage.count('snapshot stream refused');
+    if (response?.holdsMore === true) this.#coverage.count('snapshot held of which a part was reported');
   }
 
   #request(request: SnapshotRequest): void {
@@ -296,14 +296,14 @@ class SnapshotMarks {
     if (chunk === undefined) return;
     const before = this.#sent.get(request.to);
     const continues = before?.from === request.from && before.stream === chunk.stream;
-    if (continues && request.chunk <= before.chunk) this.#marks.count('snapshot chunk repeated');
+    if (continues && request.chunk <= before.chunk) this.#coverage.count('snapshot chunk repeated');
     if (!continues && before !== undefined && before.chunk > 0 && !before.last) {
-      this.#marks.count('snapshot interrupted');
+      this.#coverage.count('snapshot interrupted');
     }
     const earlierFrom = continues ? before.earlierFrom : before?.from;
     if (chunk.kind === 'range' && chunk.data === undefined) {
       const isSame = earlierFrom === request.from;
-      this.#marks.count(isSame ? 'snapshot resumed' : 'snapshot resumed under another leader');
+      this.#coverage.count(isSame ? 'snapshot resumed' : 'snapshot resumed under another leader');
     }
     const { from, last } = request;
     this.#sent.set(request.to, { from, stream: chunk.stream, chunk: request.chunk, last, earlierFrom });

@@ -17,14 +17,14 @@ const NAME = 'spares wait';
  * before the leader's term are not checked, since the leader knows about that time only from the log.
  */
 export class SpareReplacementChecker {
-  readonly #marks: CoverageMarks;
+  readonly #coverage: CoverageMarks;
   /** When each leader last received a response from each node in its term, by the leader's clock. */
   readonly #lastResponseMs = new Map<number, number>();
   /** Cluster membership as each node saw it after its last call of `Replica.turn`. */
   readonly #configurations = new Map<number, Configuration>();
 
-  constructor(marks: CoverageMarks) {
-    this.#marks = marks;
+  constructor(coverage: CoverageMarks) {
+    this.#coverage = coverage;
   }
 
   turned({ id, raft, inputs, output, cluster }: TurnView): void {
@@ -55,7 +55,7 @@ export class SpareReplacementChecker {
         NAME,
         () => `node ${id} replaces node ${former}, which it heard ${nowMs - lastResponseMs} ms ago`,
       );
-      this.#marks.count('silent voter replaced by a spare');
+      this.#coverage.count('silent voter replaced by a spare');
     }
   }
 }

@@ -18,7 +18,7 @@ export class SimulatedNetwork {
   #settings: NetworkSwarm;
   readonly #events: EventQueue;
   readonly #random: Random;
-  readonly #marks: CoverageMarks;
+  readonly #coverage: CoverageMarks;
   readonly #give: (to: NodeId, input: PeerMessage | PeerLinkEvent) => void;
   /** Undefined if the links have no distance. */
   readonly distant: DistantLinks | undefined;
@@ -39,13 +39,13 @@ export class SimulatedNetwork {
     settings: NetworkSwarm,
     events: EventQueue,
     random: Random,
-    marks: CoverageMarks,
+    coverage: CoverageMarks,
     give: (to: NodeId, input: PeerMessage | PeerLinkEvent) => void,
   ) {
     this.#settings = settings;
     this.#events = events;
     this.#random = random;
-    this.#marks = marks;
+    this.#coverage = coverage;
     this.#give = give;
     const { roundTripMaxUs } = settings;
     this.distant =
@@ -55,20 +55,20 @@ export class SimulatedNetwork {
   send(message: Message): void {
     const { from, to } = message;
     if (this.isCut(from, to)) {
-      this.#marks.count('message cut off by a partition');
+      this.#coverage.count('message cut off by a partition');
       this.onLoss?.(message);
       return;
     }
     const { duplicateChance } = this.#settings;
     const dropChance = this.#dropChance(message);
     if (dropChance > 0 && this.#random.chance(dropChance)) {
-      this.#marks.count('message dropped');
+      this.#coverage.count('message dropped');
       this.onLoss?.(message);
       return;
     }
     this.#schedule(this.#damaged(message));
     if (duplicateChance > 0 && this.#random.chance(duplicateChance)) {
-      this.#marks.count('message doubled');
+      this.#coverage.count('message doubled');
       this.#schedule(message);
     }
   }
@@ -141,7 +141,7 @@ export class SimulatedNetwork {
     }
     const data = withDamage(msgpackCodec, message.data, this.#random);
     if (data === undefined) return message;
-    this.#marks.count('snapshot chunk damaged');
+    this.#coverage.count('snapshot chunk damaged');
     return { ...message, data };
   }
 
@@ -161,7 +161,7 @@ export class SimulatedNetwork {
     const { tailChance, tailMaxUs, inOrder } = this.#settings;
     let delayUs = latencyUs + this.#addedUs(message.from, message.to);
     if (tailChance > 0 && this.#random.chance(tailChance)) {
-      this.#marks.count('message delayed');
+      this.#coverage.count('message delayed');
       delayUs += this.#random.integer(0, tailMaxUs);
     }
     if (inOrder) delayUs = this.#afterLast(message, delayUs);
@@ -184,7 +184,7 @@ export class SimulatedNetwork {
       frames = decodePeerFrames(bytes);
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      this.#marks.count('corrupted message refused');
+      this.#coverage.count('corrupted message refused');
       return;
     }
     for (const frame of frames) {
@@ -195,7 +195,7 @@ export class SimulatedNetwork {
 
   /** Returns the bytes with some bits flipped, or truncated. */
   #corrupted(bytes: Uint8Array): Uint8Array {
-    this.#marks.count('message corrupted');
+    this.#coverage.count('message corrupted');
     if (this.#random.chance(0.3)) return bytes.subarray(0, this.#random.integer(0, bytes.length - 1));
     const copy = bytes.slice();
     const first = this.#random.integer(0, 8 * copy.length - 1);

@@ -36,10 +36,10 @@ export function keyOf(word: string | undefined): string {
 }
 
 /** Parses `A B`, `A>B`, or a single node, which means all of its links. */
-export function parseLinks(stage: Stage, words: readonly string[]): readonly NodeLink[] {
-  const [from, to] = words.join(' ').split(/[\s>]+/);
+export function parseLinks(stage: Stage, args: readonly string[]): readonly NodeLink[] {
+  const [from, to] = args.join(' ').split(/[\s>]+/);
   const one = nodeOf(stage, from).id;
   if (to === undefined || to === '') return linksWhere(stage.ids, (a, b) => a === one || b === one);
   const other = nodeOf(stage, to).id;
-  return words.join(' ').includes('>') ? [[one, other]] : linksBetween(one, other);
+  return args.join(' ').includes('>') ? [[one, other]] : linksBetween(one, other);
 }

@@ -9,7 +9,7 @@ import type { Stage } from './stage.ts';
 const LEASE_MS = 30_000;
 const LOCKS = 'kvorum-lock';
 
-type ActionHandler = (stage: Stage, words: readonly string[]) => void;
+type ActionHandler = (stage: Stage, args: readonly string[]) => void;
 
 /** Requests a lock under a lease that the client never renews, as if its process were paused from now on. */
 export const lock: ActionHandler = (stage, [word, name]) => {

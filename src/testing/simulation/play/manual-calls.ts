@@ -51,15 +51,15 @@ export class ManualCalls {
     const made = this.#record(node, text);
     const ask = ([request, ...later]: readonly SimulatedCall[]): void => {
       if (request === undefined || this.#world.calmed) return;
-      this.clientAt(node).submit(request, (answer) => {
-        const said = answer.kind === 'ok' ? say(answer) : refusal(answer);
+      this.clientAt(node).submit(request, (response) => {
+        const said = response.kind === 'ok' ? say(response) : refusal(response);
         if (said === undefined) {
           if (later.length > 0) ask(later);
           else events.after(RETRY_INTERVAL_US, () => ask([request]));
           return;
         }
         made.endUs = events.nowUs;
-        made.isRefused = answer.kind !== 'ok';
+        made.isRefused = response.kind !== 'ok';
         made.answer = said;
       });
     };

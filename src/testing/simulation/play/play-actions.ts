@@ -16,10 +16,10 @@ interface PlayActionKind {
   /** Usage text for the action's arguments. */
   readonly words: string;
   readonly does: string;
-  readonly act: (stage: Stage, words: readonly string[]) => void;
+  readonly act: (stage: Stage, args: readonly string[]) => void;
 }
 
-type ActionHandler = (stage: Stage, words: readonly string[]) => void;
+type ActionHandler = (stage: Stage, args: readonly string[]) => void;
 
 /** Sends a command to any state machine, including a custom one. */
 const command: ActionHandler = (stage, [node, name, ...json]) => {
@@ -112,15 +112,15 @@ export const PLAY_ACTIONS: Readonly<Record<string, PlayActionKind>> = {
   cut: {
     words: 'A B, or A>B, or NODE',
     does: 'cuts the link between two nodes, one direction of it, or all links of one node',
-    act: (stage, words) => {
-      for (const [from, to] of parseLinks(stage, words))
+    act: (stage, args) => {
+      for (const [from, to] of parseLinks(stage, args))
         if (!stage.world.network.isCut(from, to)) stage.world.network.cut(from, to);
     },
   },
   join: {
     words: 'A B, or A>B, or NODE',
     does: 'restores cut links',
-    act: (stage, words) => joinLinks(stage, parseLinks(stage, words)),
+    act: (stage, args) => joinLinks(stage, parseLinks(stage, args)),
   },
   heal: {
     words: '',
@@ -225,11 +225,11 @@ export function perform(stage: Stage, text: string): string {
   const kind = Object.hasOwn(PLAY_ACTIONS, verb) ? PLAY_ACTIONS[verb] : undefined;
   if (kind === undefined)
     return refuse(`there is no command ${JSON.stringify(verb)}: use ${Object.keys(PLAY_ACTIONS).join(', ')}`);
-  const words = withLeader(stage, kind, given);
-  stage.attempt(() => kind.act(stage, words));
+  const args = withLeader(stage, kind, given);
+  stage.attempt(() => kind.act(stage, args));
   // Runs the events that are already due, so that they precede the next action both now and on replay.
   stage.runTo(stage.nowUs);
-  return [verb, ...words].join(' ');
+  return [verb, ...args].join(' ');
 }
 
 /** Replaces the word `leader` with the leader's id in each argument that expects a node id. */

@@ -159,11 +159,11 @@ function describeEntry({ kind, data }: Pick<Entry, 'kind' | 'data'>): string {
 function describeCommand({ machine, body }: LoggedCommand): string {
   const { kind = '', key, value } = (body ?? {}) as Readonly<Record<string, unknown>>;
   if (machine === 'clock') return 'time passes';
-  const words = [
+  const args = [
     machine === 'kv' ? '' : machine,
     String(kind),
     typeof key === 'string' ? displayText(key) : '',
   ];
-  if (value instanceof Uint8Array) words.push(new TextDecoder().decode(value));
-  return words.filter((word) => word !== '').join(' ');
+  if (value instanceof Uint8Array) args.push(new TextDecoder().decode(value));
+  return args.filter((word) => word !== '').join(' ');
 }

@@ -55,9 +55,9 @@ export function readRun(text: string): SavedRun {
     if (atUs > RUN_MS_MAX * 1_000) refuse(at + 1, `a run lasts at most ${RUN_MS_MAX / 3.6e6} hours`);
     if (atUs < (actions.at(-1)?.atUs ?? 0))
       refuse(at + 1, 'its time is earlier than that of the previous line');
-    const words = (action['text'] ?? '').split(/\s+/);
-    if (words[0] === 'end') end = { endUs: atUs, trace: traceOf(words[1], at + 1) };
-    else actions.push({ atUs, text: words.join(' ') });
+    const args = (action['text'] ?? '').split(/\s+/);
+    if (args[0] === 'end') end = { endUs: atUs, trace: traceOf(args[1], at + 1) };
+    else actions.push({ atUs, text: args.join(' ') });
   }
   if (end === undefined) refuse(lines.length, 'the end is missing, so the text was truncated');
   return { setup: setupOf(settings), actions, ...end };

@@ -158,8 +158,9 @@ class LostEntries {
     const stable = { index: raft.stableIndex, term: raft.termAt(raft.stableIndex) ?? 0 };
     const lost = this.#lost.get(id);
     const isReplaced = output.replaceState !== undefined || output.write?.truncateFrom !== undefined;
-    const isOver = lost === undefined || stable.index >= lost.index || stable.term > lost.term || isReplaced;
-    if (!isOver) return;
+    const isFinished =
+      lost === undefined || stable.index >= lost.index || stable.term > lost.term || isReplaced;
+    if (!isFinished) return;
     this.#lost.delete(id);
     // Confirms the position on the disk, because Raft counts a snapshot's position as stable before the disk has it.
     if (cluster.durable(id).termAt(stable.index) === stable.term) this.#held.set(id, stable);

@@ -83,47 +83,47 @@ export class Scenario {
   }
 
   #execute(text: string): void {
-    const [verb = '', ...words] = text.trim().split(/\s+/);
+    const [verb = '', ...args] = text.trim().split(/\s+/);
     const setUp: Record<string, () => void> = {
-      nodes: () => this.#nodes(words),
-      disk: () => this.#disk(words),
+      nodes: () => this.#nodes(args),
+      disk: () => this.#disk(args),
       'by-hand': () => void (this.#isManual = true),
       automatic: () => void (this.#isManual = false),
       trace: () => void (this.#isTracing = true),
       'no-trace': () => void (this.#isTracing = false),
     };
     const onNodes: Record<string, () => void> = {
-      campaign: () => this.#raft(words[0]).campaign(),
-      propose: () => this.#propose(words),
-      read: () => this.#read(words),
-      compact: () => this.#raft(words[0]).compact(Number(words[1])),
-      'snapshot-failed': () => this.#raft(words[0]).snapshotFailed(Number(words[1])),
-      change: () => this.#change(words),
-      'leave-joint': () => this.#printRefusal(words[0], this.#raft(words[0]).leaveJoint()),
-      transfer: () => this.#transfer(words),
-      forget: () => this.#raft(words[0]).forgetLeader(),
-      crash: () => this.#crash(words),
-      restart: () => this.#restart(words),
-      isolate: () => this.#isolate(this.#member(words[0]).config.id),
-      cut: () => this.#cut(words),
+      campaign: () => this.#raft(args[0]).campaign(),
+      propose: () => this.#propose(args),
+      read: () => this.#read(args),
+      compact: () => this.#raft(args[0]).compact(Number(args[1])),
+      'snapshot-failed': () => this.#raft(args[0]).snapshotFailed(Number(args[1])),
+      change: () => this.#change(args),
+      'leave-joint': () => this.#printRefusal(args[0], this.#raft(args[0]).leaveJoint()),
+      transfer: () => this.#transfer(args),
+      forget: () => this.#raft(args[0]).forgetLeader(),
+      crash: () => this.#crash(args),
+      restart: () => this.#restart(args),
+      isolate: () => this.#isolate(this.#member(args[0]).config.id),
+      cut: () => this.#cut(args),
       heal: () => this.#cuts.clear(),
-      forge: () => this.#forge(forgeMessage(words)),
-      waits: () => this.#print(waitsLine(this.#member(words[0]), Number(words[1]), words[2])),
-      first: () => this.#print(firstLine(this.#cluster.members, Number(words[0]), words[1])),
+      forge: () => this.#forge(forgeMessage(args)),
+      waits: () => this.#print(waitsLine(this.#member(args[0]), Number(args[1]), args[2])),
+      first: () => this.#print(firstLine(this.#cluster.members, Number(args[0]), args[1])),
       settle: () => this.#settle(),
     };
     const byHand: Record<string, () => void> = {
-      tick: () => this.#tick(words),
-      pass: () => this.#pass(words),
-      turn: () => this.#turn(words[0] ?? 'all'),
-      write: () => this.#write(words),
-      deliver: () => this.#take(words).forEach((message) => this.#deliver(message)),
-      drop: () => void this.#take(words),
-      repeat: () => this.#matching(words).forEach((message) => this.#deliver(message)),
+      tick: () => this.#tick(args),
+      pass: () => this.#pass(args),
+      turn: () => this.#turn(args[0] ?? 'all'),
+      write: () => this.#write(args),
+      deliver: () => this.#take(args).forEach((message) => this.#deliver(message)),
+      drop: () => void this.#take(args),
+      repeat: () => this.#matching(args).forEach((message) => this.#deliver(message)),
     };
     const prints: Record<string, () => void> = {
       state: () => this.#printEach(stateLine),
-      role: () => this.#print(stateLine(this.#raft(words[0]).inspect())),
+      role: () => this.#print(stateLine(this.#raft(args[0]).inspect())),
       log: () => this.#printEach(logLine),
       members: () => this.#printEach(membersLine),
       votes: () => this.#printVotes(),
@@ -203,8 +203,8 @@ export class Scenario {
   }
 
   #change([id, transition = '', ...changes]: readonly string[]): void {
-    const answer = this.#raft(id).changeMembers(parseConfigurationChange(transition, changes));
-    this.#printRefusal(id, answer);
+    const result = this.#raft(id).changeMembers(parseConfigurationChange(transition, changes));
+    this.#printRefusal(id, result);
   }
 
   #transfer([id, to]: readonly string[]): void {
@@ -291,10 +291,10 @@ export class Scenario {
     if (contradiction !== undefined) this.#print(`n${message.to} refuses the message: ${contradiction.what}`);
   }
 
-  #matching(words: readonly string[]): readonly Message[] {
-    const link = words.find((word) => word.includes('>')) ?? '>';
+  #matching(args: readonly string[]): readonly Message[] {
+    const link = args.find((word) => word.includes('>')) ?? '>';
     const [from = '', to = ''] = link.split('>');
-    const others = words.filter((word) => word !== link && word !== 'once');
+    const others = args.filter((word) => word !== link && word !== 'once');
     const unknown = others.find((word) => !word.includes('=') && !MESSAGE_TOKENS.has(word));
     if (unknown !== undefined)
       refuse(`no message has ${JSON.stringify(unknown)}: use ${Array.from(MESSAGE_TOKENS).join(', ')}`);
@@ -304,11 +304,11 @@ export class Scenario {
       const said = messageLine(message).split(' ');
       return others.every((word) => said.includes(word));
     });
-    return words.includes('once') ? matching.slice(0, 1) : matching;
+    return args.includes('once') ? matching.slice(0, 1) : matching;
   }
 
-  #take(words: readonly string[]): readonly Message[] {
-    const taken = this.#matching(words);
+  #take(args: readonly string[]): readonly Message[] {
+    const taken = this.#matching(args);
     this.#cluster.network = this.#cluster.network.filter((message) => !taken.includes(message));
     return taken;
   }

@@ -32,8 +32,8 @@ export class BankWorkload implements Workload {
     }
     if (random.chance(0.2)) {
       const body = { kind: 'gained' };
-      submit({ kind: 'query', machine: 'bank', body, ...drawReadKind(random) }, (answer) => {
-        if (answer.kind === 'ok') checkGained(answer.result);
+      submit({ kind: 'query', machine: 'bank', body, ...drawReadKind(random) }, (response) => {
+        if (response.kind === 'ok') checkGained(response.result);
       });
       return;
     }

@@ -86,9 +86,9 @@ export class KvWorkload implements Workload {
   /** Reads the counter and increments it by compare-and-swap. */
   #increment(submit: Submit): void {
     const get = { kind: 'get', key: COUNTER };
-    submit({ kind: 'query', machine: 'kv', body: get, consistency: 'linearizable' }, (answer) => {
-      if (answer.kind !== 'ok') return;
-      const { entry } = answer.result as {
+    submit({ kind: 'query', machine: 'kv', body: get, consistency: 'linearizable' }, (response) => {
+      if (response.kind !== 'ok') return;
+      const { entry } = response.result as {
         readonly entry?: { readonly value: Uint8Array; readonly version: number };
       };
       const count = entry === undefined ? 0 : Number(new TextDecoder().decode(entry.value));
@@ -98,10 +98,10 @@ export class KvWorkload implements Workload {
     });
   }
 
-  #noteIncrement(answer: SimulatedAnswer): void {
-    if (answer.kind === 'unknown') this.#maybeCounted++;
-    if (answer.kind !== 'ok') return;
-    if ((answer.result as { readonly kind: string }).kind === 'put') this.#counted++;
+  #noteIncrement(response: SimulatedAnswer): void {
+    if (response.kind === 'unknown') this.#maybeCounted++;
+    if (response.kind !== 'ok') return;
+    if ((response.result as { readonly kind: string }).kind === 'put') this.#counted++;
   }
 
   /** Returns a unique value, so that a read reveals which write it observed. */

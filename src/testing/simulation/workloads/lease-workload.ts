@@ -49,9 +49,9 @@ export class LeaseWorkload implements Workload {
   #grant(random: Random, submit: Submit): void {
     const id = random.chance(0.5) ? { id: random.pick(IDS) } : {};
     const body = { kind: 'grant', ttlMs: random.pick(TTLS_MS), ...id };
-    submit({ kind: 'command', machine: 'kvorum-lease', body }, (answer) => {
-      if (answer.kind !== 'ok') return;
-      const { id: granted } = answer.result as { readonly id?: string };
+    submit({ kind: 'command', machine: 'kvorum-lease', body }, (response) => {
+      if (response.kind !== 'ok') return;
+      const { id: granted } = response.result as { readonly id?: string };
       if (granted !== undefined && !IDS.includes(granted))
         this.#generatedIds = [granted, ...this.#generatedIds].slice(0, 3);
     });

@@ -52,9 +52,9 @@ export class LockWorkload implements Workload {
   }
 
   #lock(random: Random, submit: Submit, body: LockAcquire, polls = 1): void {
-    submit({ kind: 'command', machine: 'kvorum-lock', body }, (answer) => {
-      if (answer.kind !== 'ok') return;
-      const result = answer.result as LockResult;
+    submit({ kind: 'command', machine: 'kvorum-lock', body }, (response) => {
+      if (response.kind !== 'ok') return;
+      const result = response.result as LockResult;
       if (result.kind === 'waiting' && polls < POLLS_MAX) this.#lock(random, submit, body, polls + 1);
       else if (result.kind === 'held' && body.name === 'a') this.#count(random, submit, result.token);
       else if ('token' in result && random.chance(0.8)) release(submit, body.name, result.token);
@@ -63,9 +63,9 @@ export class LockWorkload implements Workload {
 
   #count(random: Random, submit: Submit, token: number): void {
     const query = { kind: 'get', key: GUARDED };
-    submit({ kind: 'query', machine: 'kv', body: query, consistency: 'linearizable' }, (answer) => {
-      if (answer.kind !== 'ok') return;
-      const { entry } = answer.result as KvQueryResult & { readonly kind: 'get' };
+    submit({ kind: 'query', machine: 'kv', body: query, consistency: 'linearizable' }, (response) => {
+      if (response.kind !== 'ok') return;
+      const { entry } = response.result as KvQueryResult & { readonly kind: 'get' };
       const value = new TextEncoder().encode(String(entry === undefined ? 1 : numberIn(entry.value) + 1));
       const body = { kind: 'put', key: GUARDED, value, fence: { lock: 'a', token } };
       submit({ kind: 'command', machine: 'kv', body }, () => {

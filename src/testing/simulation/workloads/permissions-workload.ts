@@ -61,8 +61,8 @@ export class PermissionsWorkload implements Workload {
       { kind: 'set-mode', mode: 'on' },
     ];
     const success = commands.map((body) => ({ kind: 'command', machine: 'kvorum-auth', body }));
-    submit(txnCall(success), (answer) => {
-      if (answer.kind === 'ok') this.#isSetUp = true;
+    submit(txnCall(success), (response) => {
+      if (response.kind === 'ok') this.#isSetUp = true;
     });
   }
 

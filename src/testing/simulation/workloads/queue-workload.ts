@@ -50,9 +50,9 @@ export class QueueWorkload implements Workload {
     }
     const finishMs = random.pick([50, 500, 3_000]);
     const body = { kind: 'receive', queue: QUEUE, max: random.integer(1, 3), finishMs };
-    submit({ kind: 'command', machine: 'kvorum-queue', body }, (answer) => {
-      if (answer.kind !== 'ok') return;
-      const result = answer.result as QueueResult;
+    submit({ kind: 'command', machine: 'kvorum-queue', body }, (response) => {
+      if (response.kind !== 'ok') return;
+      const result = response.result as QueueResult;
       if (result.kind !== 'received') return;
       this.#wallMs = result.messages.at(-1)?.sentWallMs ?? this.#wallMs;
       for (const message of result.messages) this.#work(random, submit, message);

@@ -47,9 +47,9 @@ export class RegistryWorkload implements Workload {
   /** Registers an instance, and remembers its latest registration numbers so that later commands can use outdated ones. */
   #register(random: Random, submit: Submit, service: string, id: string): void {
     const key = `${service}/${id}`;
-    submit({ kind: 'command', machine: 'registry', body: registration(random, service, id) }, (answer) => {
-      if (answer.kind !== 'ok') return;
-      const { registration: number } = answer.result as { readonly registration?: number };
+    submit({ kind: 'command', machine: 'registry', body: registration(random, service, id) }, (response) => {
+      if (response.kind !== 'ok') return;
+      const { registration: number } = response.result as { readonly registration?: number };
       const numbers = this.#registrations.get(key) ?? [];
       if (number !== undefined) this.#registrations.set(key, [...numbers, number].slice(-3));
     });

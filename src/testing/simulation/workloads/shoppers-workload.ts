@@ -140,16 +140,16 @@ export class ShoppersWorkload implements Workload {
 
   #read(submit: Submit, orderId: number, done: (order: Order) => void): void {
     const body: ShopQuery = { kind: 'read-order', orderId };
-    submit({ kind: 'query', machine: 'shop', body, consistency: 'linearizable' }, (answer) => {
-      const found = answer.kind === 'ok' ? (answer.result as ShopQueryResult) : undefined;
+    submit({ kind: 'query', machine: 'shop', body, consistency: 'linearizable' }, (response) => {
+      const found = response.kind === 'ok' ? (response.result as ShopQueryResult) : undefined;
       if (found?.kind === 'order' && found.order !== undefined) done(found.order);
       else if (!this.#isClosed) this.#read(submit, orderId, done);
     });
   }
 
   #retryUntilDone(submit: Submit, body: ShopCommand, done: (result: ShopResult) => void): void {
-    submit({ kind: 'command', machine: 'shop', body }, (answer) => {
-      if (answer.kind === 'ok') done(answer.result as ShopResult);
+    submit({ kind: 'command', machine: 'shop', body }, (response) => {
+      if (response.kind === 'ok') done(response.result as ShopResult);
       else if (!this.#isClosed) this.#retryUntilDone(submit, body, done);
     });
   }

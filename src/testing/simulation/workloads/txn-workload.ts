@@ -54,9 +54,9 @@ function move(random: Random, submit: Submit): void {
     body: txn([], reads),
     ...drawReadKind(random),
   } as const;
-  submit(query, (answer) => {
-    if (answer.kind !== 'ok') return;
-    const { results } = answer.result as { readonly results: readonly Found[] };
+  submit(query, (response) => {
+    if (response.kind !== 'ok') return;
+    const { results } = response.result as { readonly results: readonly Found[] };
     const compare = keys.map((key, at): TxnComparison => {
       return { key, target: 'modRevision', is: '=', than: results[at]?.entry?.modRevision ?? 0 };
     });

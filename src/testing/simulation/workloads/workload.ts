@@ -4,7 +4,7 @@ import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../calls.ts';
 import type { Reference } from '../monitors/reference.ts';
 
 /** Sends a call. `done` is called with its outcome. */
-export type Submit = (call: SimulatedCall, done?: (answer: SimulatedAnswer) => void) => void;
+export type Submit = (call: SimulatedCall, done?: (response: SimulatedAnswer) => void) => void;
 
 /** A finished run: faults have stopped, and all nodes agree. */
 export interface FinishedRun {

@@ -43,8 +43,8 @@ test('behind a trusted proxy, the forwarded client address decides whether a req
 });
 
 test('address rules are validated, and a route with an allowlist does not count as public', () => {
-  const faults = findSettingsErrors({ routes: [{ to: 'a', allow: [], deny: '10.0.0.0/33' }] });
-  expect(faults.map(({ path, detail }) => [path.at(-1), detail])).toEqual([
+  const issues = findSettingsErrors({ routes: [{ to: 'a', allow: [], deny: '10.0.0.0/33' }] });
+  expect(issues.map(({ path, detail }) => [path.at(-1), detail])).toEqual([
     ['allow', 'must not be empty'],
     ['deny', 'must be an IP address, or a network such as `10.0.0.0/8`'],
   ]);

@@ -97,7 +97,7 @@ test('the configuration gives the mirrored share of requests in percent', () => 
   expect(compileFilters({ mirror: { a: 10, b: 0 } }, {}, 1_000)).toEqual({
     mirrors: [{ service: 'a', share: 0.1 }],
   });
-  const faults = findSettingsErrors(
+  const issues = findSettingsErrors(
     {
       routes: [
         { to: 'orders', mirror: { order: 101 } },
@@ -106,7 +106,7 @@ test('the configuration gives the mirrored share of requests in percent', () => 
     },
     { services: ['orders'] },
   );
-  expect(faults.map(({ path, detail }) => `${path.join('.')}: ${detail}`)).toEqual([
+  expect(issues.map(({ path, detail }) => `${path.join('.')}: ${detail}`)).toEqual([
     expect.stringContaining('routes.0.mirror.order: '),
     expect.stringContaining('routes.1.mirror: there is no service `odrers`; did you mean `orders`?'),
   ]);

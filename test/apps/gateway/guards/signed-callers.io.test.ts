@@ -267,12 +267,12 @@ test('signing keys that were deleted or corrupted in the store are replaced', as
 });
 
 test('a service accepts callers from a gateway that started without the store', async () => {
-  const folder = temporaryDirectory();
-  const keep = join(folder, 'keys.json');
+  const directory = temporaryDirectory();
+  const keep = join(directory, 'keys.json');
   const gate = await startKeyGate(undefined, keep);
   const ask = await startOrders(gate);
   expect(await ask('/orders/1', await sealedBy(gate))).toMatchObject({ id: 'billing' });
-  await expect.poll(() => readdir(folder)).toEqual(['keys.json']);
+  await expect.poll(() => readdir(directory)).toEqual(['keys.json']);
   gate.cluster.fault = () => 'NO_LEADER';
   const later = await startKeyGate(gate, keep);
   expect(await ask('/orders/1', await sealedBy(later))).toMatchObject({ id: 'billing' });

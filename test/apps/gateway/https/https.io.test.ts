@@ -93,20 +93,20 @@ test('a trusted proxy can report that its client used HTTPS', async () => {
 });
 
 test('the configuration can add and remove certificates while the gateway runs', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const problems = vi.fn();
   const document = await routesToEcho();
   const gateway = await startWithSettings(document, { onCertificateFault: problems });
   const { port, settings } = gateway;
   expect((await fetch(`${gateway.url}/`)).status).toBe(200);
 
-  const certificate = { cert: `${folder}/late.pem`, key: `${folder}/late-key.pem` };
+  const certificate = { cert: `${directory}/late.pem`, key: `${directory}/late-key.pem` };
   await settings.replace(1, { ...document, https: { certificates: [certificate], redirect: false } });
   const verbose = await (await fetch(`${gateway.url}/readyz?verbose`)).text();
   expect(verbose).toContain('[-] A TLS file cannot be read: ENOENT');
   expect(problems).toHaveBeenCalledOnce();
 
-  writeCertificate(folder, 'late', { hosts: [HOST] });
+  writeCertificate(directory, 'late', { hosts: [HOST] });
   await vi.waitFor(() => requestSecurely(port, HOST), { timeout: 60_000 });
   expect((await fetch(`${gateway.url}/`)).status).toBe(200);
   expect(await (await fetch(`${gateway.url}/readyz?verbose`)).text()).not.toContain('TLS');
@@ -116,8 +116,8 @@ test('the configuration can add and remove certificates while the gateway runs',
 });
 
 test('a gateway whose only certificate is missing reports that its callers get plain HTTP', async () => {
-  const folder = temporaryDirectory();
-  const certificate = { cert: `${folder}/late.pem`, key: `${folder}/late-key.pem` };
+  const directory = temporaryDirectory();
+  const certificate = { cert: `${directory}/late.pem`, key: `${directory}/late-key.pem` };
   const document = { ...(await routesToEcho()), https: { certificates: [certificate], redirect: false } };
   const problems = vi.fn();
   const { port, url } = await startWithSettings(document, { onCertificateFault: problems });
@@ -126,45 +126,45 @@ test('a gateway whose only certificate is missing reports that its callers get p
   const report = async (): Promise<string> => (await fetch(`${url}/readyz?verbose`)).text();
   expect(await report()).toContain('[-] No configured certificate is usable');
 
-  writeCertificate(folder, 'late', { hosts: [HOST] });
+  writeCertificate(directory, 'late', { hosts: [HOST] });
   await vi.waitFor(() => requestSecurely(port, HOST), { timeout: 60_000 });
   expect(await report()).not.toContain('certificate');
 });
 
 test('a gateway without its certificate files responds with 503 where it would redirect', async () => {
-  const folder = temporaryDirectory();
-  const certificates = [{ cert: `${folder}/late.pem`, key: `${folder}/late-key.pem` }];
+  const directory = temporaryDirectory();
+  const certificates = [{ cert: `${directory}/late.pem`, key: `${directory}/late-key.pem` }];
   const { url } = await startWithSettings({ ...(await routesToEcho()), https: { certificates } }, {});
   const status = async (path: string) => (await fetch(url + path, { redirect: 'manual' })).status;
   expect(await Promise.all(['/', '/readyz', '/.well-known/acme-challenge/a'].map(status))).toEqual([
     503, 200, 200,
   ]);
-  writeCertificate(folder, 'late', { hosts: [HOST] });
+  writeCertificate(directory, 'late', { hosts: [HOST] });
   await expect.poll(() => status('/')).toBe(308);
 });
 
 test('a certificate stays in use while its configured replacement is missing', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const document = await routesToEcho();
   const { port, settings } = await startWithSettings(document, {});
-  const first = writeCertificate(folder, 'first', { hosts: [HOST] });
+  const first = writeCertificate(directory, 'first', { hosts: [HOST] });
   await settings.replace(1, { ...document, https: { certificates: [first] } });
   expect((await requestSecurely(port, HOST)).status).toBe(200);
 
-  const next = { cert: `${folder}/next.pem`, key: `${folder}/next-key.pem` };
+  const next = { cert: `${directory}/next.pem`, key: `${directory}/next-key.pem` };
   await settings.replace(2, { ...document, https: { certificates: [next] } });
   expect((await requestSecurely(port, HOST)).status).toBe(200);
   const report = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/readyz?verbose`)).text();
   expect(await report()).toContain('[-] A TLS file cannot be read: ENOENT');
 
-  writeCertificate(folder, 'next', { hosts: ['next.example'] });
+  writeCertificate(directory, 'next', { hosts: ['next.example'] });
   await vi.waitFor(() => requestSecurely(port, 'next.example'), { timeout: 60_000 });
   await expect(requestSecurely(port, HOST)).rejects.toThrow('next.example');
 });
 
 test('no request fails when a certificate is replaced, and an invalid one is ignored', async () => {
-  const folder = temporaryDirectory();
-  const certificate = writeCertificate(folder, 'a', { hosts: [HOST] });
+  const directory = temporaryDirectory();
+  const certificate = writeCertificate(directory, 'a', { hosts: [HOST] });
   const problems = vi.fn();
   const { port } = await startWithSettings(await routesToEcho(), {
     certificate,
@@ -190,7 +190,7 @@ test('no request fails when a certificate is replaced, and an invalid one is ign
   expect(await endsAt()).toBe(first);
   const report = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/readyz?verbose`)).text();
   expect(await report()).toContain('[-] ');
-  writeCertificate(folder, 'a', { hosts: [HOST], days: 100 });
+  writeCertificate(directory, 'a', { hosts: [HOST], days: 100 });
   await vi.waitFor(async () => expect(await endsAt()).not.toBe(first), { timeout: 60_000 });
   expect(await report()).not.toContain('[-] ');
   over.abort();

@@ -42,8 +42,8 @@ async function startSecure(
   return { url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, server };
 }
 
-function writeCa(folder: string): string {
-  const ca = `${folder}/ca.pem`;
+function writeCa(directory: string): string {
+  const ca = `${directory}/ca.pem`;
   writeFileSync(ca, CA.cert);
   return ca;
 }
@@ -74,9 +74,9 @@ test('a gateway and an instance negotiate HTTP/2 over TLS', async () => {
 });
 
 test("a gateway and an instance verify each other's certificates (mTLS)", async () => {
-  const folder = temporaryDirectory();
-  const ca = writeCa(folder);
-  const own = writeCertificate(folder, 'gateway', { identity: { kind: 'user', name: 'gateway' } });
+  const directory = temporaryDirectory();
+  const ca = writeCa(directory);
+  const own = writeCertificate(directory, 'gateway', { identity: { kind: 'user', name: 'gateway' } });
   const { url } = await startSecure({
     ...issueCertificate(CA, LOCAL),
     ca: CA.cert,
@@ -138,20 +138,20 @@ test('an instance can have a certificate for another host name if the configurat
 });
 
 test('a gateway whose CA file is missing trusts no instance, and reports the file until it exists', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const { url } = await startSecure(issueCertificate(CA, LOCAL));
   const faults = vi.fn();
   const gateway = await startWithSettings(
     {
       routes: [{ path: '/*', to: 'a' }],
-      services: { a: { urls: [url], tls: { ca: `${folder}/ca.pem` } } },
+      services: { a: { urls: [url], tls: { ca: `${directory}/ca.pem` } } },
     },
     { onCertificateFault: faults },
   );
   expect((await fetch(gateway.url)).status).toBe(502);
   expect(faults).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('ENOENT'));
   expect(await (await fetch(`${gateway.url}/readyz?verbose`)).text()).toContain('ENOENT');
-  writeCa(folder);
+  writeCa(directory);
   await vi.waitFor(async () => expect((await fetch(gateway.url)).status).toBe(200), { timeout: 60_000 });
 });
 
@@ -172,9 +172,9 @@ test('health checks use the certificates of the service', async () => {
 
 test('a service can change from plain HTTP to TLS without a failed request', async () => {
   const { client } = await setUp(1);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const routes = [{ path: '/*', to: 'a' }];
-  const ca = writeCa(folder);
+  const ca = writeCa(directory);
   const document = { routes, services: { a: { tls: { ca } } } };
   const gateway = await startWithSettings(document, { client });
   const start = (tls: object): Promise<Service> =>
@@ -190,7 +190,7 @@ test('a service can change from plain HTTP to TLS without a failed request', asy
   const load = Array.from({ length: 4 }, async () => {
     while (!over.signal.aborted) answers.add(await ask());
   });
-  await start({ tls: writeCertificate(folder, 'a', LOCAL) });
+  await start({ tls: writeCertificate(directory, 'a', LOCAL) });
   await plain.close();
   await vi.waitFor(async () => expect(await ask()).toBe('TLS'), { timeout: 60_000 });
   await gateway.settings.replace(1, { ...document, services: { a: { tls: { ca, required: true } } } });
@@ -206,8 +206,9 @@ test('a service can change from plain HTTP to TLS without a failed request', asy
 test.each(['http1', 'h2'] as const)(
   'in %s, new requests present a replaced certificate, and one in flight finishes',
   async (protocol) => {
-    const folder = temporaryDirectory();
-    const issue = (name: string) => writeCertificate(folder, 'gateway', { identity: { kind: 'user', name } });
+    const directory = temporaryDirectory();
+    const issue = (name: string) =>
+      writeCertificate(directory, 'gateway', { identity: { kind: 'user', name } });
     let finish: (() => void) | undefined;
     const options = { ...issueCertificate(CA, LOCAL), ca: CA.cert, requestCert: true, allowHTTP1: true };
     const server = createHttp2Server(options, ({ socket, url }, response) => {
@@ -218,7 +219,7 @@ test.each(['http1', 'h2'] as const)(
     await once(server.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void server.close());
     const urls = [`https://127.0.0.1:${(server.address() as AddressInfo).port}`];
-    const service = { urls, protocol, tls: { ca: writeCa(folder), ...issue('old') } };
+    const service = { urls, protocol, tls: { ca: writeCa(directory), ...issue('old') } };
     const { url } = await startWithSettings({ routes: [{ path: '/*', to: 'a' }], services: { a: service } });
     const nameAt = async (path: string) => (await fetch(`${url}${path}`)).text();
     const slow = nameAt('/slow');

@@ -205,7 +205,7 @@ export class TestAuthority {
 
   async #validate(order: Order, thumbprint: string): Promise<void> {
     // As with a real CA, a gateway that does not respond gets no certificate.
-    const answer = await new Promise<IncomingMessage | undefined>((resolve) =>
+    const response = await new Promise<IncomingMessage | undefined>((resolve) =>
       get(
         {
           host: '127.0.0.1',
@@ -217,7 +217,7 @@ export class TestAuthority {
         resolve,
       ).on('error', () => resolve(undefined)),
     );
-    const isRight = answer !== undefined && (await text(answer)) === `${order.token}.${thumbprint}`;
+    const isRight = response !== undefined && (await text(response)) === `${order.token}.${thumbprint}`;
     order.status = isRight && order.host !== this.refusedHost ? 'ready' : 'invalid';
   }
 

@@ -27,11 +27,11 @@ function browser(url: string): { readonly ask: Ask; readonly close: () => void }
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   onTestFinished(() => agent.destroy());
   const ask: Ask = async (headers = {}) => {
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
       get(`${url}/mail`, { agent, headers }, resolve).on('error', reject);
     });
-    let text = String(answer.statusCode);
-    for await (const piece of answer) text += ` ${String(piece)}`;
+    let text = String(response.statusCode);
+    for await (const piece of response) text += ` ${String(piece)}`;
     return text;
   };
   return { ask, close: () => agent.destroy() };

@@ -44,9 +44,9 @@ test('request and response trailers are forwarded', async () => {
   call.write('x');
   call.addTrailers({ sum: '5', X_Forwarded_For: '1.2.3.4' });
   call.end();
-  const [answer] = (await once(call, 'response')) as [IncomingMessage];
-  expect(await text(answer)).toBe('done');
-  expect(answer.trailers).toEqual({ 'grpc-status': '0', 'x-sum': '5' });
+  const [response] = (await once(call, 'response')) as [IncomingMessage];
+  expect(await text(response)).toBe('done');
+  expect(response.trailers).toEqual({ 'grpc-status': '0', 'x-sum': '5' });
 });
 
 test("calls share a connection, and another is opened when the service's stream limit is reached", async () => {

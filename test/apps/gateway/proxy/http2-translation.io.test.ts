@@ -143,8 +143,8 @@ test("a caller's hop-by-hop headers do not reach an HTTP/2 service", async () =>
   const gateway = await startGateway({ services: { a: [url] }, service: { protocol: 'h2' } });
   const headers = { connection: 'keep-alive, x-hop', 'x-hop': '1', 'keep-alive': 'timeout=5', 'x-own': '1' };
   const call = request(`${gateway.url}/a`, { headers }).end();
-  const [answer] = (await once(call, 'response')) as [IncomingMessage];
-  const got = JSON.parse(await text(answer)) as object;
+  const [response] = (await once(call, 'response')) as [IncomingMessage];
+  const got = JSON.parse(await text(response)) as object;
   expect(got).toHaveProperty('x-own', '1');
   for (const name of ['connection', 'keep-alive', 'x-hop', 'host']) expect(got).not.toHaveProperty(name);
 });
@@ -197,10 +197,10 @@ test.each([
   });
   const gateway = await startGateway({ services: { a: [url] }, service: { protocol: 'h2' } });
   const call = request(`${gateway.url}/a`, { headers: te === '' ? {} : { te } }).end();
-  const [answer] = (await once(call, 'response')) as [IncomingMessage];
-  expect(await text(answer)).toBe('hello');
-  expect(answer.trailers).toEqual(passes ? { 'x-sum': '1' } : {});
-  expect(answer.headers['content-length']).toBe(passes ? undefined : '5');
+  const [response] = (await once(call, 'response')) as [IncomingMessage];
+  expect(await text(response)).toBe('hello');
+  expect(response.trailers).toEqual(passes ? { 'x-sum': '1' } : {});
+  expect(response.headers['content-length']).toBe(passes ? undefined : '5');
   const inHttp2 = (await openTo(url, 'h2')).request({ ':path': '/a', te: 'trailers' });
   expect(await headOf(inHttp2)).toHaveProperty('content-length', '5');
 });

@@ -91,8 +91,8 @@ test('a service keeps its instances when its configuration changes, even without
 test('a gateway that starts without the store uses the instances it knew before', async () => {
   captureWarnings();
   const { cluster, client } = await startStore();
-  const folder = temporaryDirectory();
-  const keep = join(folder, 'instances.json');
+  const directory = temporaryDirectory();
+  const keep = join(directory, 'instances.json');
   const first = await startGateway({ services: { a: [] } }, { client, keep });
   await startService({ service: 'a', store: client }, (_, response) => response.end('here'));
   expect(await (await fetch(`${first.url}/a`)).text()).toBe('here');

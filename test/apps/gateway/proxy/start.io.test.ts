@@ -7,8 +7,8 @@ import { until } from '../../../support/until.ts';
 import { startGateway, TIMEOUT_MS } from './gateway-fixture.ts';
 
 test('a request that arrives right after the port opens gets a response', async () => {
-  const folder = temporaryDirectory();
-  const keep = join(folder, 'instances.json');
+  const directory = temporaryDirectory();
+  const keep = join(directory, 'instances.json');
   // A large file makes the gateway's startup slow.
   await writeFile(keep, `{}${' '.repeat(50_000_000)}`);
   const [port = 0] = await freePorts(1);

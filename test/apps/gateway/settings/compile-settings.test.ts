@@ -21,7 +21,7 @@ function matchedRouteName(
   text: string,
   headers?: RoutedRequest['headers'],
 ): string {
-  const named = routes.map((route, place) => ({ name: String(place), to: 'any', ...route }));
+  const named = routes.map((route, position) => ({ name: String(position), to: 'any', ...route }));
   return table({ routes: named, shop: false }).find(request(text, headers))?.name ?? 'nothing';
 }
 
@@ -114,7 +114,12 @@ test('a preflight request matches a header-based route if it announces that head
   const [page, other] = ['https://a.example', 'https://b.example'];
   const policies = { a: { cors: page }, b: { cors: other }, any: { cors: '*' } };
   const ask = (routes: readonly RouteSettings[], names: string): string | undefined => {
-    const named = routes.map((route, place) => ({ name: String(place), to: 'any', path: '/a', ...route }));
+    const named = routes.map((route, position) => ({
+      name: String(position),
+      to: 'any',
+      path: '/a',
+      ...route,
+    }));
     const headers = {
       origin: page,
       'access-control-request-method': 'GET',

@@ -234,9 +234,12 @@ issuers: { login: { issuer: 'https://a.example', audience: a }, key: { issuer: a
 });
 
 test('thousands of routes to unknown services are validated quickly', () => {
-  const known = Array.from({ length: 2_000 }, (_, place) => `alpha-${place.toString(36)}-service`);
-  const added = Array.from({ length: 20 }, (_, place) => `something-quite-new-${place.toString(36)}`);
-  const routes = Array.from({ length: 4_000 }, (_, place) => ({ path: `/${place}`, to: added[place % 20] }));
+  const known = Array.from({ length: 2_000 }, (_, position) => `alpha-${position.toString(36)}-service`);
+  const added = Array.from({ length: 20 }, (_, position) => `something-quite-new-${position.toString(36)}`);
+  const routes = Array.from({ length: 4_000 }, (_, position) => ({
+    path: `/${position}`,
+    to: added[position % 20],
+  }));
   expect(findSettingsErrors({ routes }, { services: known })).toEqual([]);
 });
 

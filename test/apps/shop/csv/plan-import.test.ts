@@ -44,8 +44,8 @@ test('a new product needs a SKU, a name and a price', () => {
 });
 
 test.each(['1001.0', '1,001', '1.001'])('%s is rejected as a new SKU, because the shop has 1001', (sku) => {
-  const [fault] = faultsOf([{ line: 2, sku, name: 'Mug', priceMinor: 1 }], [product(1, { sku: '1001' })]);
-  expect(fault).toContain('the shop has "1001"');
+  const [problem] = faultsOf([{ line: 2, sku, name: 'Mug', priceMinor: 1 }], [product(1, { sku: '1001' })]);
+  expect(problem).toContain('the shop has "1001"');
 });
 
 test('rows that would create duplicate products are rejected', () => {

@@ -48,12 +48,12 @@ test('a certificate names its user with --client-cert-auth, and its revocation c
     (made) => (made.kind === 'token' ? made.token : ''),
   );
   await auth.setMode('on');
-  const folder = temporaryDirectory();
-  const { cert, key } = writeCertificate(folder, 'server', { hosts: ['127.0.0.1'] });
-  writeFileSync(join(folder, 'ca.pem'), CA.cert);
-  const flags = ['--tls-cert', cert, '--tls-key', key, '--tls-client-ca', join(folder, 'ca.pem')];
+  const directory = temporaryDirectory();
+  const { cert, key } = writeCertificate(directory, 'server', { hosts: ['127.0.0.1'] });
+  writeFileSync(join(directory, 'ca.pem'), CA.cert);
+  const flags = ['--tls-cert', cert, '--tls-key', key, '--tls-client-ca', join(directory, 'ca.pem')];
   const options = { endpoints: cluster.endpoints, env: { KVORUM_TOKEN: own } };
-  const ann = writeCertificate(folder, 'ann', { identity: { kind: 'user', name: 'ann' } });
+  const ann = writeCertificate(directory, 'ann', { identity: { kind: 'user', name: 'ann' } });
   const [mapped, shared] = await Promise.all([
     serve([...flags, '--client-cert-auth'], options),
     serve(flags, options),
@@ -67,7 +67,7 @@ test('a certificate names its user with --client-cert-auth, and its revocation c
   // The server gains no permission by acting for a user.
   const asBoss = callerAt(
     mapped.url,
-    writeCertificate(folder, 'boss', { identity: { kind: 'user', name: 'boss' } }),
+    writeCertificate(directory, 'boss', { identity: { kind: 'user', name: 'boss' } }),
   );
   expect(await get(asBoss, 'a/1')).toContain('etcd cannot act on behalf of boss');
   await expect(

@@ -153,12 +153,12 @@ test('a hanging node does not prevent an invitation through the other nodes', as
   const hanging = createServer(() => undefined).listen(Number(cluster.address(1).split(':')[1]), '127.0.0.1');
   await once(hanging, 'listening');
   onTestFinished(() => void hanging.close());
-  const folder = temporaryDirectory();
-  writeFileSync(join(folder, 'ca.pem'), authority.pair.cert);
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory, 'ca.pem'), authority.pair.cert);
   const endpoints = cluster.members.map(({ address }) => address);
   const invited = await run(['member', 'invite', '--ca', 'ca.pem', '--timeout', '20s'], {
     endpoints,
-    cwd: folder,
+    cwd: directory,
   });
   expect(invited).toMatchObject({ status: 0, stdout: expect.stringMatching(/^kvj_/) });
 });

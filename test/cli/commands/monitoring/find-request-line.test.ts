@@ -10,9 +10,9 @@ const LINE = JSON.stringify(REQUEST);
 const OTHER = JSON.stringify({ ...REQUEST, id: 'a-2', path: '/a-1' });
 
 function saved(name: string, content: string | Uint8Array): string {
-  const folder = temporaryDirectory();
-  writeFileSync(join(folder, name), content);
-  return join(folder, name);
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory, name), content);
+  return join(directory, name);
 }
 
 test.each([

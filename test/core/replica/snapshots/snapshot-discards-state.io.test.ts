@@ -108,7 +108,7 @@ test('long queries during a snapshot are served from a complete state, or not at
   const answers = replies.flatMap((reply) =>
     reply.kind === 'result' ? [reply.result as KvQueryResult] : [],
   );
-  expect(answers.map((answer) => 'count' in answer && answer.count >= 20)).not.toContain(false);
+  expect(answers.map((result) => 'count' in result && result.count >= 20)).not.toContain(false);
 });
 
 test('an interrupted snapshot is resumed by the next leader', () => {

@@ -24,7 +24,7 @@ export function checkWatches(evidence: Evidence): readonly string[] {
       // If another run follows this one, the events between them were compacted, and the watch was notified of that.
       const end = number === runs.length - 1 ? last : (events.at(-1)?.revision ?? 0);
       const due = all.filter(({ revision }) => revision >= fromRevision && revision <= end);
-      const first = due.findIndex((event, place) => !isSame(events[place], event));
+      const first = due.findIndex((event, position) => !isSame(events[position], event));
       if (first >= 0)
         wrong.push(
           `watch ${at} saw ${describeEvent(events[first])} where ${describeEvent(due[first])} was due`,

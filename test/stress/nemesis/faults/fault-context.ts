@@ -79,10 +79,10 @@ export interface FaultKind {
 export function reserveNode(field: FaultContext, random: Random): NodeId | undefined {
   const free = field.cluster.ids.filter((id) => !field.taken.has(id));
   const prefersLeader = random.chance(0.4);
-  const place = random.integer(0, 1_000_000);
+  const position = random.integer(0, 1_000_000);
   const leader = field.leader();
   const id =
-    prefersLeader && leader !== undefined && free.includes(leader) ? leader : free[place % free.length];
+    prefersLeader && leader !== undefined && free.includes(leader) ? leader : free[position % free.length];
   if (id !== undefined) field.taken.add(id);
   return id;
 }

@@ -68,8 +68,8 @@ export function drawLatencies(sheet: Sheet, result: NemesisResult): void {
     [0.99, '#cc3344'],
   ] as const) {
     let points: (readonly [number, number])[] = [];
-    for (const [at, tookMs] of sorted.entries()) {
-      const ms = tookMs[Math.min(tookMs.length - 1, Math.floor(share * tookMs.length))];
+    for (const [at, durationMs] of sorted.entries()) {
+      const ms = durationMs[Math.min(durationMs.length - 1, Math.floor(share * durationMs.length))];
       if (ms !== undefined) points.push([sheet.x((at + 0.5) * BUCKET_MS), y(ms)]);
       // Break the line where there were no successful calls.
       if (ms !== undefined && at < sorted.length - 1) continue;

@@ -43,7 +43,7 @@ const FLAGS = [
 /** One page in Chromium, controlled through the DevTools protocol over a pipe, so that no port is open. */
 export class Browser implements AsyncDisposable {
   readonly #process: ChildProcess;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #waiting = new Map<number, (answer: DevToolsMessage) => void>();
   #lastId = 0;
   #session: string | undefined;
@@ -59,15 +59,15 @@ export class Browser implements AsyncDisposable {
   #onRecorded: () => void = () => undefined;
 
   private constructor() {
-    this.#folder = mkdtempSync(join(tmpdir(), 'kvorum-chromium-'));
-    this.#process = spawn('chromium', [...FLAGS, `--user-data-dir=${this.#folder}`, 'about:blank'], {
+    this.#directory = mkdtempSync(join(tmpdir(), 'kvorum-chromium-'));
+    this.#process = spawn('chromium', [...FLAGS, `--user-data-dir=${this.#directory}`, 'about:blank'], {
       stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
       // Chromium also writes to directories outside its profile.
       env: {
         ...process.env,
-        HOME: this.#folder,
-        XDG_CONFIG_HOME: this.#folder,
-        XDG_CACHE_HOME: this.#folder,
+        HOME: this.#directory,
+        XDG_CONFIG_HOME: this.#directory,
+        XDG_CACHE_HOME: this.#directory,
       },
     });
     let text = '';
@@ -142,7 +142,7 @@ export class Browser implements AsyncDisposable {
     const ended = once(this.#process, 'exit');
     void this.send('Browser.close').catch(() => undefined);
     await ended;
-    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
   }
 
   #onMessage({ id, method, params, ...answer }: DevToolsMessage): void {

@@ -53,8 +53,8 @@ export class Container {
     this.name = options.name;
     this.#image = image;
     this.#options = options;
-    for (const folder of ['upper/etc', 'work', 'root'])
-      mkdirSync(join(options.files, folder), { recursive: true });
+    for (const directory of ['upper/etc', 'work', 'root'])
+      mkdirSync(join(options.files, directory), { recursive: true });
     writeFileSync(join(options.files, 'upper/etc/nsswitch.conf'), 'hosts: files\n');
     writeFileSync(join(options.files, 'upper/etc/hosts'), '');
     const log = openSync(this.#log, 'a');

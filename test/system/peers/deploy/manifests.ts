@@ -66,14 +66,14 @@ export interface Manifest {
 }
 
 /** Returns a directory's manifests with its kustomization's patches applied, as `kubectl kustomize` does. */
-export function readManifests(folder: string): readonly Manifest[] {
+export function readManifests(directory: string): readonly Manifest[] {
   const {
     resources,
     secretGenerator = [],
     patches = [],
-  } = parse(readFileSync(join(folder, 'kustomization.yaml'), 'utf8')) as Kustomization;
+  } = parse(readFileSync(join(directory, 'kustomization.yaml'), 'utf8')) as Kustomization;
   const manifests = resources.flatMap((name) => {
-    const path = join(folder, name);
+    const path = join(directory, name);
     if (!name.endsWith('.yaml')) return readManifests(path);
     return parseAllDocuments(readFileSync(path, 'utf8'), YAML).map((document) => document.toJS() as Manifest);
   });
@@ -86,7 +86,7 @@ export function readManifests(folder: string): readonly Manifest[] {
       for (const addition of parse(patch, YAML) as readonly Addition[]) add(each, addition);
   }
   const secrets = secretGenerator.map(({ name, files }) => {
-    return { kind: 'Secret', metadata: { name }, files: files.map((each) => join(folder, each)) };
+    return { kind: 'Secret', metadata: { name }, files: files.map((each) => join(directory, each)) };
   });
   return [...manifests, ...secrets];
 }

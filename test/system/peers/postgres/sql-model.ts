@@ -76,7 +76,7 @@ export function queryOf(indexes: readonly Index[]): fc.Arbitrary<Query> {
         TEXTS.includes(on[0]!) || on[0] === 'tags' ? `e${each}` : each,
       );
       const withLongList = ([lists, isLong]: [Value[][], boolean]) =>
-        lists.map((list, place) => (isLong && place === 0 ? [...list, ...extra] : list));
+        lists.map((list, position) => (isLong && position === 0 ? [...list, ...extra] : list));
       return fc.record({
         index: fc.constant(at),
         equal: fc

@@ -50,8 +50,8 @@ export class Host {
     this.#places = places;
     this.#files = files;
     this.#variables = variables;
-    for (const folder of ['/srv', '/var/lib', HOME, '/run', '/usr']) {
-      mkdirSync(this.path(folder), { recursive: true });
+    for (const directory of ['/srv', '/var/lib', HOME, '/run', '/usr']) {
+      mkdirSync(this.path(directory), { recursive: true });
     }
     cpSync('/etc', this.path('/etc'), { recursive: true, verbatimSymlinks: true });
     // Disable DNS lookups.

@@ -63,9 +63,9 @@ export class Load implements Disposable {
     return (await this.#ask({ kind: 'orders' })) as PaidOrders;
   }
 
-  async #ask(question: LoadRequest): Promise<unknown> {
+  async #ask(request: LoadRequest): Promise<unknown> {
     const answer = once(this.#process, 'message');
-    this.#process.send(question);
+    this.#process.send(request);
     const [message] = await answer;
     return message;
   }

@@ -61,9 +61,9 @@ export class Machines implements AsyncDisposable {
   }
 
   #supervise(host: Host): Supervisor {
-    return new Supervisor(host, (folder, name) => {
+    return new Supervisor(host, (directory, name) => {
       const to = this.hosts.find((each) => each.host.place.name === name);
-      const path = join(HOME, folder);
+      const path = join(HOME, directory);
       cpSync(host.path(path), present(to, `there is ${name}`).host.path(path), { recursive: true });
     });
   }
@@ -104,7 +104,8 @@ export class Machines implements AsyncDisposable {
     this.die(number);
     const { host, supervisor } = this.host(number);
     await supervisor.end();
-    for (const folder of ['/etc/kvorum', '/etc/xdg/kvorum']) rmSync(host.path(folder), { recursive: true });
+    for (const directory of ['/etc/kvorum', '/etc/xdg/kvorum'])
+      rmSync(host.path(directory), { recursive: true });
     for (const name of readdirSync(host.path(DATA))) rmSync(host.path(join(DATA, name)), { recursive: true });
     this.#down.delete(number);
     const fresh = { host, supervisor: this.#supervise(host) };

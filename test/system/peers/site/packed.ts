@@ -4,12 +4,20 @@ import { shell } from '../../../support/shell.ts';
 import { ROOT } from '../../manual/pages.ts';
 
 /** Writes the package as `kvorum.tgz` into a directory, with all its dependencies bundled, so that npm downloads nothing. */
-export async function packInto(folder: string): Promise<void> {
-  const name = await shell('npm', 'pack', '--silent', '--ignore-scripts', ROOT, '--pack-destination', folder);
-  const packed = join(folder, name.trim());
-  await shell('tar', '-xzf', packed, '-C', folder);
+export async function packInto(directory: string): Promise<void> {
+  const name = await shell(
+    'npm',
+    'pack',
+    '--silent',
+    '--ignore-scripts',
+    ROOT,
+    '--pack-destination',
+    directory,
+  );
+  const packed = join(directory, name.trim());
+  await shell('tar', '-xzf', packed, '-C', directory);
   rmSync(packed);
-  const files = join(folder, 'package');
+  const files = join(directory, 'package');
   const scope = ['--prefix', ROOT, '--workspaces=false', '--omit=dev'];
   const list = await shell('npm', 'ls', ...scope, '--all', '--parseable');
   for (const path of list.trim().split('\n').slice(1))
@@ -19,6 +27,6 @@ export async function packInto(folder: string): Promise<void> {
   };
   const bundleDependencies = Object.keys(about.dependencies);
   writeFileSync(join(files, 'package.json'), JSON.stringify({ ...about, bundleDependencies }));
-  await shell('tar', '-czf', join(folder, 'kvorum.tgz'), '-C', folder, 'package');
+  await shell('tar', '-czf', join(directory, 'kvorum.tgz'), '-C', directory, 'package');
   rmSync(files, { recursive: true });
 }

@@ -96,13 +96,13 @@ interface GatewayRequest {
 class Unreachable extends Error {}
 
 /** Sends a request like a client that knows all gateways: it fails over to the next gateway if one is unreachable. */
-async function ask(question: GatewayRequest): Promise<string> {
+async function ask(request: GatewayRequest): Promise<string> {
   const first = randomInt(site.gateways.length);
   const ports = [...site.gateways.slice(first), ...site.gateways.slice(0, first)];
   const key = randomUUID();
   for (const [at, port] of ports.entries()) {
     try {
-      return await askOne(port, question, key);
+      return await askOne(port, request, key);
     } catch (error) {
       if (!(error instanceof Unreachable) || at === ports.length - 1) throw error;
     }
@@ -130,13 +130,13 @@ function askOne(
   const place = { host: '127.0.0.1', port, servername: 'app.example.org', agent, secureContext };
   const timeout = patience.gatewayMs;
   return new Promise((resolve, reject) => {
-    const asked = request({ ...place, method, path, headers, timeout }, (answer) => {
+    const asked = request({ ...place, method, path, headers, timeout }, (response) => {
       let text = '';
-      answer.setEncoding('utf8').on('data', (part: string) => (text += part));
-      answer.on('error', reject);
-      answer.on('end', () => {
-        if (answer.statusCode !== undefined && answer.statusCode < 300) resolve(text.trim());
-        else reject(new Error(`${method} ${path}: ${answer.statusCode} ${text}`));
+      response.setEncoding('utf8').on('data', (part: string) => (text += part));
+      response.on('error', reject);
+      response.on('end', () => {
+        if (response.statusCode !== undefined && response.statusCode < 300) resolve(text.trim());
+        else reject(new Error(`${method} ${path}: ${response.statusCode} ${text}`));
       });
     });
     asked.on('timeout', () => asked.destroy(new Error(`no answer in ${timeout} ms from ${port}`)));
@@ -184,13 +184,13 @@ repeat('gateway: POST stock', () =>
 );
 repeat('gateway: POST order', order, ORDER_INTERVAL_MS);
 
-async function answer(question: LoadRequest): Promise<string | LoadMetrics | PaidOrders | SiteState> {
-  switch (question.kind) {
+async function answer(request: LoadRequest): Promise<string | LoadMetrics | PaidOrders | SiteState> {
+  switch (request.kind) {
     case 'count':
-      await sleep(question.count * CALL_INTERVAL_MS);
+      await sleep(request.count * CALL_INTERVAL_MS);
       return 'begun';
     case 'patience':
-      ({ patience } = question);
+      ({ patience } = request);
       return 'set';
     case 'figures': {
       const ended = calls;
@@ -215,7 +215,7 @@ async function answer(question: LoadRequest): Promise<string | LoadMetrics | Pai
   }
 }
 
-process.on('message', (question: LoadRequest) => {
-  void answer(question).then((text) => process.send?.(text));
+process.on('message', (request: LoadRequest) => {
+  void answer(request).then((text) => process.send?.(text));
 });
 process.on('disconnect', () => process.exit());

@@ -87,8 +87,8 @@ export class Site implements AsyncDisposable {
   /** Returns the process id of a program on a host. */
   pid(number: number, program: string): number {
     const { host } = this.machines.host(number);
-    const [folder = ''] = readdirSync(host.path('/run/kvorum'));
-    const text = readFileSync(host.path(`/run/kvorum/${folder}/${program}.json`), 'utf8');
+    const [directory = ''] = readdirSync(host.path('/run/kvorum'));
+    const text = readFileSync(host.path(`/run/kvorum/${directory}/${program}.json`), 'utf8');
     return (JSON.parse(text) as { readonly pid: number }).pid;
   }
 

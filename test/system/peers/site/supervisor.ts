@@ -11,13 +11,13 @@ const UNITS = '/etc/systemd/system';
 /** Emulates systemd on one host: runs the host's units according to their rules. */
 export class Supervisor {
   readonly #host: Host;
-  readonly #copy: (folder: string, address: string) => void;
+  readonly #copy: (directory: string, address: string) => void;
   readonly #units = new Map<string, SupervisedUnit>();
   readonly #enabled = new Set<string>();
   readonly #controlServer: Server;
 
   /** @param copy - copies one of the operator's directories to the host with this address */
-  constructor(host: Host, copy: (folder: string, address: string) => void) {
+  constructor(host: Host, copy: (directory: string, address: string) => void) {
     this.#host = host;
     this.#copy = copy;
     rmSync(host.path(CONTROL_SOCKET), { force: true });
@@ -71,8 +71,8 @@ export class Supervisor {
       const words = (await text(request)).split(' ');
       if (request.url === '/systemctl') await this.#systemctl(words);
       else {
-        const [, folder = '', place = ''] = /^-r (\S+) (\S+):$/.exec(words.join(' ')) ?? [];
-        this.#copy(folder, place);
+        const [, directory = '', place = ''] = /^-r (\S+) (\S+):$/.exec(words.join(' ')) ?? [];
+        this.#copy(directory, place);
       }
       response.end();
     } catch (error) {

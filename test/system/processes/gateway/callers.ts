@@ -9,7 +9,7 @@ export class Callers {
   readonly answers: Map<string, number> = new Map();
   readonly failures: unknown[] = [];
   readonly #loops: readonly Promise<void>[];
-  #isOver = false;
+  #isFinished = false;
 
   /** Each caller repeatedly sends one of the requests. */
   constructor(url: string, requests: readonly RequestInit[]) {
@@ -27,13 +27,13 @@ export class Callers {
 
   /** Stops the callers, and returns the failures. */
   async stop(): Promise<readonly unknown[]> {
-    this.#isOver = true;
+    this.#isFinished = true;
     await Promise.all(this.#loops);
     return this.failures;
   }
 
   async #loop(url: string, request: RequestInit | undefined): Promise<void> {
-    while (!this.#isOver) {
+    while (!this.#isFinished) {
       try {
         const answer = await fetch(url, request);
         const text = await answer.text();

@@ -29,9 +29,9 @@ async function ask(url: string, random: SeededRandom): Promise<readonly string[]
   while (performance.now() < untilMs) {
     const method = random.pick(['GET', 'POST']);
     const end = new Promise<string>((resolve) => {
-      const request = sendRequest(url, { agent, method }, (answer: IncomingMessage) => {
-        text(answer).then(
-          () => resolve(`${answer.statusCode}`),
+      const request = sendRequest(url, { agent, method }, (response: IncomingMessage) => {
+        text(response).then(
+          () => resolve(`${response.statusCode}`),
           (error: unknown) => resolve(`${method}: ${String(error)}`),
         );
       });

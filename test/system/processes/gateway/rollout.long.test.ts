@@ -109,8 +109,8 @@ test('clients of one service are unaffected while 3,000 instances of another are
   await until({ what: 'the end of the news', timeoutMs: TIMEOUT_MS }, async () => {
     const { states } = await place.first.report();
     const ids = new Set(states.map(({ instance }) => instance));
-    const isOver = ids.has(`crowd-${2 * INSTANCES - 1}`) && !ids.has(`crowd-${INSTANCES - 1}`);
-    return isOver || undefined;
+    const isFinished = ids.has(`crowd-${2 * INSTANCES - 1}`) && !ids.has(`crowd-${INSTANCES - 1}`);
+    return isFinished || undefined;
   });
   const workMs = Math.round((await place.first.holdings()).processorMs - before.processorMs);
   const [visitors, ofCrowd, direct] = await endVisits();

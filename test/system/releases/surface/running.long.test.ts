@@ -155,12 +155,12 @@ async function served(url: string, routes: readonly string[]): Promise<readonly 
 
 /** Returns a GET and a POST route for each text in the servers' sources that looks like a path. */
 function possibleRoutes(root: string): readonly string[] {
-  const texts = SERVER_SOURCES.map((folder) => join(root, folder))
-    .filter((folder) => existsSync(folder))
-    .flatMap((folder) =>
-      readdirSync(folder, { recursive: true, encoding: 'utf8' })
+  const texts = SERVER_SOURCES.map((directory) => join(root, directory))
+    .filter((directory) => existsSync(directory))
+    .flatMap((directory) =>
+      readdirSync(directory, { recursive: true, encoding: 'utf8' })
         .filter((file) => file.endsWith('.ts'))
-        .map((file) => readFileSync(join(folder, file), 'utf8')),
+        .map((file) => readFileSync(join(directory, file), 'utf8')),
     );
   const paths = new Set(texts.join('\n').match(/(?<=')\/[a-z_][\w./-]*(?=')/g));
   return [...paths].flatMap((path) => [`GET${path}`, `POST${path}`]);

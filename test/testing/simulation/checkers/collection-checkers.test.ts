@@ -177,13 +177,13 @@ test('a page that skips or repeats a document, or ends the query early, is detec
 
 test('a live query that misses a leaving document, or gets one outside of its result, is detected', () => {
   const log = logOf(1, write(ticket(1, { status: 'done' })), write(ticket(2, { status: 'done' })));
-  const truth = [...log.entries.keys()].flatMap((index) => log.eventsOf(index));
-  const puts = truth.filter(({ kind }) => kind === 'put');
+  const expected = [...log.entries.keys()].flatMap((index) => log.eventsOf(index));
+  const puts = expected.filter(({ kind }) => kind === 'put');
   const selection = { machine: COLLECTIONS, key: '', prefix: false };
   const check = (count: number) => (): void =>
     checkLiveQuery(
       { name: 'live', selection, fromRevision: 1, toRevision: 100, events: puts.slice(0, count) },
-      truth,
+      expected,
     );
   expect(check(2)).not.toThrow();
   expect(check(1)).toThrow('live saw nothing');

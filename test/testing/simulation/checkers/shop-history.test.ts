@@ -180,12 +180,12 @@ test("a read must find a session exactly until it expires by the responding node
     log.submit({ kind: 'command', machine: 'shop', body });
   }
   const body = { kind: 'read-session', tokenHash: logIn.tokenHash };
-  const answer = log.submit({ kind: 'query', machine: 'shop', body, consistency: 'linearizable' });
-  if (answer.kind !== 'ok') throw new Error('the query has failed');
-  const found = answer.result as Extract<ShopResult, { kind: 'session' }>;
+  const response = log.submit({ kind: 'query', machine: 'shop', body, consistency: 'linearizable' });
+  if (response.kind !== 'ok') throw new Error('the query has failed');
+  const found = response.result as Extract<ShopResult, { kind: 'session' }>;
   const read = (result: object, lateMs: number) => () => {
     const wallMs = found.session.expiresWallMs + lateMs;
-    checkShopHistory([{ ...log.calls.at(-1)!, answer: { ...answer, result, wallMs } }], log);
+    checkShopHistory([{ ...log.calls.at(-1)!, answer: { ...response, result, wallMs } }], log);
   };
   expect(read(found, -1)).not.toThrow();
   expect(read(found, 0)).toThrow('a read found session 4');

@@ -16,7 +16,7 @@ test('input that arrives while a node delivers its output is handled in the next
   const random = new SeededRandom(1);
   const swarm = { ...drawSwarm(random, { nodes: 1, faults: [] }), turnDelayUs: 0 };
   const order: string[] = [];
-  const around: SimulatedNodeDependencies = {
+  const dependencies: SimulatedNodeDependencies = {
     events: new EventQueue(),
     swarm,
     marks: new CoverageMarks(),
@@ -40,7 +40,7 @@ test('input that arrives while a node delivers its output is handled in the next
   };
   const release = { config: nodeConfig(1, swarm), root: createRoot([]) };
   const members = bootstrapConfiguration([{ id: 1, address: 'node-1', incarnation: '' }]);
-  const node = new SimulatedNode(1, () => release, around, random, members);
+  const node = new SimulatedNode(1, () => release, dependencies, random, members);
   node.start();
   node.give({ kind: 'tick' });
   expect(order.length).toBeGreaterThanOrEqual(6);

@@ -77,7 +77,7 @@ export function openShop(world: World): CompleteCall {
 /** Makes a call, which must succeed, and returns its result. */
 function resultOf(world: World, call: SimulatedCall): unknown {
   const results: unknown[] = [];
-  world.clients[0]!.submit(call, (answer) => answer.kind === 'ok' && results.push(answer.result));
+  world.clients[0]!.submit(call, (response) => response.kind === 'ok' && results.push(response.result));
   ok(
     world.runUntil(() => results.length > 0, 60_000),
     `a ${call.kind} failed without a partition`,

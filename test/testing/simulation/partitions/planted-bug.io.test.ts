@@ -20,8 +20,8 @@ async function checkIn(cwd: string, name: string, env: Record<string, string>): 
 test('a planted Raft bug is found, shrunk and replayed', async ({ annotate }) => {
   const planted = await applyMutant(ROOT, 'no-truncation-on-conflict');
   onTestFinished(() => rmSync(planted, { recursive: true }));
-  for (const folder of [FOLDER, 'dist/test/support'])
-    cpSync(join(ROOT, folder), join(planted, folder), { recursive: true });
+  for (const directory of [FOLDER, 'dist/test/support'])
+    cpSync(join(ROOT, directory), join(planted, directory), { recursive: true });
 
   const { failure = '' } = await checkIn(planted, '3 nodes', {
     SEED: '1',

@@ -18,12 +18,12 @@ export function slowDown(world: World, id: NodeId, part: SlowPart, byMs: number)
     network.slowLinksUs.set(id, byMs * 500);
     return () => network.slowLinksUs.delete(id);
   }
-  let isOver = false;
+  let isFinished = false;
   const pause = (): void => {
-    if (isOver || world.calmed) return;
+    if (isFinished || world.calmed) return;
     world.perform({ kind: 'pause', target: id, lastsMs: byMs });
     events.after((byMs + RUNS_MS) * 1000, pause);
   };
   pause();
-  return () => (isOver = true);
+  return () => (isFinished = true);
 }

@@ -21,8 +21,8 @@ function play(seed: number): readonly string[] {
       // The simulator's nodes do not parse requests, so this shows that real nodes would accept them.
       const parsed = root[call.kind === 'command' ? 'parseCommand' : 'parseQuery'](call.machine, call.body);
       expect(parsed).toMatchObject({ kind: 'parsed' });
-      const answer = log.submit(call);
-      done?.(answer);
+      const response = log.submit(call);
+      done?.(response);
     });
   }
   workload.check({ calls: log.calls, reference: log });

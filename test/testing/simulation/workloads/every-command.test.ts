@@ -21,9 +21,10 @@ test.for([
     const log = new PlainLog(builtInMachines(), PROTOCOL_VERSION);
     for (let calls = 0; calls < CALLS; calls++) {
       workload.next(random, (call, done) => {
-        const answer = log.submit(call);
-        if (answer.kind === 'ok' && kindOf(answer.result) !== 'refused') missing.delete(kindOf(call.body));
-        done?.(answer);
+        const response = log.submit(call);
+        if (response.kind === 'ok' && kindOf(response.result) !== 'refused')
+          missing.delete(kindOf(call.body));
+        done?.(response);
       });
     }
   }

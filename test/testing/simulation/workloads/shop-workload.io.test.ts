@@ -28,8 +28,8 @@ function play(seed: number): Played {
     if (call === upgradeAt) log.raise(PROTOCOL_VERSION);
     if (random.chance(0.3)) log.timeMs += random.pick([10, 500, 3000]);
     workload.next(random, (each, done) => {
-      const answer = log.submit(each);
-      done?.(answer);
+      const response = log.submit(each);
+      done?.(response);
     });
   }
   log.pass(1);

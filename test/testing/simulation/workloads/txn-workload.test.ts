@@ -32,8 +32,8 @@ function play(seed: number): PlainLog {
   const workload = new TxnWorkload();
   for (let call = 0; call < CALLS; call++) {
     workload.next(random, (each, done) => {
-      const answer = submit(each);
-      done?.(answer);
+      const response = submit(each);
+      done?.(response);
     });
   }
   return log;

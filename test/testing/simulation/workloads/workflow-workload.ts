@@ -62,8 +62,8 @@ export class WorkflowWorkload implements Workload {
     const [key, body, accepted] = random.chance(0.3)
       ? [`cancel/${id}`, { kind: 'cancel', ...address } as const, this.#cancelled]
       : [`paid/${id}`, { kind: 'signal', ...address, name: 'paid', value: EMPTY } as const, this.#paid];
-    submit(withPut(key, body), (answer) => {
-      const outcome = answer.kind === 'ok' ? (answer.result as TxnResult) : undefined;
+    submit(withPut(key, body), (response) => {
+      const outcome = response.kind === 'ok' ? (response.result as TxnResult) : undefined;
       const result = outcome?.kind === 'txn' ? (outcome.results[1] as QueueResult) : undefined;
       if (result !== undefined && 'isAccepted' in result && result.isAccepted) accepted.add(id);
     });
@@ -71,30 +71,33 @@ export class WorkflowWorkload implements Workload {
 
   #send(customId: string, submit: Submit): void {
     this.#sent++;
-    submit(command({ kind: 'send', queue: QUEUE, body: EMPTY, attempts: 1_000_000, customId }), (answer) => {
-      this.#answered++;
-      if (answer.kind !== 'ok') return;
-      const { id } = answer.result as QueueResult & { kind: 'sent' };
-      claim(id === (this.#ids.get(customId) ?? id), NAME, () => `${customId} has started a second run`);
-      this.#ids.set(customId, id);
-    });
+    submit(
+      command({ kind: 'send', queue: QUEUE, body: EMPTY, attempts: 1_000_000, customId }),
+      (response) => {
+        this.#answered++;
+        if (response.kind !== 'ok') return;
+        const { id } = response.result as QueueResult & { kind: 'sent' };
+        claim(id === (this.#ids.get(customId) ?? id), NAME, () => `${customId} has started a second run`);
+        this.#ids.set(customId, id);
+      },
+    );
   }
 
   /** Starts the workers. See `Subject.drive`. */
   drive(world: World, random: Random): void {
-    let isOver = false;
+    let isFinished = false;
     const poll = (): void => {
       const isOld = random.chance(0.3);
       const version = isOld ? {} : { stepsVersion: SINCE.workflowRuns };
       const receive = command({ kind: 'receive', queue: QUEUE, max: 3, finishMs: FINISH_MS, ...version });
-      if (isOver) return;
-      random.pick(world.clients).submit(receive, (answer) => {
-        const { messages = [] } = (answer.kind === 'ok' ? answer.result : {}) as Partial<
+      if (isFinished) return;
+      random.pick(world.clients).submit(receive, (response) => {
+        const { messages = [] } = (response.kind === 'ok' ? response.result : {}) as Partial<
           QueueResult & { kind: 'received' }
         >;
         for (const { id, receipt } of messages)
           this.#work(world, random, { queue: QUEUE, id, receipt }, { isOld });
-        if (answer.kind === 'refused' && answer.code === 'VERSION_UNSUPPORTED') this.#isBlocked = true;
+        if (response.kind === 'refused' && response.code === 'VERSION_UNSUPPORTED') this.#isBlocked = true;
         world.events.after(random.integer(1, POLL_INTERVAL_MS) * 1_000, poll);
       });
     };
@@ -108,7 +111,7 @@ export class WorkflowWorkload implements Workload {
         return isDone();
       },
       begin: () => (this.#isBlocked = false),
-      stop: () => (isOver = true),
+      stop: () => (isFinished = true),
     });
   }
 
@@ -159,16 +162,16 @@ export class WorkflowWorkload implements Workload {
   #work(world: World, random: Random, delivery: QueueReceipt, { isOld }: { readonly isOld: boolean }): void {
     const send = (call: SimulatedCall, then: (result: unknown) => void): void => {
       if (!world.calmed && random.chance(0.05)) return;
-      const tookMs = !world.calmed && random.chance(0.05) ? 2 * FINISH_MS : random.integer(0, 20);
-      const done = (answer: SimulatedAnswer): void => {
-        if (answer.kind === 'refused' && ['NO_SPACE', 'VERSION_UNSUPPORTED'].includes(answer.code))
+      const durationMs = !world.calmed && random.chance(0.05) ? 2 * FINISH_MS : random.integer(0, 20);
+      const done = (response: SimulatedAnswer): void => {
+        if (response.kind === 'refused' && ['NO_SPACE', 'VERSION_UNSUPPORTED'].includes(response.code))
           this.#isBlocked = true;
-        if (answer.kind !== 'ok') return;
-        if ((answer.result as QueueResult).kind === 'refused')
+        if (response.kind !== 'ok') return;
+        if ((response.result as QueueResult).kind === 'refused')
           world.marks.count('step of a lost job refused');
-        else then(answer.result);
+        else then(response.result);
       };
-      world.events.after(tookMs * 1_000, () => random.pick(world.clients).submit(call, done));
+      world.events.after(durationMs * 1_000, () => random.pick(world.clients).submit(call, done));
     };
     const resume = (history: ReadonlySet<string>): void => {
       // A worker that has lost the job may read any history, but its commands are refused.

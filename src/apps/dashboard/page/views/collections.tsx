@@ -56,14 +56,14 @@ export function Collections({ shown: { parts }, place, filter }: ViewProps): JSX
 }
 
 /** In a collection, typing searches all values of the selected range, and Enter looks up a key or an indexed value. */
-export function documentSearch(place: PageLocation): Search | undefined {
-  if (!place.has('collection')) return undefined;
+export function documentSearch(location: PageLocation): Search | undefined {
+  if (!location.has('collection')) return undefined;
   return {
     label: 'Search',
     placeholder: 'Search; Enter finds a key',
-    text: place.get('q') ?? '',
-    urlOnInput: (q) => urlWithFilter(place, { q, find: '' }),
-    urlOnSubmit: (q) => urlWithFilter(place, { q, find: q.trim() }),
+    text: location.get('q') ?? '',
+    urlOnInput: (q) => urlWithFilter(location, { q, find: '' }),
+    urlOnSubmit: (q) => urlWithFilter(location, { q, find: q.trim() }),
   };
 }
 
@@ -135,9 +135,9 @@ function Selected({ row, data, place }: SelectedProps): JSX.Element {
 function urlOfResult(
   collection: string,
   found: Readonly<Record<string, string>>,
-  place: PageLocation,
+  location: PageLocation,
 ): string {
-  return 'q' in found ? urlWith(place, { ...found, find: undefined }) : collectionUrl(collection, found);
+  return 'q' in found ? urlWith(location, { ...found, find: undefined }) : collectionUrl(collection, found);
 }
 
 interface SelectedProps {

@@ -30,13 +30,13 @@ export function Configuration({ shown: { parts }, place, filter }: ViewProps): J
   );
 }
 
-function columnsAt(place: PageLocation, live: number | undefined): readonly Column<SettingsRevision>[] {
+function columnsAt(location: PageLocation, live: number | undefined): readonly Column<SettingsRevision>[] {
   return [
     {
       title: 'Revision',
       cellOf: ({ revision }) => (
         <>
-          <a href={urlWith(place, { revision: String(revision), against: undefined })}>{revision}</a>
+          <a href={urlWith(location, { revision: String(revision), against: undefined })}>{revision}</a>
           {revision === live && <span class="tag">live</span>}
         </>
       ),

@@ -70,17 +70,17 @@ export function Documents({ collection, page, place, isCurrent }: DocumentsProps
   );
 }
 
-function coverageOf({ searched, total, next }: DocumentsPage, place: PageLocation): string {
-  if (!place.get('q')?.trim()) return '';
+function coverageOf({ searched, total, next }: DocumentsPage, location: PageLocation): string {
+  if (!location.get('q')?.trim()) return '';
   const range = `${countText(total)} ${total === 1 ? 'document' : 'documents'} of this range`;
-  if (next === '' && !place.has('cursor')) return `Searched all ${range}.`;
+  if (next === '' && !location.has('cursor')) return `Searched all ${range}.`;
   const rest = next === '' ? 'The previous pages have the others.' : 'The next page continues the search.';
   return `Searched ${countText(searched)} of the ${range}. ${rest}`;
 }
 
 function columnsOf(
   { fields, documents }: DocumentsPage,
-  place: PageLocation,
+  location: PageLocation,
 ): readonly Column<DocumentRow>[] {
   return fields.map((field, at) => ({
     title: field || '""',
@@ -95,7 +95,7 @@ function columnsOf(
           {cell.text || '""'}
         </span>
       );
-      return at === 0 ? <a href={urlWith(place, { key, q: undefined })}>{value}</a> : value;
+      return at === 0 ? <a href={urlWith(location, { key, q: undefined })}>{value}</a> : value;
     },
   }));
 }

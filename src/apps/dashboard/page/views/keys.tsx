@@ -43,13 +43,13 @@ export function Keys({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
 }
 
 /** The search field holds a path. Typing selects its level and filters the names there, and Enter opens the key. */
-export function keySearch(place: PageLocation): Search {
+export function keySearch(location: PageLocation): Search {
   return {
     label: 'Key or prefix',
     placeholder: 'Key or prefix; Enter opens the key',
-    text: (place.get('in') ?? '') + (place.get('q') ?? ''),
-    urlOnInput: (text) => urlWith(place, parametersOf(text)),
-    urlOnSubmit: (text) => urlWith(place, { ...parametersOf(text), key: text.endsWith('/') ? '' : text }),
+    text: (location.get('in') ?? '') + (location.get('q') ?? ''),
+    urlOnInput: (text) => urlWith(location, parametersOf(text)),
+    urlOnSubmit: (text) => urlWith(location, { ...parametersOf(text), key: text.endsWith('/') ? '' : text }),
   };
 }
 
@@ -59,8 +59,8 @@ function parametersOf(path: string): Readonly<Record<string, string>> {
   return { in: level, q: path.slice(level.length) };
 }
 
-function urlOfKey(place: PageLocation, key: string): string {
-  return urlWith(place, { in: levelOf(key), key, q: undefined });
+function urlOfKey(location: PageLocation, key: string): string {
+  return urlWith(location, { in: levelOf(key), key, q: undefined });
 }
 
 /** Returns a name as the list of a level shows it: without that level's prefix. */
@@ -69,13 +69,13 @@ function nameBelow(prefix: string, name: string): string {
   return isBelow ? name.slice(prefix.length) : name;
 }
 
-function columnsAt(prefix: string, place: PageLocation): readonly Column<KeyRow>[] {
+function columnsAt(prefix: string, location: PageLocation): readonly Column<KeyRow>[] {
   return [
     {
       title: 'Key',
       cellOf: ({ name, isFolder }) => {
         const address = isFolder ? { in: name, key: undefined, q: undefined } : { key: name };
-        return <a href={urlWith(place, address)}>{nameBelow(prefix, name)}</a>;
+        return <a href={urlWith(location, address)}>{nameBelow(prefix, name)}</a>;
       },
     },
     {

@@ -91,8 +91,8 @@ export function Overview({ shown, filter }: ViewProps): JSX.Element {
 }
 
 /** @param figures - traffic of the last hour for each node that reports it */
-function nodeColumns(figures: readonly NodeTraffic[]): readonly Column<NodeRow>[] {
-  const trafficOf = ({ name }: NodeRow): NodeTraffic | undefined => figures.find((row) => row.name === name);
+function nodeColumns(metrics: readonly NodeTraffic[]): readonly Column<NodeRow>[] {
+  const trafficOf = ({ name }: NodeRow): NodeTraffic | undefined => metrics.find((row) => row.name === name);
   return [
     {
       title: 'Node',

@@ -59,14 +59,14 @@ export function Requests({ shown: { parts }, place, filter }: ViewProps): JSX.El
   );
 }
 
-function columnsAt(place: PageLocation): readonly Column<RequestSummary>[] {
+function columnsAt(location: PageLocation): readonly Column<RequestSummary>[] {
   return [
     {
       title: 'Request',
       cellOf: ({ id, method, path, state, error }) => (
         <>
           <HealthMark health={HEALTH[state]} />
-          <a href={urlWith(place, { id })}>
+          <a href={urlWith(location, { id })}>
             {method} {path}
           </a>
           <div class="dim">

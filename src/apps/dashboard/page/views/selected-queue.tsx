@@ -102,9 +102,9 @@ export function QueueRuns({ queue, page, place, isCurrent }: QueueRunsProps): JS
   );
 }
 
-function coverageOf({ searched, isComplete, next }: RunsPage, place: PageLocation): string {
+function coverageOf({ searched, isComplete, next }: RunsPage, location: PageLocation): string {
   if (next > 0) return 'The next page has more.';
   if (!isComplete)
     return `Searched only the first ${countText(searched)} runs. Choose a state, or find a run by its ID.`;
-  return place.has('q') ? `Searched all ${countText(searched)} runs in the selected states.` : '';
+  return location.has('q') ? `Searched all ${countText(searched)} runs in the selected states.` : '';
 }

@@ -30,6 +30,6 @@ export interface View {
   /** Whether the view's rows have a health status. If true, the page shows the "Only problems" checkbox. */
   readonly hasHealth: boolean;
   /** Returns the view's own search field at a URL. Without one, the field is a plain filter. */
-  readonly searchAt?: (place: PageLocation) => Search | undefined;
+  readonly searchAt?: (location: PageLocation) => Search | undefined;
   readonly Content: (props: ViewProps) => JSX.Element;
 }

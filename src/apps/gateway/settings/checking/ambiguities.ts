@@ -30,18 +30,18 @@ const NON_ROUTING_FIELDS: ReadonlySet<string | number> = new Set([
 
 /** Decides which checks to skip because a schema error obscures what the author meant. */
 export class Ambiguities {
-  readonly #faults: readonly SettingsIssue[];
+  readonly #issues: readonly SettingsIssue[];
   readonly #settings: object;
 
   /** @param faults - schema errors in the configuration */
-  constructor(faults: readonly SettingsIssue[], settings: object) {
-    this.#faults = faults;
+  constructor(issues: readonly SettingsIssue[], settings: object) {
+    this.#issues = issues;
     this.#settings = settings;
   }
 
   /** Whether the names defined in `group` are uncertain, because an invalid top-level field may be a misspelling of it. */
   affectsNames(group: NamingGroup): boolean {
-    return this.#faults.some(
+    return this.#issues.some(
       ({ path: [field = '', ...rest] }) =>
         rest.length === 0 &&
         (!Object.hasOwn(this.#settings, group) || nearestWord(String(field), [group]) !== undefined),
@@ -49,22 +49,22 @@ export class Ambiguities {
   }
 
   /** Whether a schema error makes a route's destination or match conditions unclear. */
-  affectsRoute(place: number): boolean {
-    return this.#faults.some(
+  affectsRoute(position: number): boolean {
+    return this.#issues.some(
       ({ path: [group, at, field = ''] }) =>
-        group === 'routes' && at === place && !NON_ROUTING_FIELDS.has(field),
+        group === 'routes' && at === position && !NON_ROUTING_FIELDS.has(field),
     );
   }
 
   /** Whether a schema error makes it unclear which policies, and so which access rules, apply to a route. */
-  affectsRules(place: number, { use }: RouteSettings): boolean {
+  affectsRules(position: number, { use }: RouteSettings): boolean {
     const used = listOf(use);
     return (
       this.affectsNames('policies') ||
-      this.#faults.some(
+      this.#issues.some(
         ({ path: [group, name, field] }) =>
           (group === 'policies' && used.includes(String(name))) ||
-          (group === 'routes' && name === place && field === 'use'),
+          (group === 'routes' && name === position && field === 'use'),
       )
     );
   }

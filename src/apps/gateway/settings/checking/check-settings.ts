@@ -21,13 +21,13 @@ export function findSettingsErrors(value: unknown, options: CheckOptions = {}): 
 function* validationSteps(value: unknown, options: CheckOptions): Slices<readonly SettingsIssue[]> {
   let settings = asSettings(value);
   yield;
-  const faults = settings === undefined ? schemaErrors(value) : [];
+  const issues = settings === undefined ? schemaErrors(value) : [];
   settings ??= asSettings(withoutInvalidFields(withoutInvalidFields(value)));
-  if (settings === undefined) return faults;
-  const doubts = new Ambiguities(faults, value as object);
+  if (settings === undefined) return issues;
+  const doubts = new Ambiguities(issues, value as object);
   const unknownNames = nameErrors(settings, value as object, { registered: options.services, doubts });
   yield;
-  return [...faults, ...unknownNames, ...(yield* routeErrors(settings, doubts))];
+  return [...issues, ...unknownNames, ...(yield* routeErrors(settings, doubts))];
 }
 
 /**
@@ -49,8 +49,8 @@ function withoutFields(value: unknown, paths: readonly FieldPath[], at: FieldPat
   const isLeftOut = (path: FieldPath): boolean =>
     paths.some((each) => each.length === path.length && each.every((step, depth) => step === path[depth]));
   if (Array.isArray(value))
-    return value.flatMap((item, place) => {
-      if (!isLeftOut([...at, place])) return [withoutFields(item, paths, [...at, place])];
+    return value.flatMap((item, position) => {
+      if (!isLeftOut([...at, position])) return [withoutFields(item, paths, [...at, position])];
       return at[0] === 'routes' ? [{}] : [];
     });
   if (!isObject(value)) return value;
@@ -58,7 +58,7 @@ function withoutFields(value: unknown, paths: readonly FieldPath[], at: FieldPat
     Object.entries(value)
       .filter(([name, field]) => {
         const path = [...at, name];
-        const items = Array.isArray(field) ? field.map((_, place) => [...path, place]) : [];
+        const items = Array.isArray(field) ? field.map((_, position) => [...path, position]) : [];
         return !isLeftOut(path) && !(at.length > 0 && items.some(isLeftOut));
       })
       .map(([name, field]) => [name, withoutFields(field, paths, [...at, name])]),
@@ -81,7 +81,7 @@ export function* checkSteps(
   source: string,
   options: CheckOptions = {},
 ): Slices<GatewaySettings> {
-  const faults = yield* validationSteps(value, options);
-  if (faults.length > 0) throw new SettingsError(source, faults);
+  const issues = yield* validationSteps(value, options);
+  if (issues.length > 0) throw new SettingsError(source, issues);
   return value as GatewaySettings;
 }

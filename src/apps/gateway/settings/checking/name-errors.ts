@@ -29,8 +29,8 @@ export function nameErrors(
   const authMethods = [...BUILT_IN_AUTH_METHODS, ...Object.keys(definitions.issuers ?? {})];
   const isClear = { policy: !doubts.affectsNames('policies'), issuer: !doubts.affectsNames('issuers') };
   return [
-    ...routes.flatMap((route, place) =>
-      isClear.policy ? unknownNames(['routes', place, 'use'], route.use, policyNames, 'policy') : [],
+    ...routes.flatMap((route, position) =>
+      isClear.policy ? unknownNames(['routes', position, 'use'], route.use, policyNames, 'policy') : [],
     ),
     ...Object.entries(policies).flatMap(([name, { auth }]) => [
       ...(isClear.issuer ? unknownNames(['policies', name, 'auth'], auth, authMethods, 'issuer') : []),
@@ -60,14 +60,14 @@ export function nameErrors(
 function issuerErrors({ issuers = {} }: GatewaySettings): readonly SettingsIssue[] {
   return Object.entries(issuers).flatMap(([name, { issuer, jwks }]) => {
     const path = ['issuers', name];
-    const faults: SettingsIssue[] = [];
+    const issues: SettingsIssue[] = [];
     if (BUILT_IN_AUTH_METHODS.includes(name))
-      faults.push({ path, detail: `needs another name: \`auth: ${name}\` is reserved` });
+      issues.push({ path, detail: `needs another name: \`auth: ${name}\` is reserved` });
     if (jwks === undefined && !isAddress(issuer)) {
       const detail = 'must be a URL, unless `jwks` gives the URL of the keys';
-      faults.push({ path: [...path, 'issuer'], detail });
+      issues.push({ path: [...path, 'issuer'], detail });
     }
-    return faults;
+    return issues;
   });
 }
 
@@ -90,7 +90,7 @@ function mistypedServices(
 ): readonly SettingsIssue[] {
   const names = new Set(known);
   const inAuth = [
-    ...routes.map((route, place) => [['routes', place], route] as const),
+    ...routes.map((route, position) => [['routes', position], route] as const),
     ...Object.entries(policies).map(([name, policy]) => [['policies', name], policy] as const),
   ].flatMap(([path, { forwardAuth }]) => {
     const detail =
@@ -99,14 +99,14 @@ function mistypedServices(
   });
   // Cached, because thousands of routes may target the same new service.
   const details = new Map<string, string | undefined>();
-  const inRoutes = routes.flatMap((route, place) =>
+  const inRoutes = routes.flatMap((route, position) =>
     (['to', 'mirror'] as const).flatMap((field) =>
       namesIn(route[field]).flatMap((name) => {
         if (!details.has(name)) details.set(name, names.has(name) ? undefined : mistyped(name, names));
         const detail = details.get(name);
         if (detail === undefined) return [];
         return {
-          path: ['routes', place, field, ...(typeof route[field] === 'string' ? [] : [name])],
+          path: ['routes', position, field, ...(typeof route[field] === 'string' ? [] : [name])],
           detail,
         };
       }),
@@ -138,10 +138,15 @@ function unknownNames(
   known: readonly string[],
   kind: string,
 ): readonly SettingsIssue[] {
-  return listOf(field).flatMap((name, place) =>
+  return listOf(field).flatMap((name, position) =>
     known.includes(name)
       ? []
-      : [{ path: typeof field === 'string' ? path : [...path, place], detail: missing(kind, name, known) }],
+      : [
+          {
+            path: typeof field === 'string' ? path : [...path, position],
+            detail: missing(kind, name, known),
+          },
+        ],
   );
 }
 

@@ -14,22 +14,22 @@ import type { Ambiguities } from './ambiguities.ts';
  */
 export function* routeErrors(
   settings: GatewaySettings,
-  doubts: Ambiguities,
+  ambiguities: Ambiguities,
 ): Slices<readonly SettingsIssue[]> {
   const { routes = [] } = settings;
-  const faults: SettingsIssue[] = [];
-  for (const [place, route] of routes.entries()) {
+  const issues: SettingsIssue[] = [];
+  for (const [position, route] of routes.entries()) {
     const findings = [
-      ...(doubts.affectsRoute(place) ? [] : [...contradictions(route), ...rewriteErrors(route)]),
-      ...(doubts.affectsRules(place, route) ? [] : missingAuth(route, settings)),
+      ...(ambiguities.affectsRoute(position) ? [] : [...contradictions(route), ...rewriteErrors(route)]),
+      ...(ambiguities.affectsRules(position, route) ? [] : missingAuth(route, settings)),
     ];
     for (const [field, detail] of findings)
-      faults.push({ path: ['routes', place, ...(field === '' ? [] : [field])], detail });
+      issues.push({ path: ['routes', position, ...(field === '' ? [] : [field])], detail });
     yield;
   }
-  faults.push(...repeatedNames(routes));
+  issues.push(...repeatedNames(routes));
   yield;
-  return [...faults, ...(yield* conflictingRoutes(routes, doubts))];
+  return [...issues, ...(yield* conflictingRoutes(routes, ambiguities))];
 }
 
 type Finding = readonly [field: keyof RouteSettings | '', detail: string];
@@ -115,24 +115,24 @@ function missingAuth(route: RouteSettings, { policies = {} }: GatewaySettings): 
 
 function repeatedNames(routes: readonly RouteSettings[]): readonly SettingsIssue[] {
   const first = new Map<string, number>();
-  return routes.flatMap(({ name }, place) => {
+  return routes.flatMap(({ name }, position) => {
     const other = name === undefined ? undefined : first.get(name);
-    if (name !== undefined && other === undefined) first.set(name, place);
+    if (name !== undefined && other === undefined) first.set(name, position);
     return other === undefined
       ? []
-      : [{ path: ['routes', place, 'name'], detail: `routes[${other}] already has this name` }];
+      : [{ path: ['routes', position, 'name'], detail: `routes[${other}] already has this name` }];
   });
 }
 
 /** Returns errors for routes that match the same requests as an earlier one, which makes the winner ambiguous. */
 function* conflictingRoutes(
   routes: readonly RouteSettings[],
-  doubts: Ambiguities,
+  ambiguities: Ambiguities,
 ): Slices<readonly SettingsIssue[]> {
   const known = new Map<string, PositionedMatch[]>();
-  const faults: SettingsIssue[] = [];
+  const issues: SettingsIssue[] = [];
   for (const [place, route] of routes.entries()) {
-    if (doubts.affectsRoute(place)) continue;
+    if (ambiguities.affectsRoute(place)) continue;
     const placed = { place, match: routeMatch(route), version: route.version };
     const key = matchKey(placed.match);
     const others = known.get(key) ?? [];
@@ -140,10 +140,10 @@ function* conflictingRoutes(
     const equal = others.find((other) => isEqual(placed, other));
     others.push(placed);
     if (equal !== undefined)
-      faults.push({ path: ['routes', place], detail: `matches the same requests as routes[${equal.place}]` });
+      issues.push({ path: ['routes', place], detail: `matches the same requests as routes[${equal.place}]` });
     yield;
   }
-  return faults;
+  return issues;
 }
 
 interface PositionedMatch {

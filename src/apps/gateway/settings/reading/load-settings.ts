@@ -45,16 +45,16 @@ export async function loadSettings(file: string, options: CheckOptions = {}): Pr
  * @throws SettingsError with each file that is not an HTML page
  */
 async function includePages(settings: GatewaySettings, file: string): Promise<GatewaySettings> {
-  const faults: SettingsIssue[] = [];
-  const folder = file === '-' ? '.' : dirname(file);
+  const issues: SettingsIssue[] = [];
+  const directory = file === '-' ? '.' : dirname(file);
   const included = async <Part extends FilterSettings>(part: Part, path: FieldPath): Promise<Part> => {
     const { errorPages } = part;
     if (errorPages === undefined) return part;
     const pages: Record<string, string> = {};
     for (const [status, page] of Object.entries(errorPages)) {
-      const found = isPage(page) ? page : await readPage(resolve(folder, page));
+      const found = isPage(page) ? page : await readPage(resolve(directory, page));
       if (found === undefined)
-        faults.push({ path: [...path, 'errorPages', status], detail: `\`${page}\` is not an HTML file` });
+        issues.push({ path: [...path, 'errorPages', status], detail: `\`${page}\` is not an HTML file` });
       pages[status] = found ?? page;
     }
     return { ...part, errorPages: pages };
@@ -64,7 +64,7 @@ async function includePages(settings: GatewaySettings, file: string): Promise<Ga
   const result: GatewaySettings = {
     ...all,
     ...(routes && {
-      routes: await Promise.all(routes.map((route, place) => included(route, ['routes', place]))),
+      routes: await Promise.all(routes.map((route, position) => included(route, ['routes', position]))),
     }),
     ...(policies && {
       policies: Object.fromEntries(
@@ -76,7 +76,7 @@ async function includePages(settings: GatewaySettings, file: string): Promise<Ga
       ),
     }),
   };
-  if (faults.length > 0) throw new SettingsError(file, faults);
+  if (issues.length > 0) throw new SettingsError(file, issues);
   return result;
 }
 

@@ -65,10 +65,10 @@ export function addResolvedAlert(records: Records, alert: Alert): void {
 }
 
 /** Adds an event, and evicts the oldest one if there are too many. Returns the event's id. */
-export function addEvent(records: Records, act: RecordedAction, wallMs: number): number {
+export function addEvent(records: Records, action: RecordedAction, wallMs: number): number {
   const [last] = records.range<AlertEvent>('n', 'o', { reverse: true, limit: 1 });
   const id = (last?.[1].id ?? 0) + 1;
-  records.put(`n${orderedKey(id)}`, { id, ...act, wallMs });
+  records.put(`n${orderedKey(id)}`, { id, ...action, wallMs });
   if (id > EVENTS_MAX) records.delete(`n${orderedKey(id - EVENTS_MAX)}`);
   return id;
 }

@@ -90,9 +90,9 @@ const change = {
   message: field.text({ max: MESSAGE_LENGTH_MAX }),
 };
 
-const write = (_: unknown, asked: PermissionCheck): void => asked.key(GATEWAY, 'write', 'settings');
+const write = (_: unknown, check: PermissionCheck): void => check.key(GATEWAY, 'write', 'settings');
 /** The configuration contains secrets, so reading it also requires a permission. */
-const read = (_: unknown, asked: PermissionCheck): void => asked.key(GATEWAY, 'read', 'settings');
+const read = (_: unknown, check: PermissionCheck): void => check.key(GATEWAY, 'read', 'settings');
 
 export const GATEWAY_REQUESTS: Requests<GatewayCommand, GatewayResult, GatewayQuery, GatewayQueryResult> = {
   name: GATEWAY,

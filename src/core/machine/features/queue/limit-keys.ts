@@ -35,9 +35,9 @@ interface KeyRecord extends RateWindow {
 const UNUSED: KeyRecord = { messages: 0, running: 0 };
 
 /** Returns a ready message's key in the index `q`; undefined if it has neither a limit key nor a priority. */
-export function rankKey(queue: string, id: number, notes: MessageNotes | undefined): string | undefined {
-  if (notes?.limitKey === undefined && notes?.priority === undefined) return undefined;
-  const { limitKey = NO_KEY, priority = 0 } = notes;
+export function rankKey(queue: string, id: number, metadata: MessageNotes | undefined): string | undefined {
+  if (metadata?.limitKey === undefined && metadata?.priority === undefined) return undefined;
+  const { limitKey = NO_KEY, priority = 0 } = metadata;
   return keyOf('q', queue, limitKey) + orderedKey(PRIORITY_MAX - priority) + orderedKey(id);
 }
 

@@ -50,8 +50,8 @@ export function getQueueMetadata(records: ReadRecords, queue: string): QueueMeta
 }
 
 /** Stores the metadata of a queue, or deletes the record if no field is set. */
-export function putQueueMetadata(records: Records, queue: string, notes: QueueMetadata): void {
-  const known = Object.entries(notes).filter(([, value]) => value !== undefined && value !== false);
+export function putQueueMetadata(records: Records, queue: string, metadata: QueueMetadata): void {
+  const known = Object.entries(metadata).filter(([, value]) => value !== undefined && value !== false);
   if (known.length === 0) records.delete(`x${queue}`);
   else records.put(`x${queue}`, Object.fromEntries(known));
 }
@@ -90,18 +90,18 @@ export function claimScheduledTime(
   { wallMs }: At,
 ): 'send' | 'known' | 'too-early' {
   if (dueWallMs > wallMs) return 'too-early';
-  const notes = getQueueMetadata(records, queue);
-  const { times = [] } = notes;
-  if (notes.schedule === undefined || (isJoining && notes.schedule !== schedule)) {
-    putQueueMetadata(records, queue, { ...notes, schedule, sinceMs: dueWallMs });
+  const metadata = getQueueMetadata(records, queue);
+  const { times = [] } = metadata;
+  if (metadata.schedule === undefined || (isJoining && metadata.schedule !== schedule)) {
+    putQueueMetadata(records, queue, { ...metadata, schedule, sinceMs: dueWallMs });
     return 'known';
   }
-  const skipped = notes.schedule === schedule && notes.sinceMs !== undefined ? [notes.sinceMs] : [];
+  const skipped = metadata.schedule === schedule && metadata.sinceMs !== undefined ? [metadata.sinceMs] : [];
   const isPast = (timeMs: number): boolean =>
     timeMs === dueWallMs || (timeMs > dueWallMs && timeMs <= wallMs);
   if ([...times, ...skipped].some(isPast)) return 'known';
   putQueueMetadata(records, queue, {
-    ...notes,
+    ...metadata,
     times: [...times, dueWallMs].slice(-SCHEDULE_TIMES_RETAINED),
   });
   return 'send';

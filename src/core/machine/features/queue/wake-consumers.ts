@@ -15,9 +15,9 @@ export function wakeConsumers(
   at: At,
 ): readonly MachineEvent[] {
   if (!hasWaiters(records, queue)) return [];
-  const notes = getQueueMetadata(records, queue);
-  if (isStopped(notes) || !canDeliver(records, queue)) return [];
-  const allowed = rateAllowance(notes, at);
+  const metadata = getQueueMetadata(records, queue);
+  if (isStopped(metadata) || !canDeliver(records, queue)) return [];
+  const allowed = rateAllowance(metadata, at);
   // The rate limit does not apply to waking all consumers: each dead one would otherwise cost another `WAKE_MS`.
   const wakesAll = count === Infinity && at.clusterVersion >= SINCE.unlimitedWakeAll;
   if (allowed.count > 0)

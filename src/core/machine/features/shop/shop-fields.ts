@@ -92,11 +92,11 @@ export const SHOP = 'shop';
 /** Permissions are granted per part of the shop. A user who may read `passwords` gets the password hashes. */
 type Part = 'users' | 'passwords' | 'sessions' | 'products' | 'orders' | 'archives' | 'settings';
 
-type Ask = (request: unknown, asked: PermissionCheck) => void;
+type Ask = (request: unknown, check: PermissionCheck) => void;
 
 export function reads(...parts: readonly Part[]): Ask {
-  return (_, asked) => {
-    for (const part of parts) asked.key(SHOP, 'read', part);
+  return (_, check) => {
+    for (const part of parts) check.key(SHOP, 'read', part);
   };
 }
 
@@ -106,9 +106,9 @@ export function reads(...parts: readonly Part[]): Ask {
  */
 export function writes(part: Part, ...read: readonly Part[]): Ask {
   const ask = reads(...read);
-  return (request, asked) => {
-    asked.key(SHOP, 'write', part);
-    ask(request, asked);
+  return (request, check) => {
+    check.key(SHOP, 'write', part);
+    ask(request, check);
   };
 }
 

@@ -32,21 +32,21 @@ export function missingPermission(
   user: string,
   wanted: AccessRequest,
 ): Permission | undefined {
-  const asked = new UserPermissionCheck(user, tree, readAuth(tree.space(AUTH)));
+  const check = new UserPermissionCheck(user, tree, readAuth(tree.space(AUTH)));
   switch (wanted.kind) {
     case 'command':
-      asked.command(wanted.machine, wanted.body);
+      check.command(wanted.machine, wanted.body);
       break;
     case 'query':
-      asked.query(wanted.machine, wanted.body);
+      check.query(wanted.machine, wanted.body);
       break;
     case 'watch':
-      asked.watch(wanted.machine, wanted.selection);
+      check.watch(wanted.machine, wanted.selection);
       break;
     default:
-      asked.part(wanted.may, wanted.part);
+      check.part(wanted.may, wanted.part);
   }
-  return asked.missing;
+  return check.missing;
 }
 
 /**
@@ -55,22 +55,22 @@ export function missingPermission(
  */
 export function missingDelegation(tree: RecordTree, server: string, user: string): Permission | undefined {
   const records = tree.space(AUTH);
-  const asked = new UserPermissionCheck(server, tree, readAuth(records));
-  asked.delegation(asked.permissionsOf(getUser(records, user)?.roles ?? []));
-  return asked.missing;
+  const check = new UserPermissionCheck(server, tree, readAuth(records));
+  check.delegation(check.permissionsOf(getUser(records, user)?.roles ?? []));
+  return check.missing;
 }
 
 /** Describes which permission a user lacks, and how to grant it. */
-export function explainDenial(user: string, lack: Permission): string {
-  if (user === ANONYMOUS) return rewordStored(describeDenial(user, lack));
-  const { machine, may, from, to } = lack;
+export function explainDenial(user: string, missing: Permission): string {
+  if (user === ANONYMOUS) return rewordStored(describeDenial(user, missing));
+  const { machine, may, from, to } = missing;
   const word = permissionPrefixOf(machine) ?? machine;
   const keys = describeKeys(machine === QUEUE_INSPECTION ? 'queue' : word, from, to).replace(
     /^all of (collection|queue|lock|lease)$/,
     'all $1s',
   );
   const isWritable = from.length <= SHOWN_MAX && (to === `${from}\0` || to === prefixEnd(from));
-  const grant = isWritable ? shellQuote(formatPermission(lack)) : `on a prefix of ${word} that covers it`;
+  const grant = isWritable ? shellQuote(formatPermission(missing)) : `on a prefix of ${word} that covers it`;
   return `${user} ${MAY_NOT} ${may} ${keys}: ask an administrator for a role with --${may} ${grant}`;
 }
 

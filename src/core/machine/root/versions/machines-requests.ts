@@ -118,12 +118,12 @@ export const MACHINES_REQUESTS: Requests<
         from: KEY,
         limit: pageLimit(MACHINE_RECORDS_PAGE_MAX),
       },
-      needs: ({ machine }, asked) => asked.all(machine, 'read'),
+      needs: ({ machine }, check) => check.all(machine, 'read'),
     },
     'dry-run': {
       since: SINCE.dryRuns,
       fields: { commands: field.list(dryRunCommand, { max: DRY_RUN_COMMANDS_MAX }) },
-      needs: ({ commands }, asked) => commands.forEach(({ machine, body }) => asked.dryRun(machine, body)),
+      needs: ({ commands }, check) => commands.forEach(({ machine, body }) => check.dryRun(machine, body)),
     },
   },
 };

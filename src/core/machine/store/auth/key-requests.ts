@@ -5,8 +5,8 @@ import { KV } from '../keys/kv-types.ts';
 import { AUTH } from './auth-requests.ts';
 
 /** Requires the permissions to write one key. Every command that stores a key of the caller's choice must call it. */
-export function requireWritePermission({ key }: { readonly key: string }, asked: PermissionCheck): void {
-  asked.key(KV, 'write', key);
-  if (key.startsWith(LOG_RECIPIENT_PREFIX) && asked.clusterVersion >= SINCE.restartLogs)
-    asked.part('write', AUTH);
+export function requireWritePermission({ key }: { readonly key: string }, check: PermissionCheck): void {
+  check.key(KV, 'write', key);
+  if (key.startsWith(LOG_RECIPIENT_PREFIX) && check.clusterVersion >= SINCE.restartLogs)
+    check.part('write', AUTH);
 }

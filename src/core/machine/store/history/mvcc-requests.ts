@@ -139,10 +139,10 @@ const importedKey = field.object({
 });
 
 /** An import compacts the history, and may replace any key. */
-function requireImportPermission(_: unknown, asked: PermissionCheck): void {
-  asked.part('write', 'past');
-  asked.all(KV, 'read');
-  asked.all(KV, 'write');
+function requireImportPermission(_: unknown, check: PermissionCheck): void {
+  check.part('write', 'past');
+  check.all(KV, 'read');
+  check.all(KV, 'write');
 }
 
 export const MVCC_REQUESTS: Requests<MvccCommand, MvccResult, MvccQuery, MvccQueryResult> = {
@@ -179,9 +179,9 @@ export const MVCC_REQUESTS: Requests<MvccCommand, MvccResult, MvccQuery, MvccQue
         keys: field.list(importedKey, { max: IMPORT_KEYS_MAX }),
         deleted: field.list(key, { max: IMPORT_KEYS_MAX }),
       },
-      needs: (command, asked) => {
-        requireImportPermission(command, asked);
-        for (const imported of command.keys) requireWritePermission(imported, asked);
+      needs: (command, check) => {
+        requireImportPermission(command, check);
+        for (const imported of command.keys) requireWritePermission(imported, check);
       },
     },
   },

@@ -73,7 +73,7 @@ const newId: Field<string> = {
   },
 };
 
-const requireLeaseAccess = (_: unknown, asked: PermissionCheck): void => asked.key(LEASES, 'write', '');
+const requireLeaseAccess = (_: unknown, check: PermissionCheck): void => check.key(LEASES, 'write', '');
 
 /**
  * Requests of `kvorum-lease`. Any user with a write permission may use leases. Revoking a lease also requires
@@ -91,17 +91,17 @@ export const LEASE_REQUESTS: Requests<LeaseCommand, LeaseResult, LeaseQuery, Lea
     },
     revoke: {
       fields: { id: leaseId },
-      needs: ({ id }, asked) => {
-        asked.locksOfLease(id);
-        asked.keysOfLease('write', id);
+      needs: ({ id }, check) => {
+        check.locksOfLease(id);
+        check.keysOfLease('write', id);
       },
       isFree: true,
     },
     'time-to-live': {
       fields: { id: leaseId, keys: field.optional(field.boolean()) },
-      needs: ({ id, keys }, asked) => {
-        requireLeaseAccess(id, asked);
-        if (keys === true) asked.keysOfLease('read', id);
+      needs: ({ id, keys }, check) => {
+        requireLeaseAccess(id, check);
+        if (keys === true) check.keysOfLease('read', id);
       },
     },
   },
@@ -112,7 +112,7 @@ export const LEASE_REQUESTS: Requests<LeaseCommand, LeaseResult, LeaseQuery, Lea
         after: withDefault(field.key({ min: 0, max: LEASE_ID_LENGTH }), ''),
         limit: pageLimit(LIST_MAX),
       },
-      needs: (_, asked) => asked.all(LEASES, 'read'),
+      needs: (_, check) => check.all(LEASES, 'read'),
     },
   },
 };

@@ -27,12 +27,12 @@ export function expiryAfterPut(
 /** Returns why a key cannot have this deadline or lease; undefined if it can. */
 export function expiryRefusal(
   key: string,
-  life: KvLife | undefined,
+  expiry: KvLife | undefined,
   before: KvLife | undefined,
   at: At,
 ): KvRefusal | undefined {
-  if (typeof life !== 'string' || life === before) return undefined;
-  const lease = getLease(AppliedAt.space(at, LEASES), life);
+  if (typeof expiry !== 'string' || expiry === before) return undefined;
+  const lease = getLease(AppliedAt.space(at, LEASES), expiry);
   if (lease === undefined || lease.deadlineMs <= at.timeMs) return 'lease-gone';
   const keysMax = at.clusterVersion >= SINCE.largeLeases ? LEASE_KEYS_MAX : 10_000;
   const isFull = lease.keys >= keysMax || lease.keyBytes + key.length > LEASE_KEY_BYTES_MAX;
@@ -43,15 +43,15 @@ export function expiryRefusal(
 export function changeExpiry(
   key: string,
   before: KvLife | undefined,
-  life: KvLife | undefined,
+  expiry: KvLife | undefined,
   at: At,
 ): void {
-  if (life === before) return;
+  if (expiry === before) return;
   const records = AppliedAt.space(at, LEASES);
   if (typeof before === 'number') cancelKeyExpiry(records, before, key);
   else if (before !== undefined)
     detachKey(records, present(getLease(records, before), 'a lease outlives its keys'), key);
-  if (typeof life === 'number') scheduleKeyExpiry(records, life, key);
-  else if (life !== undefined)
-    attachKey(records, present(getLease(records, life), 'the lease was checked before'), key);
+  if (typeof expiry === 'number') scheduleKeyExpiry(records, expiry, key);
+  else if (expiry !== undefined)
+    attachKey(records, present(getLease(records, expiry), 'the lease was checked before'), key);
 }

@@ -36,12 +36,12 @@ interface Bounds {
 /** Yields the keys of a range as they were at a revision. Also yields undefined in between, so that the caller can pause. */
 export function* rangeAt(
   spaces: ReadSpaces,
-  past: MvccHistoryReader,
+  history: MvccHistoryReader,
   bounds: Bounds,
   revision: Revision,
 ): Generator<RecordEntry<KvRecord> | undefined, void, undefined> {
   for (const [key, current] of knownKeys(spaces, bounds)) {
-    const record = yield* past.at(key, revision, current);
+    const record = yield* history.at(key, revision, current);
     yield record === undefined ? undefined : [key, record];
   }
 }
@@ -63,12 +63,12 @@ function* knownKeys(
 
 /** Lists the changes of a key, up to RANGE_BYTES_MAX. The first change is always returned. */
 export function* changesOf(
-  past: MvccHistoryReader,
+  history: MvccHistoryReader,
   { key, before = Infinity, limit }: KvChanges,
 ): Steps<KvQueryResult> {
   const changes: (KvPutEvent | KvDeleteEvent)[] = [];
   let bytes = 0;
-  for (const change of past.changes(key, before)) {
+  for (const change of history.changes(key, before)) {
     yield;
     if (change === undefined) continue;
     bytes += 'value' in change ? change.value.length : 0;

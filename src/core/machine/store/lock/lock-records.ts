@@ -108,12 +108,12 @@ export function* requestsOf(
 }
 
 /** Attaches a request to its lease. */
-export function attachRequest(records: Records, asked: LockRequest): void {
-  records.put(attachedKey(asked), asked.token);
+export function attachRequest(records: Records, request: LockRequest): void {
+  records.put(attachedKey(request), request.token);
 }
 
-export function detachRequest(records: Records, asked: LockRequest): void {
-  records.delete(attachedKey(asked));
+export function detachRequest(records: Records, request: LockRequest): void {
+  records.delete(attachedKey(request));
 }
 
 /** Returns the fencing token already issued to this request, if it is a retry; undefined if the request is new. */

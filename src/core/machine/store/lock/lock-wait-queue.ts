@@ -28,19 +28,19 @@ export function hasHolderCapacity({ holders, holdersMax }: LockState, allowed: n
 /** Grants the lock to a request, or appends the request to the wait queue. */
 export function grantOrEnqueue(
   records: Records,
-  asked: LockRequest,
+  request: LockRequest,
   isFree: boolean,
 ): readonly CrossMachineEvent[] {
-  const { name, holdersMax } = asked;
+  const { name, holdersMax } = request;
   const state = getLock(records, name);
-  attachRequest(records, asked);
-  putRequest(records, isFree ? 'h' : 'w', asked);
+  attachRequest(records, request);
+  putRequest(records, isFree ? 'h' : 'w', request);
   putLock(
     records,
     name,
     isFree ? withHolderAdded(state, holdersMax) : { ...state, waiters: state.waiters + 1 },
   );
-  return [lockEvent(isFree ? 'hold' : 'wait', asked)];
+  return [lockEvent(isFree ? 'hold' : 'wait', request)];
 }
 
 /**
@@ -131,13 +131,13 @@ function withHolderRemoved(records: Records, name: string, state: LockState, lef
   return { ...state, holders, holdersMax };
 }
 
-function lockEvent(kind: string, asked: LockRequest): CrossMachineEvent {
-  return { machine: LOCKS, kind, key: `n${asked.name}`, value: toEvent(asked) };
+function lockEvent(kind: string, request: LockRequest): CrossMachineEvent {
+  return { machine: LOCKS, kind, key: `n${request.name}`, value: toEvent(request) };
 }
 
 /** Builds the event for the client that owns the lease. That client has a single watch for all its locks. */
-function leaseEvent(kind: string, asked: LockRequest): CrossMachineEvent {
-  return { machine: LOCKS, kind, key: `l${asked.lease}`, value: toEvent(asked) };
+function leaseEvent(kind: string, request: LockRequest): CrossMachineEvent {
+  return { machine: LOCKS, kind, key: `l${request.lease}`, value: toEvent(request) };
 }
 
 function toEvent({ name, token, host, process, value }: LockRequest): LockEvent {

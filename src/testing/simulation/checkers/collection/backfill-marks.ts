@@ -17,11 +17,11 @@ interface Backfill {
 
 /** Counts what happens during the backfills of the tickets. It follows one index at a time. */
 export class BackfillMarks {
-  readonly #marks: CoverageMarks;
+  readonly #coverage: CoverageMarks;
   #backfill: Backfill | undefined;
 
-  constructor(marks: CoverageMarks) {
-    this.#marks = marks;
+  constructor(coverage: CoverageMarks) {
+    this.#coverage = coverage;
   }
 
   /** @param stored - the collections after the entry, whose step of the backfill came before its changes */
@@ -34,10 +34,10 @@ export class BackfillMarks {
     const followed = indexes.find(({ id }) => id === this.#backfill?.id);
     if (this.#backfill !== undefined) {
       const { cursors, hasWrites } = this.#backfill;
-      if (term !== this.#backfill.term) this.#marks.count('backfill continued under another leader');
-      if (followed === undefined) this.#marks.count('index dropped during its backfill');
+      if (term !== this.#backfill.term) this.#coverage.count('backfill continued under another leader');
+      if (followed === undefined) this.#coverage.count('index dropped during its backfill');
       else if (followed.state !== 'building' && cursors.size >= 2 && hasWrites)
-        this.#marks.count(OVERLAPPED_BACKFILL);
+        this.#coverage.count(OVERLAPPED_BACKFILL);
     }
     const index =
       followed?.state === 'building' ? followed : indexes.find(({ state }) => state === 'building');
@@ -60,7 +60,7 @@ export class BackfillMarks {
       if (isNew || !key.startsWith(TICKETS)) continue;
       const id = Number(key.slice(TICKETS.length + 1));
       backfill.hasWrites = true;
-      this.#marks.count(
+      this.#coverage.count(
         `write ${id < cursor ? 'behind' : id > cursor ? 'ahead of' : 'at'} the backfill cursor`,
       );
     }

@@ -41,11 +41,11 @@ export type ModelHistory = readonly (readonly [index: Index, model: CollectionMo
  */
 export function checkCollectionHistory(
   reference: Pick<CommittedHistory, 'entries' | 'changesOf' | 'eventsOf'>,
-  marks: CoverageMarks,
+  coverage: CoverageMarks,
 ): ModelHistory {
   const history: [Index, CollectionModel][] = [];
   const records = new RecordTree().space(COLLECTIONS);
-  const backfills = new BackfillMarks(marks);
+  const backfills = new BackfillMarks(coverage);
   let model = new CollectionModel();
   let stored: readonly StoredCollection[] = [];
   for (const entry of reference.entries.values()) {
@@ -60,9 +60,9 @@ export function checkCollectionHistory(
     if (changes.length > 0) stored = checkIndexRecords(records);
     const events = reference.eventsOf(entry.index);
     model = model.copy();
-    for (const event of events) followTask(model, event, entry, stored, marks);
-    if (isCommand) model = replay(model, entry, events, marks);
-    followRecords(model, entry, stored, marks);
+    for (const event of events) followTask(model, event, entry, stored, coverage);
+    if (isCommand) model = replay(model, entry, events, coverage);
+    followRecords(model, entry, stored, coverage);
     backfills.observe(entry, stored, model.changes);
     history.push([entry.index, model]);
   }
@@ -80,7 +80,7 @@ function followTask(
   { machine, kind, key, value }: StoreEvent,
   { index: at, logged }: ReferenceEntry,
   stored: readonly StoredCollection[],
-  marks: CoverageMarks,
+  coverage: CoverageMarks,
 ): void {
   if (machine !== COLLECTIONS) return;
   const [name = '', id] = key.split('/');
@@ -89,13 +89,13 @@ function followTask(
     const { expiresMs = Infinity } = collection?.documents.get(Number(id)) ?? {};
     claim(expiresMs <= logged.timeMs, NAME, () => `${key} expired in entry ${at}, before its time`);
     collection?.documents.delete(Number(id));
-    marks.count('document expired');
+    coverage.count('document expired');
   }
   const index = kind === 'define' ? collection?.indexes.get(value as string) : undefined;
   if (collection === undefined || index?.state !== 'building') return;
   const record = stored.flatMap(({ indexes }) => indexes).find((each) => each.id === index.id);
   // Without a record, the entry's command has dropped the index or begun it again.
-  if (record !== undefined) followBuild(collection, index, record, marks);
+  if (record !== undefined) followBuild(collection, index, record, coverage);
 }
 
 /** Checks the result and the events of a command, and returns the model after it. */
@@ -103,7 +103,7 @@ function replay(
   before: CollectionModel,
   entry: ReferenceEntry,
   events: readonly StoreEvent[],
-  marks: CoverageMarks,
+  coverage: CoverageMarks,
 ): CollectionModel {
   const { logged, outcome, effective } = entry;
   const hasThrown = outcome.kind === 'refused' && outcome.code === 'MACHINE_FAILED';
@@ -116,7 +116,7 @@ function replay(
       const expected =
         logged.machine === COLLECTIONS
           ? attempt.apply(logged.body as CollectionCommand, at)
-          : transact(attempt, logged.body as Txn, at, marks);
+          : transact(attempt, logged.body as Txn, at, coverage);
       claimResult(NAME, entry, comparable(outcome.result), expected);
       after = attempt;
     } catch (error) {
@@ -134,10 +134,11 @@ function transact(
   model: CollectionModel,
   { compare, success }: Txn,
   at: { readonly revision: number; readonly timeMs: number },
-  marks: CoverageMarks,
+  coverage: CoverageMarks,
 ): object {
   const succeeded = compare.every((comparison) => holds(model, comparison as DocumentsComparison));
-  if (compare.length > 0) marks.count(`compared documents ${succeeded ? 'were unchanged' : 'had changed'}`);
+  if (compare.length > 0)
+    coverage.count(`compared documents ${succeeded ? 'were unchanged' : 'had changed'}`);
   const results = (succeeded ? success : []).map((operation) => {
     if (operation.kind === 'command') return model.apply(operation.body as CollectionCommand, at);
     model.changes.push([(operation as { readonly key: string }).key, undefined]);
@@ -181,7 +182,7 @@ function followRecords(
   model: CollectionModel,
   entry: ReferenceEntry,
   stored: readonly StoredCollection[],
-  marks: CoverageMarks,
+  coverage: CoverageMarks,
 ): void {
   const at = `after entry ${entry.index}`;
   claim(stored.length === model.collections.size, NAME, () => `${at}, ${stored.length} collections exist`);
@@ -208,13 +209,13 @@ function followRecords(
       if ((index.id ?? record.id) !== record.id) {
         claim(isRetry && index.state !== 'ready', NAME, () => `${at}, ${record.name} is built again`);
         index = { ...index, state: 'building', violators: violatorsOf(record, collection) };
-        if (record.state === 'ready') marks.count('failed index ready after a retry');
+        if (record.state === 'ready') coverage.count('failed index ready after a retry');
       }
       if (record.lackedSpace === true && index.state === 'building') {
         claim(isStop(entry), NAME, () => `${at}, ${record.name} lacks space, but no leader has said so`);
-        marks.count('backfill stopped for lack of space');
+        coverage.count('backfill stopped for lack of space');
       }
-      followBuild(collection, index, record, marks);
+      followBuild(collection, index, record, coverage);
     }
   }
 }
@@ -228,13 +229,13 @@ function followBuild(
   collection: ModelCollection,
   index: ModelIndex,
   record: IndexRecord,
-  marks: CoverageMarks,
+  coverage: CoverageMarks,
 ): void {
   const { id, name, state, violations, unique, lackedSpace } = record;
   collection.indexes.set(name, { ...index, id, state });
   if (state === index.state) return;
   claim(index.state === 'building', NAME, () => `the index ${name} is ${state} instead of ${index.state}`);
-  if (unique) marks.count(`unique index ${state === 'ready' ? 'built' : 'failed'}`);
+  if (unique) coverage.count(`unique index ${state === 'ready' ? 'built' : 'failed'}`);
   if (state === 'ready') {
     const violators = violatorsOf(record, collection);
     claim(violators.length === 0, NAME, () => `the index ${name} is ready in spite of ${toText(violators)}`);

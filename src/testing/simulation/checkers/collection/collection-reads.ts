@@ -34,7 +34,7 @@ export interface ViewRead {
 export function checkCollectionReads(
   reads: readonly ViewRead[],
   history: ModelHistory,
-  marks: CoverageMarks,
+  coverage: CoverageMarks,
 ): void {
   for (const read of reads) {
     const { index, result, view, after } = read;
@@ -50,7 +50,7 @@ export function checkCollectionReads(
       () =>
         `a page of ${view.span.index.name || 'keys'} at ${index} was ${toText(found)}, not ${toText(expected)}`,
     );
-    if (after !== undefined) marks.count('page read by a cursor');
+    if (after !== undefined) coverage.count('page read by a cursor');
   }
 }
 
@@ -69,9 +69,9 @@ function expectedPage(model: CollectionModel, { view, limit, reverse, after }: V
  *
  * @throws Violation
  */
-export function checkLiveQuery(watch: WatchRecord, truth: readonly StoreEvent[]): void {
+export function checkLiveQuery(watch: WatchRecord, expected: readonly StoreEvent[]): void {
   const open = new Set<string>();
-  const due = truth.filter(({ machine, kind, key, value }) => {
+  const due = expected.filter(({ machine, kind, key, value }) => {
     if (machine !== COLLECTIONS || !key.startsWith(`${TICKETS}/`)) return false;
     if (kind === 'drop') open.clear();
     if (key === `${TICKETS}/`) return kind === 'drop';

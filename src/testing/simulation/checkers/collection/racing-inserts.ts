@@ -26,7 +26,7 @@ const NAME = 'one of racing inserts wins';
 export function checkRacingInserts(
   calls: readonly CallRecord[],
   tree: ReadRecords,
-  marks: CoverageMarks,
+  coverage: CoverageMarks,
 ): void {
   const winners = winnersIn(machineRecords(tree, COLLECTIONS));
   for (const { call, answer } of calls) {
@@ -42,7 +42,7 @@ export function checkRacingInserts(
       NAME,
       () => `the insert of ${document} gave ${JSON.stringify(answer)}, but the address belongs to ${winner}`,
     );
-    if (result !== undefined) marks.count(`racing insert ${hasLost ? 'lost' : 'won'}`);
+    if (result !== undefined) coverage.count(`racing insert ${hasLost ? 'lost' : 'won'}`);
   }
 }
 

@@ -64,13 +64,13 @@ export class ShopSteps {
     };
   }
 
-  #firstOf(asked: AppliedShopCommand): { readonly first?: AppliedShopCommand } {
-    const { idempotencyKey, caller = 0 } = asked.command;
+  #firstOf(applied: AppliedShopCommand): { readonly first?: AppliedShopCommand } {
+    const { idempotencyKey, caller = 0 } = applied.command;
     if (idempotencyKey === undefined) return {};
     const key = `${caller}/${idempotencyKey}`;
     const first = this.#first.get(key);
     if (first !== undefined) return { first };
-    if (asked.result.kind !== 'refused') this.#first.set(key, asked);
+    if (applied.result.kind !== 'refused') this.#first.set(key, applied);
     return {};
   }
 }

@@ -143,9 +143,9 @@ export class CollectionWorkload implements Workload {
 
   #administer(submit: Submit, call: SimulatedCall, succeeded: () => void): void {
     this.#isAdministering = true;
-    submit(call, (answer) => {
+    submit(call, (response) => {
       this.#isAdministering = false;
-      const result = resultOf<CollectionResult | TxnResult>(answer);
+      const result = resultOf<CollectionResult | TxnResult>(response);
       if (result !== undefined && result.kind !== 'refused') succeeded();
     });
   }
@@ -159,8 +159,8 @@ export class CollectionWorkload implements Workload {
     if (change.kind !== 'write') return submit(command(change));
     const deployment = this.#isDeployed && random.chance(0.3) ? this.#new : this.#old;
     const { id, definition } = deployment;
-    submit(command(id === undefined ? { ...change, definition } : { ...change, id }), (answer) => {
-      const result = resultOf<CollectionResult>(answer);
+    submit(command(id === undefined ? { ...change, definition } : { ...change, id }), (response) => {
+      const result = resultOf<CollectionResult>(response);
       if (result?.kind === 'written') deployment.id = result.id;
       if (result?.kind === 'refused' && result.reason === 'undefined') deployment.id = undefined;
     });
@@ -231,19 +231,19 @@ export class CollectionWorkload implements Workload {
     done: (tickets: readonly Ticket[], page: Page, revision: number) => void,
   ): void {
     const body: CollectionQuery = { kind: 'page', ...span, limit: read.limit, reverse: read.reverse };
-    submit({ kind: 'query', machine: COLLECTIONS, body, ...drawReadKind(random) }, (answer) => {
-      if (answer.kind !== 'ok') return;
-      const result = answer.result as CollectionQueryResult;
-      this.#reads.push({ ...read, index: answer.index, result });
-      if (result.kind === 'page') done(JSON.parse(result.documents) as Ticket[], result, answer.revision);
+    submit({ kind: 'query', machine: COLLECTIONS, body, ...drawReadKind(random) }, (response) => {
+      if (response.kind !== 'ok') return;
+      const result = response.result as CollectionQueryResult;
+      this.#reads.push({ ...read, index: response.index, result });
+      if (result.kind === 'page') done(JSON.parse(result.documents) as Ticket[], result, response.revision);
     });
   }
 
   /** Corrects the tickets that failed indexes name, and builds these indexes again. */
   #repair(random: Random, submit: Submit): void {
     const body: CollectionQuery = { kind: 'describe', collection: TICKETS };
-    submit({ kind: 'query', machine: COLLECTIONS, body, ...drawReadKind(random) }, (answer) => {
-      const result = resultOf<CollectionQueryResult>(answer);
+    submit({ kind: 'query', machine: COLLECTIONS, body, ...drawReadKind(random) }, (response) => {
+      const result = resultOf<CollectionQueryResult>(response);
       const indexes = result?.kind === 'describe' ? (result.status?.indexes ?? []) : [];
       if (indexes.every(({ state }) => state === 'ready')) return;
       const backfilled = indexes.find(({ state }) => state === 'building')?.backfilled;
@@ -338,6 +338,6 @@ function txn(
   return { kind: 'command', machine: 'kvorum-txn', body: { kind: 'txn', compare, success, failure: [] } };
 }
 
-function resultOf<Result>(answer: SimulatedAnswer): Result | undefined {
-  return answer.kind === 'ok' ? (answer.result as Result) : undefined;
+function resultOf<Result>(response: SimulatedAnswer): Result | undefined {
+  return response.kind === 'ok' ? (response.result as Result) : undefined;
 }

@@ -88,9 +88,9 @@ function driveLiveQuery(world: World, random: SeededRandom): void {
   world.readers.push({
     take: () => undefined,
     nodeDown: (node) => watcher.nodeDown(node),
-    check(truth) {
+    check(expected) {
       for (const record of watcher.records(reached)) {
-        checkLiveQuery(record, truth);
+        checkLiveQuery(record, expected);
         if (record.events.length > 0) marks.count('live query changed', record.events.length);
       }
     },

@@ -57,7 +57,7 @@ class DefinedWorkflowWorkload implements Workload {
   #starting = 0;
   /** Whether the store is full, some nodes run a release without these workflows, or a timer is too distant. */
   #isBlocked = false;
-  #isOver = false;
+  #isFinished = false;
 
   /** The calls come from `drive`, at a rate that does not depend on the number of workloads. */
   next(): void {}
@@ -77,7 +77,7 @@ class DefinedWorkflowWorkload implements Workload {
         return isDone();
       },
       begin: () => (this.#isBlocked = false),
-      stop: () => (this.#isOver = true),
+      stop: () => (this.#isFinished = true),
     });
   }
 
@@ -87,7 +87,7 @@ class DefinedWorkflowWorkload implements Workload {
 
   #repeat(world: World, random: Random, everyMs: number, act: () => unknown): void {
     world.events.after(random.integer(1, 2 * everyMs) * 1_000, () => {
-      if (this.#isOver) return;
+      if (this.#isFinished) return;
       if (!world.clients.some(({ overloaded }) => overloaded)) act();
       this.#repeat(world, random, everyMs, act);
     });
@@ -126,7 +126,7 @@ class DefinedWorkflowWorkload implements Workload {
 
   /** Version 0 is a job worker. After the faults, the deployment of version 2 is complete. */
   #poll(world: World, random: Random, queue: string): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     const version = world.calmed ? 2 : random.pick([0, 1, 1, 2, 2]);
     const finishMs = world.calmed ? CALM_FINISH_MS : FINISH_MS;
     const announced = { stepsVersion: SINCE.workflowRuns, ...(version > 0 && { workflow: { version } }) };
@@ -156,15 +156,15 @@ class DefinedWorkflowWorkload implements Workload {
     random: Random,
     call: SimulatedCall,
     then: (result: unknown) => void,
-    done?: (answer: SimulatedAnswer) => void,
+    done?: (response: SimulatedAnswer) => void,
   ): void {
-    if (this.#isOver) return;
-    random.pick(world.clients).submit(call, (answer) => {
-      if (answer.kind === 'ok') then(answer.result);
-      const code = answer.kind === 'refused' ? answer.code : undefined;
+    if (this.#isFinished) return;
+    random.pick(world.clients).submit(call, (response) => {
+      if (response.kind === 'ok') then(response.result);
+      const code = response.kind === 'refused' ? response.code : undefined;
       claim(code !== 'BAD_REQUEST', this.name, () => `a call is invalid: ${JSON.stringify(call)}`);
       this.#isBlocked ||= code === 'NO_SPACE' || code === 'VERSION_UNSUPPORTED';
-      done?.(answer);
+      done?.(response);
     });
   }
 }

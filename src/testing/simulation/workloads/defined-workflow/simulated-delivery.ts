@@ -183,8 +183,8 @@ export class SimulatedDelivery {
   #send(call: SimulatedCall, then: (result: unknown) => void): void {
     const { world, random, send } = this.#worker;
     if (this.#happens(0.02)) return;
-    const tookMs = this.#happens(0.02) ? 2 * FINISH_MS : random.integer(0, 20);
-    world.events.after(tookMs * 1_000, () => send(call, then, this.#receipt));
+    const durationMs = this.#happens(0.02) ? 2 * FINISH_MS : random.integer(0, 20);
+    world.events.after(durationMs * 1_000, () => send(call, then, this.#receipt));
   }
 
   #happens(probability: number): boolean {

@@ -14,8 +14,8 @@ export function archive(channel: ShopChannel, random: Random, submit: Submit, re
     return;
   }
   const body = { kind: 'find-orders', limit: 1000, state: random.pick(['confirmed', 'cancelled']) };
-  submit({ kind: 'query', machine: 'shop', body, ...drawReadKind(random) }, (answer) => {
-    const result = answer.kind === 'ok' ? (answer.result as ShopQueryResult) : undefined;
+  submit({ kind: 'query', machine: 'shop', body, ...drawReadKind(random) }, (response) => {
+    const result = response.kind === 'ok' ? (response.result as ShopQueryResult) : undefined;
     if (result?.kind === 'orders' && result.orders.length > 0)
       sendFile(channel, random, submit, result.orders.slice(0, random.integer(1, 3)));
   });

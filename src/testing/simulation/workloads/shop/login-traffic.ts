@@ -46,8 +46,8 @@ export class LoginTraffic {
   #logIn(random: Random, submit: Submit): void {
     const { userId, name } = random.pick(this.#channel.users);
     const body = { kind: 'login', name };
-    submit({ kind: 'query', machine: 'shop', body, ...drawReadKind(random) }, (answer) => {
-      const { passwordIndex = 0 } = answer.kind === 'ok' ? (answer.result as Login) : {};
+    submit({ kind: 'query', machine: 'shop', body, ...drawReadKind(random) }, (response) => {
+      const { passwordIndex = 0 } = response.kind === 'ok' ? (response.result as Login) : {};
       const token = this.#channel.fresh();
       const command = { kind: 'start-session', userId, tokenHash: tokenHash(token), passwordIndex } as const;
       this.#channel.send(random, submit, command, (result) => {

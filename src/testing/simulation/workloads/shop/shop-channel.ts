@@ -51,9 +51,9 @@ export class ShopChannel {
   }
 
   #submit(submit: Submit, body: ShopCommand, done?: (result: ShopResult) => void): void {
-    submit({ kind: 'command', machine: 'shop', body }, (answer: SimulatedAnswer) => {
-      if (answer.kind !== 'ok') return;
-      const result = answer.result as ShopResult;
+    submit({ kind: 'command', machine: 'shop', body }, (response: SimulatedAnswer) => {
+      if (response.kind !== 'ok') return;
+      const result = response.result as ShopResult;
       if (result.kind === 'order') this.#see(result.order);
       done?.(result);
     });

@@ -104,8 +104,8 @@ test("explain covers the gateway's built-in pages and missing versions", async (
 });
 
 test('a request can be explained from a file without a store', async () => {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'gateway.yaml');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'gateway.yaml');
   await writeFile(file, 'routes: [{ path: /a/*, to: a }]');
   const args = ['gateway', 'explain', '/a/1', '--timeout', '500ms'];
   const options = { endpoints: ['127.0.0.1:1'] };

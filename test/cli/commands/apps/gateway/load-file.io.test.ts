@@ -6,8 +6,8 @@ import { until } from '../../../../support/until.ts';
 import { run, start } from '../../../run-cli.ts';
 
 test('a command exits even if its configuration module leaves a timer running, and can read standard input', async () => {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'gateway.mjs');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'gateway.mjs');
   await writeFile(
     file,
     'setInterval(() => {}, 1000);\nexport default { routes: [{ path: "/a", to: "a" }] };',

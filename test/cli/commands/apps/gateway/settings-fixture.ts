@@ -21,12 +21,12 @@ export interface SettingsFixture {
 export async function createSettingsFixture(): Promise<SettingsFixture> {
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   await until('the version of this release', async () => {
     const { clusterVersion, protocol } = await client.status(endpoints[0]!);
     return clusterVersion === protocol;
   });
-  const file = join(folder, 'gateway.yaml');
+  const file = join(directory, 'gateway.yaml');
   return {
     client,
     gateway: (...args) => run(['gateway', ...args], { endpoints }),

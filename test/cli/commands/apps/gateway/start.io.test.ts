@@ -12,8 +12,8 @@ import { until } from '../../../../support/until.ts';
 import { PROGRAM, run, start } from '../../../run-cli.ts';
 
 test('a gateway reports that the store is unavailable, and which configurations it accepts or rejects', async () => {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'gateway.yaml');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'gateway.yaml');
   await writeFile(file, 'shop: false\nroutes: [{ path: /a, to: a }]');
   const gateway = start(['gateway', '--port', '0', '--settings', file, '--notice', '1ms'], {
     endpoints: ['127.0.0.1:1'],
@@ -48,8 +48,8 @@ test('a gateway that may not register reports that, and still reports an outage'
 test.each(['| head -n 1', '> /dev/full'])(
   'a gateway continues after its log output breaks: %s',
   async (reader) => {
-    const folder = temporaryDirectory();
-    const file = join(folder, 'gateway.yaml');
+    const directory = temporaryDirectory();
+    const file = join(directory, 'gateway.yaml');
     await writeFile(file, 'shop: false\nroutes: [{ path: /a, redirect: /b }]');
     const command = `echo $$ >&2; exec "$0" "$1" gateway --port 0 --settings ${file} --notice 1ms`;
     const shell = spawn(
@@ -75,8 +75,8 @@ test.each(['| head -n 1', '> /dev/full'])(
 );
 
 test('a key that is missing from the environment is reported at startup', async () => {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'gateway.yaml');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'gateway.yaml');
   await writeFile(file, 'consumers: { billing: { key: env:BILLING_KEY } }');
   const gateway = start(['gateway', '--port', '0', '--settings', file, '--notice', '1ms'], {
     endpoints: ['127.0.0.1:1'],
@@ -93,8 +93,8 @@ test('a key that is missing from the environment is reported at startup', async 
 });
 
 test('a configuration file can be validated without a store', async () => {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'gateway.yaml');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'gateway.yaml');
   await writeFile(file, 'routes: [{ path: /a, to: a }]\nsamples: [{ request: GET /a, reaches: b }]');
   const plan = await run(['gateway', 'plan', file, '--no-store'], { endpoints: ['127.0.0.1:1'] });
   expect(plan.stdout).toBe('CHANGE  ROUTE  DETAIL\nadded   /a     a\n');
@@ -119,10 +119,10 @@ test("gateway top rejects a URL that is not a gateway's", async () => {
 });
 
 test('a gateway serves HTTPS with the files that its flags name', async () => {
-  const folder = temporaryDirectory();
-  const at = (name: string): string => join(folder, name);
+  const directory = temporaryDirectory();
+  const at = (name: string): string => join(directory, name);
   await writeFile(at('gateway.yaml'), 'shop: false');
-  const { cert, key } = writeCertificate(folder, 'localhost', { hosts: ['localhost'] });
+  const { cert, key } = writeCertificate(directory, 'localhost', { hosts: ['localhost'] });
   const flags = ['gateway', 'start', '--port', '0', '--http-port', '0', '--settings', at('gateway.yaml')];
   const gateway = start([...flags, '--notice', '1ms', '--tls-cert', cert, '--tls-key', key], {
     endpoints: ['127.0.0.1:1'],

@@ -8,22 +8,26 @@ import { run } from '../../../run-cli.ts';
 
 test('an invalid file or directory is reported with an error code, and is left unchanged', async () => {
   const dir = temporaryDirectory();
-  const [file, folder, missing] = [join(dir, 'file'), join(dir, 'folder'), join(dir, 'missing')];
+  const [file, directory, missing] = [join(dir, 'file'), join(dir, 'folder'), join(dir, 'missing')];
   writeFileSync(file, 'no backup');
-  mkdirSync(folder);
-  writeFileSync(join(folder, 'notes'), 'mine');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'notes'), 'mine');
 
   const failures: readonly (readonly [args: readonly string[], message: string, status: number])[] = [
     [['backup', 'verify', missing], `there is no file ${missing} (ENOENT)`, 2],
-    [['backup', 'verify', folder], `${folder} is a directory, not a backup (EISDIR)`, 2],
+    [['backup', 'verify', directory], `${directory} is a directory, not a backup (EISDIR)`, 2],
     [['backup', 'verify', file], 'it is not a backup, or is truncated (BACKUP_CORRUPT)', 5],
     [['backup', 'restore', missing, join(dir, 'new')], `there is no file ${missing} (ENOENT)`, 2],
-    [['backup', 'restore', file, folder], `${folder} is not empty (DIRECTORY_MISMATCH)`, 2],
+    [['backup', 'restore', file, directory], `${directory} is not empty (DIRECTORY_MISMATCH)`, 2],
     [['backup', 'restore', file, file], `${file} is a file, not a directory (DIRECTORY_MISMATCH)`, 2],
     [['backup', 'restore', missing, '--prefix', 'a'], `there is no file ${missing} (ENOENT)`, 2],
-    [['backup', 'save', folder], `${folder} is not a regular file (CONFIG_INVALID)`, 2],
+    [['backup', 'save', directory], `${directory} is not a regular file (CONFIG_INVALID)`, 2],
     [['backup', 'save', join(missing, 'x')], 'its directory does not exist (CONFIG_INVALID)', 2],
-    [['recover', folder, '--yes'], `${folder} is not the data directory of a node (DIRECTORY_MISMATCH)`, 2],
+    [
+      ['recover', directory, '--yes'],
+      `${directory} is not the data directory of a node (DIRECTORY_MISMATCH)`,
+      2,
+    ],
     [['recover', file, '--yes'], `${file} is not the data directory of a node (DIRECTORY_MISMATCH)`, 2],
   ];
   await Promise.all(
@@ -35,5 +39,5 @@ test('an invalid file or directory is reported with an error code, and is left u
     }),
   );
   expect(readdirSync(dir).toSorted()).toEqual(['file', 'folder']);
-  expect(readdirSync(folder)).toEqual(['notes']);
+  expect(readdirSync(directory)).toEqual(['notes']);
 });

@@ -33,8 +33,8 @@ import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { until } from '../../../../support/until.ts';
 import { type Ended, run } from '../../../run-cli.ts';
 
-const segmentsIn = (folder: string): ReturnType<typeof listSegments> =>
-  listSegments(new DiskStorage(), join(folder, 'log'));
+const segmentsIn = (directory: string): ReturnType<typeof listSegments> =>
+  listSegments(new DiskStorage(), join(directory, 'log'));
 const contains = (path: string, text: string): boolean => gunzipSync(readFileSync(path)).includes(text);
 const restore = (source: string, ...more: readonly (string | number)[]): Promise<Ended> =>
   run(['backup', 'restore', source, join(temporaryDirectory(), 'data'), '--json', ...more.map(String)]);
@@ -49,8 +49,8 @@ const inAllWays = (...words: readonly string[]): Promise<readonly Ended[]> =>
     restore(words[0]!, ...words.slice(1), '--dry-run'),
     run(['backup', 'drill', ...words, '--check']),
   ]);
-const pipeTo = (folder: string): PipeTarget =>
-  new PipeTarget(new UserCommand('--pipe', `sh -c 'cat > ${folder}/$KVORUM_BACKUP_FILE'`, process.env));
+const pipeTo = (directory: string): PipeTarget =>
+  new PipeTarget(new UserCommand('--pipe', `sh -c 'cat > ${directory}/$KVORUM_BACKUP_FILE'`, process.env));
 
 test('a restore to the middle of a backfill completes the index, and no command omits collections silently', async () => {
   const { cluster, client } = await openCluster(1);
@@ -94,10 +94,10 @@ test('a restore to the middle of a backfill completes the index, and no command 
 
 test('encrypted segments that a command has stored restore a time, a prefix and a drill', async () => {
   const { cluster, client } = await openCluster(1);
-  const [folder, keyFile] = [temporaryDirectory(), join(temporaryDirectory(), 'key')];
+  const [directory, keyFile] = [temporaryDirectory(), join(temporaryDirectory(), 'key')];
   const key = await generateIdentity();
   writeFileSync(keyFile, key);
-  const command = new UserCommand('--pipe', `sh -c 'cat > ${folder}/$KVORUM_BACKUP_FILE'`, process.env);
+  const command = new UserCommand('--pipe', `sh -c 'cat > ${directory}/$KVORUM_BACKUP_FILE'`, process.env);
   const shipping = new Shipping(client, new PipeTarget(command, [await identityToRecipient(key)]));
   await shipping.based(1);
   const revision = await shipping.put('user/ann', 'ann@example.org');
@@ -105,36 +105,36 @@ test('encrypted segments that a command has stored restore a time, a prefix and 
   await until('a later time', () => Date.now() > timeMs + 1);
   await shipping.put('user/ann', 'overwritten');
   await shipping.stop();
-  for (const name of readdirSync(folder))
-    expect([name.slice(-4), readFileSync(join(folder, name)).includes('ann@')]).toEqual(['.age', false]);
+  for (const name of readdirSync(directory))
+    expect([name.slice(-4), readFileSync(join(directory, name)).includes('ann@')]).toEqual(['.age', false]);
 
   const options = { endpoints: [cluster.address(1)], env: { KVORUM_BACKUP_IDENTITY: keyFile } };
   const time = new Date(timeMs).toISOString();
   const [withoutKey, drill, early, late] = await Promise.all([
-    restore(folder, '--latest'),
-    run(['backup', 'drill', '--to', folder, '--time', time, '--check', '--json'], options),
-    restore(folder, '--identity', keyFile, '--time', '1d', '--dry-run'),
-    restore(folder, '--identity', keyFile, '--revision', 1_000),
+    restore(directory, '--latest'),
+    run(['backup', 'drill', '--to', directory, '--time', time, '--check', '--json'], options),
+    restore(directory, '--identity', keyFile, '--time', '1d', '--dry-run'),
+    restore(directory, '--identity', keyFile, '--revision', 1_000),
   ]);
   expect(withoutKey).toMatchObject(failure(2, 'IDENTITY_MISSING'));
   expect(JSON.parse(drill.stdout)).toMatchObject({ revision, keys: 1 });
   expect(early).toMatchObject(failure(1, 'the earliest moment that'));
   expect(late).toMatchObject(failure(1, 'The latest moment that can be restored is revision'));
   const words = ['--prefix', 'user/', '--overwrite', '--yes', '--revision', String(revision)];
-  expect(await run(['backup', 'restore', folder, ...words], options)).toMatchObject({ status: 0 });
+  expect(await run(['backup', 'restore', directory, ...words], options)).toMatchObject({ status: 0 });
   expect((await client.kv.get('user/ann'))?.text()).toBe('ann@example.org');
 });
 
 test('a destination that is down delays no write, and a resulting gap is reported and gets a full backup', async () => {
   await using cluster = await InProcessCluster.start(1, { logEntriesMax: 40, logEntriesKept: 5 });
   await using client = connect(cluster.address(await cluster.leader()));
-  const folder = join(temporaryDirectory(), 'mounted');
-  mkdirSync(folder);
-  const shipping = new Shipping(client, folder);
+  const directory = join(temporaryDirectory(), 'mounted');
+  mkdirSync(directory);
+  const shipping = new Shipping(client, directory);
   await shipping.based(1);
   const before = await shipping.put('before');
   await shipping.stop();
-  renameSync(folder, `${folder}-away`);
+  renameSync(directory, `${directory}-away`);
   shipping.start();
   await until('the failure', () => shipping.events.some(({ kind }) => kind === 'shipping-failed'));
   const { revision: lost } = await client.kv.put('lost', '');
@@ -147,7 +147,7 @@ test('a destination that is down delays no write, and a resulting gap is reporte
   const held = await client.locks.mutex('kvorum/backup/main/at-work').lock();
   // A running process may still hold the entries that it could not store.
   await shipping.stop();
-  renameSync(`${folder}-away`, folder);
+  renameSync(`${directory}-away`, directory);
   shipping.start();
   const alarm = (): string | undefined =>
     cluster.nodes
@@ -166,32 +166,31 @@ test('a destination that is down delays no write, and a resulting gap is reporte
     /^kvorum_backup_log_gaps 1$/m,
   );
   expect(
-    await Promise.all([before, lost, after].map((each) => restore(folder, '--revision', each))),
+    await Promise.all([before, lost, after].map((each) => restore(directory, '--revision', each))),
   ).toMatchObject([restored(before), failure(5, `log entries ${lastIndex + 1} to `), restored(after)]);
 });
 
 test('segments are pruned with their backups, and a lost last segment starts a new full backup', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const shipping = new Shipping(client, folder, { last: 2 });
+  const directory = temporaryDirectory();
+  const shipping = new Shipping(client, directory, { last: 2 });
   await shipping.based(1);
   const pruned = await shipping.put('a');
   const second = await shipping.takeBackup();
   const kept = await shipping.put('b');
-  const [oldest] = await segmentsIn(folder);
-  rmSync(join(folder, backupsIn(folder)[0]!));
+  const [oldest] = await segmentsIn(directory);
+  rmSync(join(directory, backupsIn(directory)[0]!));
   await shipping.takeBackup();
-  const segments = await segmentsIn(folder);
+  const segments = await segmentsIn(directory);
   expect(segments[0]!.afterIndex).toBeGreaterThan(oldest!.afterIndex);
   expect(await shipping.ranges()).toMatchObject([
     { afterIndex: segments[0]!.afterIndex, from: { revision: second?.revision } },
   ]);
-  expect(await Promise.all([pruned, kept].map((each) => restore(folder, '--revision', each)))).toMatchObject([
-    failure(1, `can restore is revision ${second?.revision}`),
-    restored(kept),
-  ]);
+  expect(
+    await Promise.all([pruned, kept].map((each) => restore(directory, '--revision', each))),
+  ).toMatchObject([failure(1, `can restore is revision ${second?.revision}`), restored(kept)]);
   await shipping.stop();
-  rmSync(join(folder, 'log'), { recursive: true });
+  rmSync(join(directory, 'log'), { recursive: true });
   shipping.start();
   await until(
     'the new range',
@@ -204,35 +203,35 @@ test('segments are pruned with their backups, and a lost last segment starts a n
 
 test('a restored cluster shares the directory with its predecessor, and their logs are never mixed', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const old = new Shipping(client, folder);
+  const directory = temporaryDirectory();
+  const old = new Shipping(client, directory);
   await old.based(1);
-  const base = join(folder, backupsIn(folder)[0]!);
+  const base = join(directory, backupsIn(directory)[0]!);
   // These entries have the same indexes as those of the restored cluster.
   for (let count = 0; count < 100; count++) await client.kv.put('bad deployment', '');
   const oldRevision = await old.put('old');
   await old.stop();
   await using successor = await DrillCluster.start(storedBackup(base));
   await using later = connect(successor.address);
-  const shipping = new Shipping(later, folder);
+  const shipping = new Shipping(later, directory);
   await shipping.based(2);
   const revision = await shipping.put('new');
   await shipping.stop();
   expect(
     await Promise.all([
-      restore(folder, '--revision', revision),
-      restore(folder, '--revision', oldRevision),
+      restore(directory, '--revision', revision),
+      restore(directory, '--revision', oldRevision),
       restore(base, '--latest'),
     ]),
   ).toMatchObject([restored(revision), restored(oldRevision), restored(oldRevision)]);
-  const latest = await run(['backup', 'drill', folder, '--latest', '--check', '--json']);
+  const latest = await run(['backup', 'drill', directory, '--latest', '--check', '--json']);
   expect(JSON.parse(latest.stdout)).toMatchObject({ keys: 1 });
 });
 
 test('a later backup of the same day deletes no backup that a recoverable range starts from', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const shipping = new Shipping(client, folder, {});
+  const directory = temporaryDirectory();
+  const shipping = new Shipping(client, directory, {});
   await shipping.based(1);
   const first = await shipping.put('a');
   await shipping.stop();
@@ -241,15 +240,15 @@ test('a later backup of the same day deletes no backup that a recoverable range 
   await shipping.based(2);
   const second = await shipping.put('b');
   await shipping.takeBackup();
-  expect(await Promise.all([first, second].map((each) => restore(folder, '--revision', each)))).toMatchObject(
-    [restored(first), restored(second)],
-  );
+  expect(
+    await Promise.all([first, second].map((each) => restore(directory, '--revision', each))),
+  ).toMatchObject([restored(first), restored(second)]);
 });
 
 test('a moment after the end of the log gets no advice to restore a later backup', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const shipping = new Shipping(client, folder);
+  const directory = temporaryDirectory();
+  const shipping = new Shipping(client, directory);
   await shipping.based(1);
   const shipped = await shipping.put('a');
   await shipping.stop();
@@ -259,7 +258,7 @@ test('a moment after the end of the log gets no advice to restore a later backup
   const { stderr } = await run([
     'backup',
     'restore',
-    folder,
+    directory,
     temporaryDirectory(),
     '--revision',
     `${wanted}`,
@@ -274,48 +273,48 @@ test('a moment after the end of the log gets no advice to restore a later backup
 
 test('only the log that --keep-log needs is kept, though its older backups stay', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const shipping = new Shipping(client, folder, { last: 9, logMs: 0 });
+  const directory = temporaryDirectory();
+  const shipping = new Shipping(client, directory, { last: 9, logMs: 0 });
   await shipping.based(1);
   await shipping.put('a');
   const newest = await shipping.takeBackup();
   expect(await shipping.ranges()).toMatchObject([{ from: { revision: newest?.revision } }]);
-  expect(readdirSync(folder).filter((name) => name.endsWith('.backup'))).toHaveLength(2);
-  expect(await restore(folder, '--revision', await shipping.put('b'))).toMatchObject({ status: 0 });
+  expect(readdirSync(directory).filter((name) => name.endsWith('.backup'))).toHaveLength(2);
+  expect(await restore(directory, '--revision', await shipping.put('b'))).toMatchObject({ status: 0 });
 });
 
 test('a restore names a truncated segment, skips a damaged backup, and warns of a later erasure', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const shipping = new Shipping(client, folder);
+  const directory = temporaryDirectory();
+  const shipping = new Shipping(client, directory);
   await shipping.based(1);
   const second = await shipping.takeBackup();
-  truncateSync(join(folder, second!.file), 400);
+  truncateSync(join(directory, second!.file), 400);
   const revision = await shipping.put('user/ann');
   await client.kv.delete('user/ann');
   await client.past.erase();
   await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
   await shipping.put('later');
   await shipping.stop();
-  const ended = await restore(folder, '--revision', revision);
+  const ended = await restore(directory, '--revision', revision);
   expect(ended).toMatchObject(restored(revision));
   expect(ended.stderr).toMatch(/starting from an older backup[^]*from before the erasure/);
-  const { path } = (await segmentsIn(folder)).find((each) => contains(each.path, 'user/ann'))!;
+  const { path } = (await segmentsIn(directory)).find((each) => contains(each.path, 'user/ann'))!;
   truncateSync(path, 0);
-  expect(await restore(folder, '--revision', revision)).toMatchObject(
+  expect(await restore(directory, '--revision', revision)).toMatchObject(
     failure(5, `${basename(path)} is damaged`),
   );
 });
 
 test('a segment that disappears from the middle shortens its range, and starts a new full backup', async () => {
   const { client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const shipping = new Shipping(client, folder);
+  const directory = temporaryDirectory();
+  const shipping = new Shipping(client, directory);
   await shipping.based(1);
   await shipping.put('a');
   const intact = await shipping.takeBackup();
   for (const key of ['b', 'lost/key', 'c', 'd']) await shipping.put(key);
-  const segments = await segmentsIn(folder);
+  const segments = await segmentsIn(directory);
   const lost = segments.find(({ path }) => contains(path, 'lost/key'))!;
   rmSync(lost.path);
   await until('the new full backup', async () => {
@@ -329,17 +328,17 @@ test('a segment that disappears from the middle shortens its range, and starts a
   expect(shipping.events.filter(({ kind }) => kind === 'gap')).toMatchObject([
     { index: lost.afterIndex, reason: expect.stringContaining(`to ${lost.lastIndex} is missing`) },
   ]);
-  expect(await restore(folder, '--revision', await shipping.put('after'))).toMatchObject({ status: 0 });
+  expect(await restore(directory, '--revision', await shipping.put('after'))).toMatchObject({ status: 0 });
 });
 
 test('a dry run, a restore and a drill refuse and warn alike, and an interrupted restore can be repeated', async () => {
   const { cluster, client } = await openCluster(1);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   await client.kv.put('user/ann', 'x');
   const options = { endpoints: [cluster.address(1)] };
-  const backUp = ['backup', 'run', '--once', '--to', folder, '--keep-last', '9'];
+  const backUp = ['backup', 'run', '--once', '--to', directory, '--keep-last', '9'];
   await run(backUp, options);
-  const [good, cut] = [join(folder, backupsIn(folder)[0]!), join(folder, 'cut')];
+  const [good, cut] = [join(directory, backupsIn(directory)[0]!), join(directory, 'cut')];
   writeFileSync(cut, readFileSync(good).subarray(0, -4));
   await client.kv.delete('user/ann');
   await client.past.erase();
@@ -347,9 +346,9 @@ test('a dry run, a restore and a drill refuse and warn alike, and an interrupted
   await run(backUp, options);
   for (const [words, outcome] of [
     [[cut], failure(5, 'BACKUP_CORRUPT')],
-    [[join(folder, 'none')], failure(2, 'there is no file')],
+    [[join(directory, 'none')], failure(2, 'there is no file')],
     [[good], failure(0, 'from before the erasure')],
-    [[folder, '--latest'], failure(0, 'there is no shipped log after')],
+    [[directory, '--latest'], failure(0, 'there is no shipped log after')],
   ] as const)
     expect(await inAllWays(...words)).toMatchObject([outcome, outcome, outcome]);
 
@@ -371,8 +370,8 @@ test('a dry run, a restore and a drill refuse and warn alike, and an interrupted
 
 test('prune previews and deletes by the retention of the plan, and list reads a destination without a cluster', async () => {
   const { cluster, client } = await openCluster(1);
-  const folder = temporaryDirectory();
-  const shipping = new Shipping(client, folder);
+  const directory = temporaryDirectory();
+  const shipping = new Shipping(client, directory);
   await shipping.based(1);
   await shipping.put('a');
   const newest = await shipping.takeBackup();
@@ -380,7 +379,7 @@ test('prune previews and deletes by the retention of the plan, and list reads a 
   await shipping.stop();
   const prune = (...words: readonly string[]): Promise<Ended> =>
     run(['backup', 'prune', '--json', ...words], { endpoints: [cluster.address(1)] });
-  const [oldest] = backupsIn(folder);
+  const [oldest] = backupsIn(directory);
   const tight = ['--keep-last', '1', '--keep-log', '0s'];
   expect(JSON.parse((await prune()).stdout)).toEqual({ backups: [], segments: 0, kept: 2 });
   expect(JSON.parse((await prune(...tight, '--dry-run')).stdout).gone).toEqual([
@@ -389,14 +388,14 @@ test('prune previews and deletes by the retention of the plan, and list reads a 
   ]);
   expect(await prune(...tight)).toMatchObject(failure(2, 'NOT_CONFIRMED'));
   // A truncated backup is no reason to delete an older one.
-  const [path, whole] = [join(folder, newest!.file), readFileSync(join(folder, newest!.file))];
+  const [path, whole] = [join(directory, newest!.file), readFileSync(join(directory, newest!.file))];
   writeFileSync(path, whole.subarray(0, -1));
   expect(JSON.parse((await prune(...tight, '--yes')).stdout)).toEqual({ backups: [], segments: 0, kept: 1 });
   writeFileSync(path, whole);
   expect(JSON.parse((await prune(...tight, '--yes')).stdout)).toMatchObject({ backups: [oldest], kept: 1 });
   expect(await shipping.ranges()).toMatchObject([{ from: { revision: newest?.revision } }]);
-  expect(await restore(folder, '--revision', revision)).toMatchObject(restored(revision));
-  expect(JSON.parse((await run(['backup', 'list', folder, '--json'])).stdout).backups).toMatchObject([
+  expect(await restore(directory, '--revision', revision)).toMatchObject(restored(revision));
+  expect(JSON.parse((await run(['backup', 'list', directory, '--json'])).stdout).backups).toMatchObject([
     { file: newest?.file, bytes: newest?.bytes, revision: newest?.revision, logUntil: expect.any(String) },
   ]);
 });
@@ -406,12 +405,12 @@ test('a pipe destination is shown as unverified, and another command gets a new 
   const first = new Shipping(client, pipeTo(temporaryDirectory()));
   await first.based(1);
   await first.stop();
-  const folder = temporaryDirectory();
-  const second = new Shipping(client, pipeTo(folder));
+  const directory = temporaryDirectory();
+  const second = new Shipping(client, pipeTo(directory));
   await second.based(2);
   const revision = await second.put('a');
   await second.stop();
-  expect(await restore(folder, '--revision', revision)).toMatchObject(restored(revision));
+  expect(await restore(directory, '--revision', revision)).toMatchObject(restored(revision));
   expect((await run(['status'], { endpoints: [cluster.address(1)] })).stderr).toMatch(
     /point-in-time restore: .*, unverified/,
   );

@@ -17,7 +17,7 @@ import { run } from '../../../run-cli.ts';
 
 test('a drill shows what a backup contains, without connecting to the production cluster', async () => {
   const { cluster, client } = await openCluster(1);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const endpoints = [cluster.address(1)];
   expect(await run(['backup', 'drill', '--check'], { endpoints })).toMatchObject({
     status: 1,
@@ -33,11 +33,11 @@ test('a drill shows what a backup contains, without connecting to the production
     ttlMs: 3_600_000,
   });
   await client.shop.products.add({ name: 'mug', priceMinor: 1, stock: 1 });
-  const { scheduler } = createScheduler(client, folder, new FastForwardClock('2026-03-09T12:00Z'));
+  const { scheduler } = createScheduler(client, directory, new FastForwardClock('2026-03-09T12:00Z'));
   const report = await scheduler.runOnce(new AbortController().signal);
   const { revision } = await client.kv.put('later', 'x');
 
-  for (const args of [[], ['--to', folder], [join(folder, report?.file ?? '')]]) {
+  for (const args of [[], ['--to', directory], [join(directory, report?.file ?? '')]]) {
     const drilled = await run(['backup', 'drill', ...args, '--check', '--json'], { endpoints });
     expect(drilled).toMatchObject({ status: 0, stderr: '' });
     const found = { keys: 6, services: 1, users: 0, products: 1, orders: 0, revision: report?.revision };
@@ -51,16 +51,16 @@ test("a drill's cluster has its own token, and leaves no files behind", async ()
   await using guarded = await GuardedCluster.start(1, {});
   const token = 'kvt_token-of-root';
   await using client = connect(guarded.cluster.address(1), { token });
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   await client.kv.put('a', 'old');
-  const { scheduler } = createScheduler(client, folder, new FastForwardClock('2026-03-09T12:00Z'), {
+  const { scheduler } = createScheduler(client, directory, new FastForwardClock('2026-03-09T12:00Z'), {
     request: (signal) => requestBackup({ client, call: { timeoutMs: 30_000, signal } }),
   });
   await scheduler.runOnce(new AbortController().signal);
-  const [name = ''] = backupsIn(folder);
+  const [name = ''] = backupsIn(directory);
   let place: string;
   {
-    await using drill = await DrillCluster.start(storedBackup(join(folder, name)));
+    await using drill = await DrillCluster.start(storedBackup(join(directory, name)));
     expect(await drill.check()).toBe(1);
     const { tokenFile = '' } = drill;
     place = dirname(tokenFile);

@@ -67,13 +67,18 @@ test('every backup command works with encrypted backups, and explains a missing 
 });
 
 test('without a private key, a plan prunes its own backups, encrypted or not, and no other file', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const [own, other] = await Promise.all([openCluster(1), openCluster(1)]);
   const clock = new FastForwardClock('2026-03-09T12:00Z');
   const take = async ({ client }: typeof own, recipients: readonly string[]): Promise<string> => {
-    const { scheduler, events } = createScheduler(client, folderTarget(client, folder, recipients), clock, {
-      retention: keepLast(2),
-    });
+    const { scheduler, events } = createScheduler(
+      client,
+      folderTarget(client, directory, recipients),
+      clock,
+      {
+        retention: keepLast(2),
+      },
+    );
     clock.set(clock.nowMs() + 3_600_000);
     const report = await scheduler.runOnce(new AbortController().signal);
     expect(events).toMatchObject([{ kind: 'good' }]);
@@ -83,41 +88,41 @@ test('without a private key, a plan prunes its own backups, encrypted or not, an
   expect(await take(own, [])).toMatch(/Z\.backup$/);
   const first = await take(own, [PUBLIC]);
   const noBackup = first.replace('2026', '2020');
-  writeFileSync(join(folder, noBackup), 'mine');
+  writeFileSync(join(directory, noBackup), 'mine');
   const unrecorded = 'kvorum-test-main-20200101T020000Z.backup.age';
-  copyFileSync(join(folder, first), join(folder, unrecorded));
+  copyFileSync(join(directory, first), join(directory, unrecorded));
   const kept = [await take(own, [PUBLIC]), await take(own, [PUBLIC])];
-  expect(new Set(backupsIn(folder))).toEqual(new Set([foreign, noBackup, unrecorded, ...kept]));
-  const [newest] = await listDestination(new Inventory(new DiskStorage(), folder), [KEY], () => undefined);
-  expect(await findNewestInDirectory(folder, readingOf(undefined, [KEY]), newest?.cluster)).toBe(
-    join(folder, kept[1] ?? ''),
+  expect(new Set(backupsIn(directory))).toEqual(new Set([foreign, noBackup, unrecorded, ...kept]));
+  const [newest] = await listDestination(new Inventory(new DiskStorage(), directory), [KEY], () => undefined);
+  expect(await findNewestInDirectory(directory, readingOf(undefined, [KEY]), newest?.cluster)).toBe(
+    join(directory, kept[1] ?? ''),
   );
 });
 
 test('after a change of keys, --latest with only the old key refuses instead of restoring an older backup', async () => {
   const { cluster, client } = await openCluster(1);
-  const [cwd, folder] = [temporaryDirectory(), temporaryDirectory()];
+  const [cwd, directory] = [temporaryDirectory(), temporaryDirectory()];
   const backup = (line: string): Promise<Ended> =>
     run(['backup', ...line.split(' ')], { endpoints: [cluster.address(1)], cwd });
   for (const [name, key] of Object.entries({ old: OTHER_KEY, new: KEY })) {
     writeFileSync(join(cwd, name), key);
     await client.kv.put('a', name);
-    await backup(`run --once --to ${folder} --keep-last 2 --recipient ${await identityToRecipient(key)}`);
+    await backup(`run --once --to ${directory} --keep-last 2 --recipient ${await identityToRecipient(key)}`);
   }
   await expectAll([
-    [backup(`restore ${folder} one --latest --identity old`), 5, 'may be later than the others'],
-    [backup(`restore ${folder} two --latest --identity new`), 0, 'restored revision'],
+    [backup(`restore ${directory} one --latest --identity old`), 5, 'may be later than the others'],
+    [backup(`restore ${directory} two --latest --identity new`), 0, 'restored revision'],
   ]);
 });
 
 test('the encryption library is a separate file of the package, and its licences are included', () => {
-  const folder = dirname(PROGRAM);
-  const files = readdirSync(folder).filter((name) => /\.c?js$/.test(name));
-  const texts = files.map((name) => readFileSync(join(folder, name), 'utf8'));
+  const directory = dirname(PROGRAM);
+  const files = readdirSync(directory).filter((name) => /\.c?js$/.test(name));
+  const texts = files.map((name) => readFileSync(join(directory, name), 'utf8'));
   const library = files.filter((_, at) => texts[at]?.includes('invalid header HMAC'));
   expect(library).toHaveLength(1);
   expect(texts.filter((text) => text.includes(`from "./${library[0]}"`))).toEqual([]);
-  const licences = readFileSync(join(folder, 'LICENSES.txt'), 'utf8');
+  const licences = readFileSync(join(directory, 'LICENSES.txt'), 'utf8');
   for (const name of ['age-encryption', '@noble/ciphers', '@scure/base'])
     expect(licences).toContain(`${name} `);
 });

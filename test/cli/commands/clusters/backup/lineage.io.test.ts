@@ -18,19 +18,19 @@ import { type Ended, run } from '../../../run-cli.ts';
 const restore = (source: string, ...more: readonly string[]): Promise<Ended> =>
   run(['backup', 'restore', source, join(temporaryDirectory(), 'data'), '--json', ...more]);
 const failure = (status: number, text: string): object => ({ status, stderr: expect.stringContaining(text) });
-const backupsIn = (folder: string): readonly string[] =>
-  readdirSync(folder)
+const backupsIn = (directory: string): readonly string[] =>
+  readdirSync(directory)
     .filter((name) => name.endsWith('.backup'))
     .toSorted();
 
 /** Copies a backup under another cluster number, as a switch to version 14 has left it. Returns the file's name. */
 async function copyAs(
-  folder: string,
+  directory: string,
   file: string,
   clusterNumber: number,
   revision?: number,
 ): Promise<string> {
-  const { header, records } = await readBackup(storedBackup(join(folder, file)));
+  const { header, records } = await readBackup(storedBackup(join(directory, file)));
   const tree = RecordTree.untracked({ codec: msgpackCodec, openRecordsMax: 1 });
   for await (const part of records())
     for (const { key, encoded, bytes } of part) tree.load(key, encoded, bytes, 0);
@@ -39,27 +39,27 @@ async function copyAs(
   const changed = { ...header, clusterNumber, revision: revision ?? header.revision, takenMs: 1 };
   await pipeline(
     encodeBackup(() => ({ header: changed, view: tree.view() })),
-    createWriteStream(join(folder, name)),
+    createWriteStream(join(directory, name)),
   );
   return name;
 }
 
 test('the backup of a reinstalled cluster hides no earlier one, even if that cannot be read', async () => {
-  const [folder, lost, empty] = [temporaryDirectory(), await openCluster(1), await openCluster(1)];
+  const [directory, lost, empty] = [temporaryDirectory(), await openCluster(1), await openCluster(1)];
   const at = ({ cluster }: typeof lost) => ({ endpoints: [cluster.address(1)] });
   await lost.client.kv.put('users/ann', 'paid');
-  await run(['backup', 'run', '--once', '--to', folder], at(lost));
+  await run(['backup', 'run', '--once', '--to', directory], at(lost));
   const { revision } = (await new BackupsClient(lost.client).list()).good[0]!;
-  const [file = ''] = backupsIn(folder);
+  const [file = ''] = backupsIn(directory);
   const name = `test/${file.split('-')[3]}`;
-  await run(['backup', 'run', '--once', '--to', folder], at(empty));
-  const rollBack = ['backup', 'restore', folder, '--latest', '--prefix', 'users/', '--json'];
+  await run(['backup', 'run', '--once', '--to', directory], at(empty));
+  const rollBack = ['backup', 'restore', directory, '--latest', '--prefix', 'users/', '--json'];
   const [refused, drill, chosen, own, wrong] = await Promise.all([
-    restore(folder, '--latest'),
-    run(['backup', 'drill', folder, '--check']),
-    restore(folder, '--latest', '--from-cluster', name),
+    restore(directory, '--latest'),
+    run(['backup', 'drill', directory, '--check']),
+    restore(directory, '--latest', '--from-cluster', name),
     run([...rollBack, '--exact', '--yes'], at(lost)),
-    restore(join(folder, file), '--latest', '--from-cluster', name),
+    restore(join(directory, file), '--latest', '--from-cluster', name),
   ]);
   expect([refused, drill, wrong]).toMatchObject([
     failure(2, 'AMBIGUOUS_HISTORY'),
@@ -78,23 +78,23 @@ test('the backup of a reinstalled cluster hides no earlier one, even if that can
   expect(JSON.parse((await run([...rollBack, '--from-cluster', name], at(empty))).stdout)).toMatchObject({
     restored: 1,
   });
-  writeFileSync(join(folder, file), 'damaged');
-  expect(await restore(folder, '--latest')).toMatchObject(failure(2, 'none readable'));
+  writeFileSync(join(directory, file), 'damaged');
+  expect(await restore(directory, '--latest')).toMatchObject(failure(2, 'none readable'));
 });
 
 test('a restored cluster undoes a window before and across its fork, but none that only its parent had', async () => {
-  const [folder, { client }] = [temporaryDirectory(), await openCluster(1)];
+  const [directory, { client }] = [temporaryDirectory(), await openCluster(1)];
   for (const key of ['k/a', 'k/b']) await client.kv.put(key, 'good');
-  const old = new Shipping(client, folder);
+  const old = new Shipping(client, directory);
   await old.based(1);
   const revision = await old.put('k/a', 'bad');
   const abandoned = await old.put('k/c', 'only in the parent');
   await old.stop();
   const point = { target: { revision, wallMs: Infinity }, isLatest: false, modules: [] };
   await using restored = await startRestored(
-    (await replayToPoint(folder, point, readingOf())).replay.encode(),
+    (await replayToPoint(directory, point, readingOf())).replay.encode(),
   );
-  const shipping = new Shipping(restored.client, folder);
+  const shipping = new Shipping(restored.client, directory);
   await shipping.based(2);
   const last = await shipping.put('k/b', 'bad');
   const undo = (revisions: string): Promise<Ended> =>
@@ -105,34 +105,34 @@ test('a restored cluster undoes a window before and across its fork, but none th
   expect((await undo(`${revision}`)).stdout).toContain('"reverted":1,"removed":0,"unchanged":0');
   expect((await undo(`${revision}-${last}`)).stdout).toContain('"reverted":1,"removed":0,"unchanged":1');
   await shipping.stop();
-  expect(await restore(folder, '--latest')).toMatchObject({ status: 0, stderr: '' });
+  expect(await restore(directory, '--latest')).toMatchObject({ status: 0, stderr: '' });
 });
 
 test('a backup under a former number counts only if the records name it, or it is adopted', async () => {
-  const [folder, { cluster, client }] = [temporaryDirectory(), await openCluster(1)];
+  const [directory, { cluster, client }] = [temporaryDirectory(), await openCluster(1)];
   const backup = (...words: readonly string[]): Promise<Ended> =>
     run(['backup', ...words], { endpoints: [cluster.address(1)] });
-  const once = ['run', '--once', '--to', folder, '--keep-last', '9'];
+  const once = ['run', '--once', '--to', directory, '--keep-last', '9'];
   await client.kv.put('secret', '');
   await backup(...once);
-  const [own = ''] = backupsIn(folder);
+  const [own = ''] = backupsIn(directory);
   const [named, adopted, foreign] = [
-    await copyAs(folder, own, 1),
-    await copyAs(folder, own, 2),
-    await copyAs(folder, own, 3, 1_000),
+    await copyAs(directory, own, 1),
+    await copyAs(directory, own, 2),
+    await copyAs(directory, own, 3, 1_000),
   ];
-  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, revision: 1 };
+  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: directory, revision: 1 };
   await new BackupsClient(client).report({
     ...report,
     file: named,
-    bytes: statSync(join(folder, named)).size,
+    bytes: statSync(join(directory, named)).size,
   });
   await client.kv.delete('secret');
   await client.past.erase();
   await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
   await backup(...once);
   const warnings = await Promise.all(
-    [named, adopted].map((file) => restore(join(folder, file), '--dry-run')),
+    [named, adopted].map((file) => restore(join(directory, file), '--dry-run')),
   );
   expect(warnings.map(({ stderr }) => stderr.includes('before the erasure'))).toEqual([true, false]);
   const prune = [
@@ -155,11 +155,11 @@ test('a backup under a former number counts only if the records name it, or it i
     failure(2, "this cluster's id is test"),
   );
   expect(await backup(...once, '--adopt', 'test/00000002')).toMatchObject({ status: 0 });
-  const { stderr } = await restore(folder, '--latest');
+  const { stderr } = await restore(directory, '--latest');
   expect(stderr.match(/test\/[0-9a-f]{8}/g)?.toSorted()).toEqual([
     'test/00000003',
     `test/${own.split('-')[3]}`,
   ]);
   await backup(...prune, '--yes');
-  expect(backupsIn(folder)).toEqual([foreign, expect.stringContaining(own.split('-')[3]!)]);
+  expect(backupsIn(directory)).toEqual([foreign, expect.stringContaining(own.split('-')[3]!)]);
 });

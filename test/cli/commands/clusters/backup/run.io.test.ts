@@ -25,24 +25,28 @@ const OPERATOR: readonly Permission[] = [
 test('the backup process needs few permissions, reports its backups, and stops on a signal', async () => {
   await using guarded = await GuardedCluster.start(1, { operator: OPERATOR });
   const endpoints = [guarded.cluster.address(1)];
-  const folder = temporaryDirectory();
-  const env = { KVORUM_TOKEN: 'kvt_token-of-operator', KVORUM_BACKUP_TO: folder, KVORUM_BACKUP_EVERY: '1h' };
+  const directory = temporaryDirectory();
+  const env = {
+    KVORUM_TOKEN: 'kvt_token-of-operator',
+    KVORUM_BACKUP_TO: directory,
+    KVORUM_BACKUP_EVERY: '1h',
+  };
   const options = { endpoints, env };
   const running = start(['backup', 'run', '--json', '--after', 'touch after-$KVORUM_BACKUP_FILE'], {
     ...options,
-    cwd: folder,
+    cwd: directory,
   });
   await until('the plan', () => running.stdout().includes('"waits"'));
   expect(await run(['backup', 'run', '--once'], options)).toMatchObject({
     status: 0,
     stderr: expect.stringContaining('good: kvorum-test-main-'),
   });
-  expect(backupsIn(folder)).toHaveLength(1);
+  expect(backupsIn(directory)).toHaveLength(1);
 
   const listed = await run(['backup', 'list', '--json'], options);
   expect(JSON.parse(listed.stdout)).toMatchObject({
     plans: [{ plan: 'main', schedule: 'every 1h at 03:00 UTC', lateMs: 7_200_000, lastGood: { good: true } }],
-    runs: [{ place: folder, good: true }],
+    runs: [{ place: directory, good: true }],
   });
   expect((await run(['status'], options)).stderr).toMatch(/^last good backup: \d+s ago\n$/m);
   running.process.kill('SIGTERM');
@@ -54,8 +58,8 @@ test('the backup process needs few permissions, reports its backups, and stops o
 test('continuous backup needs the same permissions, shows its range, and can be switched off', async () => {
   await using guarded = await GuardedCluster.start(1, { operator: OPERATOR });
   const node = guarded.cluster.nodes.get(1)!;
-  const folder = temporaryDirectory();
-  const env = { KVORUM_TOKEN: 'kvt_token-of-operator', KVORUM_BACKUP_TO: folder };
+  const directory = temporaryDirectory();
+  const env = { KVORUM_TOKEN: 'kvt_token-of-operator', KVORUM_BACKUP_TO: directory };
   const options = { endpoints: [node.address], env };
   const running = start(['backup', 'run', '--continuous'], options);
   await until('a recoverable range', () => node.status().counts['recoverableToMs']);
@@ -65,7 +69,7 @@ test('continuous backup needs the same permissions, shows its range, and can be 
   expect(status.stderr).toMatch(
     /^point-in-time restore: \S+Z to \S+Z \(revisions \d+ to \d+\), (unverified|verified up to revision \d+)$/m,
   );
-  expect(list.stderr).toContain(`plan main: the log at ${folder} restores `);
+  expect(list.stderr).toContain(`plan main: the log at ${directory} restores `);
   await until('the write', () => (node.status().counts['recoverableToRevision'] ?? 0) >= revision);
   running.process.kill('SIGTERM');
   expect(await running.ended).toMatchObject({
@@ -81,8 +85,8 @@ test('continuous backup needs the same permissions, shows its range, and can be 
 });
 
 test('invalid flags are rejected, and change nothing', async () => {
-  const folder = temporaryDirectory();
-  mkdirSync(join(folder, 'there'));
+  const directory = temporaryDirectory();
+  mkdirSync(join(directory, 'there'));
   const refused: readonly (readonly [args: readonly string[], message: string])[] = [
     [[], 'give a destination for the backups'],
     [['--to', 'there', '--pipe', 'cat'], 'not both'],
@@ -100,10 +104,10 @@ test('invalid flags are rejected, and change nothing', async () => {
   ];
   await Promise.all(
     refused.map(async ([args, message]) => {
-      const ended = await run(['backup', 'run', ...args], { endpoints: ['127.0.0.1:1'], cwd: folder });
+      const ended = await run(['backup', 'run', ...args], { endpoints: ['127.0.0.1:1'], cwd: directory });
       expect(ended).toMatchObject({ status: 2, stdout: '', stderr: expect.stringContaining(message) });
     }),
   );
-  expect(existsSync(join(folder, 'missing'))).toBe(false);
-  expect(backupsIn(join(folder, 'there'))).toEqual([]);
+  expect(existsSync(join(directory, 'missing'))).toBe(false);
+  expect(backupsIn(join(directory, 'there'))).toEqual([]);
 });

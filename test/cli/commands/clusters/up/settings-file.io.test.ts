@@ -9,11 +9,11 @@ import { run } from '../../../run-cli.ts';
 
 /** Writes files into a new directory, and returns the path of the configuration file. */
 function site(settings: string, others: Readonly<Record<string, string | Uint8Array>> = {}): string {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   for (const [name, text] of Object.entries({ 'kvorum.yaml': settings, ...others })) {
-    writeFileSync(join(folder, name), text, { mode: 0o600 });
+    writeFileSync(join(directory, name), text, { mode: 0o600 });
   }
-  return join(folder, 'kvorum.yaml');
+  return join(directory, 'kvorum.yaml');
 }
 
 const THREE = `
@@ -209,8 +209,8 @@ test('a world-readable secret file is rejected', async () => {
   });
   const { programs } = await loadSite(file);
   expect(programs[0]?.environment).toEqual({ KVORUM_SHOP_KEY: 'a b' });
-  const folder = join(file, '..');
-  for (const name of ['secrets.env', 'key.pem']) chmodSync(join(folder, name), 0o644);
+  const directory = join(file, '..');
+  for (const name of ['secrets.env', 'key.pem']) chmodSync(join(directory, name), 0o644);
   await expect(loadSite(file)).rejects.toThrow(/every user .*secrets\.env[^]*every user .*key\.pem/);
 });
 
@@ -248,16 +248,16 @@ test('an env file may be UTF-16, and all of its invalid lines are reported', asy
 
 test('a directory without write permission is rejected before any process starts', async () => {
   const file = site('shop:\ndir: locked/data\n');
-  const folder = join(file, '..');
-  chmodSync(folder, 0o755);
+  const directory = join(file, '..');
+  chmodSync(directory, 0o755);
   chmodSync(file, 0o644);
-  mkdirSync(join(folder, 'locked'), { mode: 0o555 });
+  mkdirSync(join(directory, 'locked'), { mode: 0o555 });
   // Root can write anywhere.
   const user = isRoot() ? 65_534 : undefined;
-  const { status, stderr } = await run(['up', '--config', file], { cwd: folder, user });
+  const { status, stderr } = await run(['up', '--config', file], { cwd: directory, user });
   expect(status).toBe(2);
-  expect(stderr).toContain(`dir, line 2: this user cannot write to ${join(folder, 'locked')}`);
-  expect(readdirSync(join(folder, 'locked'))).toEqual([]);
+  expect(stderr).toContain(`dir, line 2: this user cannot write to ${join(directory, 'locked')}`);
+  expect(readdirSync(join(directory, 'locked'))).toEqual([]);
 });
 
 test.each(['cluster-id', 'clusterId', 'tokenFile', 'timeout'])(

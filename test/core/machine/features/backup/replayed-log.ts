@@ -24,7 +24,7 @@ export class ReplayedLog {
     const cluster = { clusterId: 'test', clusterNumber: readClusterNumber(records) ?? 0 };
     const header = { ...cluster, revision: replica.status().revision, position, takenMs: 0 };
     const pieces: Uint8Array[] = [];
-    for await (const piece of encodeBackup(() => ({ header, view: records.view() }))) pieces.push(piece);
+    for await (const chunk of encodeBackup(() => ({ header, view: records.view() }))) pieces.push(chunk);
     return new ReplayedLog(pieces, position.index);
   }
 

@@ -50,13 +50,13 @@ export class Jobs {
   }
 
   get summary(): unknown {
-    const answer = this.store.ask<QueueQueryResult>(QUEUE, { kind: 'queues' });
-    return answer.kind === 'queues' ? answer.queues[0] : undefined;
+    const result = this.store.ask<QueueQueryResult>(QUEUE, { kind: 'queues' });
+    return result.kind === 'queues' ? result.queues[0] : undefined;
   }
 
   get message(): unknown {
-    const answer = this.store.ask<QueueQueryResult>(QUEUE, { kind: 'messages', queue: 'q' });
-    return answer.kind === 'messages' ? answer.messages[0] : undefined;
+    const result = this.store.ask<QueueQueryResult>(QUEUE, { kind: 'messages', queue: 'q' });
+    return result.kind === 'messages' ? result.messages[0] : undefined;
   }
 
   get records(): readonly unknown[] {

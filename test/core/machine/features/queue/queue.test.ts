@@ -37,14 +37,14 @@ function act(store: Store, kind: string, { id, receipt }: ReceivedMessage, field
 }
 
 function counts(store: Store): Readonly<Record<MessageState, number>> | undefined {
-  const answer = store.ask<QueueQueryResult>(QUEUE, { kind: 'queues' });
-  return answer.kind === 'queues' ? answer.queues[0]?.counts : undefined;
+  const result = store.ask<QueueQueryResult>(QUEUE, { kind: 'queues' });
+  return result.kind === 'queues' ? result.queues[0]?.counts : undefined;
 }
 
 function listed(store: Store, state?: MessageState): readonly ListedMessage[] {
   const chosen = state === undefined ? {} : { state };
-  const answer = store.ask<QueueQueryResult>(QUEUE, { kind: 'messages', queue: 'q', ...chosen });
-  return answer.kind === 'messages' ? answer.messages : [];
+  const result = store.ask<QueueQueryResult>(QUEUE, { kind: 'messages', queue: 'q', ...chosen });
+  return result.kind === 'messages' ? result.messages : [];
 }
 
 function wait(store: Store, ms: number): void {

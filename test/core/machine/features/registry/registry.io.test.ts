@@ -29,8 +29,8 @@ function lookup(
   store: Store,
   query: Omit<Extract<RegistryQueryRequest, { kind: 'lookup' }>, 'kind'>,
 ): readonly ServiceInstance[] {
-  const answer = store.ask<RegistryQueryResult>('registry', { kind: 'lookup', ...query });
-  return answer.kind === 'lookup' ? answer.instances : [];
+  const result = store.ask<RegistryQueryResult>('registry', { kind: 'lookup', ...query });
+  return result.kind === 'lookup' ? result.instances : [];
 }
 
 function eventsSince(store: Store, fromRevision: number): string[] {

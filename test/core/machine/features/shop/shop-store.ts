@@ -60,9 +60,9 @@ export class ShopStore extends Store {
   }
 
   find<Kind extends ShopQueryResult['kind']>(kind: Kind, query: ShopQueryRequest): AnswerOf<Kind> {
-    const answer = this.ask<ShopQueryResult>('shop', query);
-    if (answer.kind !== kind) throw new Error(`another answer: ${answer.kind}`);
-    return answer as AnswerOf<Kind>;
+    const result = this.ask<ShopQueryResult>('shop', query);
+    if (result.kind !== kind) throw new Error(`another answer: ${result.kind}`);
+    return result as AnswerOf<Kind>;
   }
 
   register(name: string): number {

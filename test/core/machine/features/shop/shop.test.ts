@@ -38,8 +38,8 @@ function createOrder(store: Store, userId: number, productId: number, quantity: 
 }
 
 function product(store: Store, productId: number): Product | undefined {
-  const answer = ask(store, { kind: 'read-product', productId });
-  return answer.kind === 'product' ? answer.product : undefined;
+  const result = ask(store, { kind: 'read-product', productId });
+  return result.kind === 'product' ? result.product : undefined;
 }
 
 function reasonOf(result: ShopResult): string {
@@ -145,9 +145,9 @@ test("products and a user's orders are listed with pagination", () => {
   const products = [1, 2, 3].map(() => addProduct(store, 10));
   const orders = [ada, bob, ada, ada].map((user) => createOrder(store, user, products[0]!, 1));
   const list = (query: ShopQueryRequest): unknown => {
-    const answer = ask(store, query);
-    if (answer.kind === 'products') return [answer.products.map((each) => each.productId), answer.more];
-    return answer.kind === 'orders' ? [answer.orders.map((each) => each.orderId), answer.more] : answer;
+    const result = ask(store, query);
+    if (result.kind === 'products') return [result.products.map((each) => each.productId), result.more];
+    return result.kind === 'orders' ? [result.orders.map((each) => each.orderId), result.more] : result;
   };
   expect(list({ kind: 'list-products' })).toEqual([products, false]);
   expect(list({ kind: 'list-products', limit: 2 })).toEqual([products.slice(0, 2), true]);
@@ -165,8 +165,8 @@ test('a SKU is unique regardless of case, and finds its product', () => {
   const add = (sku: string): ShopResult =>
     run(store, { kind: 'add-product', name: 'Cup', priceMinor: 1, stock: 1, sku });
   const find = (sku: string): number | undefined => {
-    const answer = ask(store, { kind: 'find-product', sku });
-    return answer.kind === 'product' ? answer.product?.productId : undefined;
+    const result = ask(store, { kind: 'find-product', sku });
+    return result.kind === 'product' ? result.product?.productId : undefined;
   };
   const first = add('Cup-1');
   const productId = first.kind === 'product' ? first.product.productId : 0;
@@ -192,8 +192,8 @@ test('a product that is not on sale cannot be ordered, and can be left out of li
   const order = (): string =>
     reasonOf(run(store, { kind: 'create-order', userId, productId: cup!, quantity: 1 }));
   const list = (filter: ProductFilter): unknown => {
-    const answer = ask(store, { kind: 'list-products', ...filter });
-    return answer.kind === 'products' && answer.products.map(({ productId }) => productId);
+    const result = ask(store, { kind: 'list-products', ...filter });
+    return result.kind === 'products' && result.products.map(({ productId }) => productId);
   };
   expect(order()).toBe('not-on-sale');
   run(store, { kind: 'update-product', productId: cup!, active: true });
@@ -277,8 +277,8 @@ test('random commands never lose stock, and produce equal records on every node'
         }
       }
       const storedOrders = orders.map((orderId) => {
-        const answer = ask(store, { kind: 'read-order', orderId });
-        return answer.kind === 'order' ? answer.order : undefined;
+        const result = ask(store, { kind: 'read-order', orderId });
+        return result.kind === 'order' ? result.order : undefined;
       });
       for (const productId of products) {
         const found = product(store, productId);

@@ -61,6 +61,6 @@ test('a batch is no query, may grow the state, and needs cluster version 13 and 
   expect(store.root.parseCommand(TXN, body)).toEqual({ kind: 'parsed', value: body });
   expect(store.root.parseQuery(TXN, body).kind).toBe('malformed');
   expect([store.root.mayGrow(command), store.root.versionNeeded(command)]).toEqual([true, PROTOCOL_13]);
-  const lack = missingPermission(store.tree, 'nobody', { kind: 'command', machine: TXN, body });
-  expect(lack).toMatchObject({ machine: 'kv', may: 'write', from: 'a/0' });
+  const missing = missingPermission(store.tree, 'nobody', { kind: 'command', machine: TXN, body });
+  expect(missing).toMatchObject({ machine: 'kv', may: 'write', from: 'a/0' });
 });

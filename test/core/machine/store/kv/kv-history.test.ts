@@ -28,9 +28,9 @@ function ask<Kind extends KvQueryResult['kind']>(
   kind: Kind,
   query: KvQueryRequest,
 ): KvQueryResult & { kind: Kind } {
-  const answer = store.ask<KvQueryResult>('kv', query);
-  expect(answer).toMatchObject({ kind });
-  return answer as KvQueryResult & { kind: Kind };
+  const result = store.ask<KvQueryResult>('kv', query);
+  expect(result).toMatchObject({ kind });
+  return result as KvQueryResult & { kind: Kind };
 }
 
 const keysOf = ({ entries }: KvQueryResult & { kind: 'range' }): string[] => entries.map(({ key }) => key);

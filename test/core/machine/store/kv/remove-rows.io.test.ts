@@ -142,8 +142,8 @@ class Model {
   }
 
   #expire(ended: string | number): void {
-    for (const [key, [created, modified, version, value, life]] of this.#keys)
-      if (life === ended) this.#delete(key, [created, modified, -version, value]);
+    for (const [key, [created, modified, version, value, expiry]] of this.#keys)
+      if (expiry === ended) this.#delete(key, [created, modified, -version, value]);
   }
 
   #delete(key: string, row: KvRow): void {

@@ -36,8 +36,8 @@ function tokenOf(result: LockResult): number {
 }
 
 function holders(store: Store, name = 'a'): readonly number[] {
-  const answer = store.ask<LockQueryResult>(LOCK, { kind: 'read', name });
-  return answer.kind === 'read' ? (answer.lock?.holders.map(({ token }) => token) ?? []) : [];
+  const result = store.ask<LockQueryResult>(LOCK, { kind: 'read', name });
+  return result.kind === 'read' ? (result.lock?.holders.map(({ token }) => token) ?? []) : [];
 }
 
 function wait(store: Store, ms: number): void {

@@ -53,8 +53,8 @@ export function applyTurn(records: Records, command: TurnCommand, at: At): Appli
     report !== undefined && report.error === undefined ? noteProgress(records, resumed) : resumed;
   const isAccepted = command.epoch === run.head.epoch;
   const begun = isAccepted ? update(changes, run, message, command) : [];
-  const isOver = run.isDeleted || (command.end !== undefined && run.message.state !== 'received');
-  const view = isOver ? undefined : settle(changes, run, isAccepted && command.dropsWaits === true);
+  const isFinished = run.isDeleted || (command.end !== undefined && run.message.state !== 'received');
+  const view = isFinished ? undefined : settle(changes, run, isAccepted && command.dropsWaits === true);
   return { result: { kind: 'turned', isAccepted, begun, ...(view && { view }) }, events: changes.save() };
 }
 

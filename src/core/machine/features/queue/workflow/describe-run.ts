@@ -58,8 +58,8 @@ export function detailsOf(
   calls: Iterable<StoredCall>,
 ): WorkflowDetails {
   const { version = 0, restarts, parent, ending, isResultInParent } = run.head;
-  const isOver = state === 'ended' || run.message.state === 'failed';
-  const isStopped = state === 'deleted' || (isOver && ending?.outcome !== undefined);
+  const isFinished = state === 'ended' || run.message.state === 'failed';
+  const isStopped = state === 'deleted' || (isFinished && ending?.outcome !== undefined);
   const unreadSignals = [...new Set(Array.from(run.values<StoredSignal>('s'), ({ name }) => name))];
   return {
     version,
