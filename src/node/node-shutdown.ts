@@ -10,7 +10,7 @@ import type { Core } from './core.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
 import { closeStorages, type NodeStorages } from './disk/storages.ts';
 import type { EventLog } from './event-log.ts';
-import type { Listener } from './http/listener.ts';
+import type { Listener } from './listener.ts';
 import type { PeerGroup } from './peers/peer-group.ts';
 import { failureOf, isReload, type StopReason } from './stop-reason.ts';
 

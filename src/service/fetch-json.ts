@@ -1,6 +1,6 @@
 import { boundedText, ResponseError } from '../client/access/bounded-text.ts';
 import { isRecord } from '../lib/base/is-object.ts';
-import type { FetchDispatcher } from './calls/instance-connections.ts';
+import type { FetchDispatcher } from './instance-connections.ts';
 
 const TIMEOUT_MS = 5_000;
 /** Maximum document size. An issuer's key set takes a few KiB, and the description of a large API a few hundred KiB. */

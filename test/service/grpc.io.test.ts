@@ -17,7 +17,7 @@ import {
   type JoinOptions,
   type Service,
 } from '../../src/service/join.ts';
-import { REQUESTS_PATH } from '../../src/service/requests/handled-request.ts';
+import { REQUESTS_PATH } from '../../src/service/handled-request.ts';
 import { REQUESTS_REPORT, selfReportUrl } from '../../src/service/self-reports.ts';
 import { startGateway } from '../apps/gateway/proxy/gateway-fixture.ts';
 import { startNode } from '../cli/run-cli.ts';

@@ -8,7 +8,7 @@ import {
   lastRequests,
   type UnresponsiveInstance,
 } from '../../../src/service/requests/find-requests.ts';
-import type { HandledRequest, RequestSummary } from '../../../src/service/requests/handled-request.ts';
+import type { HandledRequest, RequestSummary } from '../../../src/service/handled-request.ts';
 import { barOf, requestTree, type TreeRow } from '../../../src/service/requests/request-tree.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';

@@ -18,7 +18,7 @@ import { attachHttpProtocols } from '../shared/http-port.ts';
 import { openServer, type ServeOptions } from '../shared/open-server.ts';
 import type { RunningServer } from '../shared/running-server.ts';
 import { SERVER_LIMITS } from '../shared/server-limits.ts';
-import { ALL_CALLS } from './calls/all-calls.ts';
+import { ALL_CALLS } from './all-calls.ts';
 import type { EtcdCall, ServedNode } from './calls/etcd-call.ts';
 import { EtcdError } from './calls/etcd-error.ts';
 import { CallCounts } from './server/call-counts.ts';

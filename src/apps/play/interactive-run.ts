@@ -1,5 +1,5 @@
 import { ERROR_FACTS, StoreError } from '../../lib/base/errors.ts';
-import type { Swarm } from '../../testing/simulation/faults/swarm.ts';
+import type { Swarm } from '../../testing/simulation/swarm.ts';
 import { failureView, viewOf } from '../../testing/simulation/play/play-view.ts';
 import { PlayedRun } from '../../testing/simulation/play/played-run.ts';
 import { type PlaySetup, readRun, RUN_MS_MAX } from '../../testing/simulation/play/saved-run.ts';

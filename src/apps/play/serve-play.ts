@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Type } from 'typebox';
 import { Compile } from 'typebox/compile';
 import { stopOnSignals } from '../../lib/process/stop-signals.ts';
-import { FAULT_KINDS } from '../../testing/simulation/faults/swarm.ts';
+import { FAULT_KINDS } from '../../testing/simulation/swarm.ts';
 import { PLAY_ACTIONS } from '../../testing/simulation/play/play-actions.ts';
 import { RUN_MS_MAX } from '../../testing/simulation/play/saved-run.ts';
 import { EventStream } from '../shared/event-stream.ts';

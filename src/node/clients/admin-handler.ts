@@ -24,7 +24,7 @@ import type { MemberAddress, RequestId } from '../../wire/client-frames.ts';
 import type { ServerFrame } from '../../wire/frames.ts';
 import { addressError } from '../address.ts';
 import type { AuthenticatedClient } from '../auth/authenticator.ts';
-import type { ClientTraits } from '../http/listener.ts';
+import type { ClientTraits } from '../listener.ts';
 import { errorFrame, type Refusal } from './error-frame.ts';
 import { findAddressConflict, joinChanges, movedMembers, joinedMemberId } from './join-change.ts';
 

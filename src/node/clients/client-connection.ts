@@ -9,7 +9,7 @@ import { decodeClientFrames } from '../../wire/client-codec.ts';
 import type { HelloFrame, RequestId, WatchEventsFrame } from '../../wire/client-frames.ts';
 import type { ClientFrame, ServerFrame } from '../../wire/frames.ts';
 import { encodeBeforeEvents, encodeServerFrames } from '../../wire/server-codec.ts';
-import type { ClientTraits } from '../http/listener.ts';
+import type { ClientTraits } from '../listener.ts';
 import { MessageWriter, withScratch } from '../transport/message-writer.ts';
 import type { ClientLimits } from './client-limits.ts';
 import { frameBatches } from './frame-batches.ts';

@@ -9,7 +9,7 @@ import { GRPC_TIMEOUT_MS } from '../../http/grpc.ts';
 import { rpcRefusal } from '../../http/rpc.ts';
 import { TARGET_FIELD } from '../../http/target-field.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
-import { statusClass } from '../metrics/duration-table.ts';
+import { statusClass } from '../duration-table.ts';
 import { REQUEST_ID } from '../request-context.ts';
 
 /** Maximum number of request bytes buffered for a retry. gRPC allows messages of 4 MiB. */

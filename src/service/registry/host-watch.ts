@@ -1,7 +1,7 @@
 import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { isHostLost } from '../../http/sockets/is-host-lost.ts';
 import { getOrInsert } from '../../lib/base/get-or-insert.ts';
-import { discardConnections } from '../calls/instance-connections.ts';
+import { discardConnections } from '../instance-connections.ts';
 
 /** Interval in ms between probes of an instance's host while a call waits for its response, and before the first one. */
 const PROBE_INTERVAL_MS = 1_000;

@@ -1,5 +1,5 @@
 import { isObject } from '../../lib/base/is-object.ts';
-import type { HandledRequest, RequestPart, RequestState, RequestSummary } from './handled-request.ts';
+import type { HandledRequest, RequestPart, RequestState, RequestSummary } from '../handled-request.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -4,7 +4,7 @@ import {
   type HandledRequest,
   type RequestList,
   type RequestState,
-} from './handled-request.ts';
+} from '../handled-request.ts';
 
 /** Number of requests retained in each category: latest, failed and slow. */
 const RETAINED_MAX = 1_000;

@@ -1,4 +1,4 @@
-import type { HandledRequest, RequestPart } from './handled-request.ts';
+import type { HandledRequest, RequestPart } from '../handled-request.ts';
 
 /** One row of the tree: a process that handled the request, or a call that it made. */
 export interface TreeRow {

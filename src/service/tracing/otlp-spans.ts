@@ -1,6 +1,6 @@
 /** Encodes spans as an OTLP JSON `ExportTraceServiceRequest`: ids in hex, enums as numbers, 64-bit integers as strings. */
 import { groupBy } from '../../lib/base/group-by.ts';
-import type { HandledRequest, RequestPart } from '../requests/handled-request.ts';
+import type { HandledRequest, RequestPart } from '../handled-request.ts';
 import { newSpanId, type TraceContext } from './trace-context.ts';
 
 /** A request with its trace context. */

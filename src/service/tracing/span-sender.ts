@@ -3,7 +3,7 @@ import { backoffMs } from '../../lib/base/backoff-ms.ts';
 import { type Metric, single } from '../../lib/metrics/metrics-text.ts';
 import { eitherSignal } from '../../lib/process/either-signal.ts';
 import { sleep, waitAtMost } from '../../lib/process/retry.ts';
-import { retryAfterMs } from '../calls/retry-after.ts';
+import { retryAfterMs } from '../retry-after.ts';
 import type { OtlpSettings } from './otlp-settings.ts';
 
 /** Maximum number of items queued for the collector. Further items are dropped and counted. */

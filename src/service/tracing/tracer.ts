@@ -1,7 +1,7 @@
 import { hasTracingSdk } from '../../client/tracing/open-telemetry.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';
 import { readRelease } from '../../lib/process/release.ts';
-import type { HandledRequest } from '../requests/handled-request.ts';
+import type { HandledRequest } from '../handled-request.ts';
 import { type OtlpSettings, otlpSettings } from './otlp-settings.ts';
 import { otlpSpans } from './otlp-spans.ts';
 import { SpanSender } from './span-sender.ts';

@@ -7,7 +7,7 @@ import type { Term } from '../../lib/base/flavor.ts';
 import type { Random } from '../../lib/base/random.ts';
 import { builtInMachines } from '../../node/built-in-machines.ts';
 import { MESSAGE_BYTES, withDistance, withTraffic } from './faults/conditions.ts';
-import { AMPLE_QUEUES, RELIABLE_NETWORK, type Swarm } from './faults/swarm.ts';
+import { AMPLE_QUEUES, RELIABLE_NETWORK, type Swarm } from './swarm.ts';
 import { sendProbe } from './monitors/progress.ts';
 import type { SimulatedNode } from './nodes/simulated-node.ts';
 import type { Subject } from './subject.ts';

@@ -33,7 +33,7 @@ import { failoverSubject, loadSubject } from './election-runs.ts';
 import { drawFault } from './faults/actions.ts';
 import { EAGER_DETECTION, withDistance, withTraffic } from './faults/conditions.ts';
 import { driveErasures, settleErasures } from './faults/erasures.ts';
-import { drawSwarm, FAULT_KINDS, type FaultKind, type Swarm } from './faults/swarm.ts';
+import { drawSwarm, FAULT_KINDS, type FaultKind, type Swarm } from './swarm.ts';
 import { settle } from './monitors/liveness.ts';
 import { ProgressChecker } from './monitors/progress.ts';
 import type { SimulatedNode } from './nodes/simulated-node.ts';

@@ -1,6 +1,6 @@
 import type { SimulatedCall } from './calls.ts';
 import type { FaultAction } from './faults/actions.ts';
-import { AMPLE_QUEUES, type Swarm } from './faults/swarm.ts';
+import { AMPLE_QUEUES, type Swarm } from './swarm.ts';
 import { execute, builtInSubject, type RunResult } from './run.ts';
 
 export interface ScheduleStep {

@@ -14,7 +14,7 @@ export type { Consistency } from '../../core/replica/shared/input.ts';
 export type { FaultAction, MemberAction, Target } from './faults/actions.ts';
 export type { NodeLink } from './faults/links.ts';
 export type { Reference } from './monitors/reference.ts';
-export { FAULT_KINDS, type FaultKind } from './faults/swarm.ts';
+export { FAULT_KINDS, type FaultKind } from './swarm.ts';
 export type {
   ClientSwarm,
   DiskSwarm,
@@ -24,7 +24,7 @@ export type {
   QueueSwarm,
   SurplusSwarm,
   Swarm,
-} from './faults/swarm.ts';
+} from './swarm.ts';
 export type { Timeline } from './reports/timeline.ts';
 export { type Failure, replayCommand, runSeed, type RunOptions, type RunResult } from './run.ts';
 export type { Invariant, Subject } from './subject.ts';

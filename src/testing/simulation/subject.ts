@@ -2,7 +2,7 @@ import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import type { RootState } from '../../core/machine/framework/root-records.ts';
 import type { ReadRecords } from '../../core/records/records.ts';
 import type { SeededRandom } from '../../lib/base/seeded-random.ts';
-import type { Swarm } from './faults/swarm.ts';
+import type { Swarm } from './swarm.ts';
 import type { Workload } from './workloads/workload.ts';
 import type { World } from './world.ts';
 

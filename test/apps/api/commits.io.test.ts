@@ -6,7 +6,7 @@ import { DATA_OPERATIONS } from '../../../src/apps/api/operations/data-operation
 import { takeTurn } from '../../../src/apps/api/operations/document-access.ts';
 import { TracedClient } from '../../../src/apps/api/traced-client.ts';
 import { WriteOrder } from '../../../src/client/collection/writes/write-order.ts';
-import { type FoundRequests, REQUESTS_PATH } from '../../../src/service/requests/handled-request.ts';
+import { type FoundRequests, REQUESTS_PATH } from '../../../src/service/handled-request.ts';
 import { OpenRequest } from '../../../src/service/requests/open-request.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { collectGarbage } from '../../support/garbage.ts';

@@ -3,7 +3,7 @@ import { PROCESS_ROLES } from '../../../cluster/site/site-roles.ts';
 import { NODE_EXIT_MEANINGS } from '../../../cluster/supervisor/program-kinds.ts';
 import { ALERT_RULES } from '../../../src/apps/alerts/conditions/condition-table.ts';
 import { ENDPOINTS } from '../../../src/apps/consul/http/endpoints.ts';
-import { ALL_CALLS } from '../../../src/apps/etcd/calls/all-calls.ts';
+import { ALL_CALLS } from '../../../src/apps/etcd/all-calls.ts';
 import { PROBLEMS } from '../../../src/apps/shared/problem-codes.ts';
 import { ERROR_FACTS } from '../../../src/lib/base/errors.ts';
 import { PLAY_ACTIONS } from '../../../src/testing/simulation/play/play-actions.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
-import type { Swarm } from '../../../src/testing/simulation/faults/swarm.ts';
+import type { Swarm } from '../../../src/testing/simulation/swarm.ts';
 import { builtInSubject, driveOverload, execute } from '../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../src/testing/simulation/schedule.ts';
 

@@ -1,4 +1,4 @@
-import { retryAfterMs } from '../../../service/calls/retry-after.ts';
+import { retryAfterMs } from '../../../service/retry-after.ts';
 import { extractUrlCredentials } from '../../../service/extract-url-credentials.ts';
 import { DeliveryRefusedError } from './alert-channel.ts';
 

@@ -1,7 +1,7 @@
 import type { RegistryClient } from '../../../client/registry-client.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
-import { connectionsTo } from '../../../service/calls/instance-connections.ts';
+import { connectionsTo } from '../../../service/instance-connections.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
 import { REPORT_PATH } from '../../../service/gateway-views.ts';

@@ -1,4 +1,4 @@
-import type { RequestSummary } from '../../../service/requests/handled-request.ts';
+import type { RequestSummary } from '../../../service/handled-request.ts';
 import type { TreeRow } from '../../../service/requests/request-tree.ts';
 
 /** The trace of one request across all processes. */

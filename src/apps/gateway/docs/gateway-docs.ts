@@ -6,7 +6,7 @@ import { DOCS_POLICY, docsPage } from '../../shared/docs-page.ts';
 import type { ApiInfo, OpenApi } from '../../shared/openapi.ts';
 import { problemOf } from '../../shared/problem.ts';
 import type { RouteTable } from '../gateway-route.ts';
-import { normalizeHost } from '../proxy/request-target.ts';
+import { normalizeHost } from '../request-target.ts';
 import { mergeDocuments } from './merge-documents.ts';
 import { type ServiceDocument, ServiceDocuments } from './service-documents.ts';
 

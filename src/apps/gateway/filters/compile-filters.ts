@@ -1,7 +1,7 @@
 import { readSize } from '../../../lib/text/size.ts';
 import type { ErrorPages, ForwardAuthRules, RouteFilters, RouteTarget } from '../gateway-route.ts';
 import type { FilterSettings, ForwardAuthSettings, GatewaySettings } from '../gateway-settings.ts';
-import { listOf, parseOrThrow, readTimeout } from '../routes/units.ts';
+import { listOf, parseOrThrow, readTimeout } from '../units.ts';
 import { AddressRules } from './address-rules.ts';
 import { canonicalPattern, compileHeaders } from './header-rules.ts';
 

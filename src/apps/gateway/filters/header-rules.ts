@@ -1,7 +1,7 @@
 import { PROXY_CONTROLLED_FIELDS } from '../../../http/field-names.ts';
 import type { HeaderRules, RouteFilters } from '../gateway-route.ts';
 import type { FilterSettings, HeaderSettings } from '../gateway-settings.ts';
-import { listOf } from '../routes/units.ts';
+import { listOf } from '../units.ts';
 
 /** Headers that only the gateway may write, because services and the connection depend on them. */
 const RESERVED_HEADERS =

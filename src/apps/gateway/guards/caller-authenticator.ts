@@ -9,7 +9,7 @@ import type { RouteTable } from '../gateway-route.ts';
 import { AccessTokens, issuerOf } from './access-tokens.ts';
 import type { AuthenticatedCaller } from './authenticated-caller.ts';
 import { ConsumerKeys } from './consumer-keys.ts';
-import type { FallbackToken } from './token-locations.ts';
+import type { FallbackToken } from '../token-locations.ts';
 
 /** A session token: 256 bits in base64url. */
 const SESSION_TOKEN = /^[\w-]{43}$/;

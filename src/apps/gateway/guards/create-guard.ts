@@ -4,7 +4,7 @@ import { ShopSessionCache } from '../../../client/shop/shop-session-cache.ts';
 import { DurationHistogram } from '../../../lib/metrics/duration-histogram.ts';
 import type { DurationSample, Metric } from '../../../lib/metrics/metrics-text.ts';
 import { type GatewayCaller, signCallerHeaders } from '../../../service/caller.ts';
-import { statusClass } from '../../../service/metrics/duration-table.ts';
+import { statusClass } from '../../../service/duration-table.ts';
 import type { HttpRequest } from '../../shared/http-exchange.ts';
 import { Problem, problemOf } from '../../shared/problem.ts';
 import { SERVER_LIMITS } from '../../shared/server-limits.ts';
@@ -20,7 +20,7 @@ import { corsHeadersFor } from './cors.ts';
 import { CredentialRevocations } from './credential-revocations.ts';
 import { KeyRotator } from './key-rotator.ts';
 import { RateLimits } from './limits/rate-limits.ts';
-import { findFallbackToken } from './token-locations.ts';
+import { findFallbackToken } from '../token-locations.ts';
 
 type Headers = Readonly<Record<string, string>>;
 

@@ -3,8 +3,8 @@ import { durationText } from '../../../lib/text/duration.ts';
 import { describeFilters } from '../filters/describe-filters.ts';
 import type { GatewayRoute } from '../gateway-route.ts';
 import type { GatewaySettings } from '../gateway-settings.ts';
-import { formatTokenLocation } from '../guards/token-locations.ts';
-import { rateLimitText } from '../routes/units.ts';
+import { formatTokenLocation } from '../token-locations.ts';
+import { rateLimitText } from '../units.ts';
 
 /** Describes a route's destination: a service, several with their shares, or a redirect. */
 export function destinationOf({ targets, redirect, redirectStatus }: GatewayRoute): string {

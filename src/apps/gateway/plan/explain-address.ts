@@ -1,6 +1,6 @@
 import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
 import type { GatewaySettings } from '../gateway-settings.ts';
-import { readTarget } from '../proxy/request-target.ts';
+import { readTarget } from '../request-target.ts';
 import { compileSettings } from '../routes/compile-settings.ts';
 import { serviceTargetOf, urlAt } from '../routes/path-rewrite.ts';
 import { matchingRoutes, isForGateway, isRefused, nearMiss } from './explain-request.ts';

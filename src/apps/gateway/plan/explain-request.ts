@@ -2,7 +2,7 @@ import type { GatewayRoute, RoutedRequest, RouteTable } from '../gateway-route.t
 import type { GatewaySettings } from '../gateway-settings.ts';
 import { allRoutes, compileSettings } from '../routes/compile-settings.ts';
 import { VERSION_HEADER } from '../routes/path-tree.ts';
-import { listOf } from '../routes/units.ts';
+import { listOf } from '../units.ts';
 
 const ROUTES_MAX = 5;
 /** Paths that the gateway always serves itself, regardless of the routes. */

@@ -5,7 +5,7 @@ import { SUBDOMAINS } from '../guards/cors.ts';
 import { servicesOf } from '../instances/upstreams.ts';
 import { allRoutes, compileSettings } from '../routes/compile-settings.ts';
 import { routeMatch } from '../routes/route-match.ts';
-import { listOf } from '../routes/units.ts';
+import { listOf } from '../units.ts';
 import { literalVariables } from '../settings/checking/settings-warnings.ts';
 import { describeRoute, destinationOf } from './describe-route.ts';
 import { isRefused } from './explain-request.ts';

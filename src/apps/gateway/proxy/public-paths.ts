@@ -6,7 +6,7 @@ import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import type { GatewayInstance, GatewayRoute, GatewayService, RouteTable } from '../gateway-route.ts';
 import { clientPathsOf, type ServiceTarget } from '../routes/path-rewrite.ts';
 import type { ProxyContext } from './proxy-context.ts';
-import { readTarget, RequestToRoute } from './request-target.ts';
+import { readTarget, RequestToRoute } from '../request-target.ts';
 import { hostIn } from './response-headers.ts';
 
 /** How a request was forwarded. */

@@ -1,5 +1,5 @@
 import type { GatewayRoute } from '../gateway-route.ts';
-import { escapedSearch, type RequestTarget, segmentCount, withoutSegments } from './request-target.ts';
+import { escapedSearch, type RequestTarget, segmentCount, withoutSegments } from '../request-target.ts';
 
 const PARTS = /^([a-z]+:\/\/[^/?#]*)?([^?#]*)(\?[^#]*)?(#.*)?$/i;
 

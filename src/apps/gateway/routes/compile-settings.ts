@@ -19,7 +19,7 @@ import { RouteIndex } from './route-index.ts';
 import { routeMatch } from './route-match.ts';
 import { SHOP_ROUTES } from './shop-route-settings.ts';
 import { atOnce, type Slices } from './slices.ts';
-import { CACHE_DURATION_RANGE, parseOrThrow, readTimeout } from './units.ts';
+import { CACHE_DURATION_RANGE, parseOrThrow, readTimeout } from '../units.ts';
 
 /** Headers with which IIS, Symfony and others let a client replace the path that forward authentication has checked. */
 const PATH_OVERRIDES = ['x-original-url', 'x-rewrite-url'];

@@ -12,7 +12,7 @@ import {
   segmentCount,
   withoutSegments,
   withPlainSegments,
-} from '../proxy/request-target.ts';
+} from '../request-target.ts';
 import { normalPath } from './route-match.ts';
 
 /** A placeholder such as `{id}`. */

@@ -6,7 +6,7 @@ import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { CallRecord, SimulatedCall } from '../calls.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { Swarm } from '../faults/swarm.ts';
+import type { Swarm } from '../swarm.ts';
 import type { ReadGuarantees } from '../monitors/read-guarantees.ts';
 import type { Safety } from '../monitors/safety.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';

@@ -9,7 +9,7 @@ import type { LogContents, LogPurge } from '../../../node/storage/log-storage.ts
 import { SECTOR_BYTES } from '../../../node/storage/log/frame.ts';
 import { encodeRecords } from '../../../node/storage/log/log-records.ts';
 import { SegmentedLog } from '../../../node/storage/log/segmented-log.ts';
-import type { Swarm } from '../faults/swarm.ts';
+import type { Swarm } from '../swarm.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const DIRECTORY = '/log';

@@ -1,7 +1,7 @@
 /** The conditions of a run beyond its faults: distance, bandwidth, and how often leader leases are in use. */
 
 import type { Random } from '../../../lib/base/random.ts';
-import type { Swarm } from './swarm.ts';
+import type { Swarm } from '../swarm.ts';
 
 const DISTANT_SHARE = 0.25;
 const ROUND_TRIP_MAX_US = 200_000;

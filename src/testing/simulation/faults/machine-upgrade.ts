@@ -13,7 +13,7 @@ import type { CoverageMarks } from '../reports/coverage-marks.ts';
 import { validationError } from '../typed-calls.ts';
 import { claim } from '../violation.ts';
 import type { FaultAction } from './actions.ts';
-import type { Swarm } from './swarm.ts';
+import type { Swarm } from '../swarm.ts';
 
 /** The part of the simulated cluster that an upgrade uses. */
 interface UpgradedCluster {

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { Random } from '../../../lib/base/random.ts';
-import type { Swarm } from './swarm.ts';
+import type { Swarm } from '../swarm.ts';
 
 /** For each node that starts without the custom state machines, the time in ms at which it restarts with them. */
 export type Rollout = ReadonlyMap<NodeId, number>;

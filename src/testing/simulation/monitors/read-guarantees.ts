@@ -3,7 +3,7 @@ import type { Index } from '../../../lib/base/flavor.ts';
 import { partitionPoint } from '../../../lib/base/partition-point.ts';
 import type { SimulatedCall, CallRecord } from '../calls.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { Swarm } from '../faults/swarm.ts';
+import type { Swarm } from '../swarm.ts';
 import type { NodeClock } from '../nodes/node-clock.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import type { CoverageMarks } from '../reports/coverage-marks.ts';

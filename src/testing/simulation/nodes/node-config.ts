@@ -1,7 +1,7 @@
 import type { ReplicaConfig } from '../../../core/replica/shared/config.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { PROTOCOL_VERSION, SINCE } from '../../../lib/base/version.ts';
-import type { Swarm } from '../faults/swarm.ts';
+import type { Swarm } from '../swarm.ts';
 
 /** Ticks between audits, which compare the nodes' states. The value is small so that even a short run has audits. */
 const AUDIT_TICKS = 50;

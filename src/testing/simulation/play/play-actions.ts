@@ -4,7 +4,7 @@ import type { ConfigurationChange } from '../../../core/raft/configuration.ts';
 import type { CallerId, Input } from '../../../core/replica/shared/input.ts';
 import { parseJsonOr } from '../../../lib/base/parse-json.ts';
 import { linksWhere, type NodeLink } from '../faults/links.ts';
-import { FAULT_KINDS, type FaultKind } from '../faults/swarm.ts';
+import { FAULT_KINDS, type FaultKind } from '../swarm.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import { toText } from '../violation.ts';
 import { keyOf, leaderOf, parseLinks, nodeOf, numberOf, refuse } from './action-arguments.ts';

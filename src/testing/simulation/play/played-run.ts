@@ -1,6 +1,6 @@
 import { StoreError } from '../../../lib/base/errors.ts';
 import { builtInMachines } from '../../../node/built-in-machines.ts';
-import type { Swarm } from '../faults/swarm.ts';
+import type { Swarm } from '../swarm.ts';
 import { type Failure, builtInSubject } from '../run.ts';
 import { quietSwarm } from '../schedule.ts';
 import type { Subject } from '../subject.ts';

@@ -2,7 +2,7 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { drawFault } from '../faults/actions.ts';
-import type { FaultKind, Swarm } from '../faults/swarm.ts';
+import type { FaultKind, Swarm } from '../swarm.ts';
 import { buildWorld, checkOrder, failureOf, type Failure, finish, startChecks } from '../run.ts';
 import type { Subject } from '../subject.ts';
 import type { World } from '../world.ts';

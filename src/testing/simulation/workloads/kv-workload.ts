@@ -5,7 +5,7 @@ import type { Random } from '../../../lib/base/random.ts';
 import type { SimulatedAnswer } from '../calls.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkKvHistory } from '../checkers/kv-history.ts';
-import type { ClientSwarm } from '../faults/swarm.ts';
+import type { ClientSwarm } from '../swarm.ts';
 import { claim } from '../violation.ts';
 import { awkwardText, drawKey } from './awkward-text.ts';
 import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';

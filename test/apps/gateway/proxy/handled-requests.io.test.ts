@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { FoundRequests, RequestList } from '../../../../src/service/requests/handled-request.ts';
+import type { FoundRequests, RequestList } from '../../../../src/service/handled-request.ts';
 import { startGateway, startInstance } from './gateway-fixture.ts';
 
 const TRACE = '0af7651916cd43dd8448eb211c80319c';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RouteSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { redirectAddress } from '../../../../src/apps/gateway/proxy/redirect-address.ts';
-import { readTarget } from '../../../../src/apps/gateway/proxy/request-target.ts';
+import { readTarget } from '../../../../src/apps/gateway/request-target.ts';
 import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
 import { startBySettings } from '../filters/filters-fixture.ts';
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { RouteSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { explainAddress } from '../../../../src/apps/gateway/plan/explain-address.ts';
-import { readTarget } from '../../../../src/apps/gateway/proxy/request-target.ts';
+import { readTarget } from '../../../../src/apps/gateway/request-target.ts';
 import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
 import { clientPathsOf } from '../../../../src/apps/gateway/routes/path-rewrite.ts';
 import {

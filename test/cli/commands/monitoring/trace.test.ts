@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { HandledRequest, RequestPart } from '../../../../src/service/requests/handled-request.ts';
+import type { HandledRequest, RequestPart } from '../../../../src/service/handled-request.ts';
 import { readRequest } from '../../../../src/service/requests/read-request.ts';
 import { barOf, requestTree } from '../../../../src/service/requests/request-tree.ts';
 

@@ -9,7 +9,7 @@ import type { DiskCapacity, Input } from '../../../../src/core/replica/shared/in
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../../../../src/lib/codec/sha256-digest.ts';
-import { drawSwarm } from '../../../../src/testing/simulation/faults/swarm.ts';
+import { drawSwarm } from '../../../../src/testing/simulation/swarm.ts';
 import { nodeConfig } from '../../../../src/testing/simulation/nodes/node-config.ts';
 
 function replicaWith(changes: Partial<ReplicaLimits>): Replica {

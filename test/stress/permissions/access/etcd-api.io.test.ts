@@ -3,7 +3,7 @@
 import { Agent } from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { ALL_CALLS } from '../../../../src/apps/etcd/calls/all-calls.ts';
+import { ALL_CALLS } from '../../../../src/apps/etcd/all-calls.ts';
 import { serveEtcd } from '../../../../src/apps/etcd/serve-etcd.ts';
 import { toLeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { LEASE_REQUESTS } from '../../../../src/core/machine/store/keys/lease-requests.ts';

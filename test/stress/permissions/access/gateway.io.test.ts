@@ -14,7 +14,7 @@ import { SINCE } from '../../../../src/lib/base/version.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { join } from '../../../../src/service/join.ts';
 import { CONFIRMATION_PATH } from '../../../../src/service/registry/confirmation.ts';
-import { REQUESTS_PATH } from '../../../../src/service/requests/handled-request.ts';
+import { REQUESTS_PATH } from '../../../../src/service/handled-request.ts';
 import { METRICS_REPORT_PATH } from '../../../../src/service/self-reports.ts';
 import { startInstance } from '../../../apps/gateway/proxy/gateway-fixture.ts';
 import { clientOf } from '../../../client/fixture.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { onTestFinished } from 'vitest';
-import { type NodeRoutesDependencies, nodeRoutes } from '../../../../src/node/http/node-routes.ts';
+import { type NodeRoutesDependencies, nodeRoutes } from '../../../../src/node/node-routes.ts';
 import type { ClientFrame, ServerFrame } from '../../../../src/wire/frames.ts';
 import { RawClient } from '../../../node/raw-client.ts';
 import { requestSecurely } from '../../../node/test-authority.ts';

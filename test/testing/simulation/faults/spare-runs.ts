@@ -6,7 +6,7 @@ import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { drawFault, type FaultAction } from '../../../../src/testing/simulation/faults/actions.ts';
 import { linksAcross } from '../../../../src/testing/simulation/faults/links.ts';
-import { drawSwarm, FAULT_KINDS, type FaultKind } from '../../../../src/testing/simulation/faults/swarm.ts';
+import { drawSwarm, FAULT_KINDS, type FaultKind } from '../../../../src/testing/simulation/swarm.ts';
 import { execute, builtInSubject, type RunResult } from '../../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
 import { claim } from '../../../../src/testing/simulation/violation.ts';

@@ -4,7 +4,7 @@ import { bootstrapConfiguration } from '../../../../src/core/raft/configuration.
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { EventQueue } from '../../../../src/testing/simulation/event-queue.ts';
-import { drawSwarm } from '../../../../src/testing/simulation/faults/swarm.ts';
+import { drawSwarm } from '../../../../src/testing/simulation/swarm.ts';
 import { nodeConfig } from '../../../../src/testing/simulation/nodes/node-config.ts';
 import {
   type SimulatedNodeDependencies,

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { DEFAULT_TIMING } from '../../../../src/node/config.ts';
-import type { Swarm } from '../../../../src/testing/simulation/faults/swarm.ts';
+import type { Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import { builtInSubject, execute } from '../../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
 import type { World } from '../../../../src/testing/simulation/world.ts';

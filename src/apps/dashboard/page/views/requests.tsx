@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import type { RequestState, RequestSummary } from '../../../../service/requests/handled-request.ts';
+import type { RequestState, RequestSummary } from '../../../../service/handled-request.ts';
 import type { Health } from '../../dashboard-update.ts';
 import type { RequestsData, TracedRequest } from '../../sources/requests-data.ts';
 import { type Column, DataTable } from '../data-table.tsx';

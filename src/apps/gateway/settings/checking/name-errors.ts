@@ -2,7 +2,7 @@ import { nearestWord } from '../../../../lib/config/nearest-word.ts';
 import type { FieldPath, SettingsIssue } from '../../../../lib/config/settings-error.ts';
 import type { GatewaySettings, RouteSettings } from '../../gateway-settings.ts';
 import { SHOP_ROUTES } from '../../routes/shop-route-settings.ts';
-import { listOf } from '../../routes/units.ts';
+import { listOf } from '../../units.ts';
 import type { Ambiguities, NamingGroup } from './ambiguities.ts';
 import { isAddress } from './string-formats.ts';
 

@@ -4,7 +4,7 @@ import type { GatewaySettings, RouteSettings } from '../../gateway-settings.ts';
 import { compileRewrite, PLACEHOLDER } from '../../routes/path-rewrite.ts';
 import { compareMatches, matchKey, type RouteMatch, routeMatch } from '../../routes/route-match.ts';
 import type { Slices } from '../../routes/slices.ts';
-import { listOf } from '../../routes/units.ts';
+import { listOf } from '../../units.ts';
 import type { Ambiguities } from './ambiguities.ts';
 
 /**

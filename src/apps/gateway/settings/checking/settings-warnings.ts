@@ -17,7 +17,7 @@ import type {
   ServiceSettings,
 } from '../../gateway-settings.ts';
 import { isReserved } from '../../proxy/request-headers.ts';
-import { listOf } from '../../routes/units.ts';
+import { listOf } from '../../units.ts';
 
 /** A variable that is not replaced, and what to write instead. */
 export interface LiteralVariable {

@@ -8,8 +8,8 @@ import { type DurationRule, describeDurations, durationWithin } from '../../../.
 import { readSize, SIZES } from '../../../../lib/text/size.ts';
 import { parseTimestamp } from '../../../../lib/text/timestamp.ts';
 import { isChangeable } from '../../filters/header-rules.ts';
-import { parseTokenLocation } from '../../guards/token-locations.ts';
-import { CACHE_DURATION_RANGE, readRateLimit, TIMEOUT_RANGE } from '../../routes/units.ts';
+import { parseTokenLocation } from '../../token-locations.ts';
+import { CACHE_DURATION_RANGE, readRateLimit, TIMEOUT_RANGE } from '../../units.ts';
 import {
   asciiHost,
   hasParameter,

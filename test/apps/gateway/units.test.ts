@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { rateLimitText, readRateLimit } from '../../../../src/apps/gateway/routes/units.ts';
+import { rateLimitText, readRateLimit } from '../../../src/apps/gateway/units.ts';
 
 test('formatting a parsed rate limit gives the original text', () => {
   const limits = fc.tuple(

@@ -1,7 +1,7 @@
-import type { RaftConfig } from '../../../core/raft/raft-config.ts';
-import type { SlowNodeLimits } from '../../../core/replica/health/slow-node-limits.ts';
-import type { ReplicaConfig } from '../../../core/replica/shared/config.ts';
-import type { Random } from '../../../lib/base/random.ts';
+import type { RaftConfig } from '../../core/raft/raft-config.ts';
+import type { SlowNodeLimits } from '../../core/replica/health/slow-node-limits.ts';
+import type { ReplicaConfig } from '../../core/replica/shared/config.ts';
+import type { Random } from '../../lib/base/random.ts';
 
 /** Kinds of faults that can be chosen for a run. */
 export const FAULT_KINDS = [

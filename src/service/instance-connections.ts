@@ -1,6 +1,6 @@
 import type { SecureContext } from 'node:tls';
-import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
-import { VerifyingDispatcher } from './verifying-dispatcher.ts';
+import type { ServiceInstance } from '../core/machine/features/registry/registry-types.ts';
+import { VerifyingDispatcher } from './calls/verifying-dispatcher.ts';
 
 /** A connection pool (undici dispatcher) that can be passed to `fetch`. */
 export type FetchDispatcher = NonNullable<RequestInit['dispatcher']>;

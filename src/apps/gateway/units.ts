@@ -1,7 +1,7 @@
-import { TIMER_MS_MAX } from '../../../lib/base/cap-timer-delays.ts';
-import { StoreError } from '../../../lib/base/errors.ts';
-import { type DurationRule, durationText, durationWithin, readDuration } from '../../../lib/text/duration.ts';
-import type { RateLimit } from '../gateway-route.ts';
+import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { type DurationRule, durationText, durationWithin, readDuration } from '../../lib/text/duration.ts';
+import type { RateLimit } from './gateway-route.ts';
 
 /** Valid range of request timeouts. */
 export const TIMEOUT_RANGE: DurationRule = { min: 1, max: TIMER_MS_MAX };

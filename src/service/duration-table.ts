@@ -1,6 +1,6 @@
-import { getOrInsert } from '../../lib/base/get-or-insert.ts';
-import { DurationHistogram } from '../../lib/metrics/duration-histogram.ts';
-import type { DurationSample } from '../../lib/metrics/metrics-text.ts';
+import { getOrInsert } from '../lib/base/get-or-insert.ts';
+import { DurationHistogram } from '../lib/metrics/duration-histogram.ts';
+import type { DurationSample } from '../lib/metrics/metrics-text.ts';
 
 /** Duration histograms, keyed by labels. */
 export class DurationTable {

@@ -3,12 +3,12 @@ import type { AddressInfo, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { PROTOCOL_VERSION, SINCE } from '../../lib/base/version.ts';
-import type { ConnectionBoundary } from '../../lib/process/connection-boundary.ts';
-import { listen, type ListenOptions } from '../../lib/process/listen.ts';
-import { ONLY_WEBSOCKETS } from '../../lib/process/only-websockets.ts';
-import { TLS_FIRST_BYTE } from '../../lib/tls/tls-port.ts';
-import { protocolOfClient } from '../../wire/announced-protocol.ts';
+import { PROTOCOL_VERSION, SINCE } from '../lib/base/version.ts';
+import type { ConnectionBoundary } from '../lib/process/connection-boundary.ts';
+import { listen, type ListenOptions } from '../lib/process/listen.ts';
+import { ONLY_WEBSOCKETS } from '../lib/process/only-websockets.ts';
+import { TLS_FIRST_BYTE } from '../lib/tls/tls-port.ts';
+import { protocolOfClient } from '../wire/announced-protocol.ts';
 import {
   EARLY_DATA_HEADER,
   FRAME_LIMIT_HEADER,
@@ -21,12 +21,12 @@ import {
   HEARTBEAT_HEADER,
   CLUSTER_NUMBER_HEADER,
   ANCESTORS_HEADER,
-} from '../../wire/wire-limits.ts';
-import type { Address } from '../address.ts';
-import { refusalBy, type AuthenticationResult, type AuthenticatedClient } from '../auth/authenticator.ts';
-import type { NodeLimits } from '../config.ts';
-import type { NodeTls } from '../tls/node-tls.ts';
-import type { AcceptGate } from './accept-gate.ts';
+} from '../wire/wire-limits.ts';
+import type { Address } from './address.ts';
+import { refusalBy, type AuthenticationResult, type AuthenticatedClient } from './auth/authenticator.ts';
+import type { NodeLimits } from './config.ts';
+import type { NodeTls } from './tls/node-tls.ts';
+import type { AcceptGate } from './http/accept-gate.ts';
 import {
   findRoute,
   handleHttp,
@@ -37,7 +37,7 @@ import {
   refuseSocket,
   respond,
   USE_TLS,
-} from './http.ts';
+} from './http/http.ts';
 
 export interface ListenerOptions {
   readonly listen: Address;

@@ -1,6 +1,6 @@
-import type { ServerCall } from '../../../http/forwarding/server-call.ts';
-import type { GatewayRoute, RoutedRequest } from '../gateway-route.ts';
-import type { GatewayRefusal } from './gateway-problem.ts';
+import type { ServerCall } from '../../http/forwarding/server-call.ts';
+import type { GatewayRoute, RoutedRequest } from './gateway-route.ts';
+import type { GatewayRefusal } from './proxy/gateway-problem.ts';
 
 /** An ambiguous path, which a service could interpret differently from the gateway. */
 export interface BadTarget {

@@ -1,4 +1,4 @@
-import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
+import { TIMER_MS_MAX } from '../lib/base/cap-timer-delays.ts';
 
 /** Converts a `Retry-After` header, in seconds or as a date, to a delay in ms. Undefined if it is missing or invalid. */
 export function retryAfterMs(header: string | null | undefined): number | undefined {

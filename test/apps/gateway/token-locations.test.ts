@@ -6,7 +6,7 @@ import {
   parseTokenLocation,
   searchWithoutTokens,
   formatTokenLocation,
-} from '../../../../src/apps/gateway/guards/token-locations.ts';
+} from '../../../src/apps/gateway/token-locations.ts';
 
 const PLACES = [
   { kind: 'query', name: 'access_token' },

@@ -1,20 +1,20 @@
 import { METHODS } from 'node:http';
-import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
-import type { ObservedDenial } from '../../core/replica/shared/permissions.ts';
-import type { MetricsSampler } from '../../lib/process/metrics-sampler.ts';
-import type { ConnectedClient } from '../../wire/admin-frames.ts';
-import { auditRoute } from '../audit/audit-route.ts';
-import type { AuditTrail } from '../audit/audit-trail.ts';
-import { loginRoute, type LoginSource } from '../auth/login-route.ts';
-import { whoamiRoute, type WhoamiSource } from '../auth/whoami-route.ts';
-import { type BackupSource, backupRoute } from '../backup/backup-route.ts';
-import { logRoute, type LogSource } from '../backup/log-route.ts';
-import type { CertificateHandler } from '../certificates/certificate-handler.ts';
-import { certificateRoute } from '../certificates/certificate-route.ts';
-import { metricsRoute, type MetricsSource } from '../metrics/metrics-route.ts';
-import type { Cut } from '../transport/peer-links.ts';
-import { faultsRoute } from './faults-route.ts';
-import { type NodeHttpResponse, type HttpRoute, refusal } from './http.ts';
+import { AUTH } from '../core/machine/store/auth/auth-requests.ts';
+import type { ObservedDenial } from '../core/replica/shared/permissions.ts';
+import type { MetricsSampler } from '../lib/process/metrics-sampler.ts';
+import type { ConnectedClient } from '../wire/admin-frames.ts';
+import { auditRoute } from './audit/audit-route.ts';
+import type { AuditTrail } from './audit/audit-trail.ts';
+import { loginRoute, type LoginSource } from './auth/login-route.ts';
+import { whoamiRoute, type WhoamiSource } from './auth/whoami-route.ts';
+import { type BackupSource, backupRoute } from './backup/backup-route.ts';
+import { logRoute, type LogSource } from './backup/log-route.ts';
+import type { CertificateHandler } from './certificates/certificate-handler.ts';
+import { certificateRoute } from './certificates/certificate-route.ts';
+import { metricsRoute, type MetricsSource } from './metrics/metrics-route.ts';
+import type { Cut } from './transport/peer-links.ts';
+import { faultsRoute } from './http/faults-route.ts';
+import { type NodeHttpResponse, type HttpRoute, refusal } from './http/http.ts';
 
 /** What the routes need from the node: the data that they report, and the actions that they may take. */
 export interface NodeRoutesDependencies extends MetricsSource {
