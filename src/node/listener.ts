@@ -25,7 +25,6 @@ import {
 import type { Address } from './address.ts';
 import { refusalBy, type AuthenticationResult, type AuthenticatedClient } from './auth/authenticator.ts';
 import type { NodeLimits } from './config.ts';
-import type { NodeTls } from './tls/node-tls.ts';
 import type { AcceptGate } from './http/accept-gate.ts';
 import {
   findRoute,
@@ -38,6 +37,7 @@ import {
   respond,
   USE_TLS,
 } from './http/http.ts';
+import type { NodeTls } from './tls/node-tls.ts';
 
 export interface ListenerOptions {
   readonly listen: Address;

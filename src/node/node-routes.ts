@@ -11,10 +11,10 @@ import { type BackupSource, backupRoute } from './backup/backup-route.ts';
 import { logRoute, type LogSource } from './backup/log-route.ts';
 import type { CertificateHandler } from './certificates/certificate-handler.ts';
 import { certificateRoute } from './certificates/certificate-route.ts';
-import { metricsRoute, type MetricsSource } from './metrics/metrics-route.ts';
-import type { Cut } from './transport/peer-links.ts';
 import { faultsRoute } from './http/faults-route.ts';
 import { type NodeHttpResponse, type HttpRoute, refusal } from './http/http.ts';
+import { metricsRoute, type MetricsSource } from './metrics/metrics-route.ts';
+import type { Cut } from './transport/peer-links.ts';
 
 /** What the routes need from the node: the data that they report, and the actions that they may take. */
 export interface NodeRoutesDependencies extends MetricsSource {

@@ -1,9 +1,9 @@
 import type { RegistryClient } from '../client/registry-client.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
-import { connectionsTo } from './instance-connections.ts';
 import { fetchJson } from './fetch-json.ts';
 import { GATEWAY_NAME } from './gateway-name.ts';
+import { connectionsTo } from './instance-connections.ts';
 import { REQUESTS_REPORT, selfReportPort } from './self-reports.ts';
 
 /** Path at which a gateway reports its traffic. */

@@ -10,6 +10,7 @@ import { PROXY_LIMITS } from '../../src/apps/gateway/proxy-limits.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
 import { RemoteService } from '../../src/service/calls/remote-service.ts';
+import { REQUESTS_PATH } from '../../src/service/handled-request.ts';
 import {
   contextHeaders,
   join,
@@ -17,7 +18,6 @@ import {
   type JoinOptions,
   type Service,
 } from '../../src/service/join.ts';
-import { REQUESTS_PATH } from '../../src/service/handled-request.ts';
 import { REQUESTS_REPORT, selfReportUrl } from '../../src/service/self-reports.ts';
 import { startGateway } from '../apps/gateway/proxy/gateway-fixture.ts';
 import { startNode } from '../cli/run-cli.ts';

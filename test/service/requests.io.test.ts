@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
-import { findRequest, lastRequests } from '../../src/service/requests/find-requests.ts';
 import type { FoundRequests } from '../../src/service/handled-request.ts';
+import { findRequest, lastRequests } from '../../src/service/requests/find-requests.ts';
 import { startGateway } from '../apps/gateway/proxy/gateway-fixture.ts';
 import { setUp } from '../client/fixture.ts';
 import { until } from '../support/until.ts';

@@ -2,13 +2,13 @@ import type { Command } from 'commander';
 import type { RegistryClient } from '../../../src/client/registry-client.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { GATEWAY_NAME } from '../../../src/service/gateway-name.ts';
+import type { HandledRequest, RequestSummary } from '../../../src/service/handled-request.ts';
 import {
   findRequest,
   type RequestSearchResult,
   lastRequests,
   type UnresponsiveInstance,
 } from '../../../src/service/requests/find-requests.ts';
-import type { HandledRequest, RequestSummary } from '../../../src/service/handled-request.ts';
 import { barOf, requestTree, type TreeRow } from '../../../src/service/requests/request-tree.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';

@@ -1,4 +1,5 @@
 import { AUTH_CALLS } from './auth/auth-calls.ts';
+import type { EtcdCall } from './calls/etcd-call.ts';
 import { HEALTH_CALLS } from './health/health-calls.ts';
 import { KEY_CALLS } from './keys/key-calls.ts';
 import { LEASE_CALLS } from './leases/lease-calls.ts';
@@ -7,7 +8,6 @@ import { LOCK_CALLS } from './locks/lock-calls.ts';
 import { MAINTENANCE_CALLS } from './members/maintenance-calls.ts';
 import { MEMBER_CALLS } from './members/member-calls.ts';
 import { WATCH_CALLS } from './watch/watch-calls.ts';
-import type { EtcdCall } from './calls/etcd-call.ts';
 
 /** All etcd RPCs that the server knows. */
 export const ALL_CALLS: readonly EtcdCall[] = [

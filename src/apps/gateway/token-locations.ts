@@ -1,7 +1,7 @@
 import type { HttpRequest } from '../shared/http-exchange.ts';
 import type { GatewayRoute, TokenLocation } from './gateway-route.ts';
-import { cookieIn, cookiesOf } from './routes/cookies.ts';
 import { listsOrigin } from './guards/cors.ts';
+import { cookieIn, cookiesOf } from './routes/cookies.ts';
 
 /** Parses a token location such as `query:access_token` or `cookie:session`; undefined if it is invalid. */
 export function parseTokenLocation(text: string): TokenLocation | undefined {

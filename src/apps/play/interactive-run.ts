@@ -1,11 +1,11 @@
 import { ERROR_FACTS, StoreError } from '../../lib/base/errors.ts';
-import type { Swarm } from '../../testing/simulation/swarm.ts';
 import { failureView, viewOf } from '../../testing/simulation/play/play-view.ts';
 import { PlayedRun } from '../../testing/simulation/play/played-run.ts';
 import { type PlaySetup, readRun, RUN_MS_MAX } from '../../testing/simulation/play/saved-run.ts';
 import type { Failure } from '../../testing/simulation/run.ts';
 import { type Frame, scenarioFrames, isScenario } from '../../testing/simulation/scenario/scenario-frames.ts';
 import type { Subject } from '../../testing/simulation/subject.ts';
+import type { Swarm } from '../../testing/simulation/swarm.ts';
 import type { CommandResult } from '../shared/post-command.ts';
 import type { PlayUpdate, PlayCommand } from './play-protocol.ts';
 import { Story } from './story.ts';

@@ -12,8 +12,8 @@ import {
 import { eitherSignal } from '../../lib/process/either-signal.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import { describeTlsFailure } from '../../lib/tls/describe-tls-failure.ts';
-import { HostWatch } from '../registry/host-watch.ts';
 import { connectionsTo } from '../instance-connections.ts';
+import { HostWatch } from '../registry/host-watch.ts';
 
 /** Outcome of one attempt. `result` is absent if the attempt timed out, was aborted by the caller, or could not be sent. */
 export interface Outcome {

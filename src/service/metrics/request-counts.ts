@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import { performance } from 'node:perf_hooks';
 import type { DurationSample, Metric } from '../../lib/metrics/metrics-text.ts';
+import { DurationTable, statusClass } from '../duration-table.ts';
 import { routeOf } from '../name-route.ts';
 import type { ResponseInfo } from '../requests/open-request.ts';
-import { DurationTable, statusClass } from '../duration-table.ts';
 
 /** Maximum number of routes counted separately. It bounds memory if a handler uses raw paths as route names. */
 const ROUTES_MAX = 1_000;

@@ -1,12 +1,12 @@
 import type { SecureContext } from 'node:tls';
 import type { RegistryClient } from '../../client/registry-client.ts';
 import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
-import { connectionsTo } from '../instance-connections.ts';
-import { noResponseReason } from '../no-response-reason.ts';
 import { fetchJson } from '../fetch-json.ts';
 import { GATEWAY_NAME } from '../gateway-name.ts';
-import { REQUESTS_REPORT, selfReportPort, selfReportUrl } from '../self-reports.ts';
 import { type HandledRequest, REQUESTS_PATH, type RequestSummary } from '../handled-request.ts';
+import { connectionsTo } from '../instance-connections.ts';
+import { noResponseReason } from '../no-response-reason.ts';
+import { REQUESTS_REPORT, selfReportPort, selfReportUrl } from '../self-reports.ts';
 import { readRequest, readSummary } from './read-request.ts';
 
 const RESPONSE_TIMEOUT_MS = 2_000;

@@ -1,7 +1,7 @@
 import type { SimulatedCall } from './calls.ts';
 import type { FaultAction } from './faults/actions.ts';
-import { AMPLE_QUEUES, type Swarm } from './swarm.ts';
 import { execute, builtInSubject, type RunResult } from './run.ts';
+import { AMPLE_QUEUES, type Swarm } from './swarm.ts';
 
 export interface ScheduleStep {
   /** Virtual time since the previous step. */

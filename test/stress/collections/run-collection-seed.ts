@@ -1,6 +1,6 @@
 import { builtInMachines } from '../../../src/node/built-in-machines.ts';
-import { AMPLE_QUEUES, type Swarm } from '../../../src/testing/simulation/swarm.ts';
 import { type RunResult, runSeed } from '../../../src/testing/simulation/run.ts';
+import { AMPLE_QUEUES, type Swarm } from '../../../src/testing/simulation/swarm.ts';
 import { withCollections } from '../../../src/testing/simulation/workloads/collection/drive-collections.ts';
 
 const SECONDS = 15;

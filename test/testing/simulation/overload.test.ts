@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
-import type { Swarm } from '../../../src/testing/simulation/swarm.ts';
 import { builtInSubject, driveOverload, execute } from '../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../src/testing/simulation/schedule.ts';
+import type { Swarm } from '../../../src/testing/simulation/swarm.ts';
 
 test('a burst of calls fills the queues, and the cluster recovers afterwards', () => {
   const quiet = quietSwarm({ nodes: 3 });

@@ -7,8 +7,8 @@ import {
   singleLinks,
   symmetricSplits,
 } from '../../../../src/testing/simulation/faults/partitions.ts';
-import { FAULT_KINDS, type FaultKind } from '../../../../src/testing/simulation/swarm.ts';
 import { runSeed, type RunOptions, type RunResult } from '../../../../src/testing/simulation/run.ts';
+import { FAULT_KINDS, type FaultKind } from '../../../../src/testing/simulation/swarm.ts';
 import { simulateSale } from '../../../../src/testing/simulation/workloads/sale.ts';
 import { context } from '../../../context.ts';
 import { wholeParser } from '../../../input/parsers.ts';

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
 import { importAfterTrial } from '../../../../src/lib/files/import-module.ts';
-import type { Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import { builtInSubject } from '../../../../src/testing/simulation/run.ts';
 import { type Simulation, subjectOf } from '../../../../src/testing/simulation/simulation.ts';
 import type { Subject } from '../../../../src/testing/simulation/subject.ts';
+import type { Swarm } from '../../../../src/testing/simulation/swarm.ts';
 
 /** Creates the system under test for one simulation run. Each run needs a new one, because workloads keep state. */
 export type SubjectOf = (swarm: Swarm) => Subject;

@@ -1,5 +1,5 @@
-import { retryAfterMs } from '../../../service/retry-after.ts';
 import { extractUrlCredentials } from '../../../service/extract-url-credentials.ts';
+import { retryAfterMs } from '../../../service/retry-after.ts';
 import { DeliveryRefusedError } from './alert-channel.ts';
 
 /** Maximum length of the response body that is read to explain a rejection. */

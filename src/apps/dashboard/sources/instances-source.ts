@@ -1,10 +1,10 @@
 import type { RegistryClient } from '../../../client/registry-client.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
-import { connectionsTo } from '../../../service/instance-connections.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
 import { REPORT_PATH } from '../../../service/gateway-views.ts';
+import { connectionsTo } from '../../../service/instance-connections.ts';
 import { REQUESTS_REPORT, selfReportUrl } from '../../../service/self-reports.ts';
 import type { Health } from '../dashboard-update.ts';
 import { instanceProblem } from '../view/instance-problem.ts';

@@ -6,10 +6,10 @@ import { certificatePresentedBy } from '../../../lib/tls/tls-port.ts';
 import type { HttpRequest } from '../../shared/http-exchange.ts';
 import { Problem, problemOf } from '../../shared/problem.ts';
 import type { RouteTable } from '../gateway-route.ts';
+import type { FallbackToken } from '../token-locations.ts';
 import { AccessTokens, issuerOf } from './access-tokens.ts';
 import type { AuthenticatedCaller } from './authenticated-caller.ts';
 import { ConsumerKeys } from './consumer-keys.ts';
-import type { FallbackToken } from '../token-locations.ts';
 
 /** A session token: 256 bits in base64url. */
 const SESSION_TOKEN = /^[\w-]{43}$/;

@@ -13,6 +13,7 @@ import type { Admitted, Guard, GuardDecision } from '../guard.ts';
 import { SealedStickyCookies } from '../instances/sticky-cookies.ts';
 import { VERSION_HEADER } from '../routes/path-tree.ts';
 import type { SettingsSource } from '../settings-source.ts';
+import { findFallbackToken } from '../token-locations.ts';
 import { isPastSunset, lifecycleHeaders, nameOfApi } from './api-lifecycle.ts';
 import type { AuthenticatedCaller } from './authenticated-caller.ts';
 import { CallerAuthenticator, type CallerSettings } from './caller-authenticator.ts';
@@ -20,7 +21,6 @@ import { corsHeadersFor } from './cors.ts';
 import { CredentialRevocations } from './credential-revocations.ts';
 import { KeyRotator } from './key-rotator.ts';
 import { RateLimits } from './limits/rate-limits.ts';
-import { findFallbackToken } from '../token-locations.ts';
 
 type Headers = Readonly<Record<string, string>>;
 

@@ -25,8 +25,8 @@ import { type GatewayRefusal, refuse, respond } from '../proxy/gateway-problem.t
 import { internalCall } from '../proxy/internal-call.ts';
 import type { ProxyContext } from '../proxy/proxy-context.ts';
 import { isReserved, serviceHeaders } from '../proxy/request-headers.ts';
-import { normalizeHost } from '../request-target.ts';
 import { authorityFor, hideCredentials, isLogin } from '../proxy/service-request.ts';
+import { normalizeHost } from '../request-target.ts';
 import { urlAt } from '../routes/path-rewrite.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 

@@ -11,9 +11,9 @@ import {
 import { sleep } from '../../../lib/process/retry.ts';
 import { loadTls } from '../../../lib/tls/load-tls.ts';
 import { readPemFile } from '../../../lib/tls/pem-file.ts';
-import { type FetchDispatcher, newConnections } from '../../../service/instance-connections.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 import { FirstSeenLimiter } from '../../../service/first-seen-limiter.ts';
+import { type FetchDispatcher, newConnections } from '../../../service/instance-connections.ts';
 import { Problem } from '../../shared/problem.ts';
 import type { IssuerSettings } from '../gateway-settings.ts';
 

@@ -10,8 +10,8 @@ import type {
   TokenLocation,
 } from '../gateway-route.ts';
 import type { Admitted } from '../guard.ts';
-import { cookiesWithoutTokens, searchWithoutTokens } from '../token-locations.ts';
 import { type ServiceTarget, urlAt } from '../routes/path-rewrite.ts';
+import { cookiesWithoutTokens, searchWithoutTokens } from '../token-locations.ts';
 import type { ProxyContext } from './proxy-context.ts';
 import { type HeaderChanges, serviceHeaders } from './request-headers.ts';
 import type { RequestRecord } from './request-record.ts';

@@ -5,11 +5,11 @@ import { parseTimestamp } from '../../../lib/text/timestamp.ts';
 import { compileFilters } from '../filters/compile-filters.ts';
 import type { ApiVersion, GatewayRoute, GatewayService, RouteGuards, RouteTarget } from '../gateway-route.ts';
 import type { GatewaySettings, PolicySettings, RouteSettings } from '../gateway-settings.ts';
-import { parseTokenLocation } from '../token-locations.ts';
 import { segmentCount } from '../request-target.ts';
+import { parseTokenLocation } from '../token-locations.ts';
+import { listOf, parseOrThrow, readRateLimit, readTimeout } from '../units.ts';
 import { compileRewrite } from './path-rewrite.ts';
 import type { RouteMatch } from './route-match.ts';
-import { listOf, parseOrThrow, readRateLimit, readTimeout } from '../units.ts';
 
 /** Default timeout for the response headers, across all attempts. */
 const DEFAULT_TIMEOUT_MS = 15_000;

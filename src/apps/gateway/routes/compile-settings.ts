@@ -11,6 +11,7 @@ import {
 import type { GatewayService, HttpsRules, RouteTable } from '../gateway-route.ts';
 import type { GatewaySettings, HttpsSettings, RouteSettings, ServiceSettings } from '../gateway-settings.ts';
 import { settingsWarnings } from '../settings/checking/settings-warnings.ts';
+import { CACHE_DURATION_RANGE, parseOrThrow, readTimeout } from '../units.ts';
 import { compileBypassCheck } from './bypass-check.ts';
 import { compileRoute, nameOf } from './compile-route.ts';
 import { compileGuardPrecedence } from './guard-precedence.ts';
@@ -19,7 +20,6 @@ import { RouteIndex } from './route-index.ts';
 import { routeMatch } from './route-match.ts';
 import { SHOP_ROUTES } from './shop-route-settings.ts';
 import { atOnce, type Slices } from './slices.ts';
-import { CACHE_DURATION_RANGE, parseOrThrow, readTimeout } from '../units.ts';
 
 /** Headers with which IIS, Symfony and others let a client replace the path that forward authentication has checked. */
 const PATH_OVERRIDES = ['x-original-url', 'x-rewrite-url'];

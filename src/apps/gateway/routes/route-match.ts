@@ -1,7 +1,7 @@
 import type { RoutedRequest } from '../gateway-route.ts';
 import type { RouteSettings } from '../gateway-settings.ts';
-import { hasCookie } from './cookies.ts';
 import { listOf } from '../units.ts';
+import { hasCookie } from './cookies.ts';
 
 /** The conditions of a route, normalized for comparison with requests. */
 export interface RouteMatch {

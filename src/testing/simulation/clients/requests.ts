@@ -6,11 +6,11 @@ import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { CallRecord, SimulatedCall } from '../calls.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { Swarm } from '../swarm.ts';
 import type { ReadGuarantees } from '../monitors/read-guarantees.ts';
 import type { Safety } from '../monitors/safety.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Swarm } from '../swarm.ts';
 import type { WatchReader } from './watcher.ts';
 
 interface PendingRequest {

@@ -2,8 +2,8 @@ import type { ConfigurationChange } from '../../../core/raft/configuration.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { shuffled } from '../../../lib/base/shuffled.ts';
-import { type NodeLink, linksAcross, linksOffRing, linksWhere } from './links.ts';
 import type { FaultKind, Swarm } from '../swarm.ts';
+import { type NodeLink, linksAcross, linksOffRing, linksWhere } from './links.ts';
 
 /** A node id, or whichever node is leader when the action runs. If there is no leader, the first node is used. */
 export type Target = NodeId | 'leader';

@@ -10,10 +10,10 @@ import { isStoreFull } from '../monitors/full-store.ts';
 import type { Safety } from '../monitors/safety.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Swarm } from '../swarm.ts';
 import { validationError } from '../typed-calls.ts';
 import { claim } from '../violation.ts';
 import type { FaultAction } from './actions.ts';
-import type { Swarm } from '../swarm.ts';
 
 /** The part of the simulated cluster that an upgrade uses. */
 interface UpgradedCluster {

@@ -3,10 +3,10 @@ import type { Index } from '../../../lib/base/flavor.ts';
 import { partitionPoint } from '../../../lib/base/partition-point.ts';
 import type { SimulatedCall, CallRecord } from '../calls.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { Swarm } from '../swarm.ts';
 import type { NodeClock } from '../nodes/node-clock.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Swarm } from '../swarm.ts';
 import { claim } from '../violation.ts';
 
 const ROUNDING = 1e-9;

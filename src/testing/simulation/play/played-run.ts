@@ -1,9 +1,9 @@
 import { StoreError } from '../../../lib/base/errors.ts';
 import { builtInMachines } from '../../../node/built-in-machines.ts';
-import type { Swarm } from '../swarm.ts';
 import { type Failure, builtInSubject } from '../run.ts';
 import { quietSwarm } from '../schedule.ts';
 import type { Subject } from '../subject.ts';
+import type { Swarm } from '../swarm.ts';
 import { perform } from './play-actions.ts';
 import { writeRun } from './run-text.ts';
 import { type PlayAction, type PlaySetup, RUN_MS_MAX, type SavedRun } from './saved-run.ts';

@@ -1,9 +1,9 @@
 import { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { builtInMachines } from '../../../node/built-in-machines.ts';
 import type { SaleStatistics } from '../checkers/sale.ts';
-import { AMPLE_QUEUES, type Swarm } from '../swarm.ts';
 import { execute, type Failure } from '../run.ts';
 import { quietSwarm } from '../schedule.ts';
+import { AMPLE_QUEUES, type Swarm } from '../swarm.ts';
 import { ShoppersWorkload } from './shoppers-workload.ts';
 import type { Submit } from './workload.ts';
 

@@ -9,8 +9,8 @@ import type { DiskCapacity, Input } from '../../../../src/core/replica/shared/in
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../../../../src/lib/codec/sha256-digest.ts';
-import { drawSwarm } from '../../../../src/testing/simulation/swarm.ts';
 import { nodeConfig } from '../../../../src/testing/simulation/nodes/node-config.ts';
+import { drawSwarm } from '../../../../src/testing/simulation/swarm.ts';
 
 function replicaWith(changes: Partial<ReplicaLimits>): Replica {
   const swarm = drawSwarm(new SeededRandom(1), { nodes: 1, faults: [] });

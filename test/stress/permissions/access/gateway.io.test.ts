@@ -12,9 +12,9 @@ import { BUILT_IN_AUTH_METHODS } from '../../../../src/apps/gateway/settings/che
 import { holderFingerprint } from '../../../../src/lib/base/certificate-revocation.ts';
 import { SINCE } from '../../../../src/lib/base/version.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
+import { REQUESTS_PATH } from '../../../../src/service/handled-request.ts';
 import { join } from '../../../../src/service/join.ts';
 import { CONFIRMATION_PATH } from '../../../../src/service/registry/confirmation.ts';
-import { REQUESTS_PATH } from '../../../../src/service/handled-request.ts';
 import { METRICS_REPORT_PATH } from '../../../../src/service/self-reports.ts';
 import { startInstance } from '../../../apps/gateway/proxy/gateway-fixture.ts';
 import { clientOf } from '../../../client/fixture.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
-import type { Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import { runSeed } from '../../../../src/testing/simulation/run.ts';
+import type { Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import { BankWorkload } from '../../../../src/testing/simulation/workloads/bank-workload.ts';
 import { bank } from '../../../../src/testing/simulation/workloads/bank.ts';
 

@@ -4,13 +4,13 @@ import { bootstrapConfiguration } from '../../../../src/core/raft/configuration.
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { EventQueue } from '../../../../src/testing/simulation/event-queue.ts';
-import { drawSwarm } from '../../../../src/testing/simulation/swarm.ts';
 import { nodeConfig } from '../../../../src/testing/simulation/nodes/node-config.ts';
 import {
   type SimulatedNodeDependencies,
   SimulatedNode,
 } from '../../../../src/testing/simulation/nodes/simulated-node.ts';
 import { CoverageMarks } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
+import { drawSwarm } from '../../../../src/testing/simulation/swarm.ts';
 
 test('input that arrives while a node delivers its output is handled in the next turn', () => {
   const random = new SeededRandom(1);

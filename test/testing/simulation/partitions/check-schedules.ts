@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { EAGER_DETECTION } from '../../../../src/testing/simulation/faults/conditions.ts';
-import type { NetworkSwarm, Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import { builtInSubject, execute } from '../../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
+import type { NetworkSwarm, Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import { ShrinkingArbitrary } from '../../../support/shrinking-arbitrary.ts';
 import { PROPERTIES } from './partition-properties.ts';
 import { type Schedule, schedules } from './partition-schedule.ts';

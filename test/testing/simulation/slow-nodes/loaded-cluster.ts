@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { DEFAULT_TIMING } from '../../../../src/node/config.ts';
-import type { Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import { builtInSubject, execute } from '../../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
+import type { Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import type { World } from '../../../../src/testing/simulation/world.ts';
 
 const PUT_EVERY_MS = 400;
