@@ -310,20 +310,25 @@ async function meter(
 ): Promise<() => Promise<Measurements>> {
   const leaderPid = await target.leaderPid?.();
   const micros = (seconds: number): number => (seconds * MICROS_PER_SECOND) / load.count;
-  let [servers, leader] = [exactCpuSeconds(target.pids), mainThreadCpuSeconds(leaderPid)];
+  let servers = exactCpuSeconds(target.pids);
+  let leader = mainThreadCpuSeconds(leaderPid);
   return async () => {
     if (prepare !== undefined) {
       await prepare();
       await waitUntilIdle(target);
-      [servers, leader] = [exactCpuSeconds(target.pids), mainThreadCpuSeconds(leaderPid)];
+      servers = exactCpuSeconds(target.pids);
+      leader = mainThreadCpuSeconds(leaderPid);
     }
-    const [serversBefore, leaderBefore = 0, startMs] = [servers, leader, performance.now()];
+    const serversBefore = servers;
+    const leaderBefore = leader ?? 0;
+    const startMs = performance.now();
     const clientBefore = process.cpuUsage();
     await runAll(operation, load);
     const client = process.cpuUsage(clientBefore);
     const perSecond = (load.count * 1000) / (performance.now() - startMs);
     if (prepare !== undefined) await waitUntilIdle(target);
-    [servers, leader] = [exactCpuSeconds(target.pids), mainThreadCpuSeconds(leaderPid)];
+    servers = exactCpuSeconds(target.pids);
+    leader = mainThreadCpuSeconds(leaderPid);
     return {
       cpuMicros: micros(servers - serversBefore),
       ...(leader !== undefined && { leaderMicros: micros(leader - leaderBefore) }),

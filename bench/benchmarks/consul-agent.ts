@@ -124,9 +124,11 @@ async function measureDns(
   });
   for (let at = 0; at < QUERIES_IN_FLIGHT; at++) send();
   await sleep(QUIET_MS);
-  const [before, begun] = [usageOf(pids)?.cpuSeconds ?? Number.NaN, answers];
+  const before = usageOf(pids)?.cpuSeconds ?? Number.NaN;
+  const begun = answers;
   await sleep(durationMs);
-  const [after, done] = [usageOf(pids)?.cpuSeconds ?? Number.NaN, answers];
+  const after = usageOf(pids)?.cpuSeconds ?? Number.NaN;
+  const done = answers;
   socket.close();
   return (done - begun) / (after - before);
 }

@@ -110,7 +110,8 @@ async function eventLatency(side: EtcdApiStore, { durationMs, isQuick }: Bench):
   const hosts = await side.leaderEndpoint();
   // Without this option, both clients would share one connection, and the puts would keep it busy.
   const grpcOptions = { 'grpc.use_local_subchannel_pool': 1 };
-  const [writer, reader] = [new Etcd3({ hosts, grpcOptions }), new Etcd3({ hosts, grpcOptions })];
+  const writer = new Etcd3({ hosts, grpcOptions });
+  const reader = new Etcd3({ hosts, grpcOptions });
   try {
     const watcher = await reader.watch().key(KEY).create();
     const timeEvent = async (): Promise<number> => {

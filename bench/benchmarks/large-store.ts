@@ -41,7 +41,8 @@ const ORDERS = defineCollection('orders', {
 const PAUSE_PROBE = `if (require('worker_threads').isMainThread) {
   const fs = require('fs');
   const cpuMs = () => parseInt(fs.readFileSync('/proc/self/task/' + process.pid + '/schedstat', 'latin1')) / 1e6;
-  let [last, longest] = [undefined, 0];
+  let last;
+  let longest = 0;
   setInterval(() => {
     const now = cpuMs();
     if (!fs.existsSync(__dirname + '/' + process.pid)) return;
@@ -176,9 +177,13 @@ async function settledMib(target: KvorumTarget, settledMs: number): Promise<numb
 async function dropSeconds(target: KvorumTarget): Promise<number> {
   const startMs = performance.now();
   await target.client.collections.drop(ORDERS.name);
-  let [least, leastMs] = [Infinity, startMs];
+  let least = Infinity;
+  let leastMs = startMs;
   await untilStatus(target, LEADER, 'the records are freed', ({ stateBytes }) => {
-    if (stateBytes < least) [least, leastMs] = [stateBytes, performance.now()];
+    if (stateBytes < least) {
+      least = stateBytes;
+      leastMs = performance.now();
+    }
     return performance.now() - leastMs > 1_000;
   });
   return (leastMs - startMs) / 1_000;

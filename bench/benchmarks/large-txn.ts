@@ -40,7 +40,8 @@ export const LARGE_TXN_BENCHMARK: Benchmark = {
       }
       return target;
     };
-    const [target, shared] = [await start(), await start()];
+    const target = await start();
+    const shared = await start();
     return [{ name: 'kvorum', measure: () => measure(target, shared) }];
   },
 };

@@ -141,7 +141,8 @@ function repeat(count: number, inFlight: number, call: (at: number) => Promise<u
 async function measureBeside(client: HeavyClient, work: Work): Promise<Measurements> {
   await pause(REST_MS);
   const { term } = await client.status();
-  let [seconds, heavyFailed] = [0, 0];
+  let seconds = 0;
+  let heavyFailed = 0;
   const { p99Ms, maxMs, failures } = await besidePacedCalls(client.endpoints, LIGHT_LOAD, async () => {
     const sinceMs = performance.now();
     await work().catch(() => heavyFailed++);

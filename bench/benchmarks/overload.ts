@@ -110,7 +110,8 @@ async function measure(
 
 /** `clientMiB` is the peak of this process's heap and buffers. Its resident size would include the earlier loads. */
 async function offer(put: Put, load: OpenLoadOptions): Promise<Measurements> {
-  let [unknown, peakBytes] = [0, 0];
+  let unknown = 0;
+  let peakBytes = 0;
   const sampling = setInterval(() => {
     const { heapUsed, external } = process.memoryUsage();
     peakBytes = Math.max(peakBytes, heapUsed + external);

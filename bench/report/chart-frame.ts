@@ -24,7 +24,8 @@ export interface ChartFrame {
 export function chartFrame({ title, width, height, legend }: ChartFrame, parts: readonly string[]): string {
   const starts = legend.map((_, at) => LEFT + legendWidth(legend.slice(0, at)));
   const entries = legend.map(({ name, colour }, at) => {
-    const [x = LEFT, y] = [starts[at], height - 18];
+    const x = starts[at] ?? LEFT;
+    const y = height - 18;
     return `<rect x="${x}" y="${y - 10}" width="12" height="12" fill="${colour}"/><text x="${x + 18}" y="${y}">${name}</text>`;
   });
   const style = 'font-family="system-ui, sans-serif" font-size="12"';

@@ -21,7 +21,8 @@ export interface ChartAxis {
 export function lineChart(title: string, x: ChartAxis, y: ChartAxis, lines: readonly ChartLine[]): string {
   const across = (value: number): number => LEFT + (value / (x.marks.at(-1) ?? 1)) * (RIGHT - LEFT);
   const up = (value: number): number => BOTTOM - (value / (y.marks.at(-1) ?? 1)) * (BOTTOM - TOP);
-  const [middleX, middleY] = [(LEFT + RIGHT) / 2, (TOP + BOTTOM) / 2];
+  const middleX = (LEFT + RIGHT) / 2;
+  const middleY = (TOP + BOTTOM) / 2;
   return chartFrame({ title, width: WIDTH, height: HEIGHT, legend: lines }, [
     ...y.marks.map((mark) => gridLine([LEFT, up(mark)], [RIGHT, up(mark)])),
     ...y.marks.map((mark) => `<text x="${LEFT - 8}" y="${up(mark) + 4}" text-anchor="end">${mark}</text>`),

@@ -173,7 +173,8 @@ export class EtcdTarget
 
   async leaderProcess(): Promise<LeaderProcess> {
     const at = await this.#leader();
-    const [pid, member] = [this.#processes[at]?.pid, this.#members[at]];
+    const pid = this.#processes[at]?.pid;
+    const member = this.#members[at];
     if (pid === undefined || member === undefined) throw new Error('etcd has no leader');
     // A member sends its own URL in the header X-PeerURLs.
     const links = { serverPort: Number(new URL(member.peer).port), callerMark: member.advertised };

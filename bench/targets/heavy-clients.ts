@@ -57,8 +57,10 @@ export function connectHeavyKvorum({ cluster }: KvorumTarget): HeavyClient {
     deletePrefix: (prefix) => client.kv.deletePrefix(prefix),
     async compact(revision) {
       await client.past.compact(revision);
-      for (let [before, bytes] = [Infinity, Number.MAX_SAFE_INTEGER]; bytes < before; await pause(500))
-        [before, bytes] = [bytes, (await status()).stateBytes];
+      for (let before = Infinity, bytes = Number.MAX_SAFE_INTEGER; bytes < before; await pause(500)) {
+        before = bytes;
+        bytes = (await status()).stateBytes;
+      }
     },
     grant: async () => String((await client.leases.grant({ ttlMs: 1_000 * LEASE_SECONDS })).id),
     revoke: (lease) => client.leases.revoke(BigInt(lease)),

@@ -196,7 +196,8 @@ export class KvorumTarget
   }
 
   async leaderProcess(): Promise<LeaderProcess> {
-    const [{ leader }, pid] = [await this.roles(), await this.leaderPid()];
+    const { leader } = await this.roles();
+    const pid = await this.leaderPid();
     const links = {
       serverPort: Number(this.cluster.listenOf(leader).split(':')[1]),
       callerMark: `?from=${leader} `,

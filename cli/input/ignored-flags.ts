@@ -32,7 +32,8 @@ export function warnOfOverridden(command: Command, line: readonly string[]): voi
   for (const { flag, typed } of readWords(command, line)) {
     const option = command.options.find(({ long }) => flag !== undefined && flag === long);
     if (option === undefined) continue;
-    const [name, text] = [option.attributeName(), typed.join('=')];
+    const name = option.attributeName();
+    const text = typed.join('=');
     const isCollected = ['object', 'undefined'].includes(typeof command.getOptionValue(name));
     if (!isCollected && !option.negate && (seen.get(name) ?? text) !== text)
       printWarning(`the last ${flag} overrides an earlier value`);

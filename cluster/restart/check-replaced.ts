@@ -53,7 +53,8 @@ export async function checkReplaced(
   };
   const { failed } = await poll({ delayMs: POLL_INTERVAL_MS }, async () => {
     const hosts = await read();
-    const [failed, unhealthy] = [findFailed(hosts), hosts.find((host) => faultOf(host) !== '')];
+    const failed = findFailed(hosts);
+    const unhealthy = hosts.find((host) => faultOf(host) !== '');
     if (failed !== undefined || unhealthy === undefined) return { failed };
     if (performance.now() < endMs) return undefined;
     const failure = `is no longer healthy, and has not recovered within ${durationText(waitMs)}: ${faultOf(unhealthy)}`;

@@ -109,7 +109,8 @@ async function isCertificateCurrent(
 ): Promise<boolean> {
   try {
     const certificate = new X509Certificate(await readFile(path));
-    const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+    const fromMs = Date.parse(certificate.validFrom);
+    const toMs = Date.parse(certificate.validTo);
     const authorities = [new X509Certificate(authority.cert)];
     return (
       nowMs < fromMs + RENEWAL_FRACTION * (toMs - fromMs) &&

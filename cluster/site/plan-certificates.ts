@@ -23,7 +23,8 @@ export function planCertificates(
   }: { readonly own: LocalPlacement | undefined; readonly dir: string; readonly faults: SettingsIssue[] },
 ): HostCertificates | undefined {
   const names = namesOf(top, faults);
-  const [ca, caKey] = [top.get('ca')?.value, top.get('ca-key')];
+  const ca = top.get('ca')?.value;
+  const caKey = top.get('ca-key');
   if (caKey === undefined) return undefined;
   if (typeof ca !== 'string' || typeof caKey.value !== 'string') {
     faults.push({ path: [caKey.name], detail: 'needs the field `ca`, with the certificate of the same CA' });
@@ -49,10 +50,8 @@ export function certificateFields(
   if (kind === 'node') return { 'ca-key': { value: top.get(from)?.value, from } };
   const isKnown = CREDENTIAL_FIELDS.some((name) => written.includes(name) || top.has(name));
   const hasOwn = written.includes('tls-cert') || written.includes('tls-key');
-  const [program, server] = [
-    { value: programFile(folder), from },
-    { value: serverFile(folder), from },
-  ];
+  const program = { value: programFile(folder), from };
+  const server = { value: serverFile(folder), from };
   return {
     ...(!isKnown && { cert: program, key: program }),
     ...(!hasOwn && { 'tls-cert': server, 'tls-key': server }),

@@ -151,7 +151,8 @@ function satisfies(stored: unknown, { operator = 'eq', value, mode }: CleanedWhe
   if (value === undefined) return false;
   const fold = (each: unknown): unknown =>
     typeof each === 'string' && mode === 'insensitive' ? each.toLowerCase() : comparable(each);
-  const [have, want] = [fold(stored ?? null), fold(value)];
+  const have = fold(stored ?? null);
+  const want = fold(value);
   const isText = typeof have === 'string' && typeof want === 'string';
   const order = have === null || typeof have !== typeof want ? Number.NaN : compareValues(have, want);
   switch (operator) {

@@ -49,7 +49,8 @@ function readText(start: string): ProxyHeader {
 
 function readBinary(bytes: Buffer): ProxyHeader {
   if (bytes.length < BINARY_FIXED_BYTES) return INCOMPLETE;
-  const [command, family] = [bytes.readUInt8(12), bytes.readUInt8(13)];
+  const command = bytes.readUInt8(12);
+  const family = bytes.readUInt8(13);
   const size = BINARY_FIXED_BYTES + bytes.readUInt16BE(14);
   if (command !== LOCAL && command !== PROXY) return invalid('has an unknown version or command');
   if (size > PROXY_HEADER_BYTES_MAX) return invalid('is too long');

@@ -186,7 +186,8 @@ export class CollectionTable {
 
   async #patch(columns: readonly Column[], signal: AbortSignal | undefined): Promise<void> {
     const key = present(columns[0], 'a table has its key');
-    const [table, name] = [this.#table, quoteName(key.name)];
+    const table = this.#table;
+    const name = quoteName(key.name);
     // A key that came and went may not fit the column, whose conversion would make it another key.
     const values = this.stored.survey.field(key.field);
     const fitting = [...this.#changed].filter((each) =>

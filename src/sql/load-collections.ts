@@ -116,7 +116,8 @@ async function loadCollections(
 ): Promise<LoadedCollections> {
   if (names.length === 0) return { revision: 0, mixedFields: [] };
   const call = signal === undefined ? {} : { signal };
-  let [documents, total] = [0, 0];
+  let documents = 0;
+  let total = 0;
   for (const name of names) {
     const status = await collections.describe(name, call).catch((error: unknown) => {
       // No collection can have an invalid name.

@@ -17,7 +17,8 @@ const PURE_TABLES = /^(?:unnest|range|generate_series|json_each|json_tree)$/i;
 
 export function namedFieldsIn(tree: SyntaxTree): NamedFields {
   const nodes = nodesIn(tree);
-  const [names, keys] = [new Map<string, boolean>(), new Set<string>()];
+  const names = new Map<string, boolean>();
+  const keys = new Set<string>();
   const addPath = (path: readonly string[]): void => {
     for (const [at, name] of path.map((each) => each.toLowerCase()).entries()) {
       names.set(name, at === path.length - 1 || names.get(name) === true);

@@ -207,7 +207,8 @@ export class ValueSurvey {
     const isFirst =
       first === undefined || compareKeys(key, first.key) <= 0 || (weight === 0 && unplaced.has(this));
     if (!isFirst || first === visit) return;
-    [this.#first, this.#rank] = [visit, visit.placed++];
+    this.#first = visit;
+    this.#rank = visit.placed++;
     unplaced.delete(this);
   }
 }

@@ -197,8 +197,10 @@ function readMessage(kind: Message['kind'] | undefined, fields: FieldReader): Me
       return fields.isAtEnd ? message : { ...message, diskBytes: fields.integer('diskBytes', 1) };
     }
     case 'overrun': {
-      const [index, step] = [fields.integer('index', 1), fields.text('step', MACHINE_NAME_LENGTH_MAX)];
-      const [hold, answer] = [fields.integer('hold'), fields.choice('answer', OVERRUN_ANSWERS)];
+      const index = fields.integer('index', 1);
+      const step = fields.text('step', MACHINE_NAME_LENGTH_MAX);
+      const hold = fields.integer('hold');
+      const answer = fields.choice('answer', OVERRUN_ANSWERS);
       return { kind, from, to, term, index, step, hold, answer };
     }
     case 'repair-response':

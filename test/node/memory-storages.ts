@@ -39,7 +39,10 @@ export class MemoryLog implements LogStorage {
     if (this.failure !== undefined) throw this.failure;
     await this.#delay;
     this.#hardState = hardState ?? this.#hardState;
-    if (reset !== undefined) [this.#base, this.#entries] = [reset, []];
+    if (reset !== undefined) {
+      this.#base = reset;
+      this.#entries = [];
+    }
     if (truncateFrom !== undefined) this.#entries = this.#entries.filter(({ index }) => index < truncateFrom);
     this.#entries.push(...entries);
     if (compactTo !== undefined) {

@@ -15,7 +15,8 @@ export function addLogoutCommand(program: Command): void {
     { skipsStopped: true },
   ).action(async ({ target: { login }, json = false }: DataFlags) => {
     if (login === undefined) throw notFound('no login is saved for this cluster');
-    const [{ user }, endpoints] = [login, addressesOf(login)];
+    const { user } = login;
+    const endpoints = addressesOf(login);
     await deleteLogin(login);
     if (json) printJson({ user, endpoints });
     else note(`Removed the login of ${user} at ${endpoints.join(', ')}.`);

@@ -176,7 +176,8 @@ function fitted(given: Fieldset, defined: DefinedCollection, conversion: Convers
         const rejected = rejectedPlaces(defined, withValues(document, [[path, value]]));
         if (rejected.has(name)) continue;
         // A field of JSON text may have more fields to convert.
-        [document, places] = [converted(document, path, value, conversion), rejected];
+        document = converted(document, path, value, conversion);
+        places = rejected;
         break;
       }
     }

@@ -82,7 +82,8 @@ export class CertificateRevocations {
     void followAccessChanges(this.#client, this.#closed.signal, {
       onDenied: (message) => this.#deny(message),
       onState: ({ hasChanged, changedRevision }) => {
-        [this.#isDenied, this.#isStoreAvailable] = [false, true];
+        this.#isDenied = false;
+        this.#isStoreAvailable = true;
         for (const tracked of this.#certificates.values())
           tracked.isDue ||= hasChanged || tracked.isCurrent === false;
         this.#isListDue ||= hasChanged && changedRevision !== undefined;
@@ -169,7 +170,8 @@ export class CertificateRevocations {
       const read = await this.#readStatuses(page.map(({ claims }) => claims));
       this.#isStoreAvailable = read !== undefined;
       for (const [index, tracked] of page.entries()) {
-        const [known, status] = [tracked.status, read?.statuses[index]];
+        const known = tracked.status;
+        const status = read?.statuses[index];
         tracked.isCurrent = read?.isCurrent === true;
         tracked.isDue ||= read === undefined;
         // A stale read must not undo what a leader has reported.
@@ -208,7 +210,8 @@ export class CertificateRevocations {
   }
 
   async #loadList(): Promise<void> {
-    [this.#isListDue, this.#isListLoading] = [false, true];
+    this.#isListDue = false;
+    this.#isListLoading = true;
     try {
       let all: readonly Revocation[] = [];
       for (let hasMore = true; hasMore;) {
@@ -217,7 +220,8 @@ export class CertificateRevocations {
           .machine(AUTH_REQUESTS)
           .query(query, { signal: this.#closed.signal });
         const { revocations, more } = expectKind(result, 'revocations');
-        [all, hasMore] = [all.concat(revocations), more];
+        all = all.concat(revocations);
+        hasMore = more;
       }
       this.#list = new Map(all);
       await this.#options.onList?.(all);

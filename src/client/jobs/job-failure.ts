@@ -142,7 +142,9 @@ export interface JobFailure {
 
 /** Emits a warning that says where, when and why a job has failed, unless it repeats a recent one. */
 export async function warnOfFailure({ job, id, step, error, describeNext }: JobFailure): Promise<void> {
-  const [reason, detail, nowMs] = [reasonOf(error), stackOf(error), performance.now()];
+  const reason = reasonOf(error);
+  const detail = stackOf(error);
+  const nowMs = performance.now();
   for (const [key, timeMs] of WARNED) if (nowMs - timeMs >= WARNING_INTERVAL_MS) WARNED.delete(key);
   // Copies the string, since a substring would retain the whole original in memory.
   const key = Buffer.from(`${job} ${step} ${reason}`).toString();

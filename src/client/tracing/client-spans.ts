@@ -102,7 +102,8 @@ function callSpan(machine: string, body: unknown): SpanOptions {
   // In a custom state machine, fields with these names are the application's values.
   const target = machine === COLLECTIONS ? collection : machine === QUEUES ? queue : undefined;
   const name = typeof target === 'string' ? binaryText(target) : undefined;
-  const [operation, namespace] = [kindOfBody(body), machine.replace(/^kvorum-/, '')];
+  const operation = kindOfBody(body);
+  const namespace = machine.replace(/^kvorum-/, '');
   const attributes = {
     'db.system.name': 'kvorum',
     'db.namespace': namespace,

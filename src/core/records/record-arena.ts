@@ -230,7 +230,8 @@ export class RecordArena {
     const segments = segmentsOf(slots);
     const segment = this.#freeSegments.get(segments)?.pop() ?? this.#pages.length;
     assert(segment + segments <= SEGMENTS_MAX, 'every slot has a handle of its own');
-    const [first, free] = [segment << SEGMENT_BITS, new IntList()];
+    const first = segment << SEGMENT_BITS;
+    const free = new IntList();
     const page = { size, first, slotBytes, slots, bytes, pieces: 0, used: 0, free, isDraining: false };
     for (let at = 0; at < segments; at++) this.#pages[segment + at] = page;
     this.#bytes += bytes.length;

@@ -201,7 +201,8 @@ export class SpacePersistence {
    * So only the last batch that holds a chunk in memory replaces it by a cold one, and no chunk moves while a batch is open.
    */
   #offload(chunk: Handle, { place, source }: ColdValue, isLast: (row: Row) => boolean): void {
-    const [table, { pieces: chunks, deferred }] = [this.#table, this.#journal];
+    const table = this.#table;
+    const { pieces: chunks, deferred } = this.#journal;
     if (chunks.isCold(chunk)) return chunks.relocate(chunk, place);
     const key = chunks.keyOf(chunk);
     const row = table.findBytes(key, hashOfBytes(key.bytes, key.from, key.to));

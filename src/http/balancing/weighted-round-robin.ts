@@ -62,7 +62,8 @@ export class WeightedRoundRobin<T extends Instance> {
     const moved = present(heap[0], 'there is a candidate');
     let at = 0;
     for (;;) {
-      const [left, right] = [heap[2 * at + 1], heap[2 * at + 2]];
+      const left = heap[2 * at + 1];
+      const right = heap[2 * at + 2];
       if (left === undefined) break;
       const isRight = right !== undefined && isBefore(candidates, right, left);
       const child = isRight ? right : left;

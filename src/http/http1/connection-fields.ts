@@ -14,7 +14,8 @@ export function withoutConnectionFields(fields: readonly string[], connection: s
   const named = new Set(connection.split(',').map((name) => name.trim().toLowerCase()));
   const left: string[] = [];
   for (let at = 0; at < fields.length; at += 2) {
-    const [name = '', value = ''] = [fields[at], fields[at + 1]];
+    const name = fields[at] ?? '';
+    const value = fields[at + 1] ?? '';
     const lower = name.toLowerCase();
     if (!named.has(lower) || PROTECTED.has(lower)) left.push(name, value);
   }

@@ -70,7 +70,8 @@ export function readCron(text: string): CronFields {
   let comes = false;
   for (let each = 0; each < DAYS_SEARCHED && !comes; each++) comes = isOn(each);
   if (!comes) refuse(text, 'this date never occurs');
-  const [minutes, hours] = [readField(text, minute, MINUTE), readField(text, hour, HOUR)];
+  const minutes = readField(text, minute, MINUTE);
+  const hours = readField(text, hour, HOUR);
   return { minutes, hours, isHourly: hours.length === HOUR.max + 1, isOn };
 }
 

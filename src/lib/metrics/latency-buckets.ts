@@ -41,11 +41,13 @@ export function countAbove(counts: LatencyBuckets, boundMs: number): number {
 export function latencyQuantile(counts: LatencyBuckets, part: number): number | undefined {
   const wanted = totalOf(counts) * part;
   if (wanted === 0) return undefined;
-  let [fromMs, fromCount] = [0, 0];
+  let fromMs = 0;
+  let fromCount = 0;
   for (const { upToMs, count } of counts) {
     if (upToMs === null || upToMs === Infinity) return fromMs;
     if (count >= wanted) return fromMs + ((upToMs - fromMs) * (wanted - fromCount)) / (count - fromCount);
-    [fromMs, fromCount] = [upToMs, count];
+    fromMs = upToMs;
+    fromCount = count;
   }
   return fromMs;
 }

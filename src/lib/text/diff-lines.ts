@@ -48,7 +48,8 @@ function changedLines(old: readonly string[], current: readonly string[]): reado
           ? at(row + 1, column + 1) + 1
           : Math.max(at(row + 1, column), at(row, column + 1));
   const lines: string[] = [];
-  let [row, column] = [0, 0];
+  let row = 0;
+  let column = 0;
   while (row < old.length || column < current.length) {
     if (row < old.length && column < current.length && old[row] === current[column]) {
       lines.push(`  ${old[row]}`);

@@ -19,7 +19,8 @@ export function readSize(text: string): number | undefined {
 
 /** Formats a number of bytes, such as 640 B, 3.4 MiB or 12 GiB. */
 export function sizeText(bytes: number): string {
-  let [size, unit] = [bytes, 0];
+  let size = bytes;
+  let unit = 0;
   for (; size >= 1_024 && unit < UNITS.length - 1; unit++) size /= 1_024;
   if (unit === 0) return `${bytes} B`;
   return `${size < 10 ? size.toFixed(1) : Math.round(size)} ${UNITS[unit]?.toUpperCase()}iB`;

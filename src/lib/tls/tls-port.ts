@@ -214,7 +214,8 @@ function readServerName(hello: Buffer): string | undefined {
     at += 2 + hello.readUInt16BE(at); // cipher suites
     at += 1 + hello.readUInt8(at); // compression
     for (at += 2; at < hello.length;) {
-      const [type, length] = [hello.readUInt16BE(at), hello.readUInt16BE(at + 2)];
+      const type = hello.readUInt16BE(at);
+      const length = hello.readUInt16BE(at + 2);
       // The name follows the list length, the name type and the name length.
       if (type === SERVER_NAME) return hello.toString('latin1', at + 9, at + 4 + length);
       at += 4 + length;

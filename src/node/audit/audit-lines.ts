@@ -95,7 +95,10 @@ function isSimple(key: string): boolean {
   return true;
 }
 
-const [SPACE, TILDE, QUOTE, BACKSLASH] = [0x20, 0x7e, 0x22, 0x5c] as const;
+const SPACE = 0x20;
+const TILDE = 0x7e;
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
 
 function sharesPrefix(known: LinePrefix, change: AppliedChange, [eventKind]: EventRecord): boolean {
   const { by } = change;

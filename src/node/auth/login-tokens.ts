@@ -40,7 +40,8 @@ export function isValidSearchToken(secret: Uint8Array, token: string, nowWallMs:
 
 /** Compares two strings in constant time: the duration depends only on their lengths. */
 export function isEqualInConstantTime(one: string, other: string): boolean {
-  const [left, right] = [Buffer.from(one), Buffer.from(other)];
+  const left = Buffer.from(one);
+  const right = Buffer.from(other);
   return left.length === right.length && timingSafeEqual(left, right);
 }
 

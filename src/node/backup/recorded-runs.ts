@@ -4,7 +4,8 @@ import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { readBackup } from './backup-file.ts';
 
 /** Key range of the backup runs, with an exclusive end: see `backup-records.ts`. */
-const [FROM, TO] = [`${BACKUPS}/r`, `${BACKUPS}/s`];
+const FROM = `${BACKUPS}/r`;
+const TO = `${BACKUPS}/s`;
 
 /** Returns the successful backup runs that are recorded inside this backup file. A corrupt file yields none. */
 export async function recordedRuns(file: AsyncIterable<Uint8Array>): Promise<readonly BackupRun[]> {

@@ -89,7 +89,8 @@ export function generateIncarnation(): string {
  */
 export async function readIdentity(directory: string): Promise<Identity | undefined> {
   const path = join(directory, NAME);
-  const [text, copy] = [await readText(path), await readText(join(directory, COPY_NAME))];
+  const text = await readText(path);
+  const copy = await readText(join(directory, COPY_NAME));
   if (text === undefined && copy === undefined) return undefined;
   try {
     const sound = parseIdentity(path, text ?? '');

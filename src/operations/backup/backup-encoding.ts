@@ -78,7 +78,8 @@ async function* through(
   bytes: AsyncIterable<Uint8Array>,
   create: () => Gzip | Gunzip,
 ): AsyncGenerator<Uint8Array> {
-  const [source, zlib] = [Readable.from(bytes, { objectMode: false }), create()];
+  const source = Readable.from(bytes, { objectMode: false });
+  const zlib = create();
   source.on('error', (error) => zlib.destroy(error));
   try {
     yield* source.pipe(zlib) as AsyncIterable<Uint8Array>;

@@ -79,7 +79,8 @@ export async function checkBackup(
   const { BackupTimes } = await import('../../node/backup/backup-times.ts');
   const { header, records } = await readBackup(input);
   const times = new BackupTimes();
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for await (const part of records()) {
     count += part.length;
     for (const { key, encoded } of part) bytes += key.length + encoded.length;

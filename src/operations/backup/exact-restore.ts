@@ -63,14 +63,16 @@ export class ExactRestore {
   /** Writes the differences. The counts omit keys that others have written since the preview. */
   async apply(): Promise<DifferenceCounts> {
     const counts = noCounts();
-    let [batch, bytes]: [KeyChange[], number] = [[], 0];
+    let batch: KeyChange[] = [];
+    let bytes = 0;
     const flush = async (): Promise<void> => {
       await Promise.all(
         batch.map(async (change) => {
           if (await this.#write(change)) counts[change.kind]++;
         }),
       );
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     };
     for await (const difference of this.#compare('restored')) {
       if (!isChange(difference)) {
@@ -135,7 +137,8 @@ async function* comparePrefix(
   cluster: AsyncIterator<KeyValue, void>,
 ): AsyncGenerator<KeyDifference, void, undefined> {
   const skipped = reservedWithin(prefix).map((each) => Buffer.from(each));
-  let [saved, current] = [await nextOf(backup), await nextOf(cluster)];
+  let saved = await nextOf(backup);
+  let current = await nextOf(cluster);
   for (;;) {
     const currentKey = current?.keyBytes;
     const order =

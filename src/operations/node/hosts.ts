@@ -78,7 +78,8 @@ export async function findLocalHosts(
 
 /** Whether two host names refer to the same host. Either name may omit the domain, as with `kv1` and `kv1.example.org`. */
 function isSameName(one: string, other: string): boolean {
-  const [first, second] = [one.toLowerCase(), other.toLowerCase()];
+  const first = one.toLowerCase();
+  const second = other.toLowerCase();
   return (
     first === 'localhost' ||
     first === second ||

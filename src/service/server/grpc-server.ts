@@ -6,7 +6,8 @@ import type { Workload } from '../service.ts';
 import { drainAcceptBacklog } from './drain-accept-backlog.ts';
 
 /** Encoded gRPC health check responses: a message whose only field is the status. */
-const [SERVING, NOT_SERVING] = [Buffer.from([8, 1]), Buffer.from([8, 2])];
+const SERVING = Buffer.from([8, 1]);
+const NOT_SERVING = Buffer.from([8, 2]);
 /** Interval in ms for polling whether a server is listening. grpc-js has no event for that. */
 const POLL_INTERVAL_MS = 20;
 

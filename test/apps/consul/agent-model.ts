@@ -100,7 +100,10 @@ class AgentModel {
       await Promise.all(
         [1, 2, 3].map(() => this.agent.put(REGISTER, { ...DB, Port: number, ...(!isOn && REJECTED) })),
       );
-      if (isOn && !is.full) [is.drain, this.#port] = [false, number];
+      if (isOn && !is.full) {
+        is.drain = false;
+        this.#port = number;
+      }
     } else if (kind === 'check') {
       const check = { Name: 'extra', ServiceID: 'db', TTL: '1h', Notes: String(number) };
       const { status } = await this.agent.put('/v1/agent/check/register', {

@@ -333,7 +333,8 @@ test('every change of an order honors If-Match, and a retried change gets its fi
     const done = await ask(now);
     expect([what, done.status]).toEqual([what, 200]);
     if (what.startsWith('POST')) expect((await ask(now)).body).toEqual(done.body);
-    [old, now] = [now, done.headers.get('etag') ?? ''];
+    old = now;
+    now = done.headers.get('etag') ?? '';
   }
   const known = { token, headers: { 'if-none-match': now } };
   expect((await shop.request(`GET ${path}`, known)).status).toBe(304);

@@ -221,7 +221,8 @@ test('a failed updateMany continues from its cursor, and changes each document o
         .updateMany('byPoints', { cursor }, change)
         .catch((each: unknown) => each)) as StoreError;
       expect(failing.delete(error.key)).toBe(true);
-      [count, cursor] = [count + (error.count ?? Number.NaN), error.cursor];
+      count = count + (error.count ?? Number.NaN);
+      cursor = error.cursor;
     }
     expect(count + (await t.updateMany('byPoints', { cursor }, change))).toBe(250);
     expect((await t.query('id', { filter: ({ runs }) => runs !== 1 })).documents).toEqual([]);

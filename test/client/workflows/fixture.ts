@@ -142,7 +142,8 @@ export class Trial {
 
   /** Crashes the worker, if there is one, and starts another. */
   async deploy(handler: Handler = this.#handler, version: number = this.#version): Promise<void> {
-    [this.#handler, this.#version] = [handler, version];
+    this.#handler = handler;
+    this.#version = version;
     const crashed = this.#processes.at(-1);
     const process = new Process(this.#channel, () => this.#options.onBoundary?.());
     this.#processes.push(process);

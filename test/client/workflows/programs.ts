@@ -238,7 +238,9 @@ async function simulate(channel: ClusterChannel, program: Node, { events, rewind
     const count = boundaries;
     for (const { reason = '' } of isUnguarded ? [] : runs.values())
       expect(reason).not.toMatch(/run\.version|`run`|is still open/);
-    [isQuiet, provider.isHealed, provider.isRewound] = [true, true, rewind !== undefined];
+    isQuiet = true;
+    provider.isHealed = true;
+    provider.isRewound = rewind !== undefined;
     await check(t, provider, await repair(t, root, rewind), { isUnguarded });
     return { path, count };
   } finally {

@@ -41,7 +41,9 @@ test('the alarm is raised below the reserve or with a full log or state, and cle
   log.room = 'full';
   state.isFull = true;
   await becomes('full');
-  [log.room, state.isFull, free] = ['ample', false, 110];
+  log.room = 'ample';
+  state.isFull = false;
+  free = 110;
   await becomes('low');
   free = 130;
   await becomes('tight');

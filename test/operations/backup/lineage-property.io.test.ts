@@ -48,7 +48,10 @@ class Site {
   node: RunningNode;
 
   constructor(node: RunningNode, client: Client, storage: BackupStorage, inherited: readonly Moment[] = []) {
-    [this.node, this.client, this.#storage, this.moments] = [node, client, storage, [...inherited]];
+    this.node = node;
+    this.client = client;
+    this.#storage = storage;
+    this.moments = [...inherited];
   }
 
   get name(): string {
@@ -119,7 +122,8 @@ class World implements AsyncDisposable {
   #hasOverlap = false;
 
   constructor(s3: S3Server, storage: BackupStorage) {
-    [this.#s3, this.#storage] = [s3, storage];
+    this.#s3 = s3;
+    this.#storage = storage;
     s3.objects.clear();
     this.heal();
   }
@@ -184,7 +188,8 @@ class World implements AsyncDisposable {
       await parent.settle();
       await parent.stop();
     }
-    [this.#outdated, this.#hasOverlap] = [undefined, overlaps];
+    this.#outdated = undefined;
+    this.#hasOverlap = overlaps;
   }
 
   /** Makes one of the next requests fail. */

@@ -24,7 +24,9 @@ class Plan {
   #copy: { readonly shipped: readonly Moment[]; readonly backups: ReadonlyMap<string, string> };
 
   constructor(site: RevertedSite, { isEncrypted }: { readonly isEncrypted: boolean }) {
-    [this.#site, this.#isEncrypted, this.#shipped] = [site, isEncrypted, [...site.moments]];
+    this.#site = site;
+    this.#isEncrypted = isEncrypted;
+    this.#shipped = [...site.moments];
     this.#copy = { shipped: this.#shipped, backups: this.#backups() };
   }
 

@@ -52,7 +52,8 @@ export class RevertedSite implements AsyncDisposable {
   shipping!: Shipping;
 
   private constructor(disks: Disks, isBlind: boolean) {
-    [this.#disks, this.#isBlind] = [disks, isBlind];
+    this.#disks = disks;
+    this.#isBlind = isBlind;
   }
 
   /** Starts a cluster, ships one write, and copies the nodes. */

@@ -146,7 +146,11 @@ class Lane {
     let queue = [...smallerRequests(request)];
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
       const left = await this.compare(next);
-      if (left.length > 0) [smallest, found, queue] = [next, left, [...smallerRequests(next)]];
+      if (left.length > 0) {
+        smallest = next;
+        found = left;
+        queue = [...smallerRequests(next)];
+      }
     }
     return describe(['', ...found], smallest);
   }

@@ -46,7 +46,9 @@ export class MaintainedNode implements AsyncDisposable {
   #step = '';
 
   private constructor(target: KvorumTarget, gauge: MemoryGauge, mib: number) {
-    [this.#target, this.#gauge, this.#mib] = [target, gauge, mib];
+    this.#target = target;
+    this.#gauge = gauge;
+    this.#mib = mib;
   }
 
   static async create(firstPort: number, mib: number): Promise<MaintainedNode> {

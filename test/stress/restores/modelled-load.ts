@@ -50,7 +50,8 @@ export class ModelledLoad {
     const added = await shop.products.add({ name: 'Cup', priceMinor: 500, stock: 1_000_000 });
     if (user.kind === 'refused' || added.kind === 'refused')
       throw new Error('the shop refused its first data');
-    [this.#userId, this.#productId] = [user.user.userId, added.product.productId];
+    this.#userId = user.user.userId;
+    this.#productId = added.product.productId;
     this.#record(added.revision, (contents) => contents.set('stock', 1_000_000));
   }
 

@@ -107,6 +107,7 @@ export function replay(machine: string, count: number): TurnCase {
 export async function untilSettled(client: Client): Promise<void> {
   for (let [before, bytes] = [Infinity, 0]; Math.abs(before - bytes) > 1_000; await pause(1_500)) {
     const response = await fetch(`http://${client.endpoints[0]}/status`);
-    [before, bytes] = [bytes, ((await response.json()) as { readonly stateBytes: number }).stateBytes];
+    before = bytes;
+    bytes = ((await response.json()) as { readonly stateBytes: number }).stateBytes;
   }
 }

@@ -66,7 +66,8 @@ class Site {
   constructor(ports: readonly number[]) {
     this.#ports = ports.slice(6);
     const addresses = ports.map((port) => `127.0.0.1:${port}`);
-    [this.proxied, this.direct] = [addresses.slice(0, 3), addresses.slice(3, 6)];
+    this.proxied = addresses.slice(0, 3);
+    this.direct = addresses.slice(3, 6);
     onTestFinished(() => this.network.close());
   }
 

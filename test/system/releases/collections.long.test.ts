@@ -238,7 +238,8 @@ test('beside a node of 0.14, ready() publishes no shape, and a patch is retried 
   const check = async (hasShape: boolean): Promise<void> => {
     await t.ready();
     await t.upsert({ id: 'a', title: 'old', views: 0 }, { replace: true });
-    [left, increments.length] = [8, 0];
+    left = 8;
+    increments.length = 0;
     await t.update('a', { title: 'new' });
     left = 0;
     await Promise.all(increments);

@@ -57,7 +57,9 @@ async function writeDocuments(
   const { key, documents: total } = await statusOf(cli, name);
   const collection = await client.collections.open(name, call);
   const progress = startProgress(flags);
-  let [read, count, length] = [0, 0, 0];
+  let read = 0;
+  let count = 0;
+  let length = 0;
   const lines: string[] = [];
   // A snapshot yields nothing until it is complete, but its filter sees each document that is read.
   const filter = (): boolean => {

@@ -28,7 +28,8 @@ export async function checkWrite(
   stored: unknown,
   { force = false }: ForceFlag,
 ): Promise<void> {
-  const [json, before] = [toJson(document), toJson(stored)];
+  const json = toJson(document);
+  const before = toJson(stored);
   const issues = checkShape(force ? shapes.united : await shapes.forWrite(json, before), json, before);
   const errors = force ? [] : issues.filter(({ isError }) => isError);
   if (errors.length > 0) {

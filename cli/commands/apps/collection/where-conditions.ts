@@ -87,7 +87,8 @@ export function parseCondition(text: string): Condition {
 export async function doubtAbout(condition: Condition, known: KnownFields): Promise<Doubt | undefined> {
   const { text, path, operator, values } = condition;
   const used = await known.shapes.inUse(path);
-  const [isDeclared, shape] = [declares(used, path), shapeAt(used, path)];
+  const isDeclared = declares(used, path);
+  const shape = shapeAt(used, path);
   const isOrdered = ORDERS.has(operator);
   const candidates = isOrdered ? values.filter((value) => !Number.isNaN(compare(value, values[0]))) : values;
   if (isDeclared && !isAny(shape)) {
@@ -107,9 +108,11 @@ export async function doubtAbout(condition: Condition, known: KnownFields): Prom
   const isNamed = isDeclared || (!wasDeclared && known.indexed.includes(path));
   const needsType = operator !== '=' && values[0] !== null;
   if (isNamed && !needsType && !path.includes('.')) return undefined;
-  let [isStored, problem]: [boolean, string | undefined] = [false, undefined];
+  let isStored = false;
+  let problem: string | undefined;
   for await (const document of known.scan()) {
-    const [value, list] = [valueIn(document, path.split('.')), listOnPath(document, path)];
+    const value = valueIn(document, path.split('.'));
+    const list = listOnPath(document, path);
     isStored ||= value !== undefined;
     if (value === undefined) problem ??= list && `${list} is a list, so it has no field ${path}`;
     else if (!needsType || candidates.some((each) => !Number.isNaN(compare(value, each)))) return undefined;

@@ -60,7 +60,8 @@ async function top(flags: TopFlags): Promise<void> {
     const seconds = (nowMs - beforeMs) / 1_000;
     const routes = ratesBetween(before, after, seconds, 'routes');
     const instances = ratesBetween(before, after, seconds, 'instances');
-    [before, beforeMs] = [after, nowMs];
+    before = after;
+    beforeMs = nowMs;
     if (json) printJson({ ...after, routes, instances });
     else drawn = drawTables(viewOf(after, routes, instances), drawn);
     if (once) return;

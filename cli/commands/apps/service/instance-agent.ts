@@ -59,7 +59,8 @@ export async function changeAtAgent(
     return false;
   }
   const { service, port, host, hostId = instance.id } = instance;
-  const [agent, id] = [await agentUrl(flags), encodeURIComponent(hostId)];
+  const agent = await agentUrl(flags);
+  const id = encodeURIComponent(hostId);
   try {
     // Another host's agent may have an instance with the same id.
     const isOwner = (await readAgentHost(flags)) === host;

@@ -106,7 +106,8 @@ async function resolve<Found>(
     if (prefers === 'text' || !isLookupFailure(error)) throw error;
   });
   if (withText === undefined || describe(withText) === describe(withId)) return withId;
-  const [chosen, field] = [prefers === 'id' ? withId : withText, TEXT_FIELDS[kind]];
+  const chosen = prefers === 'id' ? withId : withText;
+  const field = TEXT_FIELDS[kind];
   printWarning(
     `${word} is the id of ${describe(withId)} and the ${field} of ${describe(withText)}; using ${describe(chosen)}. Choose with --${kind}-by id or --${kind}-by ${field}.`,
   );

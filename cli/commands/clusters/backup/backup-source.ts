@@ -119,7 +119,8 @@ export class RestoreSource {
   }
 
   async #replay(): Promise<Replayed> {
-    const [source, flags] = [this.#source, this.#flags];
+    const source = this.#source;
+    const flags = this.#flags;
     if (source === '-') throw badUsage('--time, --revision and --latest need a backup directory');
     const { replayToPoint } = await import('../../../../src/operations/backup/log/replay-to-point.ts');
     const target = { revision: flags.revision ?? Infinity, wallMs: flags.time ?? Infinity };

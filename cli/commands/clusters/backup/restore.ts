@@ -151,7 +151,8 @@ async function putKeys(
   }: { readonly prefix: string; readonly overwrite: boolean; readonly timeMs: number },
 ): Promise<{ readonly restored: number; readonly kept: number }> {
   const { keysAmong } = await import('../../../../src/node/backup/backup-keys.ts');
-  let [restored, kept] = [0, 0];
+  let restored = 0;
+  let kept = 0;
   for await (const part of records()) {
     const found = keysAmong(part, Buffer.from(prefix), timeMs);
     const puts = found.map(async ({ key, value, ...life }) => {

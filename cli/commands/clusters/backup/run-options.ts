@@ -93,7 +93,8 @@ function withDefault<T>(option: Option, parse: (text: string) => T, text: string
 
 function parseTimeOfDay(text: string): TimeOfDay {
   const match = /^(?:([a-z]+) +)?(\d{1,2}):(\d\d)$/i.exec(text.trim());
-  const [hour, minute] = [Number(match?.[2]), Number(match?.[3])];
+  const hour = Number(match?.[2]);
+  const minute = Number(match?.[3]);
   const weekday = match?.[1] === undefined ? undefined : indexOfName(WEEKDAYS, match[1]);
   if (!(hour < 24 && minute < 60) || weekday === -1)
     throw new InvalidArgumentError('It must be a time such as 03:00 or "sun 03:00".');

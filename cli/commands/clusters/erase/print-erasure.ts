@@ -69,7 +69,8 @@ function backupRows(backups: BackupCopies | undefined): readonly Row[] {
 function archiveRows(archives: ArchiveCopies | undefined): readonly Row[] {
   const directories = groupBy(archives?.files ?? [], ({ host, path }) => `${host}:${dirname(path)}`);
   return [...directories.values()].flatMap((files): readonly Row[] => {
-    const [{ host }, place] = [files[0], dirname(files[0].path)];
+    const { host } = files[0];
+    const place = dirname(files[0].path);
     if (files.length > NAMED_MAX)
       return [['archive', host, place, `${files.length} files; --json lists them`]];
     return files.map(({ path }) => ['archive', host, place, path.slice(place.length + 1)]);

@@ -82,7 +82,8 @@ function addReplaceCommand(parent: Command): void {
   onCluster(
     addConfirmFlags(command),
     async (cli, formerName: string, learnerName: string, flags: ChangeFlags) => {
-      const [former, learner] = [await findMember(formerName, cli), await findMember(learnerName, cli)];
+      const former = await findMember(formerName, cli);
+      const learner = await findMember(learnerName, cli);
       const question = `Replace node ${former} with node ${learner}?`;
       const request = ({ client, call }: Connected): Promise<void> =>
         client.members.replace(former, learner, call);

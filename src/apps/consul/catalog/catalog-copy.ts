@@ -77,10 +77,8 @@ export class CatalogCopy {
     let last = { state: '', timeMs: 0, count: 0 };
     void watchWithRetry(signal, async () => {
       while (!signal.aborted) {
-        const [state, timeMs] = [
-          `${catalog.fills} ${catalog.revision} ${callers.changes}`,
-          performance.now(),
-        ];
+        const state = `${catalog.fills} ${catalog.revision} ${callers.changes}`;
+        const timeMs = performance.now();
         if (state !== last.state || timeMs - last.timeMs > REFRESH_MS) {
           const instances = (await this.#publicServices(timeMs)).flatMap((name) => catalog.instancesOf(name));
           signal.throwIfAborted();

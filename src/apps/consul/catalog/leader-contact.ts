@@ -32,7 +32,8 @@ export class LeaderContact {
         const { revision } = await client
           .machine('registry')
           .query({ kind: 'services', limit: 1 }, { signal });
-        [this.revision, this.#confirmedMs] = [revision, askedMs];
+        this.revision = revision;
+        this.#confirmedMs = askedMs;
         await sleep(PROBE_INTERVAL_MS, { signal, ref: false });
       }
     });

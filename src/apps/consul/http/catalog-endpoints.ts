@@ -152,7 +152,8 @@ function instancesToDeregister(
   { catalog }: ConsulDependencies,
 ): readonly ServiceInstance[] {
   requireLocal(fields);
-  const [node, id] = [textIn(fields, 'node'), textIn(fields, 'serviceid')];
+  const node = textIn(fields, 'node');
+  const id = textIn(fields, 'serviceid');
   if (node === '') throw new ConsulError(400, 'Must provide node');
   return catalog.instancesOn(node).filter((each) => id === '' || serviceIdOf(each) === id);
 }
@@ -170,7 +171,9 @@ async function deregister(request: ConsulRequest, dependencies: ConsulDependenci
   const { fields } = request;
   const { agent, client, scopes, sessions } = dependencies;
   const instances = instancesToDeregister(fields, dependencies);
-  const [node, id, check] = [textIn(fields, 'node'), textIn(fields, 'serviceid'), textIn(fields, 'checkid')];
+  const node = textIn(fields, 'node');
+  const id = textIn(fields, 'serviceid');
+  const check = textIn(fields, 'checkid');
   await scopes.admit('delete', request, fields);
   const localOf = (instance: ServiceInstance): LocalService | undefined =>
     instance.service === AGENT_SERVICE && node === agent.node

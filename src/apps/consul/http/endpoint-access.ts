@@ -96,7 +96,8 @@ async function requireNeed(
   request: ConsulRequest,
   { callers }: ConsulDependencies,
 ): Promise<void> {
-  const [{ may }, { token }] = [need, request];
+  const { may } = need;
+  const { token } = request;
   if ('keys' in need) {
     const { keys } = need;
     if (await callers.mayUseKeys(token, may, keys, may === 'read' ? request.allowedRead : {})) return;

@@ -63,7 +63,8 @@ class FilterParser {
     if (depth > DEPTH_MAX) throw filterError('it is nested too deeply');
     let test = this.#parseAnd(depth);
     while (this.#accept('or')) {
-      const [one, other] = [test, this.#parseAnd(depth)];
+      const one = test;
+      const other = this.#parseAnd(depth);
       test = (item) => one(item) || other(item);
     }
     return test;
@@ -77,7 +78,8 @@ class FilterParser {
   #parseAnd(depth: number): Predicate {
     let test = this.#parseUnary(depth);
     while (this.#accept('and')) {
-      const [one, other] = [test, this.#parseUnary(depth)];
+      const one = test;
+      const other = this.#parseUnary(depth);
       test = (item) => one(item) && other(item);
     }
     return test;

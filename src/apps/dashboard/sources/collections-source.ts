@@ -27,7 +27,8 @@ export const followCollections: ViewSource = async function* follow(context) {
   const { client, query, signal } = context;
   const read = { signal, consistency: 'stale' } as const;
   const name = query.get('collection') ?? '';
-  const [find, keyJson] = [query.get('find'), query.get('key')];
+  const find = query.get('find');
+  const keyJson = query.get('key');
   const unselected = { page: false, document: false, history: false, found: false } as const;
   const none = { collection: name, query: query.toString(), collections: [], total: 0, ...unselected };
   // The source restarts after an error, which must also end the watch of the history.

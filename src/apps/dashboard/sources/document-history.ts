@@ -45,7 +45,8 @@ export class DocumentHistory {
 
   #add({ kind, revision, document }: LiveChange<Fieldset>): void {
     if (kind === 'ready') return;
-    const [before, after] = [linesOf(this.#document), linesOf(document)];
+    const before = linesOf(this.#document);
+    const after = linesOf(document);
     const lines = [
       ...[...before].filter((line) => !after.has(line)).map((line) => `- ${truncateNote(line)}`),
       ...[...after].filter((line) => !before.has(line)).map((line) => `+ ${truncateNote(line)}`),

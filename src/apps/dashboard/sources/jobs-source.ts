@@ -19,7 +19,8 @@ export const followJobs: ViewSource = polled(
   async ({ client, query, signal }): Promise<JobsData> => {
     const read = { signal, consistency: 'stale' } as const;
     const name = query.get('queue') ?? '';
-    const [find, id] = [query.get('find'), query.get('run')];
+    const find = query.get('find');
+    const id = query.get('run');
     const selected = name === '' ? undefined : await client.queue(name).summary(read);
     const listed = selected === undefined ? await readableQueues(client, read) : [selected];
     const rows = queueRows(withFailingJobs(client, listed));

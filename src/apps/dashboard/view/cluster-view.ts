@@ -149,7 +149,9 @@ export class ClusterView {
 
   /** Updates the summary and the unserved services. Returns whether either has changed. */
   #summarize(): boolean {
-    const [state, nodes, before] = [this.#state, this.nodes, this.summary];
+    const state = this.#state;
+    const nodes = this.nodes;
+    const before = this.summary;
     if (state === undefined) return false;
     const unservedBefore = this.unserved;
     this.unserved = reuseIfEqual(

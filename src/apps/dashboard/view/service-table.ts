@@ -74,7 +74,9 @@ export class ServiceTable {
 function rowOf(name: string, instances: readonly KnownInstance[]): ServiceRow {
   const count = (wanted: KnownInstance['status']): number =>
     instances.reduce((sum, { status }) => sum + (status === wanted ? 1 : 0), 0);
-  const [passing, draining, critical] = [count('passing'), count('draining'), count('critical')];
+  const passing = count('passing');
+  const draining = count('draining');
+  const critical = count('critical');
   const notes = instances.flatMap(({ note }) => note ?? []);
   const { notesMax } = DASHBOARD_LIMITS;
   const more = notes.length > notesMax ? [`and ${notes.length - notesMax + 1} more`] : [];

@@ -125,8 +125,10 @@ function fnv(bytes: Buffer): bigint {
 
 function* elementsOf(page: Buffer): Generator<Element, void, undefined> {
   for (const at of elementStarts(page)) {
-    const [flags, position] = [page.readUInt32LE(at), page.readUInt32LE(at + 4)];
-    const [keyBytes, valueBytes] = [page.readUInt32LE(at + 8), page.readUInt32LE(at + 12)];
+    const flags = page.readUInt32LE(at);
+    const position = page.readUInt32LE(at + 4);
+    const keyBytes = page.readUInt32LE(at + 8);
+    const valueBytes = page.readUInt32LE(at + 12);
     const start = at + position;
     if (start + keyBytes + valueBytes > page.length) throw damaged();
     const key = page.subarray(start, start + keyBytes);

@@ -102,7 +102,8 @@ export async function* batchesOf(
     const more = change.kv.key.length + change.kv.value.length;
     if (batch.length === IMPORT_KEYS_MAX || (batch.length > 0 && bytes + more > BYTES_MAX)) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(change);
     bytes += more;

@@ -63,7 +63,8 @@ export function compressHead(
   if (coding === undefined) return { headers: all, coding };
   const changed: string[] = [];
   for (let at = 0; at < all.length; at += 2) {
-    const [name = '', value = ''] = [all[at], all[at + 1]];
+    const name = all[at] ?? '';
+    const value = all[at + 1] ?? '';
     const lower = name.toLowerCase();
     if (lower === 'etag') changed.push(name, weakTag(value, isKnown ? condition : undefined));
     else if (isKnown || !REPLACED.test(lower)) changed.push(name, value);

@@ -65,7 +65,8 @@ export function changeHeaders(
 ): readonly string[] {
   const changed = [...added];
   for (let at = 0; at < headers.length; at += 2) {
-    const [name = '', value = ''] = [headers[at], headers[at + 1]];
+    const name = headers[at] ?? '';
+    const value = headers[at + 1] ?? '';
     if (!isListed(dropped, canonicalName(name))) changed.push(name, value);
   }
   return changed;

@@ -27,7 +27,8 @@ export function expandRules(
   if (rules?.hasVariables !== true) return rules;
   const added: string[] = [];
   for (let at = 0; at < rules.added.length; at += 2) {
-    const [name = '', template = ''] = [rules.added[at], rules.added[at + 1]];
+    const name = rules.added[at] ?? '';
+    const template = rules.added[at + 1] ?? '';
     // One pass only: what a client has sent is never searched for variables.
     const text = template.replaceAll(VARIABLE, (_, variable: VariableName, header: string | undefined) =>
       header === undefined

@@ -69,7 +69,8 @@ export function replacedPage(
 export function pageHeaders(headers: readonly string[]): string[] {
   const retained: string[] = [];
   for (let at = 0; at < headers.length; at += 2) {
-    const [name = '', value = ''] = [headers[at], headers[at + 1]];
+    const name = headers[at] ?? '';
+    const value = headers[at + 1] ?? '';
     if (!BODY_HEADERS.test(name)) retained.push(name, value);
   }
   // A cache must not serve the page to non-browser clients.

@@ -10,7 +10,8 @@ const REDIRECTS_MAX = 20;
  * A redirect to a different host counts as leaving the gateway, which ends the chain.
  */
 export function isRedirectLoop(table: RouteTable, route: GatewayRoute, request: RoutedRequest): boolean {
-  let [present, asked] = [route, request];
+  let present = route;
+  let asked = request;
   for (let count = 0; count < REDIRECTS_MAX; count++) {
     if (present.redirect === undefined) return false;
     const search = asked.query.size === 0 ? '' : `?${asked.query.toString()}`;

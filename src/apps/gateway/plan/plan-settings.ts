@@ -96,7 +96,8 @@ export function planSettings(
 }
 
 function changesOf(live: GatewaySettings, draft: GatewaySettings): readonly RouteChange[] {
-  const [before, after] = [byMatch(live), byMatch(draft)];
+  const before = byMatch(live);
+  const after = byMatch(draft);
   const changes: RouteChange[] = [];
   for (const [match, route] of after) {
     const old = before.get(match);
@@ -124,7 +125,8 @@ function byMatch(settings: GatewaySettings): ReadonlyMap<string, GatewayRoute> {
 }
 
 function differencesOf(before: GatewayRoute, after: GatewayRoute): string {
-  const [old, current] = [describeRoute(before), describeRoute(after)];
+  const old = describeRoute(before);
+  const current = describeRoute(after);
   return [...new Set([...Object.keys(old), ...Object.keys(current)])]
     .filter((field) => old[field] !== current[field])
     .map((field) => `${field}: ${old[field] ?? '-'} → ${current[field] ?? '-'}`)
@@ -184,9 +186,11 @@ const SINGLE = ['trustedProxies', 'proxyProtocol', 'maxTransfers', 'sharedKey'] 
 
 /** Diffs two configurations for services, issuers, consumers, trusted proxies and HTTPS. */
 export function fieldChanges(live: GatewaySettings, draft: GatewaySettings): readonly FieldChange[] {
-  const [before, after] = [fieldsOf(live), fieldsOf(draft)];
+  const before = fieldsOf(live);
+  const after = fieldsOf(draft);
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((field) => {
-    const [old, current] = [before.get(field), after.get(field)];
+    const old = before.get(field);
+    const current = after.get(field);
     if (old === current) return [];
     if (old === undefined) return { change: 'added', field, detail: current ?? '' };
     if (current === undefined) return { change: 'removed', field, detail: old };

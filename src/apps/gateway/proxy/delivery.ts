@@ -163,7 +163,8 @@ export class Delivery implements Forwarder<GatewayInstance> {
   }
 
   #withPublicPaths(fields: Fields, instance: GatewayInstance): Fields {
-    const [route, { service }] = [this.#route, this.upstream];
+    const route = this.#route;
+    const { service } = this.upstream;
     if (!mayHavePaths(fields, route)) return fields;
     const { table } = this.#dependencies;
     return withPublicPaths(fields, {

@@ -48,7 +48,8 @@ export function addHeadersWithCors(headers: readonly string[], ours: Headers): s
   const others: string[] = [];
   let exposed = ours[EXPOSED];
   for (let at = 0; at < headers.length; at += 2) {
-    const [name = '', value = ''] = [headers[at], headers[at + 1]];
+    const name = headers[at] ?? '';
+    const value = headers[at + 1] ?? '';
     const lower = name.toLowerCase();
     if (!lower.startsWith('access-control-')) others.push(name, value);
     else if (lower === EXPOSED && exposed !== undefined && value !== '') exposed += `, ${value}`;

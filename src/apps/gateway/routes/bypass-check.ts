@@ -67,7 +67,8 @@ function findBypassed(
     },
   });
   if (other === undefined || other === route) return undefined;
-  const [own, theirs] = [matches.get(route), matches.get(other)];
+  const own = matches.get(route);
+  const theirs = matches.get(other);
   if (own === undefined || theirs === undefined) return undefined;
   // The other route matches this spelling too, and has lost by the usual priorities.
   if (path === theirs.path || (theirs.isPrefix && path.startsWith(`${theirs.path}/`))) return undefined;

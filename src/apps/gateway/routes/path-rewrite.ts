@@ -113,7 +113,8 @@ function matchPath(pattern: string, path: string, spelledPath: string = path): P
   const wanted = withoutWildcard(pattern).split('/');
   const segments = path.split('/', wanted.length + 1);
   if (segments.length < wanted.length || (!isPrefix && segments.length > wanted.length)) return undefined;
-  const [captures, spelled] = [new Map<string, string>(), new Map<string, string>()];
+  const captures = new Map<string, string>();
+  const spelled = new Map<string, string>();
   for (const [at, each] of wanted.entries()) {
     const segment = segments[at] ?? '';
     const [before = '', name, after = ''] = each.split(PLACEHOLDER);

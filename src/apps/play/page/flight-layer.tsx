@@ -43,7 +43,8 @@ function drawFlights(
     const { number, from, to, sentMs, arrivesMs } = message;
     const isLost = 'isLost' in message && message.isLost;
     const part = (atMs - sentMs) / (arrivesMs - sentMs);
-    const [start, end] = [places.get(from), places.get(to)];
+    const start = places.get(from);
+    const end = places.get(to);
     if (part < 0 || part > (isLost ? LOST_AT : 1) || start === undefined || end === undefined) continue;
     const shape = shapes.get(number) ?? newShape(group, shapes, message);
     left.delete(number);

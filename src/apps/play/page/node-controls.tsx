@@ -75,7 +75,8 @@ interface LinkSelectProps extends Pick<NodeControlsProps, 'cuts' | 'onAction'> {
 }
 
 function LinkSelect({ cuts, ends: [id, other], onAction }: LinkSelectProps): JSX.Element {
-  const [out, back] = [isCut(cuts, id, other), isCut(cuts, other, id)];
+  const out = isCut(cuts, id, other);
+  const back = isCut(cuts, other, id);
   const choose = (value: string): void => {
     if (out || back) onAction(`join ${id} ${other}`);
     if (value !== 'whole') onAction(`cut ${value}`);

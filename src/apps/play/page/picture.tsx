@@ -106,7 +106,8 @@ interface NetworkLinkProps {
 
 /** A link between two nodes. A click cuts or restores it. */
 function NetworkLink({ ends: [one, other], places, cut, onAction }: NetworkLinkProps): JSX.Element | null {
-  const [start, end] = [places.get(one), places.get(other)];
+  const start = places.get(one);
+  const end = places.get(other);
   if (start === undefined || end === undefined) return null;
   const lanes = [
     { isCut: cut.has(`${one}>${other}`), lane: laneOf(start, end) },

@@ -75,7 +75,8 @@ function firstUndeclared(derived: Fieldset, paths: readonly string[], prefix: st
 /** Finds a nested field that the caller has given, and that an object of `derive` lacks. */
 function firstLost(given: Fieldset, derived: Fieldset, stored: unknown, path: Place): Place | undefined {
   for (const [name, value] of Object.entries(given)) {
-    const [replacement, old] = [own(derived, name), own(stored, name)];
+    const replacement = own(derived, name);
+    const old = own(stored, name);
     const isDropped = path.length > 0 && value !== undefined && !Object.hasOwn(derived, name);
     if (isDropped && textOf(value) !== textOf(old)) return [...path, name];
     const lost =

@@ -41,8 +41,10 @@ export function findGuesses(update: Update): readonly Guess[] {
   );
   const isAmbiguous = oncePerPlace((list) => hasEqualItems(update, list));
   const problemAt = (path: Place): string | undefined => {
-    const [first, last] = [path.findIndex(isPosition), path.findLastIndex(isPosition)];
-    const [list, parent] = [path.slice(0, Math.max(0, first)), path.slice(0, -1)];
+    const first = path.findIndex(isPosition);
+    const last = path.findLastIndex(isPosition);
+    const list = path.slice(0, Math.max(0, first));
+    const parent = path.slice(0, -1);
     if (first >= 0 && isAny(path.slice(0, last).reduce(partShape, positional)) && isChanged(list))
       return PROBLEMS.changedList;
     const isRemoved = isRewrite && valueIn(changed, path) === undefined;
@@ -71,12 +73,16 @@ function hasEqualItems(versions: Versions, list: Place): boolean {
     const items = valueIn(versions[version], list);
     return Array.isArray(items) ? items.map(textOf) : [];
   };
-  const [stored, known, output] = [textsOf('stored'), textsOf('known'), textsOf('output')];
+  const stored = textsOf('stored');
+  const known = textsOf('known');
+  const output = textsOf('output');
   const isRebuilt =
     missingPlaces(valueIn(versions.changed, list), valueIn(versions.output, list)).length === 0;
   if (isRebuilt && known.join() === output.join()) return false;
-  const [inStored, inChanged] = [countTexts(stored), countTexts(textsOf('changed'))];
-  const [inKnown, inOutput] = [countTexts(known), countTexts(output)];
+  const inStored = countTexts(stored);
+  const inChanged = countTexts(textsOf('changed'));
+  const inKnown = countTexts(known);
+  const inOutput = countTexts(output);
   return stored.some((whole, at) => {
     const part = known[at] ?? '';
     if (whole === part || inChanged(whole) >= inStored(whole) || inOutput(part) === 0) return false;

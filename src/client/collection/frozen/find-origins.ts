@@ -56,7 +56,8 @@ export function findOrigins(
 
 /** Collects the texts of a stored document that its aligned output replaces, and keeps in no item. */
 export function conversionsOf(stored: unknown, aligned: unknown): Conversions {
-  const [results, kept] = [new Map<string, string>(), new Set<string>()];
+  const results = new Map<string, string>();
+  const kept = new Set<string>();
   const visit = (value: unknown, output: unknown, path: string): void => {
     if (Array.isArray(value)) value.forEach((item, at) => visit(item, own(output, at), `${path}[]`));
     else if (isPlain(value))
@@ -85,7 +86,8 @@ function withResults(leaves: Leaves, conversions: Conversions): Leaves {
 
 function isInPlace(before: readonly Leaves[], after: readonly Leaves[]): boolean {
   if (before.length !== after.length) return false;
-  const [old, now] = [columnsOf(before), columnsOf(after)];
+  const old = columnsOf(before);
+  const now = columnsOf(after);
   const converted = new Set(
     [...now].filter(([path, cells]) => isConverted(old.get(path) ?? [], cells)).map(([path]) => path),
   );
@@ -154,7 +156,9 @@ function columnsOf(items: readonly Leaves[]): ReadonlyMap<string, readonly Cell[
 /** An item's partner has each of its values that occurs in the input, or lacks that field, which may then be a default. */
 function matchItems(before: readonly Leaves[], after: readonly Leaves[]): readonly number[] {
   const paths = before.map((leaves) => new Set(Array.from(leaves, pathOf)));
-  const [holders, pathHolders, texts] = [positionsOf(before), positionsOf(paths), before.map(joined)];
+  const holders = positionsOf(before);
+  const pathHolders = positionsOf(paths);
+  const texts = before.map(joined);
   const all = [...before.keys()];
   const remaining = positionsOf(after);
   const remainders = before.map((leaves) =>

@@ -103,7 +103,8 @@ export class ForeignValues {
       for (const name in stored) this.#collect(stored[name], own(known, name), [...place, name]);
     if (isPlain(stored) ? isPlain(known) : Array.isArray(stored) && stored.length === own(known, 'length'))
       return;
-    const [text, knownText] = [textOf(stored), textOf(known)];
+    const text = textOf(stored);
+    const knownText = textOf(known);
     if (text === knownText) return;
     const path = place.reduce(pathOf, '');
     const foreign = this.#byPath.get(path) ?? { texts: new Map(), place: undefined };

@@ -26,7 +26,8 @@ export class TypeProbes {
     value: string | number,
     { isItem }: { readonly isItem: boolean },
   ): 'Date' | 'number' | undefined {
-    const [schema, path] = [this.#schema, isItem ? field + FIRST_ITEM : field];
+    const schema = this.#schema;
+    const path = isItem ? field + FIRST_ITEM : field;
     if (this.#accepted.has(typeof value + path)) return undefined;
     if (!rejectsAt(schema, path, value)) return void this.#accepted.add(typeof value + path);
     // A schema that coerces also accepts an imitation, which says nothing about its type.

@@ -128,7 +128,8 @@ export class LiveSource {
     const { collection, index } = this.#span;
     const start = `${collection}#${index.name}#`;
     // One watch covers all ranges of `anyOf`, and what lies between them.
-    const [key, to] = [start + (this.#ranges[0]?.from ?? ''), start + (this.#ranges.at(-1)?.to ?? '')];
+    const key = start + (this.#ranges[0]?.from ?? '');
+    const to = start + (this.#ranges.at(-1)?.to ?? '');
     const target = { machine: COLLECTIONS, key, to, prefix: false, ...(progress && { progress }) };
     await using watch = this.#channel.cluster.watch(
       target,

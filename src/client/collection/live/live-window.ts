@@ -22,7 +22,8 @@ export async function* windowBatches(
     { rows, revision }: LiveSnapshot,
     isSame: (one: LiveRow, other: LiveRow) => boolean,
   ): readonly LiveBatch<unknown>[] => {
-    const [before, after] = [shown, rows.slice(0, limit)];
+    const before = shown;
+    const after = rows.slice(0, limit);
     shown = after;
     const changes = differences(before ?? [], after, revision, isSame);
     if (before === undefined) changes.push({ kind: 'ready', revision });

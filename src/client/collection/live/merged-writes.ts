@@ -62,7 +62,7 @@ export class MergedWrites implements AsyncDisposable {
 export function* byRevision<Item extends { readonly revision: number }>(
   items: readonly Item[],
 ): Generator<readonly [revision: number, items: readonly Item[]]> {
-  for (let [first, end] = [0, 0]; first < items.length; first = end) {
+  for (let first = 0, end = 0; first < items.length; first = end) {
     const revision = items[first]?.revision ?? 0;
     while (items[end]?.revision === revision) end++;
     yield [revision, items.slice(first, end)];

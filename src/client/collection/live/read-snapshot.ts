@@ -88,7 +88,8 @@ function* inParts(writes: Iterable<LastWrite>): Generator<readonly LastWrite[]> 
     length += (write[1] ?? String(write[0])).length;
     if (length < PART_LENGTH) continue;
     yield part;
-    [part, length] = [[], 0];
+    part = [];
+    length = 0;
   }
   if (part.length > 0) yield part;
 }

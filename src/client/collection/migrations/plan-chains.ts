@@ -49,10 +49,8 @@ function ofSameCollection(
 
 /** A `change` stores defaults that a later `rewrite` takes for data, and cannot read what an earlier one has stored. */
 function mixError(pending: readonly DefinedMigration[]): StoreError | undefined {
-  const [changing, rewriting] = [
-    pending.find(({ change }) => change),
-    pending.find(({ rewrite }) => rewrite),
-  ];
+  const changing = pending.find(({ change }) => change);
+  const rewriting = pending.find(({ rewrite }) => rewrite);
   if (changing === undefined || rewriting === undefined) return undefined;
   const message = `the pending migrations of ${JSON.stringify(changing.collection.name)} mix \`change\` (${changing.name}) and \`rewrite\` (${rewriting.name})`;
   return new StoreError('BAD_REQUEST', message, {

@@ -249,7 +249,8 @@ class QueryValues {
     at: number,
   ): { readonly from: string; readonly to: string } {
     const end = endOfIndex(this.index);
-    let [from, to] = ['', end];
+    let from = '';
+    let to = end;
     const narrow = (low: string, high: string): void => {
       if (low > from) from = low;
       if (high < to) to = high;

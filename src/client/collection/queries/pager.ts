@@ -146,7 +146,8 @@ export class Pager {
     last: string | undefined,
     revision: number,
   ): DocumentPage<Document> {
-    const [start, onward] = [this.#start, this.cursorAt(last)];
+    const start = this.#start;
+    const onward = this.cursorAt(last);
     if (start === undefined) return { documents, cursor: onward, previous: undefined, revision };
     const { position, isBackward, isInclusive } = start;
     // The opposite cursor selects exactly what the given one has left out.
@@ -174,7 +175,8 @@ export class Pager {
     const { limit } = this.page;
     const select = selector(this.#defined, filter);
     const found = new Map<DocumentKey, Fieldset>();
-    let [scanned, offset] = [0, this.#options.offset ?? 0];
+    let scanned = 0;
+    let offset = this.#options.offset ?? 0;
     const skip = (count: number, position: string): void => {
       offset -= count;
       this.#start = { position, isBackward: false, isInclusive: false };

@@ -57,7 +57,8 @@ export function checkShape(shape: Shape, json: unknown, stored: unknown, path = 
         : checkShape(itemShape(shape), item, itemsOf(stored)[at], inner(at)),
     );
   }
-  const [after, before] = [new Map(Object.entries(fields)), new Map(Object.entries(fieldsOf(stored) ?? {}))];
+  const after = new Map(Object.entries(fields));
+  const before = new Map(Object.entries(fieldsOf(stored) ?? {}));
   const expected = fieldsOf(stored) === undefined ? declaredNames(shape) : before.keys();
   return [...new Set([...after.keys(), ...expected])].flatMap((name) =>
     checkShape(fieldShape(shape, name), after.get(name), before.get(name), inner(name)),

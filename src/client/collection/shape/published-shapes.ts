@@ -95,7 +95,8 @@ export class PublishedShapes {
 
   /** Under a `derive` without `derived`, adds the kinds that the first documents have. */
   async withDerivedKinds(shape: Shape, documentsMax: number = SAMPLE_DOCUMENTS): Promise<Shape> {
-    let [result, count] = [shape, 0];
+    let result = shape;
+    let count = 0;
     for await (const document of shape.some(({ derivesAnyField }) => derivesAnyField) ? this.#scan() : []) {
       result = widened(result, toJson(document), [], storedKind);
       if (++count >= documentsMax) break;

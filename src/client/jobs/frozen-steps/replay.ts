@@ -366,7 +366,9 @@ export class Replay {
   }
 
   #onIdle(): void {
-    const [wait, ended, stop] = [this.#wait, this.#ended, this.#stop];
+    const wait = this.#wait;
+    const ended = this.#ended;
+    const stop = this.#stop;
     const known = wait && this.#log.signal(wait.name);
     const hasGivenUp = this.#context.giveUp() !== undefined;
     if (stop?.kind === 'waiting') return this.#finish?.(stop);

@@ -164,7 +164,7 @@ export function hasValueToOffload(
   { space, count, records: bytes }: StateBlock,
   offloader: Offloader,
 ): boolean {
-  for (let [record, at] = [0, 0]; record < count; record++) {
+  for (let record = 0, at = 0; record < count; record++) {
     const key = {
       bytes,
       from: at + RECORD_HEADER_BYTES,

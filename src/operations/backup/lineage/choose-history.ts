@@ -114,7 +114,8 @@ async function chooseInLineage(
   const generation = generationsOf(lineage).findLast((each) =>
     isLatest ? historyOf(each) !== undefined : each.begin === undefined || !isPast(each.begin, target),
   );
-  const [history, end] = [generation && historyOf(generation), generation?.end];
+  const history = generation && historyOf(generation);
+  const end = generation?.end;
   const isAbandoned =
     end !== undefined &&
     !isLatest &&

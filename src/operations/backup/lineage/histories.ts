@@ -51,7 +51,8 @@ export function historiesOf(
   const described = [...known, ...all]
     .flatMap(withAncestors)
     .sort((one, other) => ownGeneration(other).numbers.length - ownGeneration(one).numbers.length);
-  const [backupsLeft, othersLeft] = [new Set(all), new Set(others)];
+  const backupsLeft = new Set(all);
+  const othersLeft = new Set(others);
   return [...described, ...others.flatMap(identityInName)].flatMap((lineage) => {
     const generation = ownGeneration(lineage);
     const backups = [...backupsLeft].filter(
@@ -109,7 +110,8 @@ async function lastCommandMs(segment: SegmentFile, reading: BackupReading): Prom
 export function describeHistories(histories: readonly TimedHistory[]): string {
   const width = Math.max(...histories.map(({ lineage }) => identityText(lineage).length));
   const lines = histories.map(({ lineage, backups, unread, beginMs, endMs }) => {
-    const [[newest], parent] = [backups, lineage.ancestors?.at(-1)];
+    const [newest] = backups;
+    const parent = lineage.ancestors?.at(-1);
     const count = plural(backups.length + unread.length, 'backup');
     const size =
       newest === undefined

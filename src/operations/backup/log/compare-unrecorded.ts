@@ -35,7 +35,8 @@ export async function compareUnrecorded(
   comparison: Comparison,
 ): Promise<Discrepancy | undefined> {
   const { names, backups, signal } = comparison;
-  const [inventory, call] = [comparison.inventory.withSignal(signal), { timeoutMs: Infinity, signal }];
+  const inventory = comparison.inventory.withSignal(signal);
+  const call = { timeoutMs: Infinity, signal };
   await inventory.check(() => backups.list(call));
   const segments = (await inventory.segments(names)).filter(
     ({ files, lastIndex }) => files === names.prefix && lastIndex > recordedIndex,

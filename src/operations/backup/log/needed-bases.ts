@@ -54,7 +54,8 @@ export function neededForLostLog<Backup extends Base, Segment extends LogSpan>(
   lost: readonly Segment[],
 ): { readonly bases: readonly Backup[]; readonly segments: ReadonlySet<Segment> } {
   const all = unbrokenSpans([...own, ...lost].sort((one, other) => one.afterIndex - other.afterIndex));
-  const [bases, segments]: [Backup[], Set<Segment>] = [[], new Set()];
+  const bases: Backup[] = [];
+  const segments: Set<Segment> = new Set();
   for (const { afterIndex, lastIndex } of unbrokenSpans(lost)) {
     const fromIndex = all.findLast((span) => span.afterIndex <= afterIndex)?.afterIndex ?? afterIndex;
     const connected = backups.filter(({ index }) => fromIndex <= index && index <= lastIndex);

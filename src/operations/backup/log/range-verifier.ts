@@ -55,7 +55,8 @@ export class RangeVerifier {
    * still be there. The cluster learns of either outcome.
    */
   async verify(cluster: ClusterDescription, plan: string, signal: AbortSignal): Promise<Gap | undefined> {
-    const [call, { version }] = [{ timeoutMs: Infinity, signal }, cluster];
+    const call = { timeoutMs: Infinity, signal };
+    const { version } = cluster;
     // The cluster records a file after it is stored, and its pruning before it is deleted.
     const before = await this.#backups.list(call);
     const names = new BackupNames(lineageOf(cluster, before), plan);

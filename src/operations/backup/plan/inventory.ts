@@ -93,7 +93,8 @@ export class Inventory {
   async bases(
     backups: readonly { readonly file: string }[],
   ): Promise<{ readonly bases: readonly LogBase[]; readonly failures: readonly FileFailure[] }> {
-    const [bases, failures]: [LogBase[], FileFailure[]] = [[], []];
+    const bases: LogBase[] = [];
+    const failures: FileFailure[] = [];
     for (const { file } of backups) {
       const label = await this.readLabel(file);
       if (label instanceof Error) failures.push({ file, error: label });

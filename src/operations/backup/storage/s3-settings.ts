@@ -29,7 +29,8 @@ const RETRY_BUDGET_MS = 30_000;
  */
 export function readS3Settings(variables: Variables): S3Settings {
   const env: Variables = Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== ''));
-  const [retryTime, SSEKMSKeyId] = [env['KVORUM_S3_RETRY_TIME'], env['KVORUM_S3_SSE_KMS_KEY_ID']];
+  const retryTime = env['KVORUM_S3_RETRY_TIME'];
+  const SSEKMSKeyId = env['KVORUM_S3_SSE_KMS_KEY_ID'];
   const retryBudgetMs = retryTime === undefined ? RETRY_BUDGET_MS : readDuration(retryTime);
   if (retryBudgetMs === undefined) throw invalid('KVORUM_S3_RETRY_TIME must be a time such as 30s or 5m');
   const ServerSideEncryption = oneOf(env, 'KVORUM_S3_SSE', ['AES256', 'aws:kms', 'aws:kms:dsse']);

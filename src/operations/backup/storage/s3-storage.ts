@@ -85,10 +85,13 @@ export class S3Storage implements BackupStorage {
     path: string,
     signal: AbortSignal | undefined = this.#signal,
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    const [connection, address] = [this.#connection, addressOf(path)];
+    const connection = this.#connection;
+    const address = addressOf(path);
     const download: S3Call = { action: 'reading', path, signal };
     let retries = connection.retries(download);
-    let [offset, size, IfMatch]: [number, number, string | undefined] = [0, Infinity, undefined];
+    let offset = 0;
+    let size = Infinity;
+    let IfMatch: string | undefined;
     while (offset < size) {
       const input: GetObjectCommandInput = {
         ...address,
@@ -99,7 +102,10 @@ export class S3Storage implements BackupStorage {
         (s3, call) => s3.send(new GetObjectCommand(input), call),
         retries,
       );
-      if (offset === 0) [size, IfMatch] = [response.ContentLength ?? Infinity, response.ETag];
+      if (offset === 0) {
+        size = response.ContentLength ?? Infinity;
+        IfMatch = response.ETag;
+      }
       // A service may ignore the range, and send the whole object.
       let position = response.ContentRange === undefined ? 0 : offset;
       try {
@@ -107,7 +113,8 @@ export class S3Storage implements BackupStorage {
           position += chunk.length;
           if (position <= offset) continue;
           yield chunk.subarray(offset - position);
-          [offset, retries] = [position, connection.retries(download)];
+          offset = position;
+          retries = connection.retries(download);
         }
         return;
       } catch (error) {
@@ -243,7 +250,8 @@ function bodyOf(Body: Buffer): { readonly Body: Buffer; readonly ContentMD5: str
 
 /** Yields parts of exactly `PART_BYTES`, as some services require, and then the rest. */
 async function* inParts(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, undefined, undefined> {
-  let [pieces, length]: [Uint8Array[], number] = [[], 0];
+  let pieces: Uint8Array[] = [];
+  let length = 0;
   for await (const chunk of bytes) {
     pieces.push(chunk);
     for (length += chunk.length; length >= PART_BYTES; length -= PART_BYTES) {

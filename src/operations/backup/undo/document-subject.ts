@@ -108,9 +108,11 @@ export class DocumentSubject implements UndoSubject {
 
   async reverse({ id, current, earlier }: Reversal, ttlMs = 0): Promise<ReversalOutcome> {
     const definition = present(this.#definition, 'a document has its collection');
-    const [collection, keyField] = [this.#name, definition.key];
+    const collection = this.#name;
+    const keyField = definition.key;
     if (this.#wasDropped && this.#current === undefined) await (this.#defined ??= this.#define(definition));
-    const [key, unchanged] = [keyOf(id), this.#isUnchanged(id, keyField, current)];
+    const key = keyOf(id);
+    const unchanged = this.#isUnchanged(id, keyField, current);
     const body: CollectionCommand =
       earlier === undefined
         ? { kind: 'delete', collection, keyField, key }

@@ -9,7 +9,8 @@ import { summarizeVersion } from './version-summary.ts';
 
 /** The keys with a prefix. An id is the key as a binary string. */
 export function keySubject(kv: KvClient, call: CallOptions, prefix: string): UndoSubject {
-  const [wanted, skipped] = [textKey(prefix), reservedWithin(prefix)];
+  const wanted = textKey(prefix);
+  const skipped = reservedWithin(prefix);
   return {
     wants: (machine, key) =>
       machine === 'kv' && key.startsWith(wanted) && !skipped.some((each) => key.startsWith(each)),
@@ -28,7 +29,8 @@ export function keySubject(kv: KvClient, call: CallOptions, prefix: string): Und
     begin: () => [],
     nameOf: displayText,
     async reverse({ id, current, earlier }, ttlMs) {
-      const [key, expected] = [Buffer.from(id, 'latin1'), { modRevision: current?.revision ?? 0 }];
+      const key = Buffer.from(id, 'latin1');
+      const expected = { modRevision: current?.revision ?? 0 };
       try {
         const { kind } = await (earlier === undefined
           ? kv.compareAndDelete(key, expected, call)

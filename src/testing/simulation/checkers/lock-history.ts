@@ -43,7 +43,8 @@ export function checkLockHistory(reference: Pick<CommittedHistory, 'entries' | '
     const expected =
       entry.effective && outcome.kind === 'applied' ? model.apply(entry, outcome.revision) : undefined;
     follow(held, reference.eventsOf(entry.index));
-    const [actual, wanted] = [[...held].sort().join(), model.holders().join()];
+    const actual = [...held].sort().join();
+    const wanted = model.holders().join();
     claim(
       actual === wanted,
       NAME,

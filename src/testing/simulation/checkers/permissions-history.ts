@@ -90,7 +90,8 @@ type Period = readonly [from: Index, state: State, until: Index];
 /** Replays the log, and checks its commands on secret keys. */
 function followLog({ entries }: Pick<CommittedHistory, 'entries'>): readonly Period[] {
   const periods: Period[] = [];
-  let [state, from]: [State | undefined, Index] = [undefined, 0];
+  let state: State | undefined;
+  let from: Index = 0;
   const owners = new Map<number, string>();
   const answered = new Set<string>();
   for (const entry of entries.values()) {
@@ -99,7 +100,8 @@ function followLog({ entries }: Pick<CommittedHistory, 'entries'>): readonly Per
     const next = changedBy(entry, state);
     if (next === state) continue;
     if (state !== undefined) periods.push([from, state, entry.index]);
-    [state, from] = [next, entry.index];
+    state = next;
+    from = entry.index;
   }
   if (state !== undefined) periods.push([from, state, Infinity]);
   return periods;

@@ -94,7 +94,8 @@ export class StateDisk {
       claim(found === stampBefore, NAME, () => `${key} has the stamp ${found} instead of ${stampBefore}`);
       if (encoded === undefined) this.#stage.delete(key);
       else this.#stage.set(key, { encoded, bytes, stamp, step: 0 });
-      const [source, place] = [this.values, encoded && this.#place(key, encoded, this.#stagedExtents)];
+      const source = this.values;
+      const place = encoded && this.#place(key, encoded, this.#stagedExtents);
       if (source && place) offloads.push(() => tree?.offloadLoaded(key, stamp, { place, source }));
     }
     return () => offloads.forEach((offload) => offload());
@@ -168,7 +169,8 @@ export class StateDisk {
       const age = this.#ages.findLastIndex((first) => first <= step);
       tree.loads(age, bytes < LARGE_BYTES_MIN ? encoded.length : 0);
       tree.load(key, encoded, bytes, stamp);
-      const [source, place] = [this.values, this.#place(key, encoded, this.#extents[age])];
+      const source = this.values;
+      const place = this.#place(key, encoded, this.#extents[age]);
       if (source && place) tree.offloadLoaded(key, stamp, { place, source });
     }
     return tree;
@@ -237,7 +239,8 @@ export class StateDisk {
   #rewrite(records: HeldChanges): void {
     const { size } = this.#records;
     claim(records.length === size, PURGE, () => `it writes ${records.length} records instead of ${size}`);
-    const [placements, earlier] = [new Placements(), this.#extents.flat()];
+    const placements = new Placements();
+    const earlier = this.#extents.flat();
     this.#extents = this.#ages.map(() => []);
     for (const record of records) {
       const stored = this.#records.get(record.key);

@@ -80,7 +80,8 @@ export function partialPartitions(nodes: number): readonly (readonly NodeLink[])
 
 function formOf(pairs: readonly (readonly [NodeId, NodeId])[], order: readonly NodeId[]): string {
   const renamed = pairs.map(([a, b]) => {
-    const [x, y] = [order[a - 1] ?? 0, order[b - 1] ?? 0];
+    const x = order[a - 1] ?? 0;
+    const y = order[b - 1] ?? 0;
     return x < y ? `${x}-${y}` : `${y}-${x}`;
   });
   return renamed.toSorted().join();

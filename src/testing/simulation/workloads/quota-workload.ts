@@ -32,7 +32,8 @@ export class QuotaWorkload implements Workload {
 export function checkQuotas(tree: RecordTree): void {
   for (const { prefix, keys, bytes } of keyQuotas(tree)) {
     const { next } = readUse(tree.space(QUOTA_USAGE), prefix);
-    let [found, foundBytes] = [0, 0];
+    let found = 0;
+    let foundBytes = 0;
     for (const [key, row] of tree
       .space('kv')
       .range<readonly [number, number, number, Uint8Array]>(prefix, next)) {

@@ -139,7 +139,8 @@ test.each([
   const cluster = started();
   const [other, third] = followers(cluster);
   if (clocks === 2) cluster.cut.add(third!.replica.status().id);
-  [cluster.leader.wallAheadMs, other!.wallAheadMs] = [ownMs, otherMs];
+  cluster.leader.wallAheadMs = ownMs;
+  other!.wallAheadMs = otherMs;
   cluster.tick(70 * SECOND_TICKS);
   const now = { monotonicMs: cluster.nowMs, wallMs: cluster.nowMs + ownMs };
   expect(cluster.leader.replica.latestWallMs(now)).toBe(cluster.nowMs);

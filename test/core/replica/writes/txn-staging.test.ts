@@ -45,7 +45,8 @@ class Writers {
     }
     this.cluster.tick(60);
     this.leader = this.cluster.leader;
-    [this.bulk, this.other] = [this.cluster.open(), this.cluster.open()];
+    this.bulk = this.cluster.open();
+    this.other = this.cluster.open();
     this.send(this.other, 'kv', put('first'));
     this.settle();
   }

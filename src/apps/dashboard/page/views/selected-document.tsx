@@ -56,7 +56,8 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
   };
   const exists = base.version !== '';
   const target = { collection: collection.name, key: base.key, version: base.version };
-  const [set, replaced] = [without(fields, base.fields), without(base.fields, fields)];
+  const set = without(fields, base.fields);
+  const replaced = without(base.fields, fields);
   const unset = replaced.map(({ name }) => name).filter((name) => set.every((field) => field.name !== name));
   const issuesOf = (name: string): readonly ShapeIssue[] =>
     checkField(document.shape, name, named(fields, name), named(base.fields, name));

@@ -81,7 +81,8 @@ function rewriteErrors(route: RouteSettings): readonly Finding[] {
 
 /** Whether no fixed segment of a pattern contradicts a route's path. */
 function canOverlap(pattern: string, path: string): boolean {
-  const [wanted, segments] = [pattern.split('/'), path.split('/')];
+  const wanted = pattern.split('/');
+  const segments = path.split('/');
   for (const [at, segment] of segments.entries()) {
     const each = wanted[at];
     if (segment === '*' || each === '*') return true;

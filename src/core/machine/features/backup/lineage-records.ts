@@ -46,7 +46,8 @@ export function recordFork(
   if (releasesLocks === true) releaseBackupLocks(tree.space(LOCKS), at);
   const records = tree.space(BACKUPS);
   const { ancestors = [], ...lineage } = lineageIn(records) ?? {};
-  const [{ clusterId, wallMs }, revision] = [forkFrom, at.revision - 1];
+  const { clusterId, wallMs } = forkFrom;
+  const revision = at.revision - 1;
   const recorded = ancestors.find((each) => each.clusterId === clusterId);
   const parent: Ancestor = {
     ...(recorded ?? { clusterId, clusterNumber: readClusterNumber(tree) ?? 0, fork: { revision, wallMs } }),

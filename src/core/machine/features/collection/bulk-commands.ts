@@ -99,7 +99,8 @@ function readStep(
   const hasLists = indexes.some(({ each }) => each !== undefined);
   // An index on a list may have a document several times. Its text includes its key.
   const found = new Map<string | number, DocumentRecord>();
-  let [work, bytes] = [0, 0];
+  let work = 0;
+  let bytes = 0;
   let last: string | undefined;
   for (const [position, record] of documentsOf(records, locate(records, span), false)) {
     const [, text] = record;

@@ -46,7 +46,8 @@ export function mergeDocuments(
       Object.entries(old).filter(([name]) => !removed.has(JSON.stringify([...path, name]))),
     );
     for (const [name, value] of Object.entries(patch)) {
-      const [before, after] = [fieldsOf(fields.get(name)), fieldsOf(value)];
+      const before = fieldsOf(fields.get(name));
+      const after = fieldsOf(value);
       fields.set(name, before && after ? merge(before, after, [...path, name]) : value);
     }
     const merged = Object.fromEntries(fields);

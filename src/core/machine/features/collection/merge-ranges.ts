@@ -69,7 +69,8 @@ export function skipDocuments(
     const key = records.keyAt(only.from, only.to, reverse ? count - entries : entries - 1);
     return { last: key.slice(only.skipped), documents: entries, entries };
   }
-  let [documents, entries] = [0, 0];
+  let documents = 0;
+  let entries = 0;
   let last: string | undefined;
   for (const { position } of mergeRanges(records, ranges, reverse)) {
     if (position !== last && documents === offset) break;

@@ -8,7 +8,9 @@ const BYTES = new Uint8Array(Math.max(PAGE_DOCUMENT_BYTES_MAX, DOCUMENT_BYTES_MA
 const CURSOR = new MsgpackCursor();
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
-const [OPEN, COMMA, CLOSE] = [0x5b, 0x2c, 0x5d];
+const OPEN = 0x5b;
+const COMMA = 0x2c;
+const CLOSE = 0x5d;
 
 /** Joins the documents of a page into a JSON array. It copies their bytes, so that only the whole page becomes a string. */
 export class PageText {

@@ -55,7 +55,9 @@ export function wholeRefusal({ count, others }: Batch): RequestRefusal | undefin
 /** Returns the size in bytes of the largest packed value; undefined if the batch is inconsistent. */
 export function largestValueIn(batch: Batch): number | undefined {
   const reader = new BatchReader(batch);
-  let [count, others, largest] = [0, 0, 0];
+  let count = 0;
+  let others = 0;
+  let largest = 0;
   while (count < batch.count && reader.next()) {
     const valueBytes = reader.valueTo - reader.keyTo;
     if (reader.keyTo - reader.keyFrom > BATCH_FIELD_BYTES_MAX) return undefined;

@@ -63,7 +63,9 @@ export class IsolatedRecords implements Records {
     if (to !== undefined) this.#check(to);
     this.#hasIterated = true;
     const began = this.#writes;
-    let [start, end, left] = [from, to, limit];
+    let start = from;
+    let end = to;
+    let left = limit;
     // After a write, the position is looked up again, because an iterator's behaviour then depends on the B-tree's shape.
     for (let writes = -1; writes !== this.#writes && left > 0;) {
       writes = this.#writes;

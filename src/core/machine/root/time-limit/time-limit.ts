@@ -243,7 +243,8 @@ export class TimeLimit {
 
   /** Reports that a request fails because of an overrun. Returns the error for its caller. */
   refuse(overrun: Overrun): OverrunRefusal {
-    const [name, nowMs] = [`${overrun.machine} ${overrun.kind}`, this.nowMs()];
+    const name = `${overrun.machine} ${overrun.kind}`;
+    const nowMs = this.nowMs();
     const isShortened = overrun.limitMs < this.limitMs;
     const wasStarved = isShortened ? (this.#probations.get(name) ?? overrun).wasStarved : overrun.wasStarved;
     for (const [each, { endMs }] of this.#probations) if (endMs <= nowMs) this.#probations.delete(each);

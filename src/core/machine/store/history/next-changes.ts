@@ -34,7 +34,8 @@ export class NextChanges {
 
   /** Forgets the changes before a revision. Call it before a scan if events have been compacted. */
   forgetBefore(first: Revision): void {
-    const [from, to] = [pageOf(this.#first), pageOf(first)];
+    const from = pageOf(this.#first);
+    const to = pageOf(first);
     if (to - from > this.#pages.size) {
       for (const page of this.#pages.keys()) if (page < to) this.#pages.delete(page);
     } else for (let page = from; page < to; page++) this.#pages.delete(page);

@@ -146,7 +146,8 @@ export class OpenRecord implements Draft {
   }
 
   get revisions(): HistoryRecord {
-    const [revisions, ends] = [this.#revisions, this.#ends];
+    const revisions = this.#revisions;
+    const ends = this.#ends;
     const bytes = this.#encoded?.bytes;
     if (bytes === undefined) return revisions as HistoryRecord;
     for (let at = 0; at < ends.length; at++)

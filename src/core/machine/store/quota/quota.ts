@@ -122,7 +122,8 @@ function countNextBatch(prefix: string, at: At): boolean {
   const kv = AppliedAt.space(at, 'kv');
   let { keys, bytes } = readUse(use, prefix);
   const { next = prefix } = readUse(use, prefix);
-  let [read, readBytes] = [0, 0];
+  let read = 0;
+  let readBytes = 0;
   for (const key of kv.keys(next, prefixEnd(prefix))) {
     if (read === COUNTED_KEYS_MAX || readBytes > COUNTED_KEY_BYTES_MAX) {
       use.put(prefix, { keys, bytes, next: key });

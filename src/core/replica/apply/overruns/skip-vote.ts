@@ -168,11 +168,9 @@ export class SkipVote {
     answers.set(this.#self, this.#answer({ ...entry, hold }));
     const withAnswer = (answer: Answer): readonly NodeId[] =>
       this.#members.filter((id) => (answers.get(id) ?? 'behind') === answer);
-    const [applied, silent, restarted] = [
-      withAnswer('applied'),
-      withAnswer('behind'),
-      withAnswer('restarted'),
-    ];
+    const applied = withAnswer('applied');
+    const silent = withAnswer('behind');
+    const restarted = withAnswer('restarted');
     const ticksMax = VOTE_TIMEOUTS * this.#options.config.raft.electionTicksMax;
     if (applied.length === 0 && silent.length > 0 && ticks < ticksMax) return;
     if (applied.length > 0) vote.failure = alreadyApplied(entry.index, applied);

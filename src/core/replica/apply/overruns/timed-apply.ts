@@ -227,7 +227,9 @@ export class TimedApply {
   #applyInTime(now: Now, replies: ReplicaReply[]): void {
     const { timed, state, skips } = this.#options;
     const { limit } = timed;
-    const [first, isAlone, isRepeated] = [this.#index, this.#isSpecial, this.#progress !== undefined];
+    const first = this.#index;
+    const isAlone = this.#isSpecial;
+    const isRepeated = this.#progress !== undefined;
     (this.#progress ??= new EntryProgress()).skipped = skips.skippedSteps(first);
     const isOnlyCustom = (logged: LoggedCommand | undefined): boolean =>
       logged !== undefined && timed.isOnlyCustom(state.tree, logged);
@@ -273,7 +275,8 @@ export class TimedApply {
   }
 
   #saveNote(overrun: Overrun | undefined, reloads: number): void {
-    const [index, step] = [this.#index, this.step];
+    const index = this.#index;
+    const step = this.step;
     const noted = this.#note?.index === index ? this.#note.step : undefined;
     const certain = this.hasNeverCompleted(index, step) ? step : noted;
     this.#save({ index, step: certain, overrun, ...(reloads > 0 && { reloads }) });

@@ -36,7 +36,8 @@ export class PinnedExtents {
     const pins: Pins = this.#holders.get(holder) ?? { numbers: new Map(), files: new Map() };
     const known = pins.numbers.get(number);
     if (known !== undefined) return known;
-    const [pinned, extent] = [this.#table.next(), this.#table.get(number)];
+    const pinned = this.#table.next();
+    const extent = this.#table.get(number);
     this.#holders.set(holder, pins);
     this.#extents.set(pinned, extent);
     pins.numbers.set(number, pinned);

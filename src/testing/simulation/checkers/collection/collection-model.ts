@@ -146,7 +146,8 @@ export class CollectionModel {
       this.collections.get(collection)?.indexes.values() ?? [],
       ({ definition }) => definition,
     );
-    let [count, work] = [0, 0];
+    let count = 0;
+    let work = 0;
     for (const { ticket } of found.slice(0, STEP_DOCUMENTS_MAX)) {
       if (work >= STEP_RECORDS_MAX) break;
       work +=
@@ -255,7 +256,8 @@ export function compareEntries(
   first = 0,
 ): number {
   for (let at = first; at < one.values.length; at++) {
-    const [left, right] = [one.values[at], other.values[at]];
+    const left = one.values[at];
+    const right = other.values[at];
     if (left === right) continue;
     if (left === null || right === null) return (left === null) === (missing === 'last') ? 1 : -1;
     return (left as number) < (right as number) ? -1 : 1;
@@ -273,7 +275,8 @@ export function compareIn({ span: { index }, fixedFields }: View, one: Ticket, o
 /** Whether a unique index, which is on no list here, forbids these two documents together. */
 export function areDuplicates(index: IndexDefinition, one: Ticket, other: Ticket): boolean {
   if (!index.unique || one.id === other.id) return false;
-  const [[left], [right]] = [entriesOf(index, one), entriesOf(index, other)];
+  const [left] = entriesOf(index, one);
+  const [right] = entriesOf(index, other);
   return left?.values.every((value, at) => value !== null && value === right?.values[at]) ?? false;
 }
 
@@ -308,6 +311,7 @@ function fieldOf(ticket: Ticket, path: string): unknown {
 
 function merge(stored: Ticket, given: Ticket, unset: readonly (readonly string[])[]): Ticket {
   const kept = Object.fromEntries(Object.entries(stored).filter(([name]) => !unset.flat().includes(name)));
-  const [owner, patch] = [kept['owner'], given['owner']];
+  const owner = kept['owner'];
+  const patch = given['owner'];
   return { ...kept, ...given, ...(isRecord(owner) && isRecord(patch) && { owner: { ...owner, ...patch } }) };
 }

@@ -91,7 +91,8 @@ function checkIndex(records: ReadRecords, { name, documents }: StoredCollection,
     ([key, keyLength]) => documents.get(key.slice(-keyLength))?.ticket,
   );
   for (let at = 0; at < Math.max(due.length, found.length); at++) {
-    const [ticket, previous] = [due[at], due[at - 1]];
+    const ticket = due[at];
+    const previous = due[at - 1];
     claim(ticket !== undefined && found[at] === ticket, NAME, () => {
       const [has, wanted] = [found[at], ticket].map((each) => JSON.stringify(each) ?? 'no document');
       return `entry ${at} of the ${index.state} index ${index.name} of ${name} is ${has} instead of ${wanted}`;

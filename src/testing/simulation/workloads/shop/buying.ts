@@ -16,7 +16,8 @@ export function buy(channel: ShopChannel, random: Random, submit: Submit): void 
   const userId = random.pick(channel.users).userId;
   const choice = random.integer(1, 4);
   if (choice === 1) {
-    const [productId, quantity] = [random.pick(channel.products), random.integer(1, 4)];
+    const productId = random.pick(channel.products);
+    const quantity = random.integer(1, 4);
     channel.send(random, submit, { kind: 'create-order', userId, productId, quantity });
     return;
   }

@@ -299,7 +299,8 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
   }
 
   #replaceCall(this: StoredWorkflow, number: number, call: StoredCall | undefined): void {
-    const [old, now] = [indexKeys(this.set(`c${orderedKey(number)}`, call)), indexKeys(call)];
+    const old = indexKeys(this.set(`c${orderedKey(number)}`, call));
+    const now = indexKeys(call);
     for (const key of old) if (!now.includes(key)) this.#own.set(key, number, undefined);
     for (const key of now) if (!old.includes(key)) this.#own.set(key, undefined, number);
   }
