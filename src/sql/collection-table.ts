@@ -76,9 +76,9 @@ export class CollectionTable {
   columns(): readonly Column[] {
     const { fields } = this.stored;
     // No such name keeps its plain form, so that no statement gets the wrong one.
-    const taken = new Set(Array.from(fields.keys(), (field) => field.toLowerCase()));
+    const usedNames = new Set(Array.from(fields.keys(), (field) => field.toLowerCase()));
     const numbered = new Map(
-      [...unusableNames(fields)].sort().map((field) => [field, takeNumberedName(field, taken)]),
+      [...unusableNames(fields)].sort().map((field) => [field, takeNumberedName(field, usedNames)]),
     );
     for (let widthMax = this.widthMax; ; widthMax /= 2) {
       const parts = Array.from(fields, ([field, values]) => [field, conversionOf(values, widthMax)] as const);
@@ -221,12 +221,12 @@ function selectFromList(columns: readonly Column[]): string {
   return `SELECT ${values.join()} FROM (SELECT unnest(from_json(list, ${quoteText(JSON.stringify([read]))})) AS d FROM (SELECT $1::VARCHAR AS list))`;
 }
 
-/** Returns a field's name with the first free number, and adds it to `taken`, which holds names in lower case. */
-function takeNumberedName(field: string, taken: Set<string>): string {
+/** Returns a field's name with the first free number, and adds it to `usedNames` in lower case. */
+function takeNumberedName(field: string, usedNames: Set<string>): string {
   for (let number = 1; ; number++) {
     const name = `${field.replaceAll('\0', '')}#${number}`;
-    if (taken.has(name.toLowerCase())) continue;
-    taken.add(name.toLowerCase());
+    if (usedNames.has(name.toLowerCase())) continue;
+    usedNames.add(name.toLowerCase());
     return name;
   }
 }

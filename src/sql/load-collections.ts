@@ -77,9 +77,9 @@ export class CollectionLoader {
    *
    * @throws StoreError COLLECTION_UNKNOWN, DENIED, NO_SPACE
    */
-  load(wanted: readonly string[], options: LoadOptions): Promise<void> {
+  load(requested: readonly string[], options: LoadOptions): Promise<void> {
     return this.#tasks.run(async () => {
-      const names = [...new Set([...this.names, ...wanted])];
+      const names = [...new Set([...this.names, ...requested])];
       const load = async (held?: HeldSnapshot): Promise<LoadedCollections> => {
         try {
           return await loadCollections(this.#database, this.#client, names, held, options);
@@ -97,12 +97,12 @@ export class CollectionLoader {
     });
   }
 
-  /** Whether a collection besides the wanted ones may have caused an error of `load`, so that a new database may succeed. */
-  mayFailForOthers(error: unknown, wanted: readonly string[]): boolean {
+  /** Whether a collection that was not requested may have made `load` fail, so that a new database may succeed. */
+  mayFailForOthers(error: unknown, requested: readonly string[]): boolean {
     return (
       error instanceof StoreError &&
       COLLECTION_CODES.has(error.code) &&
-      this.names.some((name) => !wanted.includes(name))
+      this.names.some((name) => !requested.includes(name))
     );
   }
 }

@@ -170,7 +170,7 @@ export class ValueSurvey {
 
   #count(json: unknown, visit: Visit): void {
     const { weight } = visit;
-    if (this.#total === 0 || !visit.isLast) this.#place(visit);
+    if (this.#total === 0 || !visit.isLast) this.#updateRank(visit);
     this.#total += weight;
     const kind = kindOf(json);
     this.#add(kind, weight);
@@ -196,7 +196,7 @@ export class ValueSurvey {
     }
   }
 
-  #place(visit: Visit): void {
+  #updateRank(visit: Visit): void {
     const { key, weight, unplaced } = visit;
     const first = this.#total === 0 ? undefined : this.#first;
     if (weight < 0) {

@@ -45,10 +45,10 @@ export async function watchLeader(options: LeaderWatchOptions, signal: AbortSign
     channels.length === 0 ? undefined : options.keep && `${options.keep}.cluster`,
   );
   const persisted = new PersistedOutage(options.keep);
-  let lost = outageOf(persisted.message);
+  let outage = outageOf(persisted.message);
   const keep = (): void =>
     persisted.update(
-      lost?.told,
+      outage?.told,
       (id) => outboxes.filter((outbox) => !outbox.has(id)).length / outboxes.length,
     );
   while (!signal.aborted) {
@@ -59,29 +59,29 @@ export async function watchLeader(options: LeaderWatchOptions, signal: AbortSign
     outages.observe(state);
     const reason = reasonOf(state);
     if (reason === undefined) {
-      if (lost?.told !== undefined) {
+      if (outage?.told !== undefined) {
         const until = new Date().toISOString();
-        notify({ ...lost.told, id: endMessageId(lost.told), state: 'end', until });
-        const led = `There was no leader from ${lost.told.since} to ${until}.`;
-        if (lost.isNoted)
+        notify({ ...outage.told, id: endMessageId(outage.told), state: 'end', until });
+        const led = `There was no leader from ${outage.told.since} to ${until}.`;
+        if (outage.isNoted)
           await client.alerts
             .note({ name: 'no-leader', subject: '', reason: led }, { signal, timeoutMs: RECORD_TIMEOUT_MS })
             .catch(() => undefined);
       }
-      lost = undefined;
+      outage = undefined;
     } else {
-      lost ??= { sinceMs: performance.now(), sinceWallMs: Date.now(), isNoted: watching.isHeld };
+      outage ??= { sinceMs: performance.now(), sinceWallMs: Date.now(), isNoted: watching.isHeld };
       const condition = conditionOf('no-leader', '', reason);
       const waitMs =
         (condition.waitMs + (notifying.isHeld || watching.isHeld ? 0 : STANDBY_DELAY_MS)) * limits.patience;
-      if (lost.told === undefined && performance.now() - lost.sinceMs >= waitMs) {
-        const { sinceWallMs } = lost;
+      if (outage.told === undefined && performance.now() - outage.sinceMs >= waitMs) {
+        const { sinceWallMs } = outage;
         const alert = { ...condition, id: outages.next(sinceWallMs), sinceWallMs };
-        lost.told = messageOf(alert, outages.cluster, outages.uniqueId);
-        notify(lost.told);
+        outage.told = messageOf(alert, outages.cluster, outages.uniqueId);
+        notify(outage.told);
       }
-      if (lost.told !== undefined)
-        reminder.repeat(outboxes, [...(notifying.isHeld ? reminder.open : []), lost.told]);
+      if (outage.told !== undefined)
+        reminder.repeat(outboxes, [...(notifying.isHeld ? reminder.open : []), outage.told]);
     }
     keep();
     await sleep(limits.pollIntervalMs, { signal });
@@ -105,8 +105,8 @@ function outageOf(notified: Message | undefined): Outage | undefined {
 /** Explains why the cluster accepts no writes. Returns undefined if a leader exists or the nodes deny status requests. */
 export function reasonOf({ leader, nodes, answering, fault }: ClusterState): string | undefined {
   if (leader !== undefined || (answering === 0 && fault?.code !== 'UNREACHABLE')) return undefined;
-  const away = nodes.filter(({ status }) => status === undefined).map(({ endpoint }) => endpoint);
-  if (answering === 0) return `No node responds to ${hostname()}: ${away.join(', ')}.`;
-  const rest = away.length === 0 ? 'All nodes respond' : `Not responding: ${away.join(', ')}`;
+  const unavailable = nodes.filter(({ status }) => status === undefined).map(({ endpoint }) => endpoint);
+  if (answering === 0) return `No node responds to ${hostname()}: ${unavailable.join(', ')}.`;
+  const rest = unavailable.length === 0 ? 'All nodes respond' : `Not responding: ${unavailable.join(', ')}`;
   return `The cluster has no leader, so writes are unavailable. ${rest}.`;
 }

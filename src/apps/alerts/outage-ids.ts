@@ -23,7 +23,7 @@ export class OutageIds {
   readonly #path: string | undefined;
   /** What the file holds. It applies until a node responds, so that hosts agree after they all lost power. */
   #stored: KnownCluster | undefined;
-  #known: KnownCluster | undefined;
+  #current: KnownCluster | undefined;
   #hasResponse = false;
   #endpoints: readonly string[] = [];
 
@@ -39,12 +39,13 @@ export class OutageIds {
 
   /** Id of the cluster; empty if no node has ever responded. */
   get cluster(): string {
-    return this.#known?.cluster ?? '';
+    return this.#current?.cluster ?? '';
   }
 
   /** Globally unique id of the cluster. If no node has ever responded, it is derived from the endpoints. */
   get uniqueId(): string {
-    if (this.#known !== undefined) return uniqueClusterId(this.#known.cluster, this.#known.clusterNumber);
+    if (this.#current !== undefined)
+      return uniqueClusterId(this.#current.cluster, this.#current.clusterNumber);
     return uniqueClusterId(
       'unknown',
       createHash('sha256').update(this.#endpoints.join()).digest().readUInt32BE(),
@@ -56,10 +57,10 @@ export class OutageIds {
     this.#endpoints = endpoints;
     // The file may be left over from a different cluster.
     if (this.#stored?.endpoints.some((endpoint) => endpoints.includes(endpoint)))
-      this.#known ??= this.#stored;
+      this.#current ??= this.#stored;
     if (clusterId === undefined) return;
     const statuses = nodes.flatMap(({ status }) => (status?.clusterId === clusterId ? status : []));
-    const before = this.#known?.cluster === clusterId ? this.#known : undefined;
+    const before = this.#current?.cluster === clusterId ? this.#current : undefined;
     // Without a leader, nodes stay in the last leader's term, so a process that has just started generates the same id.
     const seen = this.#hasResponse ? before?.term : undefined;
     const term = leader?.term ?? (seen || Math.max(...statuses.map((status) => status.term)));
@@ -75,15 +76,15 @@ export class OutageIds {
    * node use the hour in which the outage began.
    */
   next(sinceWallMs: number): number {
-    const known = this.#known;
-    if (known === undefined) return (sinceWallMs % HOUR_MS) - sinceWallMs;
-    this.#update({ ...known, notifiedTerm: known.term });
-    return known.term === known.notifiedTerm ? -sinceWallMs : 0 - known.term;
+    const cluster = this.#current;
+    if (cluster === undefined) return (sinceWallMs % HOUR_MS) - sinceWallMs;
+    this.#update({ ...cluster, notifiedTerm: cluster.term });
+    return cluster.term === cluster.notifiedTerm ? -sinceWallMs : 0 - cluster.term;
   }
 
-  #update(known: KnownCluster): void {
-    if (JSON.stringify(known) !== JSON.stringify(this.#stored)) writeStateFile(this.#path, known);
-    this.#known = known;
-    this.#stored = known;
+  #update(cluster: KnownCluster): void {
+    if (JSON.stringify(cluster) !== JSON.stringify(this.#stored)) writeStateFile(this.#path, cluster);
+    this.#current = cluster;
+    this.#stored = cluster;
   }
 }

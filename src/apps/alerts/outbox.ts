@@ -158,10 +158,10 @@ export class Outbox {
   #backOff(queued: QueuedMessage, error: unknown): number {
     const nowMs = performance.now();
     const retryAfterMs = error instanceof DeliveryRefusedError ? (error.retryAfterMs ?? 0) : 0;
-    const askedMs = Math.min(retryAfterMs, RETRY_AFTER_MS_MAX);
+    const requestedDelayMs = Math.min(retryAfterMs, RETRY_AFTER_MS_MAX);
     const pauseMs = backoffMs(queued.failures, INITIAL_BACKOFF_MS, this.#options.limits.pauseMsMax);
-    const waitMs = Math.max(pauseMs, askedMs);
-    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + askedMs);
+    const waitMs = Math.max(pauseMs, requestedDelayMs);
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + requestedDelayMs);
     queued.failures++;
     queued.dueMs = nowMs + waitMs;
     return waitMs;

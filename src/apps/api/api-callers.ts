@@ -30,13 +30,13 @@ export class ApiCallers {
   }
 
   /**
-   * Authenticates a caller, and lends its client to `act`.
+   * Authenticates a caller, and lends its client to `action`.
    *
-   * @throws Problem `token-needed`, `too-busy`, `unavailable`, or what `act` throws
+   * @throws Problem `token-needed`, `too-busy`, `unavailable`, or what `action` throws
    */
   async use<Result>(
     authorization: string | undefined,
-    act: (client: Client, user: string) => Promise<Result>,
+    action: (client: Client, user: string) => Promise<Result>,
   ): Promise<Result> {
     const token = tokenIn(authorization);
     const caller = this.#pool.obtain(token, () => ({
@@ -50,7 +50,7 @@ export class ApiCallers {
     caller.calls++;
     caller.isRecent = true;
     try {
-      return await act(caller.client, await (caller.user ??= this.#identify(caller)));
+      return await action(caller.client, await (caller.user ??= this.#identify(caller)));
     } catch (error) {
       const cause = error instanceof Problem ? error.cause : error;
       if (!isDenied(cause)) throw error;
@@ -70,14 +70,14 @@ export class ApiCallers {
   /** Asks all nodes, since one may be down, or may not know a new token yet. */
   async #identify(caller: Caller): Promise<string> {
     const { client } = caller;
-    const ask = async (endpoint: string): Promise<string> => {
+    const fetchUser = async (endpoint: string): Promise<string> => {
       const signal = AbortSignal.timeout(this.#timeoutMs);
       const response = await expectOk(
         await client.requestNode(endpoint, { method: 'GET', path: '/whoami', signal }),
       );
       return ((await json(response)) as { readonly user: string }).user;
     };
-    return Promise.any(client.endpoints.map(ask)).catch(
+    return Promise.any(client.endpoints.map(fetchUser)).catch(
       ({ errors }: { readonly errors: readonly unknown[] }) => {
         const denial = errors.find(isDenied);
         caller.user = undefined;

@@ -49,23 +49,24 @@ const TAGS = new Map<string | undefined, TagRule>([
 export function parseTypedBody(request: IncomingMessage, bytes: Buffer, limits: ApiLimits): unknown {
   const path: string[] = [];
   let rounded: number | undefined;
-  const refuse = (detail: string): never => {
+  const throwInvalid = (detail: string): never => {
     throw invalidBodyField(pointerTo(path).toWellFormed(), detail);
   };
   const check = (value: unknown): void => {
-    if (typeof value === 'string' && !value.isWellFormed()) refuse('has an unpaired surrogate');
+    if (typeof value === 'string' && !value.isWellFormed()) throwInvalid('has an unpaired surrogate');
     if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
       rounded ??= Number(findRoundedInteger(bytes.toString()));
-      if (value === rounded || !Number.isFinite(value)) refuse('would be rounded: send {"$bigint":"DIGITS"}');
+      if (value === rounded || !Number.isFinite(value))
+        throwInvalid('would be rounded: send {"$bigint":"DIGITS"}');
     }
     if (!isObject(value)) return;
     if (path.length === limits.depthMax)
-      refuse(`is nested more than ${limits.depthMax} levels deep (depthMax)`);
+      throwInvalid(`is nested more than ${limits.depthMax} levels deep (depthMax)`);
     const names = Object.keys(value);
     const [rule, holds] = (names.length === 1 && TAGS.get(names[0])) || [];
     for (const name of names) {
       path.push(name);
-      if (holds?.(value[name], limits) === false) refuse(`must be ${rule}`);
+      if (holds?.(value[name], limits) === false) throwInvalid(`must be ${rule}`);
       check(name);
       check(value[name]);
       path.pop();

@@ -10,8 +10,8 @@ export function isList(part: unknown): part is readonly object[] {
 
 /** Computes the diff between two versions of a list, for `applyChange`. */
 export function listChange(before: readonly object[], now: readonly object[]): ListChange {
-  const places = new Map(before.map((item, position) => [JSON.stringify(item), position]));
-  return now.map((item) => places.get(JSON.stringify(item)) ?? item);
+  const positions = new Map(before.map((item, position) => [JSON.stringify(item), position]));
+  return now.map((item) => positions.get(JSON.stringify(item)) ?? item);
 }
 
 /** Rebuilds a list from its previous version and a diff made by `listChange`. */

@@ -38,7 +38,7 @@ export class Viewers {
   readonly #limits: DashboardLimits;
   readonly #guide: GatewayGuide;
   readonly #views = new Map<string, OpenView>();
-  readonly #checks = new Map<string, CachedLogin>();
+  readonly #logins = new Map<string, CachedLogin>();
   #isAuthEnabled = Promise.resolve(false);
   #modeUntilMs = 0;
 
@@ -110,7 +110,7 @@ export class Viewers {
       timer: undefined,
     };
     this.#views.set(key, open);
-    this.#checks.delete(key);
+    this.#logins.delete(key);
     void client.replaced.then(() => this.#drop(key, open));
     return open;
   }
@@ -131,10 +131,10 @@ export class Viewers {
 
   /** @param before - the last known mode, which applies while no node responds */
   async #fetchAuthMode(before: Promise<boolean>): Promise<boolean> {
-    await using asker = this.#connect({ anonymous: true });
+    await using client = this.#connect({ anonymous: true });
     try {
       const call = { consistency: 'stale', timeoutMs: this.#limits.answerMs } as const;
-      return (await asker.auth.mode(call)) === 'on';
+      return (await client.auth.mode(call)) === 'on';
     } catch (error) {
       // Only a cluster with authentication enabled rejects this query.
       return (error instanceof StoreError && error.code === 'DENIED') || before;
@@ -148,11 +148,11 @@ export class Viewers {
    */
   #check(access: ViewerAccess): Promise<void> {
     const key = keyOf(access);
-    const known = this.#checks.get(key);
-    if (known !== undefined && performance.now() < known.untilMs) return known.accepted;
-    if (this.#checks.size >= CACHED_LOGINS_MAX) this.#checks.clear();
+    const cached = this.#logins.get(key);
+    if (cached !== undefined && performance.now() < cached.untilMs) return cached.accepted;
+    if (this.#logins.size >= CACHED_LOGINS_MAX) this.#logins.clear();
     const accepted = this.#logIn(access);
-    this.#checks.set(key, { accepted, untilMs: performance.now() + CACHE_TTL_MS });
+    this.#logins.set(key, { accepted, untilMs: performance.now() + CACHE_TTL_MS });
     return accepted;
   }
 

@@ -219,15 +219,15 @@ function loadCertificates({
  * Call this before `acceptTls`, so that the check runs after the TLS handshake.
  */
 function requireTls(server: Server, { needsCertificate }: { readonly needsCertificate: boolean }): void {
-  const emit = server.emit.bind(server) as (event: string | symbol, ...facts: unknown[]) => boolean;
-  server.emit = (event: string | symbol, ...facts: unknown[]): boolean => {
-    const [socket] = facts;
-    if (event !== 'connection' || !(socket instanceof Socket)) return emit(event, ...facts);
+  const emit = server.emit.bind(server) as (event: string | symbol, ...args: unknown[]) => boolean;
+  server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    const [socket] = args;
+    if (event !== 'connection' || !(socket instanceof Socket)) return emit(event, ...args);
     const presented = certificatePresentedBy(socket);
     if (!(socket instanceof TLSSocket)) socket.on('error', () => socket.destroy()).end(PLAINTEXT_REJECTION);
     else if (needsCertificate && (presented === undefined || presented.problem !== undefined))
       socket.destroy();
-    else return emit(event, ...facts);
+    else return emit(event, ...args);
     return true;
   };
 }

@@ -54,9 +54,9 @@ export interface Conversion {
  *
  * @throws Error that names the field which cannot be converted, or is invalid
  */
-export function convertFields(given: Fieldset, conversion: Conversion): Fieldset {
+export function convertFields(input: Fieldset, conversion: Conversion): Fieldset {
   const { defined, shape, types, warn } = conversion;
-  let document = renamed(given, conversion);
+  let document = renamed(input, conversion);
   for (const [field, type] of types) {
     const column = findOtherCase(document, field);
     if (column !== undefined && !types.has(column))
@@ -64,8 +64,8 @@ export function convertFields(given: Fieldset, conversion: Conversion): Fieldset
         `type ${field}`,
         `--type names ${field}, but the field is ${column}; use --type ${column}=${type}`,
       );
-    const place = Object.hasOwn(document, field) ? [field] : field.split('.');
-    const text = scalarText(valueIn(document, place));
+    const path = Object.hasOwn(document, field) ? [field] : field.split('.');
+    const text = scalarText(valueIn(document, path));
     if (text === undefined) continue;
     const value = text === '' && type !== 'text' ? null : toType(text, type);
     if (value === undefined) {
@@ -74,7 +74,7 @@ export function convertFields(given: Fieldset, conversion: Conversion): Fieldset
         `${field} is ${excerpt(JSON.stringify(text))}, which cannot be converted to ${type}; ${advice}`,
       );
     }
-    document = converted(document, place, value, conversion);
+    document = converted(document, path, value, conversion);
   }
   document = shaped(document, shape, [], conversion) as Fieldset;
   if (defined !== undefined) document = fitted(document, defined, conversion);
@@ -105,10 +105,10 @@ function withCompositeKey(document: Fieldset, { compositeKey }: Conversion): Fie
   return { [field]: `[${values.join()}]`, ...document };
 }
 
-function renamed(given: Fieldset, { names, unseen }: Conversion): Fieldset {
-  if (names.size === 0) return given;
+function renamed(input: Fieldset, { names, unseen }: Conversion): Fieldset {
+  if (names.size === 0) return input;
   const fields = new Map<string, unknown>();
-  for (const [column, value] of Object.entries(given)) {
+  for (const [column, value] of Object.entries(input)) {
     unseen.delete(column);
     const name = names.has(column) ? names.get(column) : column;
     if (name === undefined) continue;
@@ -119,16 +119,16 @@ function renamed(given: Fieldset, { names, unseen }: Conversion): Fieldset {
 }
 
 /** Converts each value that its shape lacks to the first reading that the shape has. */
-function shaped(given: unknown, shape: Shape, path: Place, conversion: Conversion): unknown {
-  if (given === undefined || shape.length === 0 || isAny(shape)) return given;
-  if (typeof given === 'string' && conversion.types.get(path.join('.')) === 'text') return given;
+function shaped(input: unknown, shape: Shape, path: Place, conversion: Conversion): unknown {
+  if (input === undefined || shape.length === 0 || isAny(shape)) return input;
+  if (typeof input === 'string' && conversion.types.get(path.join('.')) === 'text') return input;
   const fits = (each: unknown): boolean => {
     if (Array.isArray(each)) return has(shape, 'list') || has(shape, 'set');
     const digits = digitsOf(each);
     return accepts(shape, digits === undefined ? toJson(isPlain(each) ? {} : each) : Number(digits));
   };
-  const [value] = fits(given) ? [given] : [...readingsOf(given).filter(fits), given];
-  warnIfCut(given, value, path, conversion);
+  const [value] = fits(input) ? [input] : [...readingsOf(input).filter(fits), input];
+  warnIfCut(input, value, path, conversion);
   if (Array.isArray(value) && fits(value)) {
     const items = value.map((item, at) => shaped(item, itemShape(shape), [...path, at], conversion));
     return has(shape, 'list') ? items : new Set(items);
@@ -164,20 +164,20 @@ function validated(document: Fieldset, defined: DefinedCollection, { shape, warn
 }
 
 /** Where the shape says nothing, converts each field that the schema rejects to the first type that it accepts. */
-function fitted(given: Fieldset, defined: DefinedCollection, conversion: Conversion): Fieldset {
-  let document = given;
+function fitted(input: Fieldset, defined: DefinedCollection, conversion: Conversion): Fieldset {
+  let document = input;
   const tried = new Set<string>();
-  for (let places = rejectedPlaces(defined, document); places.size > 0;) {
-    const untried = [...places].filter(([name]) => !tried.has(name));
+  for (let paths = rejectedPaths(defined, document); paths.size > 0;) {
+    const untried = [...paths].filter(([name]) => !tried.has(name));
     if (untried.length === 0) break;
     for (const [name, path] of untried) {
       tried.add(name);
       for (const value of readingsOf(valueIn(document, path))) {
-        const rejected = rejectedPlaces(defined, withValues(document, [[path, value]]));
+        const rejected = rejectedPaths(defined, withValues(document, [[path, value]]));
         if (rejected.has(name)) continue;
         // A field of JSON text may have more fields to convert.
         document = converted(document, path, value, conversion);
-        places = rejected;
+        paths = rejected;
         break;
       }
     }
@@ -194,18 +194,18 @@ function readingsOf(value: unknown): readonly unknown[] {
   return UNAMBIGUOUS_TYPES.map((type) => toType(text, type)).filter((each) => each !== undefined);
 }
 
-/** Returns the places at which the schema has issues, by their names. It sees each numeral as a number. */
-function rejectedPlaces({ shape }: DefinedCollection, document: unknown): ReadonlyMap<string, Place> {
+/** Returns the paths at which the schema has issues, by their names. It sees each numeral as a number. */
+function rejectedPaths({ shape }: DefinedCollection, document: unknown): ReadonlyMap<string, Place> {
   try {
     shape.created(withNumbers(document, [], Number));
     return new Map();
   } catch (error) {
     // The definition may come from another copy of this package, whose errors have another class.
     const issues = (own(error, 'issues') ?? []) as readonly SchemaIssue[];
-    const places = issues.map(({ path = [] }) =>
+    const paths = issues.map(({ path = [] }) =>
       Array.from(path, (part) => String(typeof part === 'object' ? part.key : part)),
     );
-    return new Map(places.map((place) => [JSON.stringify(place), place]));
+    return new Map(paths.map((path) => [JSON.stringify(path), path]));
   }
 }
 
@@ -214,8 +214,8 @@ function converted(document: Fieldset, path: Place, value: unknown, conversion: 
   return withValues(document, [[path, value]]) as Fieldset;
 }
 
-function warnIfCut(given: unknown, value: unknown, path: Place, { warn }: Conversion): void {
-  const text = scalarText(given) ?? '';
+function warnIfCut(input: unknown, value: unknown, path: Place, { warn }: Conversion): void {
+  const text = scalarText(input) ?? '';
   if (value instanceof Date && /:\d\d[.,]\d{3}\d*[1-9]/.test(text))
     warn(`time ${fieldOf(path)}`, `${path.join('.')}: times such as ${text} are cut to milliseconds`);
 }

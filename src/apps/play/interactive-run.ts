@@ -47,9 +47,9 @@ export class InteractiveRun {
   #furthestUs = 0;
   #hasUpdate = true;
   #shownActions = '';
-  #shownStory: Story['lines'] | undefined;
+  #shownTimeline: Story['lines'] | undefined;
   #frames: readonly Frame[] = [];
-  #shownFilm: readonly Frame[] = this.#frames;
+  #shownFrames: readonly Frame[] = this.#frames;
 
   constructor(options: InteractiveRunOptions) {
     this.#options = options;
@@ -72,18 +72,18 @@ export class InteractiveRun {
     this.#hasUpdate = false;
     const { deeds, ...view } = viewOf(this.#run);
     const { lines } = this.#timeline;
-    const known = `${deeds.length} ${deeds.at(-1)?.atUs} ${deeds.at(-1)?.text}`;
+    const actionsKey = `${deeds.length} ${deeds.at(-1)?.atUs} ${deeds.at(-1)?.text}`;
     const update: PlayUpdate = {
       view:
         this.#violation === undefined ? view : { ...view, failure: failureView(this.#violation, view.setup) },
       clock: { isPlaying: this.#isPlaying, speed: this.#speed, furthestMs: this.#furthestUs / 1_000 },
-      ...((isWhole || known !== this.#shownActions) && { deeds }),
-      ...((isWhole || lines !== this.#shownStory) && { story: lines }),
-      ...((isWhole || this.#frames !== this.#shownFilm) && { film: this.#frames }),
+      ...((isWhole || actionsKey !== this.#shownActions) && { deeds }),
+      ...((isWhole || lines !== this.#shownTimeline) && { story: lines }),
+      ...((isWhole || this.#frames !== this.#shownFrames) && { film: this.#frames }),
     };
-    this.#shownActions = known;
-    this.#shownStory = lines;
-    this.#shownFilm = this.#frames;
+    this.#shownActions = actionsKey;
+    this.#shownTimeline = lines;
+    this.#shownFrames = this.#frames;
     return update;
   }
 

@@ -22,7 +22,7 @@ export interface RunAttachment {
 export class OpenRuns {
   readonly #options: PageRunOptions;
   readonly #runs = new Map<string, OpenRun>();
-  #visits = 0;
+  #lastViewerId = 0;
 
   constructor(options: PageRunOptions) {
     this.#options = options;
@@ -40,10 +40,10 @@ export class OpenRuns {
   attach(page: string): RunAttachment {
     const isNew = !this.#runs.has(page);
     const open = this.#runs.get(page) ?? this.#start(page);
-    const visit = ++this.#visits;
+    const viewerId = ++this.#lastViewerId;
     clearTimeout(open.timer);
-    open.viewer = visit;
-    const isCurrent = (): boolean => open.viewer === visit;
+    open.viewer = viewerId;
+    const isCurrent = (): boolean => open.viewer === viewerId;
     const leave = (): void => {
       if (!isCurrent()) return;
       open.viewer = undefined;

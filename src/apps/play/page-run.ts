@@ -23,7 +23,7 @@ export class PageRun {
   readonly #options: PageRunOptions;
   #thread: RunThread;
   /** The run's setup, actions and time as of the last view received from the thread. Used to restart the run. */
-  #known: SavedRun;
+  #savedRun: SavedRun;
   /** State-changing commands sent since the last view. If the thread dies, recovery retries without the last of them. */
   #pending: readonly PlayCommand[] = [];
   #isUnrecoverable = false;
@@ -34,7 +34,7 @@ export class PageRun {
 
   constructor(options: PageRunOptions) {
     this.#options = options;
-    this.#known = emptyRun(options.setup);
+    this.#savedRun = emptyRun(options.setup);
     this.#thread = this.#start();
     if (options.text !== undefined) void this.#open(options.text);
   }
@@ -45,9 +45,9 @@ export class PageRun {
     const passedMs = Math.min(nowMs - this.#polledMs, PASSED_MS_MAX);
     this.#polledMs = nowMs;
     // The requested view will reflect the commands that are pending now, but not those sent while it is in flight.
-    const shown = this.#pending;
+    const reflected = this.#pending;
     const { news: update } = (await this.#request({ kind: 'look', passedMs, isWhole })) ?? {};
-    if (update !== undefined) this.#remember(update, shown);
+    if (update !== undefined) this.#remember(update, reflected);
     const notice = this.#notice;
     this.#notice = undefined;
     return notice === undefined ? update : { ...update, notice };
@@ -72,16 +72,16 @@ export class PageRun {
 
   #start(): RunThread {
     const { limits, startThread } = this.#options;
-    return new RunThread(startThread(this.#known.setup), limits);
+    return new RunThread(startThread(this.#savedRun.setup), limits);
   }
 
   /** Sends a request to the thread. If the thread has exited, starts a replacement and then returns undefined. */
-  async #request(question: ThreadRequest): Promise<ThreadResponse | undefined> {
+  async #request(request: ThreadRequest): Promise<ThreadResponse | undefined> {
     await this.#repair;
     if (this.#isUnrecoverable) return undefined;
     const thread = this.#thread;
     try {
-      return await thread.request(question);
+      return await thread.request(request);
     } catch (error) {
       if (!(error instanceof ThreadEnded)) throw error;
       if (this.#isClosed) return undefined;
@@ -91,17 +91,17 @@ export class PageRun {
     }
   }
 
-  #remember({ view, deeds = this.#known.actions }: PlayUpdate, shown: readonly PlayCommand[]): void {
+  #remember({ view, deeds = this.#savedRun.actions }: PlayUpdate, reflected: readonly PlayCommand[]): void {
     if (view === undefined) return;
     const endUs = Math.round(view.nowMs * 1_000);
     // Saves only the actions applied so far. Later ones, left over from a rewind, would be discarded anyway.
-    this.#known = { setup: view.setup, actions: deeds.slice(0, view.done), endUs, trace: undefined };
-    this.#pending = this.#pending.filter((order) => !shown.includes(order));
+    this.#savedRun = { setup: view.setup, actions: deeds.slice(0, view.done), endUs, trace: undefined };
+    this.#pending = this.#pending.filter((order) => !reflected.includes(order));
   }
 
   /** Reopens the run in a new thread, with fewer actions on each attempt, until an attempt succeeds. */
   async #restart(reason: string): Promise<void> {
-    for (const { run, without } of recoveryCandidates(this.#known, this.#pending)) {
+    for (const { run, without } of recoveryCandidates(this.#savedRun, this.#pending)) {
       if (this.#isClosed) return;
       this.#thread = this.#start();
       try {
@@ -122,27 +122,27 @@ export class PageRun {
 
 /** Yields the runs to try after a thread has exited, each with a description of what it omits. */
 function* recoveryCandidates(
-  known: SavedRun,
+  savedRun: SavedRun,
   ahead: readonly PlayCommand[],
 ): Generator<{ readonly run: SavedRun; readonly without: string }> {
   const last = ahead.at(-1);
   if (last !== undefined) {
     const before = ahead.slice(0, -1).flatMap((order) => (order.kind === 'do' ? order.text : []));
-    const actions = [...known.actions, ...before.map((text) => ({ atUs: known.endUs, text }))];
+    const actions = [...savedRun.actions, ...before.map((text) => ({ atUs: savedRun.endUs, text }))];
     yield {
-      run: { ...known, actions },
+      run: { ...savedRun, actions },
       without: last.kind === 'do' ? `“${last.text}”` : 'the last request',
     };
   }
   for (
-    let count = known.actions.length - 1;
-    count >= Math.max(0, known.actions.length - RETRIES_MAX);
+    let count = savedRun.actions.length - 1;
+    count >= Math.max(0, savedRun.actions.length - RETRIES_MAX);
     count--
   ) {
-    const { atUs: endUs, text } = known.actions[count] ?? { atUs: 0, text: '' };
-    yield { run: { ...known, actions: known.actions.slice(0, count), endUs }, without: `“${text}”` };
+    const { atUs: endUs, text } = savedRun.actions[count] ?? { atUs: 0, text: '' };
+    yield { run: { ...savedRun, actions: savedRun.actions.slice(0, count), endUs }, without: `“${text}”` };
   }
-  yield { run: emptyRun(known.setup), without: 'any action' };
+  yield { run: emptyRun(savedRun.setup), without: 'any action' };
 }
 
 function emptyRun(setup: PlaySetup): SavedRun {

@@ -41,9 +41,9 @@ export class RunThread {
   #timer: NodeJS.Timeout | undefined;
   #end: ThreadEnded | undefined;
 
-  constructor(worker: Worker, patience: ThreadTimeouts) {
+  constructor(worker: Worker, timeouts: ThreadTimeouts) {
     this.#worker = worker;
-    this.#timeouts = patience;
+    this.#timeouts = timeouts;
     worker.on('message', (reply: ThreadReply) => this.#onMessage(reply));
     worker.on('error', (error) => this.#finish(messageOf(error)));
     worker.on('exit', () => this.#finish('its thread exited'));
@@ -74,21 +74,21 @@ export class RunThread {
     clearTimeout(this.#timer);
     if (this.#waiting.length === 0 || this.#end !== undefined) return;
     const { startMs, silentMs } = this.#timeouts;
-    const patienceMs = this.#isReady ? silentMs : startMs;
+    const timeoutMs = this.#isReady ? silentMs : startMs;
     const start = process.cpuUsage();
     const look = (): void => {
       const { user, system } = process.cpuUsage(start);
       // Once the thread is ready, the timeout counts CPU time, since on a busy host the thread may be waiting for a CPU.
       // While the thread loads its modules, the timeout counts wall-clock time, since loading may wait for anything.
-      const leftMs = this.#isReady ? patienceMs - (user + system) / 1_000 : 0;
+      const leftMs = this.#isReady ? timeoutMs - (user + system) / 1_000 : 0;
       if (leftMs > 0) {
         this.#timer = setTimeout(look, leftMs);
         return;
       }
-      this.#finish(`it computed for ${patienceMs / 1_000} s without finishing`);
+      this.#finish(`it computed for ${timeoutMs / 1_000} s without finishing`);
       void this.#worker.terminate();
     };
-    this.#timer = setTimeout(look, patienceMs);
+    this.#timer = setTimeout(look, timeoutMs);
   }
 
   #finish(reason: string): void {

@@ -97,7 +97,7 @@ function operationHtml({ method, path, operation }: Operation, page: Page): stri
   const tables = [
     ...Array.from(
       groupBy(parameters, (each) => textOf(each['in']) ?? ''),
-      ([place, group]) => `<h3>${escapeHtml(place)} parameters</h3>${parameterTable(group, page)}`,
+      ([location, group]) => `<h3>${escapeHtml(location)} parameters</h3>${parameterTable(group, page)}`,
     ),
     ...contentsOf(body).map(
       ([type, { schema }]) =>
@@ -164,10 +164,11 @@ function nameHtml(reference: string): string {
   return escapeHtml(reference.slice(reference.lastIndexOf('/') + 1));
 }
 
-function inputHtml({ name, in: place }: Part): string {
-  if (typeof name !== 'string' || (place !== 'path' && place !== 'query' && place !== 'header')) return '';
-  const needed = place === 'path' ? ' required' : '';
-  return `<label>${escapeHtml(name)}<input name="${escapeHtml(name)}" data-in="${place}"${needed}></label>`;
+function inputHtml({ name, in: location }: Part): string {
+  if (typeof name !== 'string' || (location !== 'path' && location !== 'query' && location !== 'header'))
+    return '';
+  const needed = location === 'path' ? ' required' : '';
+  return `<label>${escapeHtml(name)}<input name="${escapeHtml(name)}" data-in="${location}"${needed}></label>`;
 }
 
 /** Returns an editor with an example of the body, if the body is JSON. */

@@ -73,9 +73,9 @@ function describe(value: unknown, path: string, parents: readonly Part[], walk: 
   const rows = fields.flatMap(([name, field]) => {
     const at = path === '' ? name : `${path}.${name}`;
     const { type, rows: below } = inner(field, at);
-    const mark = listOf(required).includes(name) ? ' <small>required</small>' : '';
+    const badge = listOf(required).includes(name) ? ' <small>required</small>' : '';
     const notes = notesOf({ ...resolved(field, walk.document), ...partOf(field) });
-    return [`<tr><td><code>${escapeHtml(at)}</code>${mark}<td>${escapeHtml(type)}<td>${notes}`, ...below];
+    return [`<tr><td><code>${escapeHtml(at)}</code>${badge}<td>${escapeHtml(type)}<td>${notes}`, ...below];
   });
   const item = items === undefined ? undefined : inner(items, `${path}[]`);
   const positions = listOf(prefixItems).map((each, at) => inner(each, `${path}[${at}]`));

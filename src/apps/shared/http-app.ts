@@ -75,8 +75,8 @@ export class HttpApp {
     const { limits } = this.#options;
     refuseOverflow(request);
     const { method = 'GET', url = '/' } = request;
-    const found = this.#find(method === 'HEAD' ? 'GET' : method, url);
-    const { route, check } = found.endpoint;
+    const match = this.#find(method === 'HEAD' ? 'GET' : method, url);
+    const { route, check } = match.endpoint;
     nameRoute(request, `${route.method} ${route.path}`);
     const hasBody = route.method !== 'GET' && route.method !== 'DELETE';
     const sinceMs = performance.now();
@@ -97,12 +97,12 @@ export class HttpApp {
     const body = hasBody ? await readBody(request, limits.bodyBytesMax) : {};
     if (isBodyPending) caller = await route.gate.admit(request, call);
     const query = new URLSearchParams(url.split('?').slice(1).join('?'));
-    const input = check.check({ path: found.path, query, headers: request.headers, body });
+    const input = check.check({ path: match.path, query, headers: request.headers, body });
     // The cast is safe, since the input was validated against the route's schema.
-    const answer = await route.handle({ ...input, caller, call } as Parameters<Route['handle']>[0]);
+    const result = await route.handle({ ...input, caller, call } as Parameters<Route['handle']>[0]);
     // A response to HEAD has only headers.
-    if (answer.write === undefined || method === 'HEAD') sendRouteResponse(request, response, answer);
-    else await answer.write(response);
+    if (result.write === undefined || method === 'HEAD') sendRouteResponse(request, response, result);
+    else await result.write(response);
   }
 
   /** @throws Problem `unknown-path` or `wrong-method` */
@@ -110,8 +110,8 @@ export class HttpApp {
     method: string,
     url: string,
   ): { readonly endpoint: Endpoint; readonly path: Readonly<Record<string, string | undefined>> } {
-    const found = this.#router.find(method as Method, url);
-    if (found !== null) return { endpoint: found.store as Endpoint, path: found.params };
+    const match = this.#router.find(method as Method, url);
+    if (match !== null) return { endpoint: match.store as Endpoint, path: match.params };
     const allowed = METHODS.filter((each) => this.#router.find(each, url) !== null);
     throw noRouteProblem(method, url.split('?', 1)[0] ?? '', allowed);
   }

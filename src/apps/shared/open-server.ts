@@ -77,13 +77,13 @@ function onlyHttp1(handler: RequestHandler, refusal: ProblemDetails): RequestLis
  *
  * @throws StoreError PORT_IN_USE, CONFIG_INVALID
  */
-export async function openAnotherPort(server: Server, place: ListenOptions): Promise<PlainServer> {
+export async function openAnotherPort(server: Server, options: ListenOptions): Promise<PlainServer> {
   // The same socket options that an HTTP server uses.
   const port = createPlainServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
     server.emit('connection', socket),
   );
   port.maxConnections = server.maxConnections;
-  await listen(port, place);
+  await listen(port, options);
   return port;
 }
 

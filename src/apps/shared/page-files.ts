@@ -29,11 +29,11 @@ const PAGE_SPECIFIC_TYPES = { dashboard: {}, play: { 'scenarios.json': 'applicat
  * @throws StoreError CONFIG_INVALID if the build does not contain the files
  */
 export function readPageFiles(page: 'dashboard' | 'play'): ReadonlyMap<string, PageFile> {
-  for (const place of PAGE_LOCATIONS) {
+  for (const directory of PAGE_LOCATIONS) {
     try {
       return new Map(
         Object.entries({ ...TYPES, ...PAGE_SPECIFIC_TYPES[page] }).map(([name, type]) => {
-          const plain = readFileSync(new URL(`${place}${page}/${name}`, import.meta.url));
+          const plain = readFileSync(new URL(`${directory}${page}/${name}`, import.meta.url));
           return [name, { type, plain, zipped: gzipSync(plain) }];
         }),
       );

@@ -66,7 +66,7 @@ export class Problem extends Error {
   /** Returns the response body in the format of RFC 9457. */
   body(requestId: string | undefined): object {
     const { title, status, advice, retryable = false } = PROBLEMS[this.code];
-    const { headers, retryAfterMs, ...shown } = this.details;
+    const { headers, retryAfterMs, ...bodyFields } = this.details;
     return {
       type: `/docs#${this.code}`,
       title,
@@ -76,7 +76,7 @@ export class Problem extends Error {
       advice,
       retryable,
       ...(this.code === 'unknown-outcome' && { outcome: 'unknown' }),
-      ...shown,
+      ...bodyFields,
       ...(requestId !== undefined && { requestId }),
     };
   }

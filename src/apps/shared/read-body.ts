@@ -47,10 +47,10 @@ export function parseBody(request: IncomingMessage, bytes: Uint8Array): unknown 
 /** Returns whether any string in a value contains a lone surrogate, which JSON can escape but UTF-8 cannot encode. */
 function hasLoneSurrogate(value: unknown): boolean {
   // Uses a work list instead of recursion, since a body can be nested more deeply than the call stack allows.
-  const parts = [value];
-  for (const part of parts) {
-    if (typeof part === 'string' && !part.isWellFormed()) return true;
-    if (isObject(part)) for (const [name, field] of Object.entries(part)) parts.push(name, field);
+  const pending = [value];
+  for (const item of pending) {
+    if (typeof item === 'string' && !item.isWellFormed()) return true;
+    if (isObject(item)) for (const [name, field] of Object.entries(item)) pending.push(name, field);
   }
   return false;
 }

@@ -78,14 +78,14 @@ export function createGates(sessions: ShopSessionCache, serviceKey: string | und
     return userOf(TOKEN.test(token) ? await sessions.find(token, call) : undefined);
   };
 
-  const findKnown = async (request: IncomingMessage, call: CallOptions): Promise<Caller> => {
+  const findAuthenticated = async (request: IncomingMessage, call: CallOptions): Promise<Caller> => {
     const caller = await find(request, call);
     if (caller === ANYONE) throw new Problem('login-needed', 'the request has no token');
     return caller;
   };
 
   const findPerson = async (request: IncomingMessage, call: CallOptions): Promise<LoggedInCaller> => {
-    const { user, sessionId, ...caller } = await findKnown(request, call);
+    const { user, sessionId, ...caller } = await findAuthenticated(request, call);
     if (user === undefined || sessionId === undefined)
       throw new Problem('not-allowed', 'this is for users: the service key belongs to no user');
     return { ...caller, user, sessionId };
@@ -95,16 +95,16 @@ export function createGates(sessions: ShopSessionCache, serviceKey: string | und
     visitor: { who: undefined, admit: async () => ANYONE },
     anyone: { who: undefined, admit: find, nameOf },
     person: { who: 'users', admit: findPerson, nameOf },
-    known: { who: 'users, and applications with the service key', admit: findKnown, nameOf },
+    known: { who: 'users, and applications with the service key', admit: findAuthenticated, nameOf },
     staff: {
       nameOf,
       who: 'staff, and applications with the service key',
-      admit: async (request, call) => allowed(await findKnown(request, call), 'isStaff', 'staff'),
+      admit: async (request, call) => requireRole(await findAuthenticated(request, call), 'isStaff', 'staff'),
     },
     admin: {
       nameOf,
       who: 'admins',
-      admit: async (request, call) => allowed(await findPerson(request, call), 'isAdmin', 'admins'),
+      admit: async (request, call) => requireRole(await findPerson(request, call), 'isAdmin', 'admins'),
     },
   };
 }
@@ -113,10 +113,10 @@ function nameOf({ name }: Caller): string | undefined {
   return name;
 }
 
-function userOf(known: CachedSession | undefined): LoggedInCaller {
-  if (known === undefined)
+function userOf(cached: CachedSession | undefined): LoggedInCaller {
+  if (cached === undefined)
     throw new Problem('login-needed', 'the token is incomplete, or its session has expired or was revoked');
-  const { user, session } = known;
+  const { user, session } = cached;
   const isAdmin = user.role === 'admin';
   const isStaff = isAdmin || user.role === 'staff';
   return { isStaff, isAdmin, keyOwner: user.userId, name: user.name, user, sessionId: session.sessionId };
@@ -129,12 +129,12 @@ function consumerOf({ id, roles }: GatewayCaller): Caller {
   return { isStaff, isAdmin: false, keyOwner: CONSUMER_IDS_START + number, name: id };
 }
 
-function allowed<Someone extends Caller>(
+function requireRole<Someone extends Caller>(
   caller: Someone,
-  right: 'isStaff' | 'isAdmin',
+  flag: 'isStaff' | 'isAdmin',
   who: string,
 ): Someone {
-  if (!caller[right]) throw new Problem('not-allowed', `this is for ${who}`);
+  if (!caller[flag]) throw new Problem('not-allowed', `this is for ${who}`);
   return caller;
 }
 

@@ -27,12 +27,12 @@ export function etagHeader({ modRevision = 0 }: VersionedRecord): { readonly eta
  * @throws Problem `changed` if `If-None-Match` matches the current record
  */
 export async function conditionOf(
-  { 'if-match': wanted, 'if-none-match': unwanted }: MatchHeaders,
+  { 'if-match': ifMatch, 'if-none-match': ifNoneMatch }: MatchHeaders,
   read: () => Promise<VersionedRecord>,
 ): Promise<Conditional> {
-  if (unwanted !== undefined && matchesEtags(unwanted, await read()))
+  if (ifNoneMatch !== undefined && matchesEtags(ifNoneMatch, await read()))
     throw new Problem('changed', 'If-None-Match matches the current record');
-  return wanted === undefined || wanted === '*' ? {} : { ifRevisions: revisionsIn(wanted) };
+  return ifMatch === undefined || ifMatch === '*' ? {} : { ifRevisions: revisionsIn(ifMatch) };
 }
 
 /**
@@ -41,13 +41,14 @@ export async function conditionOf(
  * @throws Problem `changed` if `If-Match` lists only other revisions
  */
 export function conditionalResponse(
-  { 'if-match': wanted = '*', 'if-none-match': known }: MatchHeaders,
+  { 'if-match': ifMatch = '*', 'if-none-match': ifNoneMatch }: MatchHeaders,
   record: VersionedRecord,
-  answer: () => RouteResponse | Promise<RouteResponse>,
+  respond: () => RouteResponse | Promise<RouteResponse>,
 ): RouteResponse | Promise<RouteResponse> {
-  if (!matchesEtags(wanted, record)) throw new Problem('changed', 'the record has a different revision');
-  const isKnown = known !== undefined && record.modRevision !== undefined && matchesEtags(known, record);
-  return isKnown ? { status: 304, headers: etagHeader(record) } : answer();
+  if (!matchesEtags(ifMatch, record)) throw new Problem('changed', 'the record has a different revision');
+  const isNotModified =
+    ifNoneMatch !== undefined && record.modRevision !== undefined && matchesEtags(ifNoneMatch, record);
+  return isNotModified ? { status: 304, headers: etagHeader(record) } : respond();
 }
 
 function matchesEtags(tags: string, { modRevision = 0 }: VersionedRecord): boolean {

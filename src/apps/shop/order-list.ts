@@ -50,25 +50,25 @@ async function scanUserOrders(
   { after, limit }: { readonly after: number; readonly limit: number },
   call: CallOptions,
 ): Promise<Pick<OrderPage, 'orders' | 'next'>> {
-  const found: Order[] = [];
+  const matching: Order[] = [];
   let last = after;
-  for (let more = true; more && found.length <= limit;) {
+  for (let more = true; more && matching.length <= limit;) {
     const carts = filter.state === 'cart';
     const page = await orders.page(userId, { ...call, carts, after: last, limit: SCAN_BATCH_SIZE });
-    found.push(...page.orders.filter((order) => matchesFilter(order, filter)));
+    matching.push(...page.orders.filter((order) => matchesFilter(order, filter)));
     last = page.orders.at(-1)?.orderId ?? last;
     more = page.more;
   }
-  const shown = found.slice(0, limit);
-  const next = { index: 0, orderId: shown.at(-1)?.orderId ?? 0 };
-  return { orders: shown, ...(found.length > limit && { next }) };
+  const pageOrders = matching.slice(0, limit);
+  const next = { index: 0, orderId: pageOrders.at(-1)?.orderId ?? 0 };
+  return { orders: pageOrders, ...(matching.length > limit && { next }) };
 }
 
 function matchesFilter(
   { state, createdWallMs, refundDueMinor }: Order,
-  { state: wanted = state, fromWallMs = 0, untilWallMs = Infinity, refundDue }: OrderFilter,
+  { state: requestedState = state, fromWallMs = 0, untilWallMs = Infinity, refundDue }: OrderFilter,
 ): boolean {
-  if (state !== wanted || (refundDue !== undefined && refundDue !== (refundDueMinor !== undefined)))
+  if (state !== requestedState || (refundDue !== undefined && refundDue !== (refundDueMinor !== undefined)))
     return false;
   return createdWallMs >= fromWallMs && createdWallMs < untilWallMs;
 }

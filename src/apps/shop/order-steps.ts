@@ -44,8 +44,8 @@ export async function findOrder(
 }
 
 /** Lists the problems of a route that changes an order: its own, and those that any change can have. */
-export function changeProblems(...own: ProblemCode[]): readonly ProblemCode[] {
-  return ['unknown-order', 'order-archived', ...own, 'key-reused', 'changed'];
+export function changeProblems(...routeProblems: ProblemCode[]): readonly ProblemCode[] {
+  return ['unknown-order', 'order-archived', ...routeProblems, 'key-reused', 'changed'];
 }
 
 /** A request to change an order. */

@@ -35,7 +35,7 @@ interface Rewrite {
  * @param print - returns the SQL of a tree
  */
 export async function rewriteStatement(
-  given: SyntaxTree,
+  original: SyntaxTree,
   {
     sources,
     paths,
@@ -43,7 +43,7 @@ export async function rewriteStatement(
   }: Pick<Scope, 'sources'> & { readonly paths: JsonPaths; readonly values: readonly unknown[] },
   print: (tree: SyntaxTree) => Promise<string>,
 ): Promise<string | undefined> {
-  const tree = structuredClone(given);
+  const tree = structuredClone(original);
   const rewrite: Rewrite = {
     expressions: new ExpressionRewriter(paths, values, (node, scope) => rewriteQuery(rewrite, node, scope)),
     unnamed: new Map(),
@@ -256,16 +256,17 @@ function rewriteSelected({ expressions, unnamed }: Rewrite, item: SyntaxNode, sc
   );
 }
 
-function rewriteWildcard(expressions: ExpressionRewriter, star: SyntaxNode, scope: Scope): Columns {
+function rewriteWildcard(expressions: ExpressionRewriter, wildcard: SyntaxNode, scope: Scope): Columns {
   const replaced = new Map(
-    star.replace_list?.map(({ key, value }) => [key.toLowerCase(), expressions.rewrite(value, scope)]),
+    wildcard.replace_list?.map(({ key, value }) => [key.toLowerCase(), expressions.rewrite(value, scope)]),
   );
   const renamed = new Map(
-    star.rename_list?.map(({ key, value }) => [key.column.toLowerCase(), value.toLowerCase()]),
+    wildcard.rename_list?.map(({ key, value }) => [key.column.toLowerCase(), value.toLowerCase()]),
   );
-  const excluded = new Set(star.exclude_list?.map((name) => name.toLowerCase()));
-  if (star.expr || star.alias || (star.qualified_exclude_list ?? []).length > 0) return UNKNOWN_COLUMNS;
-  const relation = star.relation_name?.toLowerCase() ?? '';
+  const excluded = new Set(wildcard.exclude_list?.map((name) => name.toLowerCase()));
+  if (wildcard.expr || wildcard.alias || (wildcard.qualified_exclude_list ?? []).length > 0)
+    return UNKNOWN_COLUMNS;
+  const relation = wildcard.relation_name?.toLowerCase() ?? '';
   const table = relation === '' ? scope.columns : scope.tables.get(relation);
   const { layout } = findColumn(scope, [relation]);
   if (table === undefined) refuseUnnest(layout);

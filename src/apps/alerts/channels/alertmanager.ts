@@ -7,11 +7,11 @@ const ALERT_TTL_MS = 300_000;
 
 /** Pushes alerts to Prometheus' Alertmanager, which decides whom to notify. */
 export function alertmanager(url: URL): AlertChannel {
-  const place = new URL(url);
-  if (!place.pathname.endsWith('/api/v2/alerts'))
-    place.pathname = `${place.pathname.replace(/\/$/, '')}/api/v2/alerts`;
+  const endpoint = new URL(url);
+  if (!endpoint.pathname.endsWith('/api/v2/alerts'))
+    endpoint.pathname = `${endpoint.pathname.replace(/\/$/, '')}/api/v2/alerts`;
   const push = (messages: readonly Message[], signal: AbortSignal): Promise<void> =>
-    postJson(place, JSON.stringify(messages.map(alertOf)), { signal });
+    postJson(endpoint, JSON.stringify(messages.map(alertOf)), { signal });
   return {
     name: `alertmanager ${url.host}`,
     send: (message, signal) => push([message], signal),
@@ -23,7 +23,7 @@ function alertOf(message: Message): object {
   const { cluster, clusterId, name, subject, severity, text, since, until, next } = message;
   const nowMs = Date.now();
   // Clamp times to now: a node's clock may be ahead, and a future end time would keep the alert open until then.
-  const past = (time: string): string => new Date(Math.min(nowMs, Date.parse(time))).toISOString();
+  const clampToNow = (time: string): string => new Date(Math.min(nowMs, Date.parse(time))).toISOString();
   return {
     labels: {
       alertname: name,
@@ -34,7 +34,7 @@ function alertOf(message: Message): object {
       ...(subject !== '' && { subject }),
     },
     annotations: { summary: text, ...(next !== undefined && { next }) },
-    startsAt: past(since),
-    endsAt: until === undefined ? new Date(nowMs + ALERT_TTL_MS).toISOString() : past(until),
+    startsAt: clampToNow(since),
+    endsAt: until === undefined ? new Date(nowMs + ALERT_TTL_MS).toISOString() : clampToNow(until),
   };
 }

@@ -22,6 +22,6 @@ export function commandChannel(command: string): AlertChannel {
 
 /** Returns the message's fields as environment variables. They are untrusted, so never put them in the command line. */
 function variablesOf(message: Message): Readonly<Record<string, string>> {
-  const parts = Object.entries({ ...message, title: titleOf(message) });
-  return Object.fromEntries(parts.map(([name, value]) => [`ALERT_${name.toUpperCase()}`, value]));
+  const fields = Object.entries({ ...message, title: titleOf(message) });
+  return Object.fromEntries(fields.map(([name, value]) => [`ALERT_${name.toUpperCase()}`, value]));
 }

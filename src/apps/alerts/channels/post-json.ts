@@ -37,8 +37,8 @@ export async function postJson(
   try {
     if (response.ok) return;
     const { status } = response;
-    const place = response.headers.get('location');
-    if (place !== null) throw new Error(`it redirects to ${place}: use that URL`);
+    const location = response.headers.get('location');
+    if (location !== null) throw new Error(`it redirects to ${location}: use that URL`);
     const afterMs = retryAfterMs(response.headers.get('retry-after'));
     throw new DeliveryRefusedError(`it responds with ${status}${await responseExcerpt(response)}`, afterMs);
   } finally {

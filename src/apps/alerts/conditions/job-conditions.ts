@@ -34,10 +34,10 @@ export function jobConditions(
 
 type Found = readonly [queue: string, text: string];
 
-function named(name: ConditionName, found: readonly Found[], namedMax: number): readonly Condition[] {
-  const rest = found.length - namedMax;
+function named(name: ConditionName, problems: readonly Found[], namedMax: number): readonly Condition[] {
+  const rest = problems.length - namedMax;
   return [
-    ...found.slice(0, namedMax).map(([queue, text]) => conditionOf(name, queue, text)),
+    ...problems.slice(0, namedMax).map(([queue, text]) => conditionOf(name, queue, text)),
     ...(rest > 0 ? [conditionOf(name, '', `Other queues with the same problem: ${rest}.`)] : []),
   ];
 }

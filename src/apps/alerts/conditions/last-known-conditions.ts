@@ -37,11 +37,11 @@ export class LastKnownConditions {
   /**
    * Adds the earlier conditions for which no node has provided new information.
    *
-   * @param found - conditions found by this poll
+   * @param current - conditions found by this poll
    * @param nodes - nodes that are being monitored
    */
   addTo(
-    found: readonly Condition[],
+    current: readonly Condition[],
     { leader }: ClusterState,
     nodes: readonly EvaluatedNode[],
   ): readonly Condition[] {
@@ -51,14 +51,14 @@ export class LastKnownConditions {
       ),
     );
     const clocks = nodes.filter(({ status }) => status?.counts['wallMs'] !== undefined).length;
-    const known = new Set(found.map(({ name, subject }) => `${name} ${subject}`));
+    const currentKeys = new Set(current.map(({ name, subject }) => `${name} ${subject}`));
     const retained = this.#conditions.filter(({ name, subject }) => {
-      if (known.has(`${name} ${subject}`)) return false;
+      if (currentKeys.has(`${name} ${subject}`)) return false;
       // The leader reports cluster-wide conditions, so retain them while the leader's status is unavailable.
       if (subject === '') return leader?.status === undefined;
       return unavailable.has(subject) || (name === 'clock' && clocks < CLOCKS_MIN);
     });
-    const all = [...found, ...retained];
+    const all = [...current, ...retained];
     this.#conditions = all.filter(({ name }) => REPORTED.has(name));
     return all;
   }

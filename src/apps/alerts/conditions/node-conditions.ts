@@ -72,14 +72,14 @@ export class NodeConditions {
   readonly #wereSlow = new Set<number>();
 
   /**
-   * @param patience - multiplier for the window over which disks are evaluated
+   * @param delayFactor - multiplier for the window over which disks are evaluated
    * @param open - alerts that an earlier process has raised; their names are retained
    */
   constructor(
-    patience = 1,
+    delayFactor = 1,
     open: readonly (Pick<Alert, 'name' | 'subject'> & Partial<Pick<Alert, 'severity' | 'text'>>)[] = [],
   ) {
-    this.#diskSpanMs = DISK_SPAN_MS * patience;
+    this.#diskSpanMs = DISK_SPAN_MS * delayFactor;
     this.#lastKnown = new LastKnownConditions(open);
     for (const { name, subject } of open) {
       const id = Number(/^n(\d+)$/.exec(subject)?.[1]);
@@ -90,9 +90,11 @@ export class NodeConditions {
     }
   }
 
-  /** @param held - members in maintenance mode, which raise no alerts */
-  evaluate(state: ClusterState, held: ReadonlySet<number> = new Set()): readonly Condition[] {
-    const nodes = state.nodes.filter(({ status, member }) => !held.has(status?.nodeId ?? member?.id ?? 0));
+  /** @param inMaintenance - members in maintenance mode, which raise no alerts */
+  evaluate(state: ClusterState, inMaintenance: ReadonlySet<number> = new Set()): readonly Condition[] {
+    const nodes = state.nodes.filter(
+      ({ status, member }) => !inMaintenance.has(status?.nodeId ?? member?.id ?? 0),
+    );
     const statuses = nodes.flatMap(({ status }) => status ?? []);
     const found = [
       ...this.#evaluateFailed(nodes, state),

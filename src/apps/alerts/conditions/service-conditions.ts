@@ -102,21 +102,21 @@ function reasonOf(instances: ReadonlyMap<string, ServiceInstance>): string {
 }
 
 function gatewayConditions({ address, port, meta }: ServiceInstance): readonly Condition[] {
-  const place = `${address}:${port}`;
+  const hostPort = `${address}:${port}`;
   const { problem, lacks, ending } = meta;
-  const fault = problem ?? lacks;
+  const error = problem ?? lacks;
   return [
-    ...(fault === undefined
+    ...(error === undefined
       ? []
       : [
           conditionOf(
             'gateway-settings',
-            place,
-            `The gateway at ${place} cannot apply its configuration: ${fault}.`,
+            hostPort,
+            `The gateway at ${hostPort} cannot apply its configuration: ${error}.`,
           ),
         ]),
     ...(ending === undefined
       ? []
-      : [conditionOf('certificate', place, `${ending}, at the gateway ${place}.`)]),
+      : [conditionOf('certificate', hostPort, `${ending}, at the gateway ${hostPort}.`)]),
   ];
 }

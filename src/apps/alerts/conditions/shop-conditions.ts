@@ -12,7 +12,7 @@ type SoldOut = Map<number, { readonly name: string; readonly sequence: number }>
 
 /** Returns a function that detects paid orders that have not been shipped, and products that are out of stock. */
 export function shopPoller({ shop }: Client, options: ReadOptions): () => Promise<readonly Condition[]> {
-  let known: SoldOut = new Map();
+  let previous: SoldOut = new Map();
   return async () => {
     const { orders } = await shop.orders.find({ state: 'paid' }, { ...options, limit: 1 });
     const waiting = orders
@@ -22,8 +22,8 @@ export function shopPoller({ shop }: Client, options: ReadOptions): () => Promis
     const products = shop.products.list({ ...options, active: true });
     for await (const { productId, name, stock, modRevision = 0 } of products)
       if (stock === 0)
-        soldOut.set(productId, { name, sequence: known.get(productId)?.sequence ?? modRevision });
-    known = soldOut;
+        soldOut.set(productId, { name, sequence: previous.get(productId)?.sequence ?? modRevision });
+    previous = soldOut;
     return [...waiting.map((text) => conditionOf('orders-waiting', '', text)), ...stockConditions(soldOut)];
   };
 }

@@ -22,11 +22,11 @@ export function trafficConditions({ services }: TrafficReport): readonly Conditi
 
 function errorRateConditions({ name, errorPart, perSecond, lines }: ServiceTraffic): readonly Condition[] {
   const errors = (errorPart ?? 0) * (perSecond ?? 0);
-  const parts = lines.errorsPerSecond.map((value, at) => {
+  const errorRatios = lines.errorsPerSecond.map((value, at) => {
     const rate = lines.perSecond[at] ?? null;
     return value === null || rate === null || rate === 0 ? null : value / rate;
   });
-  const usual = baselineOf(parts) ?? 0;
+  const usual = baselineOf(errorRatios) ?? 0;
   if (
     errors < ERRORS_PER_SECOND_MIN ||
     (errorPart ?? 0) <= Math.max(ERROR_RATE_MAX, DEGRADATION_FACTOR * usual)

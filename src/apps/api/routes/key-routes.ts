@@ -115,10 +115,17 @@ function watchRoute(): ApiRoute {
       }),
     },
     problems: ['revision-gone', 'too-many-streams'],
-    async handle({ client, request, query: { prefix = '', after: given }, call, limits, waitSignal }) {
+    async handle({
+      client,
+      request,
+      query: { prefix = '', after: requestedAfter },
+      call,
+      limits,
+      waitSignal,
+    }) {
       // This read also checks the permission while a refusal can still have its status.
       const { revision } = await client.kv.range({ prefix }, { ...call, limit: 1, keysOnly: true });
-      const after = Number(request.headers['last-event-id'] ?? given ?? revision);
+      const after = Number(request.headers['last-event-id'] ?? requestedAfter ?? revision);
       if (after > revision) throw new Problem('revision-gone', `the store is only at revision ${revision}`);
       return {
         status: 200,
@@ -169,9 +176,9 @@ async function sendChanges(
   const heartbeat = setInterval(sendPosition, heartbeatMs);
   sendPosition();
   try {
-    for (let taken; (taken = await watch.take()) !== undefined; sent = taken.revision) {
-      const shown = taken.events.filter((event) => !isHidden(event, prefix));
-      for (const [revision, events] of groupBy(shown, (event) => event.revision)) {
+    for (let batch; (batch = await watch.take()) !== undefined; sent = batch.revision) {
+      const visible = batch.events.filter((event) => !isHidden(event, prefix));
+      for (const [revision, events] of groupBy(visible, (event) => event.revision)) {
         const changes = events.map(({ kind, keyBytes, value }) => ({
           kind,
           key: textOrBytes(keyBytes),

@@ -46,8 +46,8 @@ export const INDEX_VALUE: TSchema = Type.Union([
 
 /** Returns the fields of a range. Alternatives have a field of their own, so that a forwarded value cannot widen `equal`. */
 export function rangeFields(value: TSchema): TProperties {
-  const bound = (words: string): TSchema =>
-    Type.Optional({ ...value, description: `The next field is ${words} this` });
+  const bound = (comparison: string): TSchema =>
+    Type.Optional({ ...value, description: `The next field is ${comparison} this` });
   return {
     index: optionalText('By default, the key'),
     equal: Type.Optional(Type.Array(value, { description: 'Values of the first fields of the index' })),

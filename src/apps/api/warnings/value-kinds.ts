@@ -20,15 +20,15 @@ export function checkKind(
   defined: DefinedCollection,
   field: string,
   value: unknown,
-  place: Omit<FieldError, 'detail'>,
+  location: Omit<FieldError, 'detail'>,
 ): readonly RequestWarning[] {
   const whole = shapeAt(defined.shape.stored, field);
   const shape = [...whole, ...itemShape(whole)];
   if (value === null || isAny(shape)) return [];
   const kinds = shape.map(({ kind }): ShapeKind => (kind === 'integer' ? 'number' : kind));
-  const given = kindOf(toJson(value));
+  const actual = kindOf(toJson(value));
   const expected = kinds.find((kind) => kind in EXAMPLES);
-  if (expected === undefined || kinds.includes(given)) return [];
-  const detail = `is of the kind ${given}, but the schema stores values such as ${EXAMPLES[expected]}`;
-  return [{ subject: defined.name, ...place, detail }];
+  if (expected === undefined || kinds.includes(actual)) return [];
+  const detail = `is of the kind ${actual}, but the schema stores values such as ${EXAMPLES[expected]}`;
+  return [{ subject: defined.name, ...location, detail }];
 }

@@ -131,8 +131,8 @@ function taggedAddressesIn(fields: LowerFields, port: number): Readonly<Record<s
   const given = objectIn(fields, 'taggedaddresses');
   return Object.fromEntries(
     Object.keys(given).map((name) => {
-      const place = inLowerCase(objectIn(given, name));
-      return [name, { address: textIn(place, 'address'), port: numberIn(place, 'port') || port }];
+      const tagged = inLowerCase(objectIn(given, name));
+      return [name, { address: textIn(tagged, 'address'), port: numberIn(tagged, 'port') || port }];
     }),
   );
 }

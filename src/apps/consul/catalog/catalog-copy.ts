@@ -18,7 +18,10 @@ const REFRESH_MS = 50_000;
 const DENIED_MS = 600_000;
 const NODE_CHECK_MS = 100;
 
-type Parts = Pick<ConsulDependencies, 'client' | 'catalog' | 'callers' | 'contact' | 'onNote'>;
+type CatalogCopyDependencies = Pick<
+  ConsulDependencies,
+  'client' | 'catalog' | 'callers' | 'contact' | 'onNote'
+>;
 
 interface Saved extends Pick<Client, 'clusterId' | 'clusterNumber' | 'endpoints'> {
   readonly version: number;
@@ -30,7 +33,7 @@ interface Saved extends Pick<Client, 'clusterId' | 'clusterNumber' | 'endpoints'
 
 /** The part of the catalog that anonymous callers may see, on disk, from which an agent starts during an outage. */
 export class CatalogCopy {
-  readonly #parts: Parts;
+  readonly #dependencies: CatalogCopyDependencies;
   readonly #file: string | undefined;
   /** Services that anonymous callers may not see, with the time of the denial. */
   readonly #denied = new Map<string, number>();
@@ -41,14 +44,14 @@ export class CatalogCopy {
   /** Resolves when no write is in progress. */
   written: Promise<void> = Promise.resolve();
 
-  constructor(directory: string | undefined, parts: Parts) {
+  constructor(directory: string | undefined, dependencies: CatalogCopyDependencies) {
     this.#file = directory === undefined ? undefined : join(directory, 'catalog.json');
-    this.#parts = parts;
+    this.#dependencies = dependencies;
   }
 
   /** Fills the catalog from the copy, unless the cluster has filled it. */
   async load(connectAnonymously: () => Client, signal: AbortSignal): Promise<void> {
-    const { client, catalog, callers, contact, onNote } = this.#parts;
+    const { client, catalog, callers, contact, onNote } = this.#dependencies;
     const saved = this.#file === undefined ? undefined : await readCopy(this.#file);
     if (catalog.isLive) return;
     if (this.#isDiscarded || saved?.endpoints.some((each) => client.endpoints.includes(each)) !== true)
@@ -64,7 +67,7 @@ export class CatalogCopy {
 
   /** Stops serving the copy, because a node contradicts it. */
   discard(reason: string): void {
-    const { catalog, onNote } = this.#parts;
+    const { catalog, onNote } = this.#dependencies;
     if (catalog.isLive || this.#isDiscarded) return;
     this.#isDiscarded = true;
     catalog.clear();
@@ -73,7 +76,7 @@ export class CatalogCopy {
 
   /** Keeps the copy current. This also caches the anonymous permissions, which DNS needs during an outage. */
   follow(signal: AbortSignal): void {
-    const { catalog, callers } = this.#parts;
+    const { catalog, callers } = this.#dependencies;
     let last = { state: '', timeMs: 0, count: 0 };
     void watchWithRetry(signal, async () => {
       while (!signal.aborted) {
@@ -93,7 +96,7 @@ export class CatalogCopy {
 
   /** Discards the copy if a node belongs to another cluster, or refuses the agent or anonymous callers. */
   async #checkNodes(saved: Saved, connected: Client, signal: AbortSignal): Promise<void> {
-    const { client, catalog } = this.#parts;
+    const { client, catalog } = this.#dependencies;
     await using anonymous = connected;
     anonymous.ready().catch(() => undefined);
     while (!catalog.isLive && !signal.aborted) {
@@ -106,21 +109,23 @@ export class CatalogCopy {
   }
 
   async #publicServices(nowMs: number): Promise<readonly string[]> {
-    const { catalog, callers } = this.#parts;
+    const { catalog, callers } = this.#dependencies;
     const { changedRevision } = callers;
     const needsNode = changedRevision !== this.#deniedRevision;
     if (needsNode) this.#denied.clear();
     for (const [name, sinceMs] of this.#denied) if (nowMs - sinceMs > DENIED_MS) this.#denied.delete(name);
-    const asked = catalog.services.filter((name) => !this.#denied.has(name));
-    const visible = new Set(asked.length === 0 ? [] : await callers.visible(undefined, asked, { needsNode }));
+    const candidates = catalog.services.filter((name) => !this.#denied.has(name));
+    const visible = new Set(
+      candidates.length === 0 ? [] : await callers.visible(undefined, candidates, { needsNode }),
+    );
     this.#deniedRevision = changedRevision;
-    for (const name of asked) if (!visible.has(name)) this.#denied.set(name, nowMs);
+    for (const name of candidates) if (!visible.has(name)) this.#denied.set(name, nowMs);
     return [...visible];
   }
 
   async #save(instances: readonly ServiceInstance[]): Promise<void> {
     if (this.#file === undefined) return;
-    const { client, catalog, contact, onNote } = this.#parts;
+    const { client, catalog, contact, onNote } = this.#dependencies;
     const { clusterId, clusterNumber, endpoints } = client;
     const age = { wallMs: Date.now() - contact.ageMs, revision: catalog.revision };
     const saved: Saved = { version: VERSION, clusterId, clusterNumber, endpoints, ...age, instances };

@@ -28,12 +28,12 @@ export class LeaderContact {
   follow(client: Client, signal: AbortSignal): void {
     void watchWithRetry(signal, async () => {
       while (!signal.aborted) {
-        const askedMs = performance.now();
+        const requestedMs = performance.now();
         const { revision } = await client
           .machine('registry')
           .query({ kind: 'services', limit: 1 }, { signal });
         this.revision = revision;
-        this.#confirmedMs = askedMs;
+        this.#confirmedMs = requestedMs;
         await sleep(PROBE_INTERVAL_MS, { signal, ref: false });
       }
     });

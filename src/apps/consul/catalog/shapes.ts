@@ -18,10 +18,10 @@ const GATEWAY_FIELDS = { Mode: '', MeshGateway: {}, Expose: {} };
  */
 function taggedAddresses(instance: ServiceInstance): Json {
   const { address, port } = instance;
-  const place = { Address: address, Port: port };
+  const hostPort = { Address: address, Port: port };
   const given = Object.entries(noteOf(instance).taggedAddresses ?? {});
   return {
-    ...byFamily(address, place),
+    ...byFamily(address, hostPort),
     ...Object.fromEntries(given.map(([name, each]) => [name, { Address: each.address, Port: each.port }])),
   };
 }

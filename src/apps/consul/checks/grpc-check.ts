@@ -57,10 +57,10 @@ async function requestHealth(
   stream.on('response', (headers) => (head = { ...head, ...headers }));
   stream.on('trailers', (headers) => (head = { ...head, ...headers }));
   stream.end(encodeHealthRequest(service));
-  const parts: Uint8Array[] = [];
-  for await (const part of stream) parts.push(part as Uint8Array);
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of stream) chunks.push(chunk as Uint8Array);
   const message = decodeURIComponent(textOf(head['grpc-message']) || `HTTP ${textOf(head[':status'])}`);
-  return { code: textOf(head['grpc-status']), message, serving: decodeHealthStatus(Buffer.concat(parts)) };
+  return { code: textOf(head['grpc-status']), message, serving: decodeHealthStatus(Buffer.concat(chunks)) };
 }
 
 function textOf(value: unknown): string {

@@ -37,15 +37,17 @@ export class ReachableTargets {
 
   /** DNS lookup function for sockets. It fails if the name resolves to a blocked address. */
   readonly lookup = (name: string, options: LookupOptions, done: LookupDone): void => {
-    lookup(name, options, (error, found, family) => {
-      if (error !== null) return done(error, found, family);
+    lookup(name, options, (error, addresses, family) => {
+      if (error !== null) return done(error, addresses, family);
       try {
-        for (const each of typeof found === 'string' ? [found] : (found as readonly LookupAddress[]))
+        for (const each of typeof addresses === 'string'
+          ? [addresses]
+          : (addresses as readonly LookupAddress[]))
           this.require(typeof each === 'string' ? each : each.address);
       } catch (refusal) {
-        return done(refusal as Error, found, family);
+        return done(refusal as Error, addresses, family);
       }
-      done(null, found, family);
+      done(null, addresses, family);
     });
   };
 }

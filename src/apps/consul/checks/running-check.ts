@@ -73,11 +73,11 @@ export class RunningCheck {
   }
 
   /** Records the result that the service reports for a TTL check. */
-  report(found: Outcome): void {
+  report(result: Outcome): void {
     const { work } = this.definition;
     if (work.kind !== 'ttl') return;
     this.#resetTtlTimer(work.ttlMs);
-    this.#record(found);
+    this.#record(result);
   }
 
   stop(): void {
@@ -90,14 +90,14 @@ export class RunningCheck {
     const { work, timeoutMs, intervalMs, successesMin, failuresToWarn, failuresToFail } = this.definition;
     if (work.kind === 'ttl' || work.kind === 'told') return;
     const beganMs = performance.now();
-    const found = await runCheck(work, timeoutMs, this.#rules, this.#stop.signal);
+    const result = await runCheck(work, timeoutMs, this.#rules, this.#stop.signal);
     if (this.#stop.signal.aborted) return;
-    const isBad = found.status === 'critical';
+    const isBad = result.status === 'critical';
     this.#failures = isBad ? this.#failures + 1 : 0;
     this.#successes = isBad ? 0 : this.#successes + 1;
-    if (isBad ? this.#failures >= failuresToFail : this.#successes >= successesMin) this.#record(found);
+    if (isBad ? this.#failures >= failuresToFail : this.#successes >= successesMin) this.#record(result);
     else if (isBad && this.#failures >= failuresToWarn && this.#last.status !== 'critical')
-      this.#record({ ...found, status: 'warning' });
+      this.#record({ ...result, status: 'warning' });
     const waitMs = Math.max(0, intervalMs - (performance.now() - beganMs));
     this.#timer = new LongTimer(waitMs, () => void this.#run());
   }
@@ -108,13 +108,13 @@ export class RunningCheck {
     this.#timer = new LongTimer(ttlMs, () => this.#record(EXPIRED));
   }
 
-  #record(found: Outcome): void {
+  #record(result: Outcome): void {
     const before: CheckStatus = this.#last.status;
     const isFirst = !this.#isTried;
-    this.#last = found;
+    this.#last = result;
     this.#isTried = true;
-    if (before !== found.status) this.#resetDeregisterTimer();
-    else if (!isFirst || found.status !== 'critical') return;
+    if (before !== result.status) this.#resetDeregisterTimer();
+    else if (!isFirst || result.status !== 'critical') return;
     this.#listener.onStatus();
   }
 

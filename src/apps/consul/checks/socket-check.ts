@@ -29,12 +29,12 @@ export async function openSocket(
   const host = bracketed ?? name ?? '';
   if (host === '' && port === undefined) throw new Error(`${target}: missing port in address`);
   targets.require(host);
-  const place = { host: host || '127.0.0.1', port: Number(port), lookup: targets.lookup as never };
+  const connectOptions = { host: host || '127.0.0.1', port: Number(port), lookup: targets.lookup as never };
   const socket =
     tls === undefined
-      ? connectPlain(place)
+      ? connectPlain(connectOptions)
       : connectSecure({
-          ...place,
+          ...connectOptions,
           rejectUnauthorized: !tls.takesAny,
           ...(tls.serverName !== undefined && { servername: tls.serverName }),
           ...(alpn !== undefined && { ALPNProtocols: [alpn] }),

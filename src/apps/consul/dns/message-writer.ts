@@ -43,8 +43,8 @@ export class MessageWriter {
    * @param bytesMax - maximum size of the message
    * @param isRecursive - whether the agent forwards queries for names outside its domain
    */
-  write(request: DnsQuery, answer: DnsAnswer, bytesMax: number, isRecursive: boolean): Buffer {
-    const { items, authority, rcode } = answer;
+  write(request: DnsQuery, response: DnsAnswer, bytesMax: number, isRecursive: boolean): Buffer {
+    const { items, authority, rcode } = response;
     const endMax =
       Math.min(bytesMax, MESSAGE_BYTES_MAX) - (request.payloadBytes === undefined ? 0 : OPT_BYTES);
     this.#names.clear();

@@ -41,7 +41,7 @@ export function readMessage(bytes: Buffer): ParsedQuery | undefined {
     const opt = additionals.find((each) => each.type === 'OPT');
     const { labels, end } = readLabels(bytes);
     const name = question.name === '.' ? '' : question.name;
-    const asked = {
+    const query = {
       id,
       question: bytes.subarray(HEADER_BYTES, end + TYPE_AND_CLASS_BYTES),
       labels,
@@ -50,7 +50,7 @@ export function readMessage(bytes: Buffer): ParsedQuery | undefined {
       payloadBytes: opt?.type === 'OPT' ? opt.udpPayloadSize : undefined,
     };
     const isPlain = labels.join('.') === name && !labels.some((label) => label.includes('.'));
-    return isPlain ? { ...asked, name, kind: 'question' } : { ...asked, name: '', kind: 'strange' };
+    return isPlain ? { ...query, name, kind: 'question' } : { ...query, name: '', kind: 'strange' };
   } catch {
     return { ...empty, kind: 'malformed' };
   }

@@ -22,8 +22,8 @@ export class Recursors {
   readonly #servers: readonly HostPort[];
   #waiting = 0;
 
-  constructor(places: readonly HostPort[]) {
-    this.#servers = places;
+  constructor(servers: readonly HostPort[]) {
+    this.#servers = servers;
   }
 
   get exist(): boolean {
@@ -40,9 +40,10 @@ export class Recursors {
     try {
       let last: Buffer | undefined;
       for (const address of this.#servers) {
-        const found = await (isTcp ? queryOverTcp(query, address) : queryOverUdp(query, address));
-        last = found ?? last;
-        if (found !== undefined && CONCLUSIVE_RCODES.has(found.readUInt8(RCODE_AT) & 0x0f)) return found;
+        const response = await (isTcp ? queryOverTcp(query, address) : queryOverUdp(query, address));
+        last = response ?? last;
+        if (response !== undefined && CONCLUSIVE_RCODES.has(response.readUInt8(RCODE_AT) & 0x0f))
+          return response;
       }
       return last;
     } finally {
@@ -61,29 +62,29 @@ export class Recursors {
     });
     const first = await this.forward(query, false);
     const isCut = first !== undefined && (first.readUInt8(TRUNCATED_FLAG.at) & TRUNCATED_FLAG.bit) !== 0;
-    const found = isCut ? ((await this.forward(query, true)) ?? first) : first;
+    const response = isCut ? ((await this.forward(query, true)) ?? first) : first;
     // An upstream server may send malformed data.
-    return found === undefined ? [] : tryOr(() => (decode(found).answers ?? []).flatMap(recordsOf), []);
+    return response === undefined ? [] : tryOr(() => (decode(response).answers ?? []).flatMap(recordsOf), []);
   }
 }
 
-function recordsOf(answer: Answer): readonly DnsRecord[] {
-  const { name: owner, type } = answer;
-  if (type === 'CNAME') return [{ type, owner, ttl: answer.ttl ?? 0, target: answer.data }];
-  const address = type === 'A' || type === 'AAAA' ? addressBytes(answer.data) : undefined;
+function recordsOf(record: Answer): readonly DnsRecord[] {
+  const { name: owner, type } = record;
+  if (type === 'CNAME') return [{ type, owner, ttl: record.ttl ?? 0, target: record.data }];
+  const address = type === 'A' || type === 'AAAA' ? addressBytes(record.data) : undefined;
   if ((type !== 'A' && type !== 'AAAA') || address === undefined) return [];
-  return [{ type, owner, ttl: answer.ttl ?? 0, address }];
+  return [{ type, owner, ttl: record.ttl ?? 0, address }];
 }
 
 function queryOverUdp(query: Buffer, { address, port }: HostPort): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     // Each query uses its own source port, so that a spoofed response has to guess it.
     const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4');
-    const end = (found: Buffer | undefined): void => {
+    const end = (response: Buffer | undefined): void => {
       clearTimeout(timer);
       socket.removeAllListeners().on('error', () => undefined);
       socket.close();
-      resolve(found);
+      resolve(response);
     };
     const timer = setTimeout(() => end(undefined), TIMEOUT_MS);
     socket.on('error', () => end(undefined));
@@ -96,24 +97,24 @@ function queryOverUdp(query: Buffer, { address, port }: HostPort): Promise<Buffe
 
 function queryOverTcp(query: Buffer, { address, port }: HostPort): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
-    let found = Buffer.alloc(0);
+    let received = Buffer.alloc(0);
     const socket = connect({ host: address, port, timeout: TIMEOUT_MS }, () => {
       const length = Buffer.alloc(2);
       length.writeUInt16BE(query.length);
       socket.write(Buffer.concat([length, query]));
     });
-    const end = (answer: Buffer | undefined): void => {
+    const end = (response: Buffer | undefined): void => {
       socket.destroy();
-      resolve(answer);
+      resolve(response);
     };
     socket.on('timeout', () => end(undefined));
     socket.on('error', () => end(undefined));
     socket.on('close', () => end(undefined));
     socket.on('data', (bytes) => {
-      found = Buffer.concat([found, bytes]);
-      if (found.length < 2) return;
-      const size = 2 + found.readUInt16BE(0);
-      if (found.length >= size) end(found.subarray(2, size));
+      received = Buffer.concat([received, bytes]);
+      if (received.length < 2) return;
+      const size = 2 + received.readUInt16BE(0);
+      if (received.length >= size) end(received.subarray(2, size));
     });
   });
 }

@@ -35,32 +35,34 @@ export interface DnsOptions {
  *
  * @throws StoreError PORT_IN_USE
  */
-export async function serveDns({ place, zone, recursors, onBug }: DnsOptions): Promise<DnsServer> {
-  const { tcp, udp, port } = await openPorts(place);
+export async function serveDns({ place: hostPort, zone, recursors, onBug }: DnsOptions): Promise<DnsServer> {
+  const { tcp, udp, port } = await openPorts(hostPort);
   const boundary = new ConnectionBoundary({ onError: (error) => onBug(error) });
   const writer = new MessageWriter();
-  const answer = async (bytes: Buffer, isTcp: boolean): Promise<Buffer | undefined> => {
+  const handleQuery = async (bytes: Buffer, isTcp: boolean): Promise<Buffer | undefined> => {
     const message = readMessage(bytes);
     if (message === undefined) return undefined;
     const isQuestion = message.kind === 'question' || message.kind === 'strange';
     const isForeign = isQuestion && !zone.owns(message.labels.join('.'));
-    const said = isForeign ? { rcode: RCODES.refused, items: [] } : await respondTo(message, zone, boundary);
+    const response = isForeign
+      ? { rcode: RCODES.refused, items: [] }
+      : await respondTo(message, zone, boundary);
     // Also forward a reverse lookup without a match, because the agent knows only the cluster's addresses.
     const isUnknown =
       isForeign ||
-      (isQuestion && said.rcode !== RCODES.ok && message.labels.at(-1)?.toLowerCase() === 'arpa');
+      (isQuestion && response.rcode !== RCODES.ok && message.labels.at(-1)?.toLowerCase() === 'arpa');
     if (isUnknown && recursors.exist && message.wantsRecursion) {
       const found = await recursors.forward(bytes, isTcp);
       if (found !== undefined) return found;
       return writer.write(message, { rcode: RCODES.failed, items: [] }, UDP_BYTES_DEFAULT, true);
     }
     const bytesMax = isTcp ? MESSAGE_BYTES_MAX : Math.max(UDP_BYTES_DEFAULT, message.payloadBytes ?? 0);
-    return writer.write(message, said, bytesMax, recursors.exist);
+    return writer.write(message, response, bytesMax, recursors.exist);
   };
   // A response that cannot be sent is treated like a lost packet.
   udp.on('error', () => undefined);
   udp.on('message', (bytes: Buffer, from: RemoteInfo) => {
-    void answer(bytes, false)
+    void handleQuery(bytes, false)
       .then((found) => found !== undefined && udp.send(found, from.port, from.address))
       .catch((error: unknown) => boundary.report(error));
   });
@@ -68,10 +70,10 @@ export async function serveDns({ place, zone, recursors, onBug }: DnsOptions): P
   tcp.on('connection', (connection) => {
     connections.add(connection);
     connection.once('close', () => connections.delete(connection));
-    serveConnection(connection, (bytes) => answer(bytes, true), boundary);
+    serveConnection(connection, (bytes) => handleQuery(bytes, true), boundary);
   });
   return {
-    place: { address: place.address, port },
+    place: { address: hostPort.address, port },
     close: async () => {
       const closed = [once(udp, 'close'), once(tcp, 'close')];
       udp.close();
@@ -99,7 +101,7 @@ async function respondTo(message: ParsedQuery, zone: Zone, boundary: ConnectionB
 /** Serves DNS over TCP, where each message has a length prefix. Responses may be sent in any order. */
 function serveConnection(
   connection: Connection,
-  answer: (bytes: Buffer) => Promise<Buffer | undefined>,
+  handleQuery: (bytes: Buffer) => Promise<Buffer | undefined>,
   boundary: ConnectionBoundary,
 ): void {
   let rest = Buffer.alloc(0);
@@ -112,11 +114,11 @@ function serveConnection(
       const message = rest.subarray(2, end);
       rest = rest.subarray(end);
       boundary.run(connection, async () => {
-        const found = await answer(message);
-        if (found === undefined || !connection.writable) return;
+        const response = await handleQuery(message);
+        if (response === undefined || !connection.writable) return;
         const length = Buffer.alloc(2);
-        length.writeUInt16BE(found.length);
-        connection.write(Buffer.concat([length, found]));
+        length.writeUInt16BE(response.length);
+        connection.write(Buffer.concat([length, response]));
         // Disconnect a client that does not read its responses, so that they cannot exhaust memory.
         if (connection.writableLength > MESSAGE_BYTES_MAX * 4) connection.destroy();
       });

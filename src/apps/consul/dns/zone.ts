@@ -31,9 +31,9 @@ interface Question {
   readonly labels: readonly string[];
 }
 
-/** The answer to a question, before it is authorized. */
+/** A resolved query whose response has not been authorized yet. */
 interface Lookup {
-  /** The services whose data the answer may contain. */
+  /** The services whose data the response may contain. */
   readonly shows: readonly string[];
   /** @param visible - those of them that anonymous callers may see */
   answer(visible: readonly string[]): DnsAnswer | Promise<DnsAnswer>;
@@ -108,24 +108,24 @@ export class Zone {
   /** @param type - record type, such as `SRV` */
   async answer(name: string, type: string): Promise<DnsAnswer> {
     const { isLive } = this.#options.catalog;
-    const found = await this.#answer(name, type);
+    const response = await this.#buildResponse(name, type);
     // Resolvers cache that a name does not exist, which the copy on disk cannot prove.
-    if (!isLive && found.rcode === RCODES.noName) return { rcode: RCODES.failed, items: EMPTY };
-    const record = found.items[0]?.record;
-    if (record?.type !== 'CNAME' || !['A', 'AAAA', 'ANY'].includes(type)) return found;
+    if (!isLive && response.rcode === RCODES.noName) return { rcode: RCODES.failed, items: EMPTY };
+    const record = response.items[0]?.record;
+    if (record?.type !== 'CNAME' || !['A', 'AAAA', 'ANY'].includes(type)) return response;
     // Add the addresses of the CNAME's target, because stub resolvers do not follow a CNAME themselves.
     const addresses = await this.#resolve(record.target, type === 'AAAA' ? type : 'A');
-    return { ...found, items: [{ record }, ...addresses.map((each) => ({ record: each }))] };
+    return { ...response, items: [{ record }, ...addresses.map((each) => ({ record: each }))] };
   }
 
   /** Resolves a host name, which may also be inside this zone. */
   async #resolve(name: string, type: 'A' | 'AAAA'): Promise<readonly DnsRecord[]> {
     if (!this.owns(name)) return this.#options.resolve(name, type);
-    const { items } = await this.#answer(name, type);
+    const { items } = await this.#buildResponse(name, type);
     return items.map(({ record }) => record).filter((record) => record.type === type);
   }
 
-  async #answer(name: string, type: string): Promise<DnsAnswer> {
+  async #buildResponse(name: string, type: string): Promise<DnsAnswer> {
     const [kind, labels] = parseName(name.toLowerCase(), type, this.#options.domain);
     if (kind === undefined) return this.#responseOf(undefined, type);
     const lookup = this.#kinds[kind]({ name, type, labels });
@@ -289,16 +289,16 @@ function parseName(name: string, type: string, domain: string): readonly [NameKi
   return [kind === 'service' || kind === 'node' || kind === 'addr' ? kind : undefined, labels];
 }
 
-/** Returns a lookup whose answer gets only the visible instances. */
+/** Returns a lookup that calls `respond` with only the visible instances. */
 function lookUpIn(
   instances: readonly ServiceInstance[],
-  answer: (seen: readonly ServiceInstance[]) => DnsAnswer,
+  respond: (seen: readonly ServiceInstance[]) => DnsAnswer,
 ): Lookup {
   return {
     shows: [...new Set(instances.map(({ service }) => service))],
     answer: (visible) => {
       const names = new Set(visible);
-      return answer(instances.filter(({ service }) => names.has(service)));
+      return respond(instances.filter(({ service }) => names.has(service)));
     },
   };
 }

@@ -6,16 +6,16 @@ const REFRESH_WAIT_MS = 200;
 
 /** Caches one authorization decision of the cluster. */
 export class CachedDecision {
-  readonly #ask: () => Promise<boolean>;
+  readonly #fetchDecision: () => Promise<boolean>;
   /** The last known decision, of any age. */
   isAllowed: boolean | undefined;
   #pending: Promise<boolean> | undefined;
   #expiresMs = 0;
   /** Time until which `readOrLastKnown` does not wait for the cluster again. */
-  #backoffMs = 0;
+  #backoffUntilMs = 0;
 
-  constructor(ask: () => Promise<boolean>) {
-    this.#ask = ask;
+  constructor(fetchDecision: () => Promise<boolean>) {
+    this.#fetchDecision = fetchDecision;
   }
 
   set({ isAllowed }: { readonly isAllowed: boolean }): void {
@@ -28,13 +28,13 @@ export class CachedDecision {
   expire(): void {
     this.#pending = undefined;
     this.#expiresMs = 0;
-    this.#backoffMs = 0;
+    this.#backoffUntilMs = 0;
   }
 
   /** Returns a decision that has not expired. Rejects if the cluster is unavailable. */
   async read({ isRetry = false }: { readonly isRetry?: boolean } = {}): Promise<boolean> {
     if (this.isAllowed !== undefined && performance.now() < this.#expiresMs) return this.isAllowed;
-    const pending = (this.#pending ??= this.#ask());
+    const pending = (this.#pending ??= this.#fetchDecision());
     try {
       const isAllowed = await pending;
       if (this.#pending === pending) this.set({ isAllowed });
@@ -49,9 +49,9 @@ export class CachedDecision {
   /** Like `read`, but returns the last known decision while the cluster is slow or unavailable. */
   async readOrLastKnown(): Promise<boolean> {
     if (this.isAllowed === undefined) return this.read();
-    if (performance.now() < Math.max(this.#expiresMs, this.#backoffMs)) return this.isAllowed;
+    if (performance.now() < Math.max(this.#expiresMs, this.#backoffUntilMs)) return this.isAllowed;
     await Promise.race([this.read().catch(() => undefined), sleep(REFRESH_WAIT_MS, { ref: false })]);
-    this.#backoffMs = performance.now() + CACHE_TTL_MS;
+    this.#backoffUntilMs = performance.now() + CACHE_TTL_MS;
     return this.isAllowed;
   }
 }

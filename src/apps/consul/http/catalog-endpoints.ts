@@ -58,23 +58,23 @@ interface Registration {
 }
 
 function needsToRegister({ fields }: ConsulRequest, dependencies: ConsulDependencies): readonly Need[] {
-  const { wanted, foreign } = readRegistration(fields, dependencies);
-  const definitions = [wanted, ...foreign.map(({ check, other }) => ({ ...other, checks: [check] }))];
+  const { wanted: requested, foreign } = readRegistration(fields, dependencies);
+  const definitions = [requested, ...foreign.map(({ check, other }) => ({ ...other, checks: [check] }))];
   return toWrite(definitions.flatMap((each) => dependencies.agent.changedBy(each)));
 }
 
 async function register(request: ConsulRequest, dependencies: ConsulDependencies): Promise<ConsulResponse> {
   const { fields } = request;
   const { agent, scopes } = dependencies;
-  const { wanted, foreign } = readRegistration(fields, dependencies);
-  const inherited = await checksToTakeOver(wanted, dependencies);
+  const { wanted: requested, foreign } = readRegistration(fields, dependencies);
+  const inherited = await checksToTakeOver(requested, dependencies);
   await scopes.admit('put', request, fields);
-  const headers = warnOfMesh(objectIn(fields, 'service'), wanted, dependencies);
-  const definition = withChecksOf({ ...wanted, checks: inherited }, wanted);
+  const headers = warnOfMesh(objectIn(fields, 'service'), requested, dependencies);
+  const definition = withChecksOf({ ...requested, checks: inherited }, requested);
   // The inherited checks are known only now, and may displace others too.
   await requireAll(() => toWrite(agent.changedBy(definition)), request, dependencies);
   await agent.register(definition);
-  for (const { check, other } of foreign) await agent.addCheck(check, other.id, wanted.node);
+  for (const { check, other } of foreign) await agent.addCheck(check, other.id, requested.node);
   return { ...DONE, headers };
 }
 
@@ -99,14 +99,14 @@ function readRegistration(fields: LowerFields, dependencies: ConsulDependencies)
     other: otherServiceOf(check, definition, dependencies),
   }));
   const external = kept === undefined ? hostIn(fields) : noteOf(kept).external;
-  const wanted = {
+  const requested = {
     ...definition,
     hostAddress: address,
     ...(node !== agent.node && presence === undefined && external !== undefined && { external }),
     checks: checks.flatMap(({ check, other }) => (other === undefined ? check : [])),
   };
   return {
-    wanted,
+    wanted: requested,
     foreign: checks.flatMap(({ check, other }) => (other === undefined ? [] : { check, other })),
   };
 }
@@ -117,15 +117,15 @@ function otherServiceOf(
   { id, node }: ServiceDefinition,
   { agent, catalog }: ConsulDependencies,
 ): ServiceDefinition | undefined {
-  const wanted = textIn(check, 'serviceid');
-  if (wanted === '' || wanted === id) return undefined;
-  const other = agent.service(wanted, node);
+  const serviceId = textIn(check, 'serviceid');
+  if (serviceId === '' || serviceId === id) return undefined;
+  const other = agent.service(serviceId, node);
   if (other !== undefined) return other.definition;
-  if (catalog.instancesOn(node).some((each) => serviceIdOf(each) === wanted))
-    throw heldElsewhere(wanted, node);
+  if (catalog.instancesOn(node).some((each) => serviceIdOf(each) === serviceId))
+    throw heldElsewhere(serviceId, node);
   throw new ConsulError(
     400,
-    `Missing service registration: a check has the unknown ServiceID ${JSON.stringify(wanted)}`,
+    `Missing service registration: a check has the unknown ServiceID ${JSON.stringify(serviceId)}`,
   );
 }
 

@@ -82,12 +82,12 @@ export async function requireAll(
   const granted = new Set<string>();
   for (;;) {
     const needs = listNeeds();
-    const open = needs.filter((need) => !granted.has(JSON.stringify(need)));
-    for (const need of open) {
+    const unchecked = needs.filter((need) => !granted.has(JSON.stringify(need)));
+    for (const need of unchecked) {
       await requireNeed(need, request, dependencies);
       granted.add(JSON.stringify(need));
     }
-    if (!open.some((need) => 'service' in need)) return needs;
+    if (!unchecked.some((need) => 'service' in need)) return needs;
   }
 }
 

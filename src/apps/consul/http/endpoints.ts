@@ -99,7 +99,7 @@ export const ENDPOINTS: readonly Endpoint[] = [
  */
 function targetOf(instance: ServiceInstance): object {
   const { address, port, service, tags, meta } = instance;
-  const own = Object.entries(meta).map(([name, value]) => [
+  const metadataLabels = Object.entries(meta).map(([name, value]) => [
     `__meta_consul_service_metadata_${name.replaceAll(/[^A-Za-z0-9_]/g, '_')}`,
     value,
   ]);
@@ -115,7 +115,7 @@ function targetOf(instance: ServiceInstance): object {
       __meta_consul_service_id: serviceIdOf(instance),
       __meta_consul_service_port: String(port),
       __meta_consul_tags: `,${tags.join(',')},`,
-      ...Object.fromEntries(own),
+      ...Object.fromEntries(metadataLabels),
     },
   };
 }

@@ -57,13 +57,13 @@ async function list(request: ConsulRequest, dependencies: ConsulDependencies): P
   const endMs = performance.now() + request.waitMs;
   for (;;) {
     const { events, revision } = await dependencies.events.list(await chooseNode(request, dependencies));
-    const wanted = events.filter(
+    const matching = events.filter(
       (event) =>
         (name === undefined || event.name === name) &&
         isFor(event, dependencies.agent) &&
         isSelected(eventShape(event, event.revision)),
     );
-    const last = wanted.at(-1);
+    const last = matching.at(-1);
     const index = last === undefined ? NO_INDEX : indexOfEvent(last);
     const waitMs = endMs - performance.now();
     const prefix = eventKey('');
@@ -73,7 +73,7 @@ async function list(request: ConsulRequest, dependencies: ConsulDependencies): P
       (await dependencies.keys.isUnchanged({ prefix }, revision, { waitMs, signal }, request.allowedRead))
     )
       return {
-        body: wanted.map((event) => eventShape(event, event.revision)),
+        body: matching.map((event) => eventShape(event, event.revision)),
         headers: { 'x-consul-index': index },
       };
   }

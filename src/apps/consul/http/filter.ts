@@ -180,17 +180,17 @@ const IS_EMPTY: Comparison = {
     isObject(value) ? Object.keys(value).length === 0 : value === undefined || value === null || value === '',
 };
 
-function equals(wanted: string): Comparison {
-  return { takes: ['value'], test: (value) => textOf(value) === wanted };
+function equals(expected: string): Comparison {
+  return { takes: ['value'], test: (value) => textOf(value) === expected };
 }
 
-function contains(wanted: string): Comparison {
+function contains(expected: string): Comparison {
   return {
     takes: ['value', 'texts', 'names'],
     test: (value) => {
-      if (Array.isArray(value)) return value.includes(wanted);
-      if (isObject(value)) return Object.hasOwn(value, wanted);
-      return textOf(value).includes(wanted);
+      if (Array.isArray(value)) return value.includes(expected);
+      if (isObject(value)) return Object.hasOwn(value, expected);
+      return textOf(value).includes(expected);
     },
   };
 }

@@ -90,7 +90,7 @@ async function commit(
     : undefined;
   const { LastContact, KnownLeader } = queryMetaOf(request.source, contact);
   // A read-only transaction has these fields too. Go writes durations in nanoseconds.
-  const facts = read && { Index: 0, LastContact: LastContact * 1e6, KnownLeader, ConsistencyLevel: '' };
+  const queryMeta = read && { Index: 0, LastContact: LastContact * 1e6, KnownLeader, ConsistencyLevel: '' };
   const applyAll = async <Keys>(
     source: Keys,
     apply: (source: Keys, operation: Operation, at: number) => Promise<OperationResults>,
@@ -107,12 +107,12 @@ async function commit(
     const results = shown.map(
       ({ state, showsValue }) => `{"KV":${keyJson(state, { showsValue, revision })}}`,
     );
-    const rest = JSON.stringify({ Errors: null, ...facts }).slice(1);
+    const rest = JSON.stringify({ Errors: null, ...queryMeta }).slice(1);
     return { json: `{"Results":[${results.join(',')}],${rest}` };
   } catch (error) {
     if (!(error instanceof OperationRefused)) throw error;
     const Errors = [{ OpIndex: error.at, What: error.message }];
-    return { status: 409, body: { Results: null, Errors, ...facts } };
+    return { status: 409, body: { Results: null, Errors, ...queryMeta } };
   }
 }
 
@@ -188,8 +188,8 @@ function evaluateRead(
   at: number,
 ): OperationResults {
   const { entry, holder } = state;
-  const shown: OperationResults = [{ state, showsValue: verb.startsWith('get') }];
-  if (verb === 'get-or-empty') return shown;
+  const results: OperationResults = [{ state, showsValue: verb.startsWith('get') }];
+  if (verb === 'get-or-empty') return results;
   if (verb === 'check-not-exists') {
     if (entry === undefined) return [];
     throw new OperationRefused(at, `key "${key}" exists`);
@@ -199,7 +199,7 @@ function evaluateRead(
     throw new OperationRefused(at, `current modify index ${entry.modRevision} does not match ${index}`);
   if (verb === 'check-session' && holder?.session !== session)
     throw new OperationRefused(at, `current session "${holder?.session ?? ''}" does not match "${session}"`);
-  return shown;
+  return results;
 }
 
 const VERBS: ReadonlySet<string> = new Set([

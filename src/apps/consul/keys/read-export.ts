@@ -90,12 +90,12 @@ function fieldsOf(item: unknown): LowerFields {
 }
 
 /** Extracts the services from a Consul response about one host. Its `Services` field is either an object or a list. */
-function servicesOf(answer: LowerFields): readonly LowerFields[] {
-  const node = objectIn(answer, 'node');
-  const { services } = answer;
+function servicesOf(response: LowerFields): readonly LowerFields[] {
+  const node = objectIn(response, 'node');
+  const { services } = response;
   if (!isObject(services) || textIn(node, 'node') === '')
     throw new TypeError('it is neither a KV export nor a response that lists services');
-  const list = Array.isArray(services) ? listIn(answer, 'services') : Object.values(services).map(fieldsOf);
+  const list = Array.isArray(services) ? listIn(response, 'services') : Object.values(services).map(fieldsOf);
   return list.map((service) => ({ node, service }));
 }
 

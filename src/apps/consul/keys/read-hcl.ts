@@ -36,9 +36,9 @@ function tokensOf(text: string): readonly Token[] {
     at += gap.length;
     if (at === text.length) return tokens;
     TOKEN.lastIndex = at;
-    const found = TOKEN.exec(text);
-    if (found === null) throw syntaxError(line, `cannot parse ${JSON.stringify(text.slice(at, at + 20))}`);
-    const [all, quoted, indent, , lines, sign, word = ''] = found;
+    const match = TOKEN.exec(text);
+    if (match === null) throw syntaxError(line, `cannot parse ${JSON.stringify(text.slice(at, at + 20))}`);
+    const [all, quoted, indent, , lines, sign, word = ''] = match;
     if (quoted !== undefined) tokens.push({ kind: 'text', text: unquoted(quoted, line), line });
     else if (lines !== undefined) tokens.push({ kind: 'text', text: dedent(lines, indent), line });
     else tokens.push({ kind: sign === undefined ? 'word' : 'sign', text: sign ?? word, line });
@@ -57,19 +57,19 @@ class HclReader {
 
   /** @param end - token that closes the object; undefined for the end of the file */
   object(end: '}' | undefined, depth: number): HclObject {
-    const found = new Map<string, HclValue>();
+    const fields = new Map<string, HclValue>();
     while (!this.#accept(end)) {
       const { kind, text, line } = this.#next();
       if (kind === 'sign') throw syntaxError(line, `${text} is not expected here`);
       const isBlock = !this.#accept('=') && !this.#accept(':');
       if (isBlock && this.#tokens[this.#at]?.text !== '{') throw syntaxError(line, `${text} has no value`);
       const value = this.#value(depth + 1);
-      const before = found.get(text);
+      const before = fields.get(text);
       if (before !== undefined && !isBlock) throw syntaxError(line, `${text} is set twice`);
-      found.set(text, before === undefined ? value : [before, value].flat());
+      fields.set(text, before === undefined ? value : [before, value].flat());
       this.#accept(',');
     }
-    return Object.fromEntries(found);
+    return Object.fromEntries(fields);
   }
 
   #value(depth: number): HclValue {

@@ -95,13 +95,13 @@ export class Sessions {
         void this.#supervise(session).catch(() => undefined);
   }
 
-  async create(wanted: Omit<Session, 'id' | 'lease'>): Promise<string> {
+  async create(request: Omit<Session, 'id' | 'lease'>): Promise<string> {
     const id = randomUUID();
     const agentLease =
-      wanted.hasAgentCheck === true && wanted.ttlMs > 0 ? await this.#grant(AGENT_TTL_MS) : undefined;
-    const lease = await this.#grant(wanted.ttlMs === 0 ? AGENT_TTL_MS : wanted.ttlMs * TTL_MULTIPLIER);
+      request.hasAgentCheck === true && request.ttlMs > 0 ? await this.#grant(AGENT_TTL_MS) : undefined;
+    const lease = await this.#grant(request.ttlMs === 0 ? AGENT_TTL_MS : request.ttlMs * TTL_MULTIPLIER);
     const session: Session = {
-      ...wanted,
+      ...request,
       id,
       lease: String(lease),
       ...(agentLease !== undefined && { agentLease: String(agentLease) }),
@@ -110,7 +110,7 @@ export class Sessions {
       if (agentLease !== undefined) tx.put(aliveKey(id), '', { lease: agentLease });
       tx.put(sessionKey(id), JSON.stringify(session), { lease });
     });
-    if (wanted.ttlMs === 0 || wanted.checks.length > 0 || agentLease !== undefined)
+    if (request.ttlMs === 0 || request.checks.length > 0 || agentLease !== undefined)
       this.#local.set(id, session);
     return id;
   }

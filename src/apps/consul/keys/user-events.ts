@@ -28,8 +28,8 @@ export class UserEvents {
     this.#client = client;
   }
 
-  async fire(wanted: Omit<UserEvent, 'id'>): Promise<UserEvent> {
-    const event: UserEvent = { id: randomUUID(), ...wanted };
+  async fire(request: Omit<UserEvent, 'id'>): Promise<UserEvent> {
+    const event: UserEvent = { id: randomUUID(), ...request };
     await this.#client.kv.put(eventKey(event.id), JSON.stringify(event));
     const { events } = await this.list();
     for (const { id } of events.slice(0, -EVENTS_MAX)) await this.#client.kv.delete(eventKey(id));

@@ -18,14 +18,14 @@ export function commandOf(action: DashboardAction, endpoints: readonly string[])
   const flags = nodes === DEFAULT_ENDPOINTS || nodes === '' ? [] : ['--endpoints', shellWord(nodes)];
   switch (action.kind) {
     case 'drain': {
-      const words = [
+      const args = [
         ...flags,
         ...(action.undo ? ['--undo'] : []),
         '--',
         shellWord(action.service),
         shellWord(action.id),
       ];
-      return ['npx kvorum service drain', ...words].join(' ');
+      return ['npx kvorum service drain', ...args].join(' ');
     }
     case 'put':
       return putCommand(action, flags);
@@ -42,20 +42,20 @@ export function commandOf(action: DashboardAction, endpoints: readonly string[])
         ...given('--reason', action.reason),
       ].join(' ');
     case 'silence': {
-      const words = [...flags, '--for', `${action.hours}h`, ...given('--reason', action.reason), '--'];
-      return ['npx kvorum alert silence', ...words, shellWord(action.name), shellWord(action.subject)].join(
+      const args = [...flags, '--for', `${action.hours}h`, ...given('--reason', action.reason), '--'];
+      return ['npx kvorum alert silence', ...args, shellWord(action.name), shellWord(action.subject)].join(
         ' ',
       );
     }
     case 'dismiss': {
-      const words = [
+      const args = [
         ...flags,
         ...given('--reason', action.reason),
         '--',
         SERVICE_DOWN,
         shellWord(action.service),
       ];
-      return ['npx kvorum alert dismiss', ...words].join(' ');
+      return ['npx kvorum alert dismiss', ...args].join(' ');
     }
     case 'queue':
       return [`npx kvorum queue ${action.verb}`, ...flags, '--', shellWord(action.queue)].join(' ');
@@ -92,26 +92,26 @@ function runCommand(action: RunAction, flags: readonly string[]): string {
 }
 
 function documentCommand(action: DocumentAction, flags: readonly string[]): string | undefined {
-  const words = [...flags, '--', shellWord(action.collection), shellWord(JSON.stringify(action.key))];
-  if (action.kind === 'delete-document') return ['npx kvorum collection delete', ...words].join(' ');
+  const args = [...flags, '--', shellWord(action.collection), shellWord(JSON.stringify(action.key))];
+  if (action.kind === 'delete-document') return ['npx kvorum collection delete', ...args].join(' ');
   // A patch cannot remove a field, and it merges an object instead of replacing it.
   if (action.unset.length > 0 || action.set.some(({ type, text }) => type === 'json' && /^\s*\{/.test(text)))
     return undefined;
   const patch = action.set.map((field) => `${JSON.stringify(field.name)}:${fieldJson(field)}`);
   const force = action.force === true ? ['--force'] : [];
-  return ['npx kvorum collection update', ...force, ...words, shellWord(`{${patch.join(',')}}`)].join(' ');
+  return ['npx kvorum collection update', ...force, ...args, shellWord(`{${patch.join(',')}}`)].join(' ');
 }
 
 function putCommand(
   { key, value, ifRevision, keepTtl }: Extract<DashboardAction, { kind: 'put' }>,
   flags: readonly string[],
 ): string {
-  const words = [...flags, '--if-rev', String(ifRevision), ...(keepTtl ? ['--keep-ttl'] : [])];
+  const args = [...flags, '--if-rev', String(ifRevision), ...(keepTtl ? ['--keep-ttl'] : [])];
   // A key that starts with `-` must follow `--`. The value then no longer comes directly after `--` and could be
   // read as a file name, so pipe it through stdin.
   if (key.startsWith('-'))
-    return `printf %s ${shellWord(value)} | ${['npx kvorum put', ...words, '--', shellWord(key), '-'].join(' ')}`;
-  return ['npx kvorum put', shellWord(key), ...words, '--', shellWord(value)].join(' ');
+    return `printf %s ${shellWord(value)} | ${['npx kvorum put', ...args, '--', shellWord(key), '-'].join(' ')}`;
+  return ['npx kvorum put', shellWord(key), ...args, '--', shellWord(value)].join(' ');
 }
 
 function given(flag: string, text: string): readonly string[] {

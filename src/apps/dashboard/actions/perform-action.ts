@@ -31,8 +31,8 @@ export async function performAction(action: DashboardAction, context: ActionCont
     return await perform(action, context);
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    const doubt = error.outcome === 'unknown' ? ' It may still have taken effect.' : '';
-    return refused(`${rewordStored(error.message)} (${error.code}).${doubt}`);
+    const caveat = error.outcome === 'unknown' ? ' It may still have taken effect.' : '';
+    return refused(`${rewordStored(error.message)} (${error.code}).${caveat}`);
   }
 }
 

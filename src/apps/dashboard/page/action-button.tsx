@@ -30,19 +30,21 @@ export interface ActionButtonProps {
 export function ActionButton(props: ActionButtonProps): JSX.Element {
   // Copy the props on click, so that the action matches the displayed command even if the page updates meanwhile.
   const endpoints = useContext(Endpoints);
-  const [asked, setAsked] = useState<ConfirmDialogProps>();
+  const [dialogProps, setDialogProps] = useState<ConfirmDialogProps>();
   return (
     <>
       {props.isHidden !== true && (
         <button
           type={props.isDefault ? 'submit' : 'button'}
           class={props.isDefault ? 'small main' : 'small'}
-          onClick={() => setAsked({ ...props, endpoints })}
+          onClick={() => setDialogProps({ ...props, endpoints })}
         >
           {props.label}
         </button>
       )}
-      {asked !== undefined && <ConfirmDialog {...asked} onClose={() => setAsked(undefined)} />}
+      {dialogProps !== undefined && (
+        <ConfirmDialog {...dialogProps} onClose={() => setDialogProps(undefined)} />
+      )}
     </>
   );
 }
@@ -54,7 +56,7 @@ interface ConfirmDialogProps extends ActionButtonProps {
 function ConfirmDialog({
   label,
   question,
-  act,
+  act: buildAction,
   asksReason = false,
   endpoints,
   children,
@@ -63,16 +65,16 @@ function ConfirmDialog({
 }: ConfirmDialogProps & { readonly onClose: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [reason, setReason] = useState('');
-  const [result, setAnswer] = useState<CommandResult>();
-  const [isAsking, setAsking] = useState(false);
+  const [result, setResult] = useState<CommandResult>();
+  const [isPending, setPending] = useState(false);
   useEffect(() => dialog.current?.showModal(), []);
-  const wanted = act(reason);
-  const command = commandOf(wanted, endpoints);
+  const action = buildAction(reason);
+  const command = commandOf(action, endpoints);
   const run = async (): Promise<void> => {
-    setAsking(true);
-    const said = await postCommand('act', wanted, NO_RESPONSE);
-    setAsking(false);
-    setAnswer(said);
+    setPending(true);
+    const response = await postCommand('act', action, NO_RESPONSE);
+    setPending(false);
+    setResult(response);
   };
   const close = (): void => {
     if (result?.isDone === true) onDone?.();
@@ -107,7 +109,7 @@ function ConfirmDialog({
       </div>
       <div class="controls">
         {result?.isDone !== true && (
-          <button type="button" class="main" disabled={isAsking} onClick={() => void run()}>
+          <button type="button" class="main" disabled={isPending} onClick={() => void run()}>
             {label}
           </button>
         )}

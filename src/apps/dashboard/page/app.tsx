@@ -27,19 +27,19 @@ const MISSING_PERMISSIONS = {
   services: 'To see the services, you need a role with --read registry.',
 } as const;
 
-export function App({ shown: live, place, isConnected }: AppProps): JSX.Element {
+export function App({ shown: live, place: location, isConnected }: AppProps): JSX.Element {
   const [pause, setPause] = useState<Pause>();
-  const view = viewNamed(place.get('view'));
-  const question = serverQueryOf(place);
+  const view = viewNamed(location.get('view'));
+  const query = serverQueryOf(location);
   // A pause applies only to the view in which it started.
-  const isPaused = pause?.question === question;
+  const isPaused = pause?.question === query;
   const page = isPaused ? pause.shown : live;
   const cluster = live.summary?.cluster;
   useEffect(() => {
     document.title = [view.title, cluster, 'Kvorum'].filter(Boolean).join(' – ');
   }, [view, cluster]);
   const { problem, isDenied } = page.parts;
-  const isOneItem = place.has('run') || (place.has('collection') && place.has('key'));
+  const isOneItem = location.has('run') || (location.has('collection') && location.has('key'));
   return (
     <>
       <header>
@@ -55,11 +55,11 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
         <Headline summary={page.summary} isConnected={isConnected} />
         <div class="controls toolbar">
           <h2>{view.title}</h2>
-          {!isOneItem && <SearchControls view={view} place={place} />}
+          {!isOneItem && <SearchControls view={view} place={location} />}
           <button
             type="button"
             aria-pressed={isPaused}
-            onClick={() => setPause(isPaused ? undefined : { shown: live, question })}
+            onClick={() => setPause(isPaused ? undefined : { shown: live, question: query })}
           >
             Pause
           </button>
@@ -70,7 +70,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
           </p>
         )}
         <Endpoints.Provider value={endpointsOf(page)}>
-          <view.Content key={view.name} shown={page} place={place} filter={filterIn(place)} />
+          <view.Content key={view.name} shown={page} place={location} filter={filterIn(location)} />
         </Endpoints.Provider>
       </main>
     </>

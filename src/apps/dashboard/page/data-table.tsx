@@ -66,11 +66,11 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
 }: DataTableProps<Row>): JSX.Element {
   const [order] = useState(() => new RowOrder(keyOf));
   const [limit, setLimit] = useState(INITIAL_ROWS);
-  const found = useMemo(
+  const matching = useMemo(
     () => rows.filter((row) => passesFilter({ text, onlyWrong }, row.health ?? 'fine', wordsOf(row))),
     [rows, text, onlyWrong],
   );
-  const more = found.length - limit;
+  const more = matching.length - limit;
   const isFiltered = text.trim() !== '' || onlyWrong;
   const covered =
     isFiltered && scope !== '' ? `Searched only ${countText(rows.length)} rows: ${scope}.` : coverage;
@@ -82,12 +82,13 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
     >
       <table>
         <caption>
-          {title} <span class="count">({rowCountText(found.length, isFiltered ? rows.length : total)})</span>
+          {title}{' '}
+          <span class="count">({rowCountText(matching.length, isFiltered ? rows.length : total)})</span>
           {covered !== '' && <span class="coverage"> {covered}</span>}
         </caption>
         <TableHead columns={columns} />
         <tbody>
-          {(keepsOrder ? found : order.sort(found)).slice(0, limit).map((row) => (
+          {(keepsOrder ? matching : order.sort(matching)).slice(0, limit).map((row) => (
             <TableRow
               key={keyOf(row)}
               row={row}
@@ -98,7 +99,9 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
           ))}
         </tbody>
       </table>
-      {found.length === 0 && <p class="empty">{rows.length === 0 ? empty : 'Nothing matches the filter.'}</p>}
+      {matching.length === 0 && (
+        <p class="empty">{rows.length === 0 ? empty : 'Nothing matches the filter.'}</p>
+      )}
       {more > 0 && (
         <button type="button" onClick={() => setLimit(limit + ROWS_PER_STEP)}>
           Show {Math.min(ROWS_PER_STEP, more)} more of {more}

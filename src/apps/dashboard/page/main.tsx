@@ -10,7 +10,7 @@ import { LiveState } from './live-state.ts';
 import { followLocation, serverQueryOf, readLocation } from './page-location.ts';
 
 const state = new LiveState();
-let place = readLocation();
+let pageLocation = readLocation();
 /** Version of this page; undefined until the server has sent it. */
 let version: string | undefined;
 let isConnected = false;
@@ -22,12 +22,12 @@ function draw(): void {
   isDue = true;
   requestAnimationFrame(() => {
     isDue = false;
-    render(<App shown={state.shown} place={place} isConnected={isConnected} />, document.body);
+    render(<App shown={state.shown} place={pageLocation} isConnected={isConnected} />, document.body);
   });
 }
 
 const resubscribe = subscribeToUpdates<DashboardUpdate>({
-  query: () => serverQueryOf(place),
+  query: () => serverQueryOf(pageLocation),
   onUpdate: (update) => {
     // Reload after a server upgrade, because the old page may not understand the new events.
     if (update.page !== undefined && version !== undefined && update.page !== version) location.reload();
@@ -41,10 +41,10 @@ const resubscribe = subscribeToUpdates<DashboardUpdate>({
   },
 });
 followLocation((next) => {
-  const isOther = serverQueryOf(next) !== serverQueryOf(place);
+  const isOther = serverQueryOf(next) !== serverQueryOf(pageLocation);
   // Discard the data only when the view changes. Otherwise the rows and the focus stay until new rows arrive.
-  if (next.get('view') !== place.get('view')) state.leaveView();
-  place = next;
+  if (next.get('view') !== pageLocation.get('view')) state.leaveView();
+  pageLocation = next;
   if (isOther) resubscribe();
   draw();
 });

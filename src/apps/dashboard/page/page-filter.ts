@@ -34,6 +34,6 @@ export function countText(count: number | null | undefined): string {
 }
 
 /** Formats how many rows of a table are shown. */
-export function rowCountText(shown: number, total: number): string {
-  return shown === total ? countText(total) : `${countText(shown)} of ${countText(total)}`;
+export function rowCountText(visible: number, total: number): string {
+  return visible === total ? countText(total) : `${countText(visible)} of ${countText(total)}`;
 }

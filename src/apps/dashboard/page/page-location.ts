@@ -57,13 +57,13 @@ export function goTo(
 }
 
 /** Calls back whenever the page's URL changes, and intercepts links within the page. */
-export function followLocation(onPlace: (location: PageLocation) => void): void {
+export function followLocation(onChange: (location: PageLocation) => void): void {
   let location = readLocation();
   addEventListener('popstate', ({ isTrusted }) => {
     // Back and Forward cannot be cancelled, only undone.
     if (isTrusted && !mayLeave(location, readLocation())) history.pushState(undefined, '', `?${location}`);
     location = readLocation();
-    onPlace(location);
+    onChange(location);
   });
   addEventListener('beforeunload', (event) => {
     if (hasDraft()) event.preventDefault();

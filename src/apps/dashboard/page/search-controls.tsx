@@ -9,9 +9,9 @@ export interface SearchControlsProps {
 }
 
 /** The page's search field, and the checkbox that hides healthy rows. */
-export function SearchControls({ view, place }: SearchControlsProps): JSX.Element {
-  const ownSearch = view.searchAt?.(place);
-  const { label, placeholder, text, urlOnInput, urlOnSubmit } = ownSearch ?? plainFilter(place);
+export function SearchControls({ view, place: location }: SearchControlsProps): JSX.Element {
+  const ownSearch = view.searchAt?.(location);
+  const { label, placeholder, text, urlOnInput, urlOnSubmit } = ownSearch ?? plainFilter(location);
   return (
     <>
       <input
@@ -30,9 +30,11 @@ export function SearchControls({ view, place }: SearchControlsProps): JSX.Elemen
         <label>
           <input
             type="checkbox"
-            checked={filterIn(place).onlyWrong}
+            checked={filterIn(location).onlyWrong}
             onChange={({ currentTarget }) =>
-              goTo(urlWithFilter(place, { only: currentTarget.checked ? 'wrong' : '' }), { replaces: true })
+              goTo(urlWithFilter(location, { only: currentTarget.checked ? 'wrong' : '' }), {
+                replaces: true,
+              })
             }
           />{' '}
           Only problems

@@ -13,11 +13,11 @@ export interface TimeBarProps {
 }
 
 /** One bar of a waterfall chart. */
-export function TimeBar({ startMs, tookMs, wholeMs, kind = '' }: TimeBarProps): JSX.Element {
+export function TimeBar({ startMs, tookMs: durationMs, wholeMs, kind = '' }: TimeBarProps): JSX.Element {
   const scale = (ms: number): number => (ms / Math.max(1, wholeMs)) * (WIDTH - 1);
   return (
     <svg class={`bar ${kind}`} viewBox={`0 0 ${WIDTH} 10`} preserveAspectRatio="none" aria-hidden="true">
-      <rect x={scale(startMs)} width={Math.max(1, scale(tookMs))} height="10" />
+      <rect x={scale(startMs)} width={Math.max(1, scale(durationMs))} height="10" />
     </svg>
   );
 }

@@ -32,7 +32,7 @@ export const followCollections: ViewSource = async function* follow(context) {
   const unselected = { page: false, document: false, history: false, found: false } as const;
   const none = { collection: name, query: query.toString(), collections: [], total: 0, ...unselected };
   // The source restarts after an error, which must also end the watch of the history.
-  using ended = new AbortScope();
+  using scope = new AbortScope();
   let history: DocumentHistory | undefined;
   const poll = async (): Promise<CollectionsData> => {
     if (name === '') {
@@ -47,7 +47,7 @@ export const followCollections: ViewSource = async function* follow(context) {
     if (!keyJson) return { ...data, page: await readPage(open, query) };
     const key = parseExactJson(keyJson) as DocumentKey;
     const stored = await open.collection.get(key, read);
-    history ??= new DocumentHistory(open, key, ended.signal);
+    history ??= new DocumentHistory(open, key, scope.signal);
     const shapes = await client.collections.shapesOf(name, read);
     const shape = await shapes.withDerivedKinds(shapes.united);
     const document = {

@@ -14,8 +14,9 @@ export const followConfiguration: ViewSource = (context) => {
   let last: SettingsDiff | false = false;
   return polled(POLL_INTERVAL_MS, async ({ client, query, signal }): Promise<ConfigurationData> => {
     const revisions = await client.gateway.history({ signal, consistency: 'stale' });
-    const asked = query.get('revision');
-    const position = asked === null ? 0 : revisions.findIndex(({ revision }) => String(revision) === asked);
+    const requested = query.get('revision');
+    const position =
+      requested === null ? 0 : revisions.findIndex(({ revision }) => String(revision) === requested);
     const to = revisions[position]?.revision;
     if (to === undefined) return { revisions, diff: false };
     const from = (query.get('against') === 'live' ? revisions[0] : revisions[position + 1])?.revision ?? 0;

@@ -45,8 +45,8 @@ export const followInstances: ViewSource = (context) => {
         .then((found) => (states = found))
         .catch(() => undefined);
     }
-    const found = await client.registry.lookup(service, { signal, consistency: 'stale' });
-    const rows = found
+    const instances = await client.registry.lookup(service, { signal, consistency: 'stale' });
+    const rows = instances
       .map((instance) => rowOf(instance, states.get(instance.id)))
       .toSorted((one, other) => RANKS[one.health] - RANKS[other.health]);
     return { service, instances: rows.slice(0, INSTANCES_MAX), total: rows.length };
@@ -71,7 +71,7 @@ interface GatewayState {
 function rowOf(instance: ServiceInstance, state: GatewayState | undefined): InstanceRow {
   const { id, hostId, address, port, status, tags, meta, weights } = instance;
   const reason = instanceProblem(instance);
-  const said = reason === undefined ? state?.note : `it ${reason}`;
+  const note = reason === undefined ? state?.note : `it ${reason}`;
   const isFine = reason === undefined && state?.isUsed !== false;
   return {
     id,
@@ -79,7 +79,7 @@ function rowOf(instance: ServiceInstance, state: GatewayState | undefined): Inst
     health: status === 'critical' ? 'sick' : isFine ? 'fine' : 'warning',
     status,
     address: port === 0 ? address : formatHostPort(address, port),
-    note: truncateNote(said ?? ''),
+    note: truncateNote(note ?? ''),
     weight: weights?.passing ?? Number(meta['weight'] ?? 1),
     ...(state && { inFlight: state.inFlight, responseMs: Math.round(state.responseMs) }),
     tags: tags.slice(0, METADATA_MAX).map(truncateNote),
@@ -97,20 +97,20 @@ async function fetchGatewayStates(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, GatewayState>> {
   const gateways = await registry.lookup(GATEWAY_NAME, { consistency: 'stale', passingOnly: true, signal });
-  const answers = await Promise.all(gateways.slice(0, GATEWAYS_MAX).map(fetchStatesFrom));
-  const found = new Map<string, GatewayState>();
-  for (const state of answers.flat()) {
+  const responses = await Promise.all(gateways.slice(0, GATEWAYS_MAX).map(fetchStatesFrom));
+  const stateByInstance = new Map<string, GatewayState>();
+  for (const state of responses.flat()) {
     if (state['service'] !== service) continue;
     const { instance, inFlight, responseMs, isUsed, note = '' } = state;
-    const before = found.get(String(instance));
-    found.set(String(instance), {
+    const before = stateByInstance.get(String(instance));
+    stateByInstance.set(String(instance), {
       inFlight: (before?.inFlight ?? 0) + Number(inFlight),
       responseMs: Math.max(before?.responseMs ?? 0, Number(responseMs)),
       isUsed: before?.isUsed !== false && isUsed === true,
       note: before?.note || String(note),
     });
   }
-  return found;
+  return stateByInstance;
 }
 
 async function fetchStatesFrom(
@@ -118,7 +118,7 @@ async function fetchStatesFrom(
 ): Promise<readonly Readonly<Record<string, unknown>>[]> {
   const url = selfReportUrl(gateway, REQUESTS_REPORT, REPORT_PATH);
   if (url === undefined) return [];
-  const answer = { timeoutMs: RESPONSE_TIMEOUT_MS, dispatcher: connectionsTo(gateway) };
-  const { states } = await fetchJson(url, answer).catch(() => ({ states: [] }));
+  const fetchOptions = { timeoutMs: RESPONSE_TIMEOUT_MS, dispatcher: connectionsTo(gateway) };
+  const { states } = await fetchJson(url, fetchOptions).catch(() => ({ states: [] }));
   return Array.isArray(states) ? states : [];
 }

@@ -27,7 +27,7 @@ export const followKeys: ViewSource = (context) => {
   const call = { signal, consistency: 'stale' } as const;
   const prefix = keyOfName(query.get('in') ?? '');
   const key = keyOfName(query.get('key') ?? '');
-  const life = new KeyTtlTracker(client, signal);
+  const ttlTracker = new KeyTtlTracker(client, signal);
   const previews = new ValuePreviews(client, signal);
   let changes: readonly KeyChange[] = [];
   let changedAt = -1;
@@ -42,7 +42,7 @@ export const followKeys: ViewSource = (context) => {
       keys: await previews.addTo(keys),
       more,
       key: query.get('key') ?? '',
-      entry: entry !== undefined && { ...shownEntry(entry), ...(await life.of(entry)) },
+      entry: entry !== undefined && { ...shownEntry(entry), ...(await ttlTracker.of(entry)) },
       changes,
     };
   })(context);
@@ -113,7 +113,7 @@ function shownValue(value: Uint8Array, bytesMax: number): ShownValue {
 class ValuePreviews {
   readonly #client: Client;
   readonly #signal: AbortSignal;
-  #known = new Map<string, Pick<KeyRow, 'value'> & { readonly modRevision: number }>();
+  #cache = new Map<string, Pick<KeyRow, 'value'> & { readonly modRevision: number }>();
 
   constructor(client: Client, signal: AbortSignal) {
     this.#client = client;
@@ -122,12 +122,12 @@ class ValuePreviews {
 
   async addTo(keys: readonly KeyRow[]): Promise<readonly KeyRow[]> {
     const listed = new Set(keys.map(({ name }) => name));
-    this.#known = new Map([...this.#known].filter(([name]) => listed.has(name)));
-    const knownAt = ({ name }: KeyRow): number => this.#known.get(name)?.modRevision ?? 0;
+    this.#cache = new Map([...this.#cache].filter(([name]) => listed.has(name)));
+    const cachedRevisionOf = ({ name }: KeyRow): number => this.#cache.get(name)?.modRevision ?? 0;
     // The oldest come first, so that keys which change constantly do not starve the others.
     const due = keys
-      .filter((row) => (row.modRevision ?? 0) > knownAt(row))
-      .toSorted((one, other) => knownAt(one) - knownAt(other))
+      .filter((row) => (row.modRevision ?? 0) > cachedRevisionOf(row))
+      .toSorted((one, other) => cachedRevisionOf(one) - cachedRevisionOf(other))
       .slice(0, PREVIEWS_PER_POLL.count);
     for (let bytes = 0; due.length > 0 && bytes < PREVIEWS_PER_POLL.bytes;) {
       const sizes = await Promise.all(
@@ -136,7 +136,7 @@ class ValuePreviews {
       bytes += sizes.reduce((sum, size) => sum + size, 0);
     }
     return keys.map((row) => {
-      const value = this.#known.get(row.name)?.value;
+      const value = this.#cache.get(row.name)?.value;
       return value === undefined ? row : { ...row, value };
     });
   }
@@ -145,7 +145,7 @@ class ValuePreviews {
   async #read({ name, modRevision = 0 }: KeyRow): Promise<number> {
     const call = { signal: this.#signal, consistency: 'stale' } as const;
     const entry = await orNothing(this.#client.kv.get(keyOfName(name), call));
-    this.#known.set(name, {
+    this.#cache.set(name, {
       modRevision: entry?.modRevision ?? modRevision,
       ...(entry !== undefined && { value: shownValue(entry.value, PREVIEW_BYTES_MAX) }),
     });

@@ -14,7 +14,7 @@ const INSTANCES_MAX = 50;
 
 /** Polls the routes of the live configuration, and explains the routing of the request in the `try` parameter. */
 export const followRoutes: ViewSource = (context) => {
-  let known: { readonly key: string } & Pick<RoutesData, 'routes' | 'total'>;
+  let cached: { readonly key: string } & Pick<RoutesData, 'routes' | 'total'>;
   return polled(POLL_INTERVAL_MS, async ({ client, guide, query, signal }) => {
     const call = { signal, consistency: 'stale' } as const;
     const [live = { revision: 0, document: '{}' }, gateways] = await Promise.all([
@@ -24,11 +24,11 @@ export const followRoutes: ViewSource = (context) => {
     const { revision, document } = live;
     const defaultsMs = responseTimeoutsOf(gateways ?? []);
     const key = JSON.stringify([revision, defaultsMs]);
-    if (known?.key !== key) {
+    if (cached?.key !== key) {
       const routes = guide.routes(document, defaultsMs);
-      known = { key, routes: routes.slice(0, ROUTES_MAX), total: routes.length };
+      cached = { key, routes: routes.slice(0, ROUTES_MAX), total: routes.length };
     }
-    const { routes, total } = known;
+    const { routes, total } = cached;
     const byFile = (gateways ?? []).filter(({ meta }) => meta['config'] === 'file').length;
     return { revision, routes, total, byFile, hasNoGateway: gateways?.length === 0, tried: await tried() };
 
@@ -36,8 +36,8 @@ export const followRoutes: ViewSource = (context) => {
       const [, method = 'GET', address = ''] =
         /^\s*(?:([A-Za-z]+)\s+)?(\S.*?)\s*$/.exec(query.get('try') ?? '') ?? [];
       if (address === '') return false;
-      const { services, ...answer } = guide.explain(document, method, address, defaultsMs);
-      return { ...answer, instances: await orNothing(instancesOf(services, { client, call })) };
+      const { services, ...explanation } = guide.explain(document, method, address, defaultsMs);
+      return { ...explanation, instances: await orNothing(instancesOf(services, { client, call })) };
     }
   })(context);
 };

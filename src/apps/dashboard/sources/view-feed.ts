@@ -5,7 +5,7 @@ import type { ViewState } from './view-state.ts';
 /** Tracks which changes to a view's data one page has not received yet. A slow page gets only the latest state. */
 export class ViewFeed {
   readonly #state: ViewState;
-  #taken: ViewState['parts'] = {};
+  #sent: ViewState['parts'] = {};
   readonly close: () => void;
 
   /** @param onChange - called when `take` has new changes to return */
@@ -15,16 +15,16 @@ export class ViewFeed {
   }
 
   get hasChanges(): boolean {
-    return this.#state.parts !== this.#taken;
+    return this.#state.parts !== this.#sent;
   }
 
   /** Returns the parts that have changed since the last call. Lists are sent as diffs. */
   take(): Pick<DashboardUpdate, 'parts' | 'lists'> {
     const parts: Record<string, unknown> = {};
     const lists: Record<string, ListChange> = {};
-    const before = this.#taken;
-    this.#taken = this.#state.parts;
-    for (const [name, part] of Object.entries(this.#taken)) {
+    const before = this.#sent;
+    this.#sent = this.#state.parts;
+    for (const [name, part] of Object.entries(this.#sent)) {
       const known = before[name];
       if (part === known) continue;
       if (isList(part) && isList(known)) lists[name] = listChange(known, part);

@@ -32,8 +32,8 @@ export function searchText(query: URLSearchParams): string {
 }
 
 /** Whether a shown text contains the result of `searchText`, also with the escapes that JSON adds. */
-export function containsText(shown: string, searched: string): boolean {
-  const text = shown.toLowerCase();
+export function containsText(displayed: string, searched: string): boolean {
+  const text = displayed.toLowerCase();
   return text.includes(searched) || text.includes(JSON.stringify(searched).slice(1, -1));
 }
 

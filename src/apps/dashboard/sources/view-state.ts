@@ -38,9 +38,13 @@ export class ViewState {
    * when its last listener unsubscribes.
    */
   static of(source: ViewSource, context: Omit<SourceContext, 'signal'>): ViewState {
-    const question = context.query.toString();
-    const known = getOrInsert(states, context.client, () => new Map());
-    return getOrInsert(known, question, () => new ViewState(source, context, () => known.delete(question)));
+    const query = context.query.toString();
+    const stateByQuery = getOrInsert(states, context.client, () => new Map());
+    return getOrInsert(
+      stateByQuery,
+      query,
+      () => new ViewState(source, context, () => stateByQuery.delete(query)),
+    );
   }
 
   /** Calls back after each change. Returns a function that unsubscribes. */

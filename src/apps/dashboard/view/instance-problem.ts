@@ -10,10 +10,11 @@ export function instanceProblem({
   meta,
 }: Pick<ServiceInstance, 'status' | 'checks' | 'meta'>): string | undefined {
   const failing = checks.find((check) => check.status !== 'passing');
-  const said = failing === undefined ? '' : `: ${failing.name}: ${failing.output}`;
+  const detail = failing === undefined ? '' : `: ${failing.name}: ${failing.output}`;
   if (status === 'draining') return 'is draining';
-  if (status === 'critical') return said === '' ? 'has missed its heartbeats' : `fails a health check${said}`;
-  if (failing !== undefined) return `warns${said}`;
+  if (status === 'critical')
+    return detail === '' ? 'has missed its heartbeats' : `fails a health check${detail}`;
+  if (failing !== undefined) return `warns${detail}`;
   const problem = meta['problem'] ?? meta['lacks'];
   return problem === undefined ? undefined : `reports: ${problem}`;
 }

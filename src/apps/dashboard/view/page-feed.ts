@@ -27,7 +27,7 @@ export class PageFeed {
   readonly #unsubscribe: () => void;
   readonly #listsServices: boolean;
   readonly #hasSql: boolean;
-  readonly #parts: ViewFeed | undefined;
+  readonly #viewFeed: ViewFeed | undefined;
   #nodes: readonly NodeRow[] | undefined;
   #summary: Summary | undefined;
   #unserved: readonly UnservedRow[] | undefined;
@@ -41,16 +41,16 @@ export class PageFeed {
     this.#limits = limits;
     this.#page = page;
     this.#hasSql = hasSql;
-    const shown = query.get('view') ?? '';
-    this.#listsServices = VIEWS_OF_SERVICES.has(shown);
+    const viewName = query.get('view') ?? '';
+    this.#listsServices = VIEWS_OF_SERVICES.has(viewName);
     this.#waiting = new Set(this.#listsServices ? view.services.names : []);
     this.#unsubscribe = view.onChange((services) => {
       if (this.#listsServices) for (const name of services) this.#waiting.add(name);
       this.#wake();
     });
-    const source = VIEW_SOURCES.get(shown);
+    const source = VIEW_SOURCES.get(viewName);
     const state = source && ViewState.of(source, { client: view.client, guide, query });
-    this.#parts = state && new ViewFeed(state, () => this.#wake());
+    this.#viewFeed = state && new ViewFeed(state, () => this.#wake());
   }
 
   /** Returns the next changes, or an empty update as a heartbeat; undefined once the feed or the view is closed. */
@@ -75,7 +75,7 @@ export class PageFeed {
       ...(unserved !== this.#unserved && { unserved }),
       ...(services.length > 0 && { services }),
       ...(gone.length > 0 && { gone }),
-      ...this.#parts?.take(),
+      ...this.#viewFeed?.take(),
       more: this.#waiting.size > 0 || (this.#listsServices && !this.#view.isComplete),
     };
     this.#page = undefined;
@@ -87,7 +87,7 @@ export class PageFeed {
 
   close(): void {
     this.#isClosed = true;
-    this.#parts?.close();
+    this.#viewFeed?.close();
     this.#unsubscribe();
     this.#wake();
   }
@@ -100,7 +100,7 @@ export class PageFeed {
     const { summary, nodes, unserved } = this.#view;
     // A newly loaded page waits for the first summary.
     if (summary === undefined) return false;
-    if (this.#waiting.size > 0 || this.#parts?.hasChanges === true) return true;
+    if (this.#waiting.size > 0 || this.#viewFeed?.hasChanges === true) return true;
     return summary !== this.#summary || nodes !== this.#nodes || unserved !== this.#unserved;
   }
 

@@ -90,9 +90,9 @@ function rowOf(name: string, instances: readonly KnownInstance[]): ServiceRow {
   };
 }
 
-function healthOf(passing: number, critical: number, notes: number): Health {
+function healthOf(passing: number, critical: number, noteCount: number): Health {
   if (passing === 0 && critical > 0) return 'sick';
-  return notes > 0 ? 'warning' : 'fine';
+  return noteCount > 0 ? 'warning' : 'fine';
 }
 
 /** Returns a note that names an instance and its problem; undefined if it has none. */

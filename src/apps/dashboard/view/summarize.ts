@@ -41,8 +41,8 @@ export function summarize({
 } {
   const { leader, answering, fault } = state;
   if (fault?.code === 'UNREACHABLE') {
-    const places = nodes.map(({ address }) => address).join(', ');
-    return { health: 'sick', text: `No node responds at ${places}.` };
+    const addresses = nodes.map(({ address }) => address).join(', ');
+    return { health: 'sick', text: `No node responds at ${addresses}.` };
   }
   if (probe?.error instanceof StoreError && probe.error.code === 'DENIED')
     return { health: 'warning', text: `The cluster refuses your login: ${probe.error.message}.` };

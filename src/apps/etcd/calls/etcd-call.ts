@@ -89,21 +89,21 @@ interface CallName {
 }
 
 /** A unary RPC: one request, one response. */
-export interface UnaryCall<Request extends MessageName, Answer extends MessageName> extends CallName {
+export interface UnaryCall<Request extends MessageName, Response extends MessageName> extends CallName {
   readonly kind: 'unary';
   readonly request: Request;
-  readonly answer: Answer;
+  readonly answer: Response;
   /** Set if the call waits for other clients, as a lock does. Such a call may block for as long as the caller allows. */
   readonly mayWait?: true;
   /** @throws EtcdError, or a StoreError, which the server translates to the equivalent etcd error */
-  handle(request: Message<Request>, context: CallContext): Promise<Draft<Answer>>;
+  handle(request: Message<Request>, context: CallContext): Promise<Draft<Response>>;
 }
 
 /** A streaming RPC: a stream of responses, and often a stream of requests too. */
-export interface StreamCall<Request extends MessageName, Answer extends MessageName> extends CallName {
+export interface StreamCall<Request extends MessageName, Response extends MessageName> extends CallName {
   readonly kind: 'stream';
   readonly request: Request;
-  readonly answer: Answer;
+  readonly answer: Response;
   /**
    * Settles when the call is complete. `requests` ends after the caller's last request.
    *
@@ -112,7 +112,7 @@ export interface StreamCall<Request extends MessageName, Answer extends MessageN
    */
   handle(
     requests: AsyncIterable<Message<Request>>,
-    send: (answer: Draft<Answer>) => Promise<void>,
+    send: (response: Draft<Response>) => Promise<void>,
     context: CallContext,
   ): Promise<void>;
 }
@@ -131,15 +131,15 @@ export type EtcdCall =
   | RefusedCall;
 
 /** Declares a unary RPC. The compiler infers the message types from their names. */
-export function unary<Request extends MessageName, Answer extends MessageName>(
-  call: Omit<UnaryCall<Request, Answer>, 'kind'>,
+export function unary<Request extends MessageName, Response extends MessageName>(
+  call: Omit<UnaryCall<Request, Response>, 'kind'>,
 ): EtcdCall {
   return { kind: 'unary', ...call } as unknown as EtcdCall;
 }
 
 /** Declares a streaming RPC. */
-export function stream<Request extends MessageName, Answer extends MessageName>(
-  call: Omit<StreamCall<Request, Answer>, 'kind'>,
+export function stream<Request extends MessageName, Response extends MessageName>(
+  call: Omit<StreamCall<Request, Response>, 'kind'>,
 ): EtcdCall {
   return { kind: 'stream', ...call } as unknown as EtcdCall;
 }

@@ -44,7 +44,7 @@ async function check(
 /** Sends the current status, and then every change, until the caller cancels the call. */
 async function watch(
   service: string,
-  send: (answer: Draft<'HealthCheckResponse'>) => Promise<void>,
+  send: (response: Draft<'HealthCheckResponse'>) => Promise<void>,
   { node, signal }: CallContext,
 ): Promise<void> {
   let sent: ServingStatus | undefined;

@@ -43,10 +43,10 @@ export async function importEtcd(
   options: EtcdImportOptions,
 ): Promise<EtcdImportResult> {
   for (const [id, seconds] of source.leases) await options.leases.add(id, seconds);
-  const found: Counts = { keys: 0, kept: 0, refused: [] };
+  const counts: Counts = { keys: 0, kept: 0, refused: [] };
   const copy = options.writer.obstacle === undefined ? copyWithRevisions : copyValues;
-  await copy(client, source, options, found);
-  return { ...found, leases: source.leases.size };
+  await copy(client, source, options, counts);
+  return { ...counts, leases: source.leases.size };
 }
 
 interface Counts {
@@ -59,7 +59,7 @@ async function copyWithRevisions(
   client: Client,
   source: EtcdSource,
   { writer, keeps, onKey, signal }: EtcdImportOptions,
-  found: Counts,
+  counts: Counts,
 ): Promise<void> {
   const existing = new Set<string>();
   for await (const { keyBytes } of client.kv.scan({ prefix: '' }, { keysOnly: true }))
@@ -68,7 +68,7 @@ async function copyWithRevisions(
     const last: KeyChange[] = [];
     for await (const kv of source.entries()) {
       onKey();
-      if (existing.delete(toBinary(kv.key)) && keeps) found.kept++;
+      if (existing.delete(toBinary(kv.key)) && keeps) counts.kept++;
       else if (kv.mod_revision > source.revision - LAST_REVISIONS) last.push({ kv });
       else yield { kv };
     }
@@ -84,12 +84,12 @@ async function copyWithRevisions(
     signal?.throwIfAborted();
     try {
       await writer.write(batch);
-      found.keys += batch.filter(({ isDeleted }) => isDeleted !== true).length;
+      counts.keys += batch.filter(({ isDeleted }) => isDeleted !== true).length;
       reached = Math.max(reached, ...batch.map(({ kv }) => kv.mod_revision));
     } catch (error) {
       const [first] = batch;
       const refusal = first && refusalOf(first.kv, error);
-      if (batch.length === 1 && refusal !== undefined) return void found.refused.push(refusal);
+      if (batch.length === 1 && refusal !== undefined) return void counts.refused.push(refusal);
       // Bisects the batch to find the keys that the store rejects.
       await write(batch.slice(0, batch.length >> 1));
       await write(batch.slice(batch.length >> 1));
@@ -103,7 +103,7 @@ async function copyValues(
   client: Client,
   source: EtcdSource,
   { keeps, onKey, signal }: EtcdImportOptions,
-  found: Counts,
+  counts: Counts,
 ): Promise<void> {
   const entries = source.entries()[Symbol.asyncIterator]();
   const worker = async (): Promise<void> => {
@@ -111,9 +111,9 @@ async function copyValues(
       signal?.throwIfAborted();
       const entry = next.value;
       const result = await put(client, entry, keeps).catch((error: unknown) => refusalOf(entry, error));
-      if (result === 'put') found.keys++;
-      else if (result === 'kept') found.kept++;
-      else found.refused.push(result);
+      if (result === 'put') counts.keys++;
+      else if (result === 'kept') counts.kept++;
+      else counts.refused.push(result);
       onKey();
     }
   };

@@ -21,8 +21,8 @@ export interface Snapshot extends EtcdSource, AsyncDisposable {}
  * @throws BoltError if the path is neither
  */
 export async function readSnapshot(path: string): Promise<Snapshot> {
-  const isFolder = (await stat(path)).isDirectory();
-  const file = await BoltFile.open(isFolder ? join(path, DATABASE_PATH) : path);
+  const isDirectory = (await stat(path)).isDirectory();
+  const file = await BoltFile.open(isDirectory ? join(path, DATABASE_PATH) : path);
   try {
     const latest = await latestPuts(file);
     return {

@@ -134,8 +134,8 @@ export class RunningEtcd implements EtcdSource {
     const response = await this.#send('watch', 'WatchRequest', { create_request }, signal);
     if (response.statusCode !== 200) throw this.#failure(await this.#textOf(response), response.statusCode);
     let rest = '';
-    for await (const piece of this.#piecesOf(response)) {
-      const lines = piece.split('\n');
+    for await (const chunk of this.#chunksOf(response)) {
+      const lines = chunk.split('\n');
       lines[0] = `${rest}${lines[0]}`;
       rest = lines.pop() ?? '';
       // All changes that have arrived are yielded together, so that they are written in batches.
@@ -160,13 +160,13 @@ export class RunningEtcd implements EtcdSource {
     return events;
   }
 
-  async #request<Request extends MessageName, Answer extends MessageName>(
+  async #request<Request extends MessageName, Response extends MessageName>(
     path: string,
     request: Request,
     body: Draft<Request>,
-    answer: Answer,
+    responseName: Response,
     signal?: AbortSignal,
-  ): Promise<Message<Answer>> {
+  ): Promise<Message<Response>> {
     let response = await this.#send(path, request, body, signal);
     if (response.statusCode === 401 && this.#token !== undefined) {
       response.resume();
@@ -175,7 +175,7 @@ export class RunningEtcd implements EtcdSource {
     }
     const text = await this.#textOf(response);
     if (response.statusCode !== 200) throw this.#failure(text, response.statusCode);
-    return MESSAGES[answer].fromJson(JSON.parse(text));
+    return MESSAGES[responseName].fromJson(JSON.parse(text));
   }
 
   #failure(text: string, status: number | undefined): Error {
@@ -185,11 +185,11 @@ export class RunningEtcd implements EtcdSource {
 
   async #textOf(response: IncomingMessage): Promise<string> {
     let text = '';
-    for await (const piece of this.#piecesOf(response)) text += piece;
+    for await (const chunk of this.#chunksOf(response)) text += chunk;
     return text;
   }
 
-  async *#piecesOf(response: IncomingMessage): AsyncGenerator<string, void, undefined> {
+  async *#chunksOf(response: IncomingMessage): AsyncGenerator<string, void, undefined> {
     try {
       yield* response.setEncoding('utf8') as AsyncIterable<string>;
     } catch (error) {

@@ -48,7 +48,7 @@ async function deleteAtomically(request: Deletion, context: CallContext): Promis
 }
 
 async function deleteInParts(request: Deletion, context: CallContext): Promise<Deleted> {
-  const parts: Deleted[] = [];
+  const results: Deleted[] = [];
   try {
     for (let key: Uint8Array | undefined = request.key; key !== undefined;) {
       const rest: Deletion = { ...request, key };
@@ -56,16 +56,16 @@ async function deleteInParts(request: Deletion, context: CallContext): Promise<D
       const { entries, next } = await context.client.kv.range(rangeOf(rest) ?? { from: key }, options);
       const last = next === undefined ? undefined : entries.at(-1);
       key = last && Buffer.concat([last.keyBytes, Uint8Array.of(0)]);
-      parts.push(await deleteAtomically({ ...rest, range_end: key ?? request.range_end }, context));
+      results.push(await deleteAtomically({ ...rest, range_end: key ?? request.range_end }, context));
     }
   } catch (error) {
     // Clients take any other code to mean that nothing was deleted.
-    throw parts.length === 0 ? error : new EtcdError('unavailable', 'request timed out', { cause: error });
+    throw results.length === 0 ? error : new EtcdError('unavailable', 'request timed out', { cause: error });
   }
   return {
-    ...parts.at(-1),
-    deleted: parts.reduce((sum, { deleted = 0 }) => sum + deleted, 0),
-    prev_kvs: parts.flatMap(({ prev_kvs = [] }) => prev_kvs),
+    ...results.at(-1),
+    deleted: results.reduce((sum, { deleted = 0 }) => sum + deleted, 0),
+    prev_kvs: results.flatMap(({ prev_kvs = [] }) => prev_kvs),
   };
 }
 

@@ -21,17 +21,19 @@ export function preservesCurrent({ ignore_value, ignore_lease }: Put): boolean {
  * Current entries of the keys written with `ignore_value` or `ignore_lease`. Such a put fails if its key changes meanwhile.
  */
 export class CurrentValues {
-  readonly #found = new Map<Put, KeyValue | undefined>();
+  readonly #entries = new Map<Put, KeyValue | undefined>();
 
   /** Reads the keys. Returns whether any of them has been created or changed since the last call. */
   async read(client: Client, puts: readonly Put[], timeoutMs: number): Promise<boolean> {
-    const found = await Promise.all(puts.map(({ key }) => client.kv.get(key, { timeoutMs })));
-    const hasChanged = puts.some((put, at) => this.#found.get(put)?.modRevision !== found[at]?.modRevision);
-    for (const [at, put] of puts.entries()) this.#found.set(put, found[at]);
+    const entries = await Promise.all(puts.map(({ key }) => client.kv.get(key, { timeoutMs })));
+    const hasChanged = puts.some(
+      (put, at) => this.#entries.get(put)?.modRevision !== entries[at]?.modRevision,
+    );
+    for (const [at, put] of puts.entries()) this.#entries.set(put, entries[at]);
     return hasChanged;
   }
 
   of(put: Put): KeyValue | undefined {
-    return this.#found.get(put);
+    return this.#entries.get(put);
   }
 }

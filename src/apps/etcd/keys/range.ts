@@ -25,7 +25,12 @@ export async function range(request: Request, context: CallContext): Promise<Dra
   if (keys === undefined) return readKey(request, context, options);
   if (request.count_only) return count(keys, request, context, options);
 
-  const { entries, revision, shown, isWhole } = await readPages(keys, request, context, options);
+  const {
+    entries,
+    revision,
+    shown: dataRevision,
+    isWhole,
+  } = await readPages(keys, request, context, options);
   const filter = filterOf(request);
   const isFiltered = Object.keys(filter).length > 0;
   const { sortBy, reverse = false } = orderOf(request);
@@ -34,7 +39,7 @@ export async function range(request: Request, context: CallContext): Promise<Dra
   const total =
     isWhole && !isFiltered
       ? entries.length
-      : await context.client.kv.count(keys, { ...options, revision: shown });
+      : await context.client.kv.count(keys, { ...options, revision: dataRevision });
   const kvs = isCut ? sorted.slice(0, request.limit) : sorted;
   return {
     header: context.header(revision),
@@ -65,10 +70,10 @@ async function count(
 ): Promise<Draft<'RangeResponse'>> {
   // `kv.count` does not return a revision, so read the current revision first and count at that revision.
   const present = await client.kv.range(keys, { ...options, limit: 1, keysOnly: true });
-  const shown = revision > 0 ? revision : present.revision;
+  const dataRevision = revision > 0 ? revision : present.revision;
   return {
     header: header(present.revision),
-    count: await client.kv.count(keys, { ...options, revision: shown }),
+    count: await client.kv.count(keys, { ...options, revision: dataRevision }),
   };
 }
 
@@ -90,7 +95,7 @@ export async function readPages(
   options: ReadOptions,
 ): Promise<Pages> {
   const { sortBy, reverse = false } = orderOf(request);
-  const wanted = request.limit > 0 && sortBy === undefined ? request.limit : Infinity;
+  const entriesMax = request.limit > 0 && sortBy === undefined ? request.limit : Infinity;
   const query = {
     ...options,
     ...filterOf(request),
@@ -100,14 +105,14 @@ export async function readPages(
   const entries: KeyValue[] = [];
   let next: KeyRange | undefined = keys;
   let revision: number | undefined;
-  let shown = request.revision > 0 ? request.revision : undefined;
+  let dataRevision = request.revision > 0 ? request.revision : undefined;
   let bytes = 0;
-  while (next !== undefined && entries.length < wanted) {
-    const limit = Math.min(RANGE_LIMIT_MAX, wanted - entries.length);
+  while (next !== undefined && entries.length < entriesMax) {
+    const limit = Math.min(RANGE_LIMIT_MAX, entriesMax - entries.length);
     const page = await client.kv.range(next, {
       ...query,
       limit,
-      ...(shown !== undefined && { revision: shown }),
+      ...(dataRevision !== undefined && { revision: dataRevision }),
     });
     for (const entry of page.entries) {
       entries.push(entry);
@@ -119,10 +124,10 @@ export async function readPages(
         `the response exceeds ${RESPONSE_BYTES_MAX} bytes: set a limit`,
       );
     revision ??= page.revision;
-    shown ??= page.revision;
+    dataRevision ??= page.revision;
     next = page.next;
   }
-  return { entries, revision: revision ?? 0, shown: shown ?? 0, isWhole: next === undefined };
+  return { entries, revision: revision ?? 0, shown: dataRevision ?? 0, isWhole: next === undefined };
 }
 
 /** Returns a comparator that sorts entries by a field. */

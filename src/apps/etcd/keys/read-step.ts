@@ -99,11 +99,11 @@ export function deleteStep(request: Message<'DeleteRangeRequest'>, { readsLater 
 }
 
 function query(request: KvQueryRequest): Operation<unknown> {
-  return { request, shape: (answer) => answer };
+  return { request, shape: (result) => result };
 }
 
-function countIn(answer: unknown): number {
-  return (answer as KvQueryResult & { readonly kind: 'range' }).count;
+function countIn(result: unknown): number {
+  return (result as KvQueryResult & { readonly kind: 'range' }).count;
 }
 
 function revisionOf({ revision }: Request): { readonly revision?: number } {

@@ -10,7 +10,7 @@ import { filterOf, orderOf, matchesRevisionFilter } from './range-details.ts';
 import { byField, range, readPages } from './range.ts';
 
 type Request = Message<'RangeRequest'>;
-type Answer = Draft<'RangeResponse'>;
+type Response = Draft<'RangeResponse'>;
 type Selection = Pick<Request, 'key' | 'range_end'>;
 
 /** A range request without limits or filters. The caller adds the key range. */
@@ -67,7 +67,7 @@ export class TransactionView {
    * @throws EtcdError `unavailable` if the read fails after the transaction has written something, because clients take
    *   any other code to mean that nothing was written
    */
-  async read(request: Request): Promise<Answer> {
+  async read(request: Request): Promise<Response> {
     const keys = rangeOf(request);
     try {
       if (keys !== undefined && this.#hasWritten) return await this.#merge(keys, request);
@@ -86,7 +86,7 @@ export class TransactionView {
     return kvs?.[0];
   }
 
-  async #merge(keys: KeyRange, request: Request): Promise<Answer> {
+  async #merge(keys: KeyRange, request: Request): Promise<Response> {
     const before = await this.#readAll(keys, this.#before);
     const after = await this.#readAll(keys, this.#after);
     const entries = [
@@ -120,9 +120,9 @@ export class TransactionView {
   }
 }
 
-function isWithin(wanted: Uint8Array, { key, range_end: end }: Selection): boolean {
+function isWithin(candidate: Uint8Array, { key, range_end: end }: Selection): boolean {
   const isOpen = end.length === 1 && end[0] === 0;
-  return Buffer.compare(key, wanted) <= 0 && (isOpen || Buffer.compare(wanted, end) < 0);
+  return Buffer.compare(key, candidate) <= 0 && (isOpen || Buffer.compare(candidate, end) < 0);
 }
 
 /** The fields of a step's result that indicate a change. Only a nested transaction has `results`. */

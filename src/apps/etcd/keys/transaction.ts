@@ -121,11 +121,11 @@ function stepsOf(items: readonly Item[], options: StepOptions): Branch {
   return {
     operations: steps.flatMap(({ operations }) => operations),
     respond: async (results, seen) => {
-      const answers: Draft<'ResponseOp'>[] = [];
+      const responses: Draft<'ResponseOp'>[] = [];
       let at = 0;
       for (const { operations, respond } of steps)
-        answers.push(await respond(results.slice(at, (at += operations.length)), seen));
-      return answers;
+        responses.push(await respond(results.slice(at, (at += operations.length)), seen));
+      return responses;
     },
   };
 }
@@ -211,8 +211,11 @@ function putStep(put: Message<'PutRequest'>, { current, readsLater }: StepOption
   const before = current.of(put);
   const value = put.ignore_value ? (before?.value ?? '') : put.value;
   const previous = put.prev_kv && !readsLater && { previous: true };
-  const life = put.lease === 0n ? {} : { lease: put.lease };
-  const operation = op.put(put.key, value, { ...previous, ...(put.ignore_lease ? { keepTtl: true } : life) });
+  const leaseOption = put.lease === 0n ? {} : { lease: put.lease };
+  const operation = op.put(put.key, value, {
+    ...previous,
+    ...(put.ignore_lease ? { keepTtl: true } : leaseOption),
+  });
   const expect = before === undefined ? { version: NO_VERSION } : { modRevision: before.modRevision };
   return {
     operations: [

@@ -90,24 +90,24 @@ async function revoke(
  */
 function keepAlive(
   requests: AsyncIterable<Message<'LeaseNamed'>>,
-  send: (answer: Draft<'LeaseKeepAliveResponse'>) => Promise<void>,
+  send: (response: Draft<'LeaseKeepAliveResponse'>) => Promise<void>,
   { client, header }: CallContext,
 ): Promise<void> {
-  const answer = async (id: bigint, renewed: Promise<number | undefined>): Promise<void> =>
+  const respond = async (id: bigint, renewed: Promise<number | undefined>): Promise<void> =>
     send({ header: header(), ID: id, TTL: Math.ceil(((await renewed) ?? 0) / 1_000) });
   return new Promise((resolve, reject) => {
     const renewAll = async (): Promise<void> => {
       let last = Promise.resolve();
-      let unanswered = 0;
+      let inFlight = 0;
       for await (const { ID: id } of requests) {
         const renewed = client.leases.keepAlive(id);
         // A failure closes the stream immediately, even if the caller sends nothing more.
         renewed.catch(reject);
-        last = last.then(() => answer(id, renewed));
+        last = last.then(() => respond(id, renewed));
         last.catch(reject);
-        if (++unanswered < IN_FLIGHT_MAX) continue;
+        if (++inFlight < IN_FLIGHT_MAX) continue;
         await last;
-        unanswered = 0;
+        inFlight = 0;
       }
       await last;
     };

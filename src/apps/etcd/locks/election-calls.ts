@@ -59,15 +59,15 @@ async function campaign(
   { name, lease, value }: Message<'CampaignRequest'>,
   context: CallContext,
 ): Promise<Draft<'CampaignResponse'>> {
-  const place = (await enqueueAndWait({ name, lease, value }, context))?.place;
-  if (place === undefined) throw refusal('election: session is expired');
-  return { header: context.header(place.rev), leader: { ...place, name } };
+  const waiter = (await enqueueAndWait({ name, lease, value }, context))?.place;
+  if (waiter === undefined) throw refusal('election: session is expired');
+  return { header: context.header(waiter.rev), leader: { ...waiter, name } };
 }
 
 /** Streams each new leader of an election, and each new value that the leader proclaims. */
 async function observe(
   requests: AsyncIterable<Message<'LeaderRequest'>>,
-  send: (answer: Draft<'LeaderResponse'>) => Promise<void>,
+  send: (response: Draft<'LeaderResponse'>) => Promise<void>,
   context: CallContext,
 ): Promise<void> {
   for await (const { name } of requests)

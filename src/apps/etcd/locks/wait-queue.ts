@@ -52,16 +52,16 @@ export async function enqueueAndWait(
   context: CallContext,
 ): Promise<Holder | undefined> {
   const { client, timeoutMs } = context;
-  const place = await enqueue(request, context);
+  const waiter = await enqueue(request, context);
   const prefix = waiterPrefix(request.name);
   try {
-    let revision = await frontRevision(prefix, place, context);
-    if (revision !== undefined) return { place, revision };
-    while (revision === undefined) revision = await frontRevision(prefix, place, context);
-    const entry = await client.kv.get(place.key, { timeoutMs });
-    return entry?.createRevision === place.rev ? { place, revision } : undefined;
+    let revision = await frontRevision(prefix, waiter, context);
+    if (revision !== undefined) return { place: waiter, revision };
+    while (revision === undefined) revision = await frontRevision(prefix, waiter, context);
+    const entry = await client.kv.get(waiter.key, { timeoutMs });
+    return entry?.createRevision === waiter.rev ? { place: waiter, revision } : undefined;
   } catch (error) {
-    await dequeue(client, place, DEQUEUE_TIMEOUT_MS).catch(() => undefined);
+    await dequeue(client, waiter, DEQUEUE_TIMEOUT_MS).catch(() => undefined);
     throw error;
   }
 }
@@ -107,9 +107,13 @@ export async function findWaiter(
   return { entry: entries[0], revision };
 }
 
-async function enqueue({ name, lease: given, value }: AcquireRequest, context: CallContext): Promise<Waiter> {
+async function enqueue(
+  { name, lease: requestedLease, value }: AcquireRequest,
+  context: CallContext,
+): Promise<Waiter> {
   const { client, timeoutMs } = context;
-  const lease = given === 0n ? ((await grant({ ID: 0n, TTL: LEASE_TTL }, context)).ID ?? 0n) : given;
+  const lease =
+    requestedLease === 0n ? ((await grant({ ID: 0n, TTL: LEASE_TTL }, context)).ID ?? 0n) : requestedLease;
   const key = Buffer.concat([waiterPrefix(name), Buffer.from(lease.toString(16))]);
   const outcome = await client
     .txn()
@@ -120,10 +124,10 @@ async function enqueue({ name, lease: given, value }: AcquireRequest, context: C
   if (outcome.kind === 'refused') throw refusalOf(outcome);
   if (outcome.kind === 'success') return { key, lease, rev: outcome.revision };
   const [present] = outcome.results;
-  const place = { key, lease, rev: present?.createRevision ?? outcome.revision };
+  const waiter = { key, lease, rev: present?.createRevision ?? outcome.revision };
   const isSame = present !== undefined && Buffer.compare(present.value, value) === 0;
-  if (!isSame) await setValue(context, place, value);
-  return place;
+  if (!isSame) await setValue(context, waiter, value);
+  return waiter;
 }
 
 /** Returns the current revision if no older waiter is left. Otherwise waits until the predecessor leaves. */

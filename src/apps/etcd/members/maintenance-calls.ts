@@ -83,7 +83,7 @@ async function readStatus(
 
 /** Lists the alarms that have an etcd equivalent. Deactivation is a no-op, because alarms clear automatically. */
 async function listAlarms(
-  { action, memberID: wanted, alarm: kind }: Message<'AlarmRequest'>,
+  { action, memberID: requestedId, alarm: kind }: Message<'AlarmRequest'>,
   { node, header, timeoutMs }: CallContext,
 ): Promise<Draft<'AlarmResponse'>> {
   if (action === 'ACTIVATE')
@@ -92,7 +92,7 @@ async function listAlarms(
   const statuses = await readStatuses(node, timeoutMs);
   const alarms = statuses
     .flatMap((status) => alarmsOf(status))
-    .filter(({ memberID, alarm }) => [0n, memberID].includes(wanted) && ['NONE', alarm].includes(kind));
+    .filter(({ memberID, alarm }) => [0n, memberID].includes(requestedId) && ['NONE', alarm].includes(kind));
   return { header: header(), alarms };
 }
 

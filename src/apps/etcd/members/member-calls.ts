@@ -47,11 +47,11 @@ export const MEMBER_CALLS: readonly EtcdCall[] = [
 ];
 
 async function change(
-  wanted: bigint,
+  memberId: bigint,
   context: CallContext,
   make: (id: NodeId, options: { readonly timeoutMs: number }) => Promise<void>,
 ): Promise<Members> {
-  const id = await findMember(wanted, context);
+  const id = await findMember(memberId, context);
   if (id === undefined) throw new EtcdError('not-found', 'member not found');
   await make(id, { timeoutMs: context.timeoutMs });
   return listMembers(context, {});
@@ -64,11 +64,11 @@ function refusePromotion(error: unknown): never {
 
 /** Finds the node with this etcd member id. The id of a member of a real etcd cluster is too large to match any node. */
 export async function findMember(
-  wanted: bigint,
+  memberId: bigint,
   { node, timeoutMs }: CallContext,
 ): Promise<NodeId | undefined> {
   const { members } = await node.client.members.list({ timeoutMs });
-  return members.find(({ id }) => memberIdOf(id) === wanted)?.id;
+  return members.find(({ id }) => memberIdOf(id) === memberId)?.id;
 }
 
 /**

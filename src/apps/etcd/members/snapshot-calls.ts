@@ -31,7 +31,7 @@ export const SNAPSHOT_CALLS: readonly EtcdCall[] = [
 /** Sends a Kvorum backup, followed by the padding and the SHA-256 hash that etcd's clients expect after a snapshot. */
 async function sendBackup(
   _: unknown,
-  send: (answer: Draft<'SnapshotResponse'>) => Promise<void>,
+  send: (response: Draft<'SnapshotResponse'>) => Promise<void>,
   { client, signal }: CallContext,
 ): Promise<void> {
   const call = { timeoutMs: BACKUP_START_MS, signal };

@@ -106,13 +106,13 @@ export class MessageCodec<Read, Written = Read> implements ValueCodec<Written | 
     const values: Record<string, unknown> = { ...this.#missing };
     while (!reader.isAtEnd) {
       const tag = reader.unsigned();
-      const wire = tag % 8;
+      const wireType = tag % 8;
       const field = this.#byNumber[Math.floor(tag / 8)];
-      if (field === undefined) reader.skip(wire);
+      if (field === undefined) reader.skip(wireType);
       else if (field.kind instanceof RepeatedCodec)
-        values[field.name] = field.kind.readMore(reader, wire, values[field.name] as readonly unknown[]);
-      else if (wire === field.kind.wire) values[field.name] = field.kind.read(reader);
-      else throw new MalformedMessage(`${field.name} has the wire type ${wire}`);
+        values[field.name] = field.kind.readMore(reader, wireType, values[field.name] as readonly unknown[]);
+      else if (wireType === field.kind.wire) values[field.name] = field.kind.read(reader);
+      else throw new MalformedMessage(`${field.name} has the wire type ${wireType}`);
     }
     return values;
   }
@@ -137,11 +137,11 @@ export class RepeatedCodec<Item> implements ValueCodec<readonly Item[]> {
   }
 
   /** Reads more items of a repeated field and appends them to `before`. Numbers may arrive one at a time or packed. */
-  readMore(reader: MessageReader, wire: number, before: readonly Item[]): readonly Item[] {
+  readMore(reader: MessageReader, wireType: number, before: readonly Item[]): readonly Item[] {
     const items = before === this.none ? [] : (before as Item[]);
-    if (wire === this.#kind.wire) items.push(this.#kind.read(reader));
-    else if (wire === this.wire) reader.part(() => this.#readAll(reader, items));
-    else throw new MalformedMessage(`a list has the wire type ${wire}`);
+    if (wireType === this.#kind.wire) items.push(this.#kind.read(reader));
+    else if (wireType === this.wire) reader.part(() => this.#readAll(reader, items));
+    else throw new MalformedMessage(`a list has the wire type ${wireType}`);
     return items;
   }
 

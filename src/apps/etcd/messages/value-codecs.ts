@@ -144,6 +144,6 @@ function wholeNumber(json: unknown): bigint {
   return isWhole ? BigInt(json as string | number) : throwMalformed('an integer', json);
 }
 
-function throwMalformed(wanted: string, json: unknown): never {
-  throw new MalformedMessage(`${JSON.stringify(json)} is not ${wanted}`);
+function throwMalformed(expected: string, json: unknown): never {
+  throw new MalformedMessage(`${JSON.stringify(json)} is not ${expected}`);
 }

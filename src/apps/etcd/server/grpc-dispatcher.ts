@@ -44,15 +44,15 @@ export class GrpcDispatcher {
     const fields = readFields(head.fields, link.socket);
     if (!fields.isGrpc || head.method !== 'POST') return undefined;
     const { call, tally = this.#unknown } = this.#calls.get(head.path) ?? {};
-    const answer = new GrpcResponse(exchange, link, tally, this.#responses);
+    const response = new GrpcResponse(exchange, link, tally, this.#responses);
     if (call === undefined || call.kind === 'refused') {
-      answer.refuse(this.#refusalOf(call, head.path));
+      response.refuse(this.#refusalOf(call, head.path));
       return DISCARDING_HANDLER;
     }
     const handler =
       call.kind === 'unary'
-        ? new GrpcUnary(call, fields, answer, this.#running)
-        : new GrpcStream(call, fields, answer, this.#running);
+        ? new GrpcUnary(call, fields, response, this.#running)
+        : new GrpcStream(call, fields, response, this.#running);
     if (head.isEnd) handler.onBody(NO_BYTES, true);
     return handler;
   };

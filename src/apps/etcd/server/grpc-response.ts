@@ -63,7 +63,7 @@ export class GrpcResponse {
 
   /**
    * Sends a message. Returns a promise if the next message should wait for it (backpressure).
-   * If the caller exceeds `unreadBytesMax`, the call is reset, so check `isOver` afterwards.
+   * If the caller exceeds `unreadBytesMax`, the call is reset, so check `isFinished` afterwards.
    */
   send<Name extends MessageName>(name: Name, message: Draft<Name>): Promise<void> | undefined {
     if (this.#isFinished) return undefined;

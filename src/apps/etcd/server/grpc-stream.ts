@@ -23,15 +23,15 @@ export class GrpcStream implements BodyHandler, CallOwner {
   constructor(
     call: StreamCall<MessageName, MessageName>,
     fields: GrpcFields,
-    answer: GrpcResponse,
+    response: GrpcResponse,
     calls: RunningCalls,
   ) {
-    this.#response = answer;
+    this.#response = response;
     this.#calls = calls;
     this.#requests = new RequestQueue(
       new MessageFrames(calls.limits, fields.encoding),
       (message) => MESSAGES[call.request].decode(message),
-      (bytes) => answer.took(bytes),
+      (bytes) => response.took(bytes),
     );
     void this.#run(call, fields);
   }
@@ -61,7 +61,7 @@ export class GrpcStream implements BodyHandler, CallOwner {
     try {
       this.#running = this.#calls.begin(fields, this, NO_TIMEOUT);
       this.#response.begin();
-      await call.handle(this.#requests, (answer) => this.#send(call.answer, answer), this.#running);
+      await call.handle(this.#requests, (response) => this.#send(call.answer, response), this.#running);
       this.#response.finish();
     } catch (error) {
       this.#response.refuse(this.#calls.explain(error, this.#running));
@@ -69,8 +69,8 @@ export class GrpcStream implements BodyHandler, CallOwner {
     this.#leave();
   }
 
-  #send(name: MessageName, answer: object): Promise<void> {
-    const drained = this.#response.send(name, answer);
+  #send(name: MessageName, response: object): Promise<void> {
+    const drained = this.#response.send(name, response);
     if (!this.#response.isOver) return drained ?? DONE;
     this.#leave();
     // Yield to the event loop, so that a handler that has not checked its signal yet cannot block the process.

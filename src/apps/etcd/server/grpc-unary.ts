@@ -22,12 +22,12 @@ export class GrpcUnary implements BodyHandler, CallOwner {
   constructor(
     call: UnaryCall<MessageName, MessageName>,
     fields: GrpcFields,
-    answer: GrpcResponse,
+    response: GrpcResponse,
     calls: RunningCalls,
   ) {
     this.#call = call;
     this.#fields = fields;
-    this.#response = answer;
+    this.#response = response;
     this.#calls = calls;
   }
 
@@ -67,16 +67,16 @@ export class GrpcUnary implements BodyHandler, CallOwner {
     this.#finish();
   }
 
-  /** @param whole - the request, if it arrived in one chunk */
-  #begin(whole?: Uint8Array): void {
+  /** @param fullMessage - the request, if it arrived in one chunk */
+  #begin(fullMessage?: Uint8Array): void {
     const { request, answer: name } = this.#call;
     try {
-      const message = whole ?? this.#frames?.next();
+      const message = fullMessage ?? this.#frames?.next();
       if (message === undefined) throw unexpectedEofError();
-      const question = MESSAGES[request].decode(message);
+      const decoded = MESSAGES[request].decode(message);
       this.#running = this.#calls.begin(this.#fields, this, this.#call);
-      this.#call.handle(question, this.#running).then(
-        (answer) => this.#send(name, answer),
+      this.#call.handle(decoded, this.#running).then(
+        (response) => this.#send(name, response),
         (error: unknown) => this.#fail(error),
       );
     } catch (error) {
@@ -84,9 +84,9 @@ export class GrpcUnary implements BodyHandler, CallOwner {
     }
   }
 
-  #send(name: MessageName, answer: object): void {
+  #send(name: MessageName, response: object): void {
     try {
-      void this.#response.send(name, answer);
+      void this.#response.send(name, response);
       this.#response.finish();
       this.#finish();
     } catch (error) {

@@ -86,10 +86,10 @@ export class JsonGateway {
     const body = decodeText(await readBytes(request, this.#lengthMax));
     if (body === undefined) throw new MalformedMessage('the request is not UTF-8');
     const message = MESSAGES[call.request].fromJson(body.trim() === '' ? {} : parseJson(body));
-    const answer = await call.handle(message, running);
+    const result = await call.handle(message, running);
     if (response.writableEnded) return;
     response.setHeader('content-type', 'application/json');
-    response.end(JSON.stringify(MESSAGES[call.answer].toJson(answer)));
+    response.end(JSON.stringify(MESSAGES[call.answer].toJson(result)));
   }
 
   async #stream(
@@ -100,9 +100,9 @@ export class JsonGateway {
   ): Promise<void> {
     // The headers wait for the first response, so that an error before it gets an HTTP error status.
     response.setHeader('content-type', 'application/json');
-    const send = async (answer: object): Promise<void> => {
+    const send = async (result: object): Promise<void> => {
       if (response.writableEnded || response.destroyed) return;
-      const line = `${JSON.stringify({ result: MESSAGES[call.answer].toJson(answer) })}\n`;
+      const line = `${JSON.stringify({ result: MESSAGES[call.answer].toJson(result) })}\n`;
       if (response.write(line)) return;
       await once(response, 'drain', { signal: running.signal }).catch(() => undefined);
     };
@@ -111,17 +111,17 @@ export class JsonGateway {
   }
 
   async *#requests(name: MessageName, request: IncomingMessage): AsyncGenerator<object, void> {
-    const pieces = new JsonSplitter(this.#lengthMax);
+    const splitter = new JsonSplitter(this.#lengthMax);
     request.setEncoding('utf8');
     try {
       for await (const text of request)
-        for (const piece of pieces.add(String(text))) yield MESSAGES[name].fromJson(piece);
+        for (const json of splitter.add(String(text))) yield MESSAGES[name].fromJson(json);
     } catch (error) {
       // The caller has disconnected.
       if (!request.complete) return;
       throw error;
     }
-    if (pieces.hasPartialObject) throw new MalformedMessage('unexpected EOF');
+    if (splitter.hasPartialObject) throw new MalformedMessage('unexpected EOF');
   }
 
   get #lengthMax(): number {

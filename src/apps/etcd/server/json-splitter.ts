@@ -49,11 +49,11 @@ export class JsonSplitter {
   }
 
   #cut(): unknown {
-    const piece = this.#text.slice(0, this.#at + 1);
+    const objectText = this.#text.slice(0, this.#at + 1);
     this.#text = this.#text.slice(this.#at + 1);
     this.#at = -1;
     this.#depth = 0;
-    return parseJson(piece);
+    return parseJson(objectText);
   }
 }
 

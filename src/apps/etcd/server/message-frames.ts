@@ -28,7 +28,7 @@ export class MessageFrames {
   #chunks: Buffer[] = [];
   #bytes = 0;
   /** Size of the next message including its prefix. Undefined until the prefix has arrived. */
-  #wanted: number | undefined;
+  #frameBytes: number | undefined;
 
   constructor(limits: EtcdLimits, encoding: string) {
     this.#limits = limits;
@@ -42,12 +42,12 @@ export class MessageFrames {
 
   /** Whether `next` will return a message or throw. */
   get isReady(): boolean {
-    return this.isTooLong || (this.#wanted !== undefined && this.#bytes >= this.#wanted);
+    return this.isTooLong || (this.#frameBytes !== undefined && this.#bytes >= this.#frameBytes);
   }
 
   /** Whether the declared length of the next message exceeds the limit. */
   get isTooLong(): boolean {
-    return this.#wanted !== undefined && this.#wanted > this.#bytesMax;
+    return this.#frameBytes !== undefined && this.#frameBytes > this.#bytesMax;
   }
 
   get #bytesMax(): number {
@@ -68,14 +68,14 @@ export class MessageFrames {
    * @throws EtcdError if it is too long, or uses an unknown compression
    */
   next(): Uint8Array | undefined {
-    const end = this.#wanted;
+    const end = this.#frameBytes;
     if (end === undefined || !this.isReady) return undefined;
     if (end > this.#bytesMax) throw tooLong(end - PREFIX_BYTES, this.#bytesMax - PREFIX_BYTES);
     const all = this.#joined();
     const rest = all.subarray(end);
     this.#chunks = rest.length === 0 ? [] : [rest];
     this.#bytes = rest.length;
-    this.#wanted = undefined;
+    this.#frameBytes = undefined;
     this.#measure();
     const message = all.subarray(PREFIX_BYTES, end);
     const whole = all[0] === 0 ? message : this.#decompress(message);
@@ -84,8 +84,8 @@ export class MessageFrames {
   }
 
   #measure(): void {
-    if (this.#wanted === undefined && this.#bytes >= PREFIX_BYTES)
-      this.#wanted = PREFIX_BYTES + this.#joined().readUInt32BE(1);
+    if (this.#frameBytes === undefined && this.#bytes >= PREFIX_BYTES)
+      this.#frameBytes = PREFIX_BYTES + this.#joined().readUInt32BE(1);
   }
 
   #joined(): Buffer {

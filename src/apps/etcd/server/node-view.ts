@@ -117,18 +117,18 @@ export class NodeView implements ServedNode {
   async #poll(): Promise<void> {
     const options = { timeoutMs: RESPONSE_TIMEOUT_MS };
     const failure = { isLate: false };
-    const own = await this.client.status(this.endpoint, options).catch((error: unknown) => {
+    const local = await this.client.status(this.endpoint, options).catch((error: unknown) => {
       failure.isLate = error instanceof StoreError && error.code === 'TIMEOUT';
       return undefined;
     });
-    this.#isServing = own?.leader !== undefined;
-    this.#id = own?.nodeId ?? this.#id ?? (await this.#findId());
+    this.#isServing = local?.leader !== undefined;
+    this.#id = local?.nodeId ?? this.#id ?? (await this.#findId());
     // If the server's own node knows no leader, it may be partitioned, so ask all nodes.
     const all =
-      own?.leader === undefined
+      local?.leader === undefined
         ? (await this.client.statusAll(options)).flatMap((each) => ('status' in each ? each.status : []))
-        : [own];
-    const best = all.find(({ leader }) => leader !== undefined) ?? own ?? all[0];
+        : [local];
+    const best = all.find(({ leader }) => leader !== undefined) ?? local ?? all[0];
     if (best !== undefined) this.#respondedMs = performance.now();
     const isStalled =
       best === undefined && failure.isLate && performance.now() - this.#respondedMs < STALL_MS_MAX;
@@ -137,7 +137,7 @@ export class NodeView implements ServedNode {
       this.#lastLedTerm = best.term;
       this.leaderChanges++;
     }
-    if (best !== undefined) this.#note(own ?? best);
+    if (best !== undefined) this.#note(local ?? best);
     for (const { term, revision } of all) {
       this.#term = Math.max(this.#term, term);
       this.#revision = Math.max(this.#revision, revision);

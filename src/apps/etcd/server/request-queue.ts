@@ -14,7 +14,7 @@ export class RequestQueue<Request> implements AsyncIterableIterator<Request, und
   readonly #decode: (message: Uint8Array) => Request;
   readonly #took: (bytes: number) => void;
   /** Received bytes that have not been returned to the flow-control window yet. */
-  #held = 0;
+  #unacknowledgedBytes = 0;
   #isEnded = false;
   #isCancelled = false;
   /** The handler's pending `next` call; undefined unless the handler is waiting for a request. */
@@ -37,7 +37,7 @@ export class RequestQueue<Request> implements AsyncIterableIterator<Request, und
 
   add(bytes: Uint8Array, isEnd: boolean): void {
     this.#frames.add(bytes);
-    this.#held += bytes.length;
+    this.#unacknowledgedBytes += bytes.length;
     this.#isEnded = isEnd;
     this.#serve();
   }
@@ -77,10 +77,10 @@ export class RequestQueue<Request> implements AsyncIterableIterator<Request, und
     }
     // Reopen the flow-control window unless a complete message is waiting for the handler.
     // Otherwise a message larger than the window could never arrive.
-    if (this.#held === 0 || (this.#frames.isReady && !this.#isCancelled)) return;
-    const held = this.#held;
-    this.#held = 0;
-    this.#took(held);
+    if (this.#unacknowledgedBytes === 0 || (this.#frames.isReady && !this.#isCancelled)) return;
+    const bytes = this.#unacknowledgedBytes;
+    this.#unacknowledgedBytes = 0;
+    this.#took(bytes);
   }
 
   #take(): Next<Request> | undefined {

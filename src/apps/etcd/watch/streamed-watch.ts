@@ -12,7 +12,7 @@ export interface WatchSink {
   readonly client: Client;
   header(revision: Revision): Message<'ResponseHeader'>;
   /** Resolves when another response may be sent. */
-  send(answer: Draft<'WatchResponse'>): Promise<void>;
+  send(response: Draft<'WatchResponse'>): Promise<void>;
   /** Called whenever a watch has delivered a batch of events, which may have advanced its `reached` revision. */
   onProgress(): void;
 }

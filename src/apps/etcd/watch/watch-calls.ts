@@ -18,7 +18,7 @@ export const WATCH_CALLS: readonly EtcdCall[] = [
 /** Serves the watches of one stream until the caller disconnects, even after the caller has closed its sending side. */
 async function watch(
   requests: AsyncIterable<Message<'WatchRequest'>>,
-  send: (answer: Draft<'WatchResponse'>) => Promise<void>,
+  send: (response: Draft<'WatchResponse'>) => Promise<void>,
   context: CallContext,
 ): Promise<void> {
   let timer: NodeJS.Timeout | undefined;

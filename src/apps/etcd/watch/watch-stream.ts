@@ -22,12 +22,12 @@ const LOGIN_ENDED = 'the login has ended: log in again, and resume the watches';
 const WATCH_LIMIT_ADVICE =
   'watch a prefix instead of many keys, or raise the limit with `kvorum node --limit`';
 
-type Answer = Draft<'WatchResponse'>;
+type WatchResponse = Draft<'WatchResponse'>;
 
 /** The watches multiplexed on one stream. Each response is written to the stream as a whole. */
 export class WatchStream {
   readonly #context: CallContext;
-  readonly #send: (answer: Answer) => Promise<void>;
+  readonly #send: (response: WatchResponse) => Promise<void>;
   readonly #onFailure: (error: unknown) => void;
   readonly #watches = new Map<bigint, StreamedWatch>();
   #nextId = 0n;
@@ -43,7 +43,7 @@ export class WatchStream {
   /** @param onFailure - called if the stream cannot continue */
   constructor(
     context: CallContext,
-    send: (answer: Answer) => Promise<void>,
+    send: (response: WatchResponse) => Promise<void>,
     onFailure: (error: unknown) => void,
   ) {
     this.#context = context;
@@ -72,8 +72,8 @@ export class WatchStream {
     this.#watches.clear();
   }
 
-  async #create(wanted: Message<'WatchCreateRequest'>): Promise<void> {
-    const request = wanted.key.length === 0 ? { ...wanted, key: FIRST_KEY } : wanted;
+  async #create(input: Message<'WatchCreateRequest'>): Promise<void> {
+    const request = input.key.length === 0 ? { ...input, key: FIRST_KEY } : input;
     const seen = this.#context.header().revision;
     if (Math.max(request.key.length, request.range_end.length) > KEY_BYTES_MAX)
       return this.#refuse(TOO_LONG, seen);
@@ -183,14 +183,14 @@ export class WatchStream {
   #reportProgress(): void {
     if (this.#awaited === undefined || this.#watches.size === 0) return;
     let reached = Infinity;
-    let wanted = this.#awaited;
+    let target = this.#awaited;
     for (const watch of this.#watches.values()) {
       // A watch that was created after the request would otherwise advance only with its own events.
       watch.follow();
       reached = Math.min(reached, watch.reached);
-      wanted = Math.max(wanted, watch.lastEvent, watch.progressMin);
+      target = Math.max(target, watch.lastEvent, watch.progressMin);
     }
-    if (reached < wanted) return;
+    if (reached < target) return;
     this.#awaited = undefined;
     this.#progressSent = this.#respond(reached, { watch_id: NO_ID });
   }
@@ -200,8 +200,8 @@ export class WatchStream {
     return etcdErrorOf(error, this.#context.hasToken)?.message ?? error.message;
   }
 
-  #respond(revision: Revision, answer: Answer): Promise<void> {
-    return this.#send({ header: this.#context.header(revision), ...answer });
+  #respond(revision: Revision, response: WatchResponse): Promise<void> {
+    return this.#send({ header: this.#context.header(revision), ...response });
   }
 
   /** Returns the store's current revision by reading `key`, the start of a watched range, which the caller may access. */

@@ -27,8 +27,8 @@ export interface AppProps {
   readonly textOf: () => string;
 }
 
-export function App({ shown, time, isConnected, send, textOf }: AppProps): JSX.Element {
-  const { view, film, notice } = shown;
+export function App({ shown: snapshot, time, isConnected, send, textOf }: AppProps): JSX.Element {
+  const { view, film: frames, notice } = snapshot;
   return (
     <>
       <header>
@@ -40,7 +40,7 @@ export function App({ shown, time, isConnected, send, textOf }: AppProps): JSX.E
       </header>
       <main>
         <div role="status">
-          <h2 class="headline">{titleOf(shown)}</h2>
+          <h2 class="headline">{titleOf(snapshot)}</h2>
         </div>
         {!isConnected && (
           <p class="sick">
@@ -50,9 +50,11 @@ export function App({ shown, time, isConnected, send, textOf }: AppProps): JSX.E
         <p role="status" class="notice">
           <Prose text={notice} />
         </p>
-        {film.length > 0 && <Film film={film} onClose={() => void send({ kind: 'open', text: textOf() })} />}
-        {film.length === 0 && view !== undefined && (
-          <Board shown={shown} view={view} time={time} send={send} textOf={textOf} />
+        {frames.length > 0 && (
+          <Film film={frames} onClose={() => void send({ kind: 'open', text: textOf() })} />
+        )}
+        {frames.length === 0 && view !== undefined && (
+          <Board shown={snapshot} view={view} time={time} send={send} textOf={textOf} />
         )}
       </main>
     </>
@@ -67,8 +69,8 @@ interface BoardProps extends Omit<AppProps, 'isConnected'> {
 }
 
 /** The cluster and all of its controls. Only the parts that changed are re-rendered. */
-function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
-  const { deeds, story, clock, guide } = shown;
+function Board({ shown: snapshot, view, time, send, textOf }: BoardProps): JSX.Element {
+  const { deeds: actions, story: timeline, clock, guide } = snapshot;
   const { nodes, cuts, calls, done, setup, nowMs } = view;
   const [chosen, setChosen] = useState(1);
   const onAction = useCallback(async (text: string) => (await send({ kind: 'do', text })).isDone, [send]);
@@ -79,14 +81,14 @@ function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
     () => node && <NodeControls nodes={nodes} cuts={cuts} node={node} onAction={doIt} />,
     [nodes, cuts, node, doIt],
   );
-  const narration = useMemo(() => <StoryList story={story} />, [story]);
+  const narration = useMemo(() => <StoryList story={timeline} />, [timeline]);
   const lists = useMemo(
     () => (
       <div class="lists">
-        <ActionList actions={deeds} done={done} send={send} />
+        <ActionList actions={actions} done={done} send={send} />
       </div>
     ),
-    [deeds, done, send],
+    [actions, done, send],
   );
   const results = useMemo(() => <CallList nodes={nodes} cuts={cuts} calls={calls} />, [nodes, cuts, calls]);
   const { begin, progress } = followed;
@@ -96,16 +98,16 @@ function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
   );
   const runs = useMemo(() => <SavedRun setup={setup} textOf={textOf} send={send} />, [setup, textOf, send]);
   const still = clock.isPlaying ? NO_MESSAGES : view.messages;
-  const whole = useMemo(
-    () => <ClusterControls guide={guide} actions={deeds.slice(0, done)} messages={still} onAction={doIt} />,
-    [guide, deeds, done, still, doIt],
+  const clusterControls = useMemo(
+    () => <ClusterControls guide={guide} actions={actions.slice(0, done)} messages={still} onAction={doIt} />,
+    [guide, actions, done, still, doIt],
   );
   const judge = useMemo(() => <InvariantCheckCard send={send} />, [send]);
   const typed = useMemo(() => <ActionInput guide={guide} onAction={onAction} />, [guide, onAction]);
   return (
     <div class="board">
       <div class="stage">
-        <InvariantStatus view={view} story={story} send={send} />
+        <InvariantStatus view={view} story={timeline} send={send} />
         <LessonStep followed={followed} view={view} onAction={doIt} />
         <TimeBar clock={clock} nowMs={nowMs} send={send} />
         <div class="scene">
@@ -121,7 +123,7 @@ function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
         {results}
         <BugHunt send={send} />
         {lessons}
-        {whole}
+        {clusterControls}
         {judge}
         {runs}
       </div>
@@ -130,8 +132,8 @@ function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
   );
 }
 
-function titleOf({ view, film }: PageSnapshot): string {
-  if (film.length > 0) return 'A scenario of the Raft core';
+function titleOf({ view, film: frames }: PageSnapshot): string {
+  if (frames.length > 0) return 'A scenario of the Raft core';
   return view === undefined ? 'The cluster is starting.' : headlineOf(view.nodes);
 }
 

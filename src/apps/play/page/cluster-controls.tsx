@@ -115,32 +115,30 @@ function latest(actions: readonly PlayAction[], verb: string): string | undefine
 /** Selects the faults that are injected automatically. */
 function FaultChoice({
   faults,
-  latest: words = 'none',
+  latest: faultList = 'none',
   onAction,
 }: {
   readonly faults: readonly string[];
   readonly latest: string | undefined;
   readonly onAction: (text: string) => void;
 }): JSX.Element {
-  const chosen = words === 'none' ? [] : words.split(',');
+  const chosen = faultList === 'none' ? [] : faultList.split(',');
   const choose = (next: readonly string[]): void => onAction(`faults ${next.join(',') || 'none'}`);
   return (
     <details>
       <summary>Random faults{chosen.length > 0 && ` (${chosen.length})`}</summary>
       <fieldset class="faults">
         <legend class="dim">One is injected about every five seconds.</legend>
-        {faults.map((problem) => (
-          <label key={problem}>
+        {faults.map((fault) => (
+          <label key={fault}>
             <input
               type="checkbox"
-              checked={chosen.includes(problem)}
+              checked={chosen.includes(fault)}
               onChange={() =>
-                choose(
-                  chosen.includes(problem) ? chosen.filter((each) => each !== problem) : [...chosen, problem],
-                )
+                choose(chosen.includes(fault) ? chosen.filter((each) => each !== fault) : [...chosen, fault])
               }
             />{' '}
-            {problem}
+            {fault}
           </label>
         ))}
       </fieldset>

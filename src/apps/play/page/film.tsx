@@ -15,10 +15,10 @@ export interface FilmProps {
 }
 
 /** Shows a scenario of the Raft core frame by frame. */
-export function Film({ film, onClose }: FilmProps): JSX.Element | null {
+export function Film({ film: frames, onClose }: FilmProps): JSX.Element | null {
   const [at, setAt] = useState(0);
   const [chosen, setChosen] = useState(1);
-  const frame = film[Math.min(at, film.length - 1)];
+  const frame = frames[Math.min(at, frames.length - 1)];
   if (frame === undefined) return null;
   const node = frame.nodes.find(({ id }) => id === chosen) ?? frame.nodes[0];
   return (
@@ -28,18 +28,23 @@ export function Film({ film, onClose }: FilmProps): JSX.Element | null {
           <button type="button" disabled={at === 0} onClick={() => setAt(at - 1)}>
             Back
           </button>
-          <button type="button" class="main" disabled={at === film.length - 1} onClick={() => setAt(at + 1)}>
+          <button
+            type="button"
+            class="main"
+            disabled={at === frames.length - 1}
+            onClick={() => setAt(at + 1)}
+          >
             Next
           </button>
           <label class="slider">
             <span class="number">
-              {at + 1} of {film.length}
+              {at + 1} of {frames.length}
             </span>
             <input
               type="range"
               aria-label="Step of the scenario"
               min="0"
-              max={film.length - 1}
+              max={frames.length - 1}
               value={at}
               onInput={({ currentTarget }) => setAt(Number(currentTarget.value))}
             />
@@ -59,7 +64,7 @@ export function Film({ film, onClose }: FilmProps): JSX.Element | null {
           </p>
           {frame.printed.length > 0 && <pre>{frame.printed.join('\n')}</pre>}
         </section>
-        <Commands film={film} frame={frame} onChoose={(next) => setAt(film.indexOf(next))} />
+        <Commands film={frames} frame={frame} onChoose={(next) => setAt(frames.indexOf(next))} />
         {node !== undefined && <LogOf node={node} />}
       </div>
     </main>
@@ -73,9 +78,9 @@ interface CommandsProps {
 }
 
 /** Lists the scenario commands under the same comment as the current frame. Each links to the frame after it has run. */
-function Commands({ film, frame, onChoose }: CommandsProps): JSX.Element {
-  const last = film.filter(
-    ({ line, comment }, at) => comment === frame.comment && film[at + 1]?.line !== line,
+function Commands({ film: frames, frame, onChoose }: CommandsProps): JSX.Element {
+  const last = frames.filter(
+    ({ line, comment }, at) => comment === frame.comment && frames[at + 1]?.line !== line,
   );
   return (
     <nav class="lessons" aria-label="Commands">

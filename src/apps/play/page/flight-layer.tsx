@@ -35,7 +35,7 @@ export function FlightLayer(props: FlightLayerProps): JSX.Element {
 function drawFlights(
   group: SVGGElement,
   shapes: Map<number, SVGPathElement>,
-  { messages, ended, places }: FlightLayerProps,
+  { messages, ended, places: positions }: FlightLayerProps,
   atMs: number,
 ): void {
   const left = new Set(shapes.keys());
@@ -43,8 +43,8 @@ function drawFlights(
     const { number, from, to, sentMs, arrivesMs } = message;
     const isLost = 'isLost' in message && message.isLost;
     const part = (atMs - sentMs) / (arrivesMs - sentMs);
-    const start = places.get(from);
-    const end = places.get(to);
+    const start = positions.get(from);
+    const end = positions.get(to);
     if (part < 0 || part > (isLost ? LOST_AT : 1) || start === undefined || end === undefined) continue;
     const shape = shapes.get(number) ?? newShape(group, shapes, message);
     left.delete(number);

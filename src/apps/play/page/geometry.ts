@@ -40,8 +40,8 @@ export function nodePosition(at: number, count: number, { centre, radii }: Geome
 }
 
 /** Returns the height needed for the nodes, including the log below each node. */
-export function heightOf(places: Iterable<Point>): number {
-  return Math.max(...Array.from(places, ({ y }) => y)) + NODE_RADIUS + CELL_HEIGHT + 28;
+export function heightOf(positions: Iterable<Point>): number {
+  return Math.max(...Array.from(positions, ({ y }) => y)) + NODE_RADIUS + CELL_HEIGHT + 28;
 }
 
 /** Returns the end points of the line (lane) from one node to another. Each direction of a link has its own lane. */

@@ -43,9 +43,9 @@ const VIOLATION_TEXTS: Readonly<Record<string, string>> = {
 };
 
 /** Shows an invariant violation or, if the run has a planted bug (mutant), asks the user to find it. */
-export function InvariantStatus({ view, story, send }: InvariantStatusProps): JSX.Element | null {
+export function InvariantStatus({ view, story: timeline, send }: InvariantStatusProps): JSX.Element | null {
   const { failure, setup } = view;
-  if (failure !== undefined) return <Failure failure={failure} story={story} send={send} />;
+  if (failure !== undefined) return <Failure failure={failure} story={timeline} send={send} />;
   if (setup.bug === undefined) return null;
   return (
     <p class="card hint">
@@ -57,7 +57,7 @@ export function InvariantStatus({ view, story, send }: InvariantStatusProps): JS
 
 function Failure({
   failure: { property, detail, atMs, bug },
-  story,
+  story: timeline,
   send,
 }: {
   readonly failure: FailureView;
@@ -76,7 +76,7 @@ function Failure({
         </p>
       )}
       <h3>What led to it</h3>
-      <StoryLines lines={story.slice(-STEPS)} />
+      <StoryLines lines={timeline.slice(-STEPS)} />
       <details>
         <summary>Details of the check</summary>
         <p class="long">{detail}</p>

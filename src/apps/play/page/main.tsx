@@ -56,8 +56,8 @@ function resumeRun(update: PlayUpdate): void {
   version = update.page ?? version;
   start = update.start ?? start;
   if (update.isNew !== true || text === undefined) return;
-  void send({ kind: 'open', text }).then(({ isDone, text: said }) => {
-    if (isDone && said === '') state.setNotice('The run is as you left it. Press Play to continue.');
+  void send({ kind: 'open', text }).then(({ isDone, text: message }) => {
+    if (isDone && message === '') state.setNotice('The run is as you left it. Press Play to continue.');
     draw();
   });
 }

@@ -32,35 +32,35 @@ export function Picture({ view, time, chosen, onChoose, onAction }: PictureProps
   const { nodes, cuts } = view;
   const geometry = useIsNarrow() ? NARROW : WIDE;
   const ids = nodes.flatMap(({ id, state }) => (state === 'gone' ? [] : id));
-  const places = useMemo(
+  const positions = useMemo(
     () => new Map(ids.map((id, at) => [id, nodePosition(at, ids.length, geometry)])),
     [ids.join(' '), geometry],
   );
   // Links and nodes change far less often than messages, so they are memoized.
   const linkLines = useMemo(
-    () => <NetworkLinks places={places} cuts={cuts} onAction={onAction} />,
-    [places, cuts, onAction],
+    () => <NetworkLinks places={positions} cuts={cuts} onAction={onAction} />,
+    [positions, cuts, onAction],
   );
   const shapes = useMemo(
     () =>
       nodes.map((node) => {
-        const place = places.get(node.id);
+        const position = positions.get(node.id);
         const isChosen = node.id === chosen;
         const more = { geometry, isChosen, onChoose };
-        return place && <NodeShape key={node.id} node={node} place={place} {...more} />;
+        return position && <NodeShape key={node.id} node={node} place={position} {...more} />;
       }),
-    [nodes, places, chosen, onChoose],
+    [nodes, positions, chosen, onChoose],
   );
   return (
     <>
       <svg
         class="picture"
-        viewBox={`0 0 ${geometry.width} ${heightOf(places.values())}`}
+        viewBox={`0 0 ${geometry.width} ${heightOf(positions.values())}`}
         role="group"
         aria-label="Cluster"
       >
         {linkLines}
-        <FlightLayer messages={view.messages} ended={view.ended} places={places} time={time} />
+        <FlightLayer messages={view.messages} ended={view.ended} places={positions} time={time} />
         {shapes}
       </svg>
       <Legend />
@@ -74,9 +74,9 @@ interface NetworkLinksProps {
   readonly onAction: ((text: string) => void) | undefined;
 }
 
-function NetworkLinks({ places, cuts, onAction }: NetworkLinksProps): JSX.Element {
+function NetworkLinks({ places: positions, cuts, onAction }: NetworkLinksProps): JSX.Element {
   const cut = new Set(cuts.map(([from, to]) => `${from}>${to}`));
-  const ids = [...places.keys()];
+  const ids = [...positions.keys()];
   return (
     <>
       {ids.flatMap((one, at) =>
@@ -86,7 +86,7 @@ function NetworkLinks({ places, cuts, onAction }: NetworkLinksProps): JSX.Elemen
             <NetworkLink
               key={`${one} ${other}`}
               ends={[one, other]}
-              places={places}
+              places={positions}
               cut={cut}
               onAction={onAction}
             />
@@ -105,24 +105,29 @@ interface NetworkLinkProps {
 }
 
 /** A link between two nodes. A click cuts or restores it. */
-function NetworkLink({ ends: [one, other], places, cut, onAction }: NetworkLinkProps): JSX.Element | null {
-  const start = places.get(one);
-  const end = places.get(other);
+function NetworkLink({
+  ends: [one, other],
+  places: positions,
+  cut,
+  onAction,
+}: NetworkLinkProps): JSX.Element | null {
+  const start = positions.get(one);
+  const end = positions.get(other);
   if (start === undefined || end === undefined) return null;
   const lanes = [
     { isCut: cut.has(`${one}>${other}`), lane: laneOf(start, end) },
     { isCut: cut.has(`${other}>${one}`), lane: laneOf(end, start) },
   ];
   const isCut = lanes.some((lane) => lane.isCut);
-  const act = (): void => onAction?.(`${isCut ? 'join' : 'cut'} ${one} ${other}`);
+  const toggle = (): void => onAction?.(`${isCut ? 'join' : 'cut'} ${one} ${other}`);
   const button: SVGAttributes<SVGGElement> = {
     role: 'button',
     // Lower case on purpose: Preact would emit `tabIndex`, which SVG elements do not recognize.
     tabindex: 0,
     'aria-pressed': isCut,
     'aria-label': `Cut the link between node ${one} and node ${other}`,
-    onClick: act,
-    onKeyDown: onKeys(act),
+    onClick: toggle,
+    onKeyDown: onKeys(toggle),
   };
   const middle = { x: (start.x + end.x) / 2, y: (start.y + end.y) / 2 };
   return (
@@ -154,7 +159,7 @@ function NodeShape({ node, place: { x, y }, geometry, isChosen, onChoose }: Node
   const { id, state, term, votedFor, disk } = node;
   const choose = (): void => onChoose(id);
   const below = y + NODE_RADIUS + 6;
-  const facts = [`term ${term}`, ...(votedFor === undefined ? [] : [`vote ${votedFor}`])].join(' · ');
+  const caption = [`term ${term}`, ...(votedFor === undefined ? [] : [`vote ${votedFor}`])].join(' · ');
   return (
     <g class={`node ${state}`}>
       <g aria-hidden="true">
@@ -168,7 +173,7 @@ function NodeShape({ node, place: { x, y }, geometry, isChosen, onChoose }: Node
         </text>
         <Log node={node} x={x} y={below} cells={geometry.cells} />
         <text class="facts" x={x} y={below + CELL_HEIGHT + 16}>
-          {disk === 'well' ? facts : `${facts} · disk ${disk}`}
+          {disk === 'well' ? caption : `${caption} · disk ${disk}`}
         </text>
       </g>
       <circle
@@ -199,11 +204,11 @@ const COLOUR = /\b(?:red|green|blue|orange|purple)\b/;
 
 /** The tail of a node's log. Each cell shows the term of an entry, and is underlined in the colour that it stores. */
 function Log({ node: { entries, commitIndex, storedIndex }, x, y, cells }: LogProps): JSX.Element {
-  const shown = entries.slice(-cells);
-  const left = x - (shown.length * CELL_WIDTH) / 2;
+  const visible = entries.slice(-cells);
+  const left = x - (visible.length * CELL_WIDTH) / 2;
   return (
     <g class="log">
-      {shown.map(({ index, term, text }, at) => (
+      {visible.map(({ index, term, text }, at) => (
         <g key={index} class={cellClass(index, { commitIndex, storedIndex })}>
           <rect x={left + at * CELL_WIDTH + 1} y={y} width={CELL_WIDTH - 2} height={CELL_HEIGHT} rx="3" />
           <text x={left + (at + 0.5) * CELL_WIDTH} y={y + 14.5}>
@@ -264,10 +269,10 @@ function Legend(): JSX.Element {
 }
 
 /** Returns a key handler that activates an SVG button on Enter or Space, like a native button. */
-function onKeys(act: () => void): (event: KeyboardEvent) => void {
+function onKeys(onActivate: () => void): (event: KeyboardEvent) => void {
   return (event) => {
     if (event.key !== 'Enter' && event.key !== ' ') return;
     event.preventDefault();
-    act();
+    onActivate();
   };
 }

@@ -57,10 +57,10 @@ export class PlayState {
 
   /** The run so far, as text; undefined before the first view. */
   get text(): string | undefined {
-    const { view, deeds } = this.#page;
+    const { view, deeds: actions } = this.#page;
     if (view === undefined) return undefined;
     const { setup, nowMs, done, trace } = view;
-    return writeRun({ setup, actions: deeds.slice(0, done), endUs: Math.round(nowMs * 1_000), trace });
+    return writeRun({ setup, actions: actions.slice(0, done), endUs: Math.round(nowMs * 1_000), trace });
   }
 }
 

@@ -51,12 +51,12 @@ function waitingText(reason: string | undefined): string {
   return reason === undefined ? 'waiting for a response' : `no response: ${reason}`;
 }
 
-export function StoryList({ story }: { readonly story: readonly StoryLine[] }): JSX.Element {
+export function StoryList({ story: timeline }: { readonly story: readonly StoryLine[] }): JSX.Element {
   return (
     <section class="card narration" aria-label="What happened" tabIndex={0}>
       <h2>What happened</h2>
-      {story.length === 0 && <p class="dim">Nothing yet.</p>}
-      <StoryLines lines={story.slice(-LINES_MAX).toReversed()} />
+      {timeline.length === 0 && <p class="dim">Nothing yet.</p>}
+      <StoryLines lines={timeline.slice(-LINES_MAX).toReversed()} />
     </section>
   );
 }

@@ -56,28 +56,28 @@ export function TimeBar({ clock, nowMs, send }: TimeBarProps): JSX.Element {
 }
 
 /**
- * Coalesces calls to `act`, so that a slider does not pile up commands: while one call runs, only the latest new
+ * Coalesces calls to `apply`, so that a slider does not pile up commands: while one call runs, only the latest new
  * value is kept for the next call. Also returns that value, so that the slider does not jump back during a drag.
  */
 function useLatest(
-  act: (value: number) => Promise<unknown>,
-): readonly [wanted: number | undefined, want: (value: number) => void] {
-  const [shown, setShown] = useState<number>();
-  const wanted = useRef<number | undefined>(undefined);
-  const isActing = useRef(false);
-  const work = async (): Promise<void> => {
-    isActing.current = true;
-    for (let next = wanted.current; next !== undefined; next = wanted.current) {
-      wanted.current = undefined;
-      await act(next);
+  apply: (value: number) => Promise<unknown>,
+): readonly [requested: number | undefined, request: (value: number) => void] {
+  const [displayed, setDisplayed] = useState<number>();
+  const pending = useRef<number | undefined>(undefined);
+  const isApplying = useRef(false);
+  const drain = async (): Promise<void> => {
+    isApplying.current = true;
+    for (let next = pending.current; next !== undefined; next = pending.current) {
+      pending.current = undefined;
+      await apply(next);
     }
-    isActing.current = false;
-    setShown(undefined);
+    isApplying.current = false;
+    setDisplayed(undefined);
   };
-  const want = (value: number): void => {
-    wanted.current = value;
-    setShown(value);
-    if (!isActing.current) void work();
+  const request = (value: number): void => {
+    pending.current = value;
+    setDisplayed(value);
+    if (!isApplying.current) void drain();
   };
-  return [shown, want];
+  return [displayed, request];
 }

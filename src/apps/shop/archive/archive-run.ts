@@ -64,15 +64,15 @@ export async function archiveOrders(options: ArchiveRunOptions): Promise<Archive
 
 /** Throws StoreError CONFIG_INVALID if the directory is missing, or its disk is not mounted. */
 export async function requireArchiveDirectory(
-  place: ArchivePlace,
+  destination: ArchiveDestination,
   how: { readonly isDryRun?: boolean } = {},
 ): Promise<void> {
-  await requireDirectory(place.directory);
-  await requireMounted(place.directory, () => hasArchivedTo(place), how);
+  await requireDirectory(destination.directory);
+  await requireMounted(destination.directory, () => hasArchivedTo(destination), how);
 }
 
 /** Whether the cluster lists an archive file that this host wrote to the directory. */
-async function hasArchivedTo({ client, call, directory }: ArchivePlace): Promise<boolean> {
+async function hasArchivedTo({ client, call, directory }: ArchiveDestination): Promise<boolean> {
   for (let after = 0; ;) {
     const { files, more } = await client.shop.orders.archives({}, { ...call, after });
     if (files.some(({ host, path }) => host === hostname() && dirname(path) === resolve(directory)))
@@ -82,7 +82,7 @@ async function hasArchivedTo({ client, call, directory }: ArchivePlace): Promise
   }
 }
 
-type ArchivePlace = Pick<ArchiveRunOptions, 'client' | 'call' | 'directory'>;
+type ArchiveDestination = Pick<ArchiveRunOptions, 'client' | 'call' | 'directory'>;
 
 class ArchiveRun {
   readonly #options: ArchiveRunOptions;

@@ -16,11 +16,11 @@ export function namesCurrency(currency: string, word: string): boolean {
   return signsOf(currency).has(word.toUpperCase());
 }
 
-const known = new Map<string, ReadonlySet<string>>();
+const cache = new Map<string, ReadonlySet<string>>();
 
 /** Returns the symbols of a currency in English and in its country's language: `¥`, `￥` and `円` for the yen. */
 function signsOf(currency: string): ReadonlySet<string> {
-  const before = known.get(currency);
+  const before = cache.get(currency);
   if (before !== undefined) return before;
   const { language } = new Intl.Locale(`und-${currency.slice(0, 2)}`).maximize();
   const signs = ['en', 'en-CA', language].flatMap((locale) =>
@@ -30,7 +30,7 @@ function signsOf(currency: string): ReadonlySet<string> {
     }),
   );
   const all = new Set([currency, ...(NAMES[currency] ?? []), ...signs].map((each) => each.toUpperCase()));
-  known.set(currency, all);
+  cache.set(currency, all);
   return all;
 }
 

@@ -27,7 +27,7 @@ const COLUMNS = Object.keys(NAMES) as readonly Column[];
 const LAST_WORD = /[\s([_-]+(?:in\s+)?([^\s()[\]_-]+)[)\]]?$/u;
 
 /** Units that are accepted in the heading of the stock column, as in `Stock (pcs)`. */
-const PIECES = 'pcs pc pieces units unit ea each stk stück st'.split(' ');
+const STOCK_UNITS = 'pcs pc pieces units unit ea each stk stück st'.split(' ');
 /** Matches a remark in brackets at the end of a heading. */
 const REMARK = /\s*[([][^()[\]]*[)\]]$/;
 
@@ -55,7 +55,7 @@ function readHeading(heading: string): Heading | undefined {
   const [end = '', word = ''] = LAST_WORD.exec(text) ?? [];
   const before = columnNamed(text.slice(0, -end.length));
   if (before === 'price' && isCurrency(word)) return { column: before, currency: word };
-  return before === 'stock' && PIECES.includes(word.replace('.', '')) ? { column: before } : undefined;
+  return before === 'stock' && STOCK_UNITS.includes(word.replace('.', '')) ? { column: before } : undefined;
 }
 
 function columnNamed(text: string): Column | undefined {

@@ -251,13 +251,13 @@ class ReimportedRows {
    * Returns the row's exported state. Returns undefined if the row is new or from another shop, and an error message if
    * it is ambiguous.
    */
-  find({ sku, name, exported: own }: ListedProduct): ExportedRow | string | undefined {
+  find({ sku, name, exported: exportedRow }: ListedProduct): ExportedRow | string | undefined {
     const known = sku === undefined ? undefined : this.#exported.get(fingerprintOfSku(sku));
     if (known !== undefined) return known;
-    if (own === undefined || !this.#clusters.has(own.cluster)) return undefined;
+    if (exportedRow === undefined || !this.#clusters.has(exportedRow.cluster)) return undefined;
     // The exported SKU is still in another row, so this row is a copy of that one and counts as new.
-    if (own.sku !== NO_SKU && this.#listed.has(own.sku)) return undefined;
-    if (sku === undefined || name === undefined || fingerprint(name) === own.name) return own;
+    if (exportedRow.sku !== NO_SKU && this.#listed.has(exportedRow.sku)) return undefined;
+    if (sku === undefined || name === undefined || fingerprint(name) === exportedRow.name) return exportedRow;
     return `sku ${quote(sku)} and its name are new: for a new product, empty the last cell of the row, which export wrote`;
   }
 }

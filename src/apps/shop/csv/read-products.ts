@@ -73,7 +73,7 @@ export function readProducts(
     if (row.cells.slice(columns.width).some((cell) => cell !== '')) {
       const advice = `put text that contains ${nameOf(separator)} in quotation marks`;
       faults.push({ line: row.line, message: `has more cells than the header: ${advice}` });
-    } else if (mayLackOther(row, columns, style)) {
+    } else if (mayBeShifted(row, columns, style)) {
       const message =
         'has fewer cells than the header, so its numbers may belong to other columns: do not omit any cell';
       faults.push({ line: row.line, message });
@@ -101,7 +101,7 @@ function findHeader(rows: readonly TableRow[]): number {
  * Whether a row with too few cells may be shifted: its price or stock cell is missing, and another cell parses as one.
  * Spreadsheets omit only empty cells at the end of a row.
  */
-function mayLackOther({ cells }: TableRow, { at }: ListColumns, style: NumberStyle): boolean {
+function mayBeShifted({ cells }: TableRow, { at }: ListColumns, style: NumberStyle): boolean {
   const numbers = [
     { column: 'price', read: readPriceMinor },
     { column: 'stock', read: readStock },

@@ -8,7 +8,7 @@ const FORMULA_TEXT_LENGTH_MAX = 255;
 const STARTS_FORMULA = /^\s*[=+\-@']/;
 /** Numbers that every spreadsheet shows in full. */
 const PLAIN_NUMBER = /^(0|[1-9]\d{0,10})$/;
-const TRUTH = /^(true|false|wahr|falsch|vrai|faux|vero|falso|verdadero|verdadeiro)$/i;
+const BOOLEAN = /^(true|false|wahr|falsch|vrai|faux|vero|falso|verdadero|verdadeiro)$/i;
 const FORMULA_ERROR = /^#[\p{L}\d/]+[!?]?$/u;
 /** Languages whose month names spreadsheets may recognise. */
 const LANGUAGES = ['en', 'de', 'fr', 'es', 'it', 'nl', 'pl', 'pt', 'sv', 'da', 'cs'];
@@ -16,13 +16,13 @@ const OTHER_WORDS = 'am pm euro eur usd gbp chf jpy cny krw sek nok dkk kr pln c
 /** Matches a single letter after a digit that can be part of a number or time: the exponent in `1E5`, or p.m. in `9 p`. */
 const LETTER = /(?<=\p{Nd}\s?)[adeptz](?!\p{L})/giu;
 
-let known: ReadonlySet<string> | undefined;
+let dateAndAmountWords: ReadonlySet<string> | undefined;
 
 /** Escapes a text so that a spreadsheet displays it unchanged. This also prevents CSV formula injection. */
 export function toSpreadsheetText(text: string): string {
   const isFormula = STARTS_FORMULA.test(text);
   if (text.length > FORMULA_TEXT_LENGTH_MAX || /[\r\n]/.test(text)) return isFormula ? `'${text}` : text;
-  const isOther = isNumberOrDate(text) || TRUTH.test(text) || FORMULA_ERROR.test(text);
+  const isOther = isNumberOrDate(text) || BOOLEAN.test(text) || FORMULA_ERROR.test(text);
   return isFormula || isOther ? `="${text.replaceAll('"', '""')}"` : text;
 }
 
@@ -46,13 +46,13 @@ export function fromSpreadsheetText(cell: string): string {
  */
 function isNumberOrDate(text: string): boolean {
   if (!/\p{Nd}/u.test(text) || PLAIN_NUMBER.test(text)) return false;
-  known ??= new Set([...LANGUAGES.flatMap(monthsIn), ...OTHER_WORDS]);
+  dateAndAmountWords ??= new Set([...LANGUAGES.flatMap(monthsIn), ...OTHER_WORDS]);
   const words =
     text
       .replaceAll(LETTER, '')
       .toLowerCase()
       .match(/\p{L}+/gu) ?? [];
-  return words.every((word) => known?.has(word));
+  return words.every((word) => dateAndAmountWords?.has(word));
 }
 
 function monthsIn(language: string): readonly string[] {

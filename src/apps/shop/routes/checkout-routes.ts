@@ -126,10 +126,10 @@ function addressRoute(shop: ShopDependencies): Route {
   });
 }
 
-function ownerOf({ isStaff, user }: Caller, wanted: number | undefined): number {
-  if (wanted !== undefined && !isStaff && wanted !== user?.userId)
+function ownerOf({ isStaff, user }: Caller, requestedUserId: number | undefined): number {
+  if (requestedUserId !== undefined && !isStaff && requestedUserId !== user?.userId)
     throw new Problem('not-allowed', 'only staff may order for other users');
-  const owner = wanted ?? user?.userId;
+  const owner = requestedUserId ?? user?.userId;
   if (owner === undefined)
     throw invalidBodyField('/userId', 'is missing: the service key belongs to no user');
   return owner;

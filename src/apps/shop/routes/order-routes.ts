@@ -77,7 +77,7 @@ export function orderRoutes(shop: ShopDependencies): readonly Route[] {
       handle: async ({ path, headers, caller, call }) => {
         const order = await findOrder(shop, path.id, caller, call);
         // Ignores `If-None-Match` for a cart: it shows current prices, which can change while its ETag stays the same.
-        const { 'if-none-match': known, ...others } = headers;
+        const { 'if-none-match': ifNoneMatch, ...others } = headers;
         const conditions = order.state === 'cart' ? others : headers;
         return conditionalResponse(conditions, order, () => orderResponse(shop, order, call));
       },
@@ -174,10 +174,10 @@ function receiptRoute(shop: ShopDependencies): Route {
 }
 
 /** Returns the user whose orders to list; undefined to list the orders of all users. */
-function userOf({ isStaff, user }: Caller, wanted: number | undefined): number | undefined {
-  if (isStaff) return wanted;
-  if (wanted !== undefined && wanted !== user?.userId)
-    throw new Problem('unknown-user', `there is no user ${wanted} whose orders you may see`);
+function userOf({ isStaff, user }: Caller, requestedUserId: number | undefined): number | undefined {
+  if (isStaff) return requestedUserId;
+  if (requestedUserId !== undefined && requestedUserId !== user?.userId)
+    throw new Problem('unknown-user', `there is no user ${requestedUserId} whose orders you may see`);
   if (user === undefined) throw new Problem('not-allowed', 'an API key needs the role staff to list orders');
   return user.userId;
 }

@@ -47,7 +47,7 @@ const refund = Type.Object(
   STRICT,
 );
 
-const order = Type.Object(
+const orderSchema = Type.Object(
   {
     id: ID,
     userId: ID,
@@ -80,19 +80,19 @@ const order = Type.Object(
   { ...STRICT, title: 'Order' },
 );
 
-export const ORDER: TSchema = order;
+export const ORDER: TSchema = orderSchema;
 
 /** Returns the JSON representation of an order or cart, in the shop's currency. */
-export function orderBody(found: Order, currency: string): object {
-  const { orderId, userId, state, totalMinor, address, cancelledBy, createdWallMs } = found;
-  const { shippingMinor, taxMinor, refundDueMinor, expiresWallMs, paidWallMs, closedWallMs } = found;
-  const { receivedWallMs, refunded } = withRefunded(found);
+export function orderBody(order: Order, currency: string): object {
+  const { orderId, userId, state, totalMinor, address, cancelledBy, createdWallMs } = order;
+  const { shippingMinor, taxMinor, refundDueMinor, expiresWallMs, paidWallMs, closedWallMs } = order;
+  const { receivedWallMs, refunded } = withRefunded(order);
   const money = (amountMinor: number): Static<typeof MONEY> => ({ amountMinor, currency });
   return {
     id: orderId,
     userId,
     state,
-    lines: linesOf(found).map((each) => lineBody(each, currency)),
+    lines: linesOf(order).map((each) => lineBody(each, currency)),
     total: money(totalMinor),
     ...(shippingMinor !== undefined && { shipping: money(shippingMinor) }),
     ...(taxMinor !== undefined && { tax: money(taxMinor) }),
@@ -103,11 +103,11 @@ export function orderBody(found: Order, currency: string): object {
     ...(closedWallMs !== undefined && { closedAt: timeOf(closedWallMs) }),
     ...(receivedWallMs !== undefined && { receivedAt: timeOf(receivedWallMs) }),
     ...(cancelledBy !== undefined && { cancelledBy }),
-    payments: (found.payments ?? []).map((each) => paymentBody(each, currency)),
-    refunds: (found.refunds ?? []).map((each) => refundBody(each, currency)),
+    payments: (order.payments ?? []).map((each) => paymentBody(each, currency)),
+    refunds: (order.refunds ?? []).map((each) => refundBody(each, currency)),
     ...(refunded !== undefined && { refunded }),
     ...(refundDueMinor !== undefined && { refundDue: money(refundDueMinor) }),
-  } satisfies Static<typeof order>;
+  } satisfies Static<typeof orderSchema>;
 }
 
 /** Returns the lines of an order. An order from the first release has a single line, stored in its top-level fields. */

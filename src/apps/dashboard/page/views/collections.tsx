@@ -12,8 +12,8 @@ import { SelectedDocument } from './selected-document.tsx';
 import type { Search, ViewProps } from './view.ts';
 
 /** Shows all collections, or the collection named in the URL. */
-export function Collections({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
-  const name = place.get('collection') ?? '';
+export function Collections({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
+  const name = location.get('collection') ?? '';
   const data = parts as Partial<CollectionsData>;
   // Ignore the rows if they still belong to the previously selected collection.
   const rows = data.collection === name ? data.collections : undefined;
@@ -22,12 +22,12 @@ export function Collections({ shown: { parts }, place, filter }: ViewProps): JSX
       <>
         <p class="path">
           <a href={collectionUrl('')}>All collections</a> ›{' '}
-          {place.has('key') ? (
-            <a href={urlWith(place, { key: undefined })}>{name}</a>
+          {location.has('key') ? (
+            <a href={urlWith(location, { key: undefined })}>{name}</a>
           ) : (
             <strong>{name}</strong>
           )}
-          {!place.has('key') &&
+          {!location.has('key') &&
             rows?.map((row) => (
               <span class="dim">
                 {' '}
@@ -37,7 +37,7 @@ export function Collections({ shown: { parts }, place, filter }: ViewProps): JSX
         </p>
         {rows?.length === 0 && <p class="card">There is no collection {name}.</p>}
         {rows?.map((row) => (
-          <Selected key={name} row={row} data={data} place={place} />
+          <Selected key={name} row={row} data={data} place={location} />
         ))}
       </>
     );
@@ -105,19 +105,19 @@ function sizeText({ bytes, bytesMax }: CollectionRow): string {
 }
 
 /** Shows a document of a collection, or else a page of its documents and its indexes. */
-function Selected({ row, data, place }: SelectedProps): JSX.Element {
+function Selected({ row, data, place: location }: SelectedProps): JSX.Element {
   const { page, document, history = false, found } = data;
-  const isLoaded = isCurrent(data, place);
-  if (place.has('key'))
+  const isLoaded = isCurrent(data, location);
+  if (location.has('key'))
     return isLoaded && document ? (
-      <SelectedDocument key={place.get('key')} collection={row} document={document} history={history} />
+      <SelectedDocument key={location.get('key')} collection={row} document={document} history={history} />
     ) : (
       <p class="dim">Loading…</p>
     );
   return (
     <>
-      {isLoaded && found && <Redirect to={urlOfResult(row.name, found, place)} />}
-      {page && <Documents collection={row} page={page} place={place} isCurrent={isLoaded} />}
+      {isLoaded && found && <Redirect to={urlOfResult(row.name, found, location)} />}
+      {page && <Documents collection={row} page={page} place={location} isCurrent={isLoaded} />}
       {row.indexes.length > 0 && (
         <DataTable
           title="Indexes"
@@ -134,10 +134,12 @@ function Selected({ row, data, place }: SelectedProps): JSX.Element {
 /** Returns the URL of what a lookup has found. Without an exact match, the search of the selected range continues. */
 function urlOfResult(
   collection: string,
-  found: Readonly<Record<string, string>>,
+  parameters: Readonly<Record<string, string>>,
   location: PageLocation,
 ): string {
-  return 'q' in found ? urlWith(location, { ...found, find: undefined }) : collectionUrl(collection, found);
+  return 'q' in parameters
+    ? urlWith(location, { ...parameters, find: undefined })
+    : collectionUrl(collection, parameters);
 }
 
 interface SelectedProps {

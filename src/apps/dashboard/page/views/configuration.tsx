@@ -10,18 +10,18 @@ import { timeText } from '../time-text.ts';
 import type { ViewProps } from './view.ts';
 
 /** Shows the revisions of the gateway configuration, and the diff between two of them. */
-export function Configuration({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
+export function Configuration({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
   const { revisions, diff = false } = parts as Partial<ConfigurationData>;
   const all = revisions ?? [];
   if (revisions?.length === 0) return <GettingStarted area="configuration" />;
   return (
     <>
-      {diff !== false && <Difference diff={diff} live={all[0]?.revision} place={place} />}
+      {diff !== false && <Difference diff={diff} live={all[0]?.revision} place={location} />}
       <DataTable
         title="Configuration revisions"
         rows={all}
         keyOf={({ revision }) => String(revision)}
-        columns={columnsAt(place, all[0]?.revision)}
+        columns={columnsAt(location, all[0]?.revision)}
         filter={filter}
         wordsOf={({ revision, author, message }) => [String(revision), author, message]}
         isChosen={({ revision }) => diff !== false && diff.to === revision}
@@ -59,7 +59,7 @@ function columnsAt(location: PageLocation, live: number | undefined): readonly C
 function Difference({
   diff: { from, to, lines, more },
   live,
-  place,
+  place: location,
 }: {
   readonly diff: SettingsDiff;
   readonly live: number | undefined;
@@ -73,7 +73,7 @@ function Difference({
         {live !== undefined && live !== to && (
           <>
             {' · '}
-            <a href={urlWith(place, { revision, against: from === live ? undefined : 'live' })}>
+            <a href={urlWith(location, { revision, against: from === live ? undefined : 'live' })}>
               {from === live
                 ? 'compare with the previous revision'
                 : 'compare with the live revision, or roll back'}

@@ -21,12 +21,12 @@ export function collectionUrl(collection: string, changes: Readonly<Record<strin
 const SHORT_LENGTH_MAX = 24;
 
 /** Shows one page of documents with a column for each field, and the controls that select a range of an index. */
-export function Documents({ collection, page, place, isCurrent }: DocumentsProps): JSX.Element {
+export function Documents({ collection, page, place: location, isCurrent }: DocumentsProps): JSX.Element {
   const { name, key, indexes } = collection;
   const { documents, moreFields, total, next, problem } = page;
   const usable = [{ name: key, on: [key] }, ...indexes.filter(({ isReady }) => isReady)];
-  const chosen = place.get('index') || key;
-  const isDescending = place.get('order') === 'descending';
+  const chosen = location.get('index') || key;
+  const isDescending = location.get('order') === 'descending';
   const reversed = { order: isDescending ? undefined : 'descending', cursor: undefined };
   return (
     <section>
@@ -37,20 +37,20 @@ export function Documents({ collection, page, place, isCurrent }: DocumentsProps
             {index}
           </a>
         ))}
-        <a class="aside" href={urlWith(place, reversed)}>
+        <a class="aside" href={urlWith(location, reversed)}>
           {isDescending ? 'Sort ascending' : 'Sort descending'}
         </a>
       </nav>
-      <RangeForm key={chosen} on={usable.find((index) => index.name === chosen)?.on ?? []} place={place} />
+      <RangeForm key={chosen} on={usable.find((index) => index.name === chosen)?.on ?? []} place={location} />
       {problem === '' ? (
         <DataTable
           title={`Documents by ${chosen}`}
           rows={documents}
           empty="No document was found."
-          total={place.has('q') ? documents.length : total}
-          coverage={isCurrent ? coverageOf(page, place) : 'Loading…'}
+          total={location.has('q') ? documents.length : total}
+          coverage={isCurrent ? coverageOf(page, location) : 'Loading…'}
           keyOf={(row) => row.key}
-          columns={columnsOf(page, place)}
+          columns={columnsOf(page, location)}
           kind="grid"
           keepsOrder
         />
@@ -58,9 +58,9 @@ export function Documents({ collection, page, place, isCurrent }: DocumentsProps
         <p class="warning">The documents cannot be listed: {problem}</p>
       )}
       <p class="controls">
-        {place.has('cursor') && <a href={urlWith(place, { cursor: undefined })}>First page</a>}
+        {location.has('cursor') && <a href={urlWith(location, { cursor: undefined })}>First page</a>}
         {next !== '' && (
-          <a key="next" rel="next" href={urlWith(place, { cursor: next })}>
+          <a key="next" rel="next" href={urlWith(location, { cursor: next })}>
             Next page
           </a>
         )}
@@ -103,7 +103,7 @@ function columnsOf(
 /** Asks for the values of an index's first fields, and for bounds on the next field. It is collapsed unless it is in use. */
 function RangeForm({
   on,
-  place,
+  place: location,
 }: {
   readonly on: readonly string[];
   readonly place: PageLocation;
@@ -116,15 +116,15 @@ function RangeForm({
   const submit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
     const values = Object.fromEntries(new FormData(event.currentTarget)) as Record<string, string>;
-    goTo(urlWith(place, { ...values, cursor: undefined }));
+    goTo(urlWith(location, { ...values, cursor: undefined }));
   };
   return (
-    <details class="range" open={inputs.some(({ name }) => place.has(name)) || undefined}>
+    <details class="range" open={inputs.some(({ name }) => location.has(name)) || undefined}>
       <summary>Range of {on.join(', ')}</summary>
       <form class="controls" onSubmit={submit}>
         {inputs.map(({ name, label }) => (
-          <label key={`${name}=${place.get(name)}`}>
-            {label} <input name={name} defaultValue={place.get(name) ?? ''} />
+          <label key={`${name}=${location.get(name)}`}>
+            {label} <input name={name} defaultValue={location.get(name) ?? ''} />
           </label>
         ))}
         <button type="submit">Apply</button>

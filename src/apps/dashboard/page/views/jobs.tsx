@@ -14,14 +14,14 @@ import { SelectedRun } from './selected-run.tsx';
 import type { ViewProps } from './view.ts';
 
 /** Shows all queues, or the queue or run that the URL names. */
-export function Jobs({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
-  const name = place.get('queue') ?? '';
+export function Jobs({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
+  const name = location.get('queue') ?? '';
   const data = parts as Partial<JobsData>;
   const { total = 0, page, run, found } = data;
   // Ignore the rows if they still belong to the previously selected queue.
   const rows = data.queue === name ? data.queues : undefined;
-  const isLoaded = isCurrent(data, place);
-  const id = place.get('run');
+  const isLoaded = isCurrent(data, location);
+  const id = location.get('run');
   const path = name !== '' && (
     <p>
       <a href={queueUrl('')}>All queues</a>
@@ -49,7 +49,7 @@ export function Jobs({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
       {selected && <SelectedQueue queue={selected} />}
       <QueryForm
         label="Run ID"
-        text={place.get('find') ?? ''}
+        text={location.get('find') ?? ''}
         example="order-42, or a number"
         verb="Find"
         onQuery={find}
@@ -58,7 +58,7 @@ export function Jobs({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
       {isLoaded && found && (
         <RunTable runs={found} coverage={`Looked for this exact ID in ${searched}.`} hasQueues />
       )}
-      {selected && page && <QueueRuns queue={selected} page={page} place={place} isCurrent={isLoaded} />}
+      {selected && page && <QueueRuns queue={selected} page={page} place={location} isCurrent={isLoaded} />}
       {name === '' && <AllQueues rows={rows} total={total} filter={filter} />}
     </>
   );

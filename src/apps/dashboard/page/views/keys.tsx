@@ -9,14 +9,14 @@ import { SelectedKey } from './selected-key.tsx';
 import type { Search, ViewProps } from './view.ts';
 
 /** Shows the keys as a tree with `/` as the separator, and the selected key. */
-export function Keys({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
+export function Keys({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
   const { keys, more = false, key: known, entry, changes = [] } = parts as Partial<KeysData>;
-  const prefix = place.get('in') ?? '';
-  const key = place.get('key') ?? '';
+  const prefix = location.get('in') ?? '';
+  const key = location.get('key') ?? '';
   const isUnused = keys?.length === 0 && parts['prefix'] === '' && key === '';
   return (
     <>
-      <NewKey prefix={prefix} onCreated={(name) => goTo(urlOfKey(place, name))} />
+      <NewKey prefix={prefix} onCreated={(name) => goTo(urlOfKey(location, name))} />
       {key !== '' && key === known && entry !== undefined && (
         <SelectedKey name={key} entry={entry} changes={changes} />
       )}
@@ -24,11 +24,11 @@ export function Keys({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
         <GettingStarted area="keys" />
       ) : (
         <DataTable
-          title={<Path prefix={prefix} place={place} />}
+          title={<Path prefix={prefix} place={location} />}
           rows={keys ?? []}
           empty="No key has this prefix."
           keyOf={({ name }) => name}
-          columns={columnsAt(prefix, place)}
+          columns={columnsAt(prefix, location)}
           filter={filter}
           scope={`the ${more ? 'first ' : ''}names at this level, without values or the contents of folders`}
           wordsOf={({ name }) => [nameBelow(prefix, name)]}
@@ -101,14 +101,20 @@ function columnsAt(prefix: string, location: PageLocation): readonly Column<KeyR
 }
 
 /** Breadcrumb links to all parent levels. */
-function Path({ prefix, place }: { readonly prefix: string; readonly place: PageLocation }): JSX.Element {
+function Path({
+  prefix,
+  place: location,
+}: {
+  readonly prefix: string;
+  readonly place: PageLocation;
+}): JSX.Element {
   const ends = Array.from(prefix.matchAll(/\//g), ({ index }) => index + 1);
   const starts = [0, ...ends];
   return (
     <>
-      <a href={urlWith(place, { in: undefined, key: undefined, q: undefined })}>All keys</a>{' '}
+      <a href={urlWith(location, { in: undefined, key: undefined, q: undefined })}>All keys</a>{' '}
       {ends.map((end, level) => (
-        <a href={urlWith(place, { in: prefix.slice(0, end), key: undefined, q: undefined })}>
+        <a href={urlWith(location, { in: prefix.slice(0, end), key: undefined, q: undefined })}>
           {prefix.slice(starts[level], end)}
         </a>
       ))}

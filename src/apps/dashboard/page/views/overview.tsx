@@ -34,8 +34,8 @@ const UNSERVED: readonly Column<UnservedRow>[] = [
 ];
 
 /** Shows alerts, nodes, collections, queues and services, unhealthy ones first, and the most recent changes. */
-export function Overview({ shown, filter }: ViewProps): JSX.Element {
-  const { nodes, services, unserved, parts } = shown;
+export function Overview({ shown: pageState, filter }: ViewProps): JSX.Element {
+  const { nodes, services, unserved, parts } = pageState;
   const {
     alerts = [],
     moreAlerts = 0,
@@ -44,11 +44,11 @@ export function Overview({ shown, filter }: ViewProps): JSX.Element {
     collections,
     queues,
   } = parts as Partial<OverviewData>;
-  const { denied = [] } = shown.summary ?? {};
+  const { denied = [] } = pageState.summary ?? {};
   return (
     <>
-      <Tiles shown={shown} alerts={alerts} more={moreAlerts} />
-      {alerts.length > 0 && <Alerts shown={shown} alerts={alerts} more={moreAlerts} />}
+      <Tiles shown={pageState} alerts={alerts} more={moreAlerts} />
+      {alerts.length > 0 && <Alerts shown={pageState} alerts={alerts} more={moreAlerts} />}
       {unserved.length > 0 && (
         <DataTable
           title="Routes without instances"

@@ -20,17 +20,17 @@ const HEALTH: Readonly<Record<RequestState, Health>> = {
 };
 
 /** Shows the recent requests that failed or were slow at the gateways. */
-export function Requests({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
+export function Requests({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
   const { requests = [], silent = [], followed = false, hasNoGateway } = parts as Partial<RequestsData>;
   return (
     <>
       <QueryForm
         label="Request id"
-        text={place.get('id') ?? ''}
+        text={location.get('id') ?? ''}
         verb="Trace"
-        onQuery={(text) => goTo(urlWith(place, { id: text.trim() }))}
+        onQuery={(text) => goTo(urlWith(location, { id: text.trim() }))}
       />
-      {followed !== false && followed.id === place.get('id') && <RequestTrace followed={followed} />}
+      {followed !== false && followed.id === location.get('id') && <RequestTrace followed={followed} />}
       {silent.map((text) => (
         <p class="warning">A gateway is not responding: {text}</p>
       ))}
@@ -42,7 +42,7 @@ export function Requests({ shown: { parts }, place, filter }: ViewProps): JSX.El
           empty="No recent request has failed or been slow."
           rows={requests}
           keyOf={({ id }) => id}
-          columns={columnsAt(place)}
+          columns={columnsAt(location)}
           filter={filter}
           scope="the latest ones that the gateways retain"
           wordsOf={({ id, method, path, route, status, to = '', error = '' }) => [

@@ -31,18 +31,19 @@ const COLUMNS: readonly Column<CheckedRoute>[] = [
 ];
 
 /** Shows the routes in the order in which gateways match them, and where a test request would go. */
-export function Routes({ shown: { parts, unserved }, place, filter }: ViewProps): JSX.Element {
+export function Routes({ shown: { parts, unserved }, place: location, filter }: ViewProps): JSX.Element {
   const { revision, routes = [], total = 0, byFile = 0, tried, hasNoGateway } = parts as Partial<RoutesData>;
   const rows = useMemo(() => withHealth(routes, unserved), [routes, unserved]);
-  if (revision === 0 && !place.has('try') && hasNoGateway === true) return <GettingStarted area="gateway" />;
+  if (revision === 0 && !location.has('try') && hasNoGateway === true)
+    return <GettingStarted area="gateway" />;
   return (
     <>
       <QueryForm
         label="Try a request"
-        text={place.get('try') ?? ''}
+        text={location.get('try') ?? ''}
         example="GET /v1/products"
         verb="Try"
-        onQuery={(text) => goTo(urlWith(place, { try: text.trim() }))}
+        onQuery={(text) => goTo(urlWith(location, { try: text.trim() }))}
       />
       {tried !== undefined && tried !== false && <Tried tried={tried} />}
       {byFile > 0 && (
@@ -83,7 +84,7 @@ function withHealth(routes: readonly RouteRow[], unserved: readonly UnservedRow[
 }
 
 function Tried({ tried: { text, rules, instances } }: { readonly tried: TriedRequest }): JSX.Element {
-  const places =
+  const instancesText =
     instances === undefined ? 'You have no permission to read the services' : instances.join(', ') || 'none';
   return (
     <section class="card" aria-label="Result">
@@ -97,7 +98,7 @@ function Tried({ tried: { text, rules, instances } }: { readonly tried: TriedReq
             </>
           ))}
           <dt>instances</dt>
-          <dd>{places}</dd>
+          <dd>{instancesText}</dd>
         </dl>
       )}
     </section>

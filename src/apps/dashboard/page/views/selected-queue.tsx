@@ -69,13 +69,13 @@ export interface QueueRunsProps {
 }
 
 /** Lists the runs of a queue, in all states or in one. */
-export function QueueRuns({ queue, page, place, isCurrent }: QueueRunsProps): JSX.Element {
+export function QueueRuns({ queue, page, place: location, isCurrent }: QueueRunsProps): JSX.Element {
   const counts: Partial<Record<RunState, number>> = queue.counts;
-  const chosen = place.get('state') ?? '';
+  const chosen = location.get('state') ?? '';
   const link = (state: string, label: string): JSX.Element => (
     <a
       key={state}
-      href={urlWith(place, { state, skip: undefined })}
+      href={urlWith(location, { state, skip: undefined })}
       aria-current={state === chosen || undefined}
     >
       {label}
@@ -89,11 +89,11 @@ export function QueueRuns({ queue, page, place, isCurrent }: QueueRunsProps): JS
           link(state, `${STATE_NAMES[state]} ${counts[state]?.toLocaleString('en') ?? ''}`),
         )}
       </nav>
-      <RunTable runs={page.runs} coverage={isCurrent ? coverageOf(page, place) : 'Loading…'} />
+      <RunTable runs={page.runs} coverage={isCurrent ? coverageOf(page, location) : 'Loading…'} />
       <p class="controls">
-        {place.has('skip') && <a href={urlWith(place, { skip: undefined })}>First page</a>}
+        {location.has('skip') && <a href={urlWith(location, { skip: undefined })}>First page</a>}
         {page.next > 0 && (
-          <a key="next" rel="next" href={urlWith(place, { skip: String(page.next) })}>
+          <a key="next" rel="next" href={urlWith(location, { skip: String(page.next) })}>
             Next page
           </a>
         )}

@@ -15,7 +15,7 @@ interface RunProps {
 export function SelectedRun({ run }: RunProps): JSX.Element {
   const { id, customId, health, state, attempts, sentMs, endedMs, host, notUndone, input, result } = run;
   const { parent, version, restarts, inDoubt = [], unreadSignals = [] } = run.workflow ?? {};
-  const facts = {
+  const properties = {
     Number: customId && id,
     Status: activityOf(run),
     Parent: parent && (
@@ -44,7 +44,7 @@ export function SelectedRun({ run }: RunProps): JSX.Element {
           <span class={`tag ${health}`}>{STATE_NAMES[state]}</span>
         </h2>
         <dl>
-          {Object.entries(facts).flatMap(([name, value]) =>
+          {Object.entries(properties).flatMap(([name, value]) =>
             value ? [<dt>{name}</dt>, <dd>{value}</dd>] : [],
           )}
         </dl>

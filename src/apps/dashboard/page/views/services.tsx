@@ -11,17 +11,17 @@ import type { ViewProps } from './view.ts';
 const RANDOM_START = /^[\da-f]{8}(?=-)/;
 
 /** Shows all services, or the instances of the service named in the URL. */
-export function Services({ shown, place, filter }: ViewProps): JSX.Element {
-  const service = place.get('service') ?? '';
-  if (shown.summary?.denied?.includes('services') === true) return <></>;
-  if (service === '' && shown.hasNoServices) return <GettingStarted area="services" />;
-  if (service === '') return <ServiceTable services={shown.services} filter={filter} />;
-  const data = shown.parts as Partial<InstancesData>;
+export function Services({ shown: pageState, place: location, filter }: ViewProps): JSX.Element {
+  const service = location.get('service') ?? '';
+  if (pageState.summary?.denied?.includes('services') === true) return <></>;
+  if (service === '' && pageState.hasNoServices) return <GettingStarted area="services" />;
+  if (service === '') return <ServiceTable services={pageState.services} filter={filter} />;
+  const data = pageState.parts as Partial<InstancesData>;
   const { instances, total = 0 } = data.service === service ? data : {};
   return (
     <>
       <p>
-        <a href={urlWith(place, { service: undefined, q: undefined })}>All services</a>
+        <a href={urlWith(location, { service: undefined, q: undefined })}>All services</a>
       </p>
       <DataTable
         title={`Instances of ${service}`}

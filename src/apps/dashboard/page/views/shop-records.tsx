@@ -66,14 +66,14 @@ export function Users({
 
 export function SelectedUser({ user }: Pick<ShopData, 'user'>): JSX.Element {
   if (user === false) return <p>This user does not exist.</p>;
-  const facts = {
+  const properties = {
     ID: user.userId,
     'Display name': user.displayName,
     Email: user.email,
     Role: user.role ?? 'customer',
     Registered: timeText(user.registeredWallMs),
   };
-  return <Facts title={`User ${user.name}`} facts={facts} />;
+  return <PropertyList title={`User ${user.name}`} facts={properties} />;
 }
 
 export function SelectedOrder({
@@ -91,7 +91,10 @@ export function SelectedOrder({
   const lines: readonly OrderLine[] = order.lines ?? [order];
   return (
     <>
-      <Facts title={`Order ${order.orderId}`} facts={orderFacts(order, userNames[order.userId], money)} />
+      <PropertyList
+        title={`Order ${order.orderId}`}
+        facts={orderProperties(order, userNames[order.userId], money)}
+      />
       <DataTable
         title="Lines"
         rows={lines}
@@ -143,9 +146,9 @@ function Payments({ order, money }: { readonly order: Order; readonly money: Mon
   );
 }
 
-type FactList = Readonly<Record<string, ComponentChildren>>;
+type PropertyValues = Readonly<Record<string, ComponentChildren>>;
 
-function orderFacts(order: Order, userName: string | undefined, money: Money): FactList {
+function orderProperties(order: Order, userName: string | undefined, money: Money): PropertyValues {
   return {
     State: orderStateText(order),
     User: <ShopLink to="user" id={order.userId} name={userName} />,
@@ -169,14 +172,20 @@ function formatIfSet(value: number | undefined, format: (value: number) => strin
   return value === undefined ? undefined : format(value);
 }
 
-/** Shows those facts that have a value. */
-function Facts({ title, facts }: { readonly title: string; readonly facts: FactList }): JSX.Element {
-  const known = Object.entries(facts).filter(([, value]) => value !== undefined);
+/** Shows the properties that have a value. */
+function PropertyList({
+  title,
+  facts: properties,
+}: {
+  readonly title: string;
+  readonly facts: PropertyValues;
+}): JSX.Element {
+  const defined = Object.entries(properties).filter(([, value]) => value !== undefined);
   return (
     <section class="card">
       <h2>{title}</h2>
       <dl>
-        {known.map(([name, value]) => (
+        {defined.map(([name, value]) => (
           <Fragment key={name}>
             <dt>{name}</dt>
             <dd>{value}</dd>

@@ -10,12 +10,12 @@ const EXAMPLE = 'SELECT status, count(*) FROM tickets GROUP BY status';
 const STARTED: SqlEvent = { kind: 'progress', documents: 0, total: 0 };
 
 /** Runs a statement with the viewer's permissions. The statement is not in the URL, since it may quote personal data. */
-export function Sql({ shown, filter }: ViewProps): JSX.Element {
+export function Sql({ shown: pageState, filter }: ViewProps): JSX.Element {
   const [statement, setStatement] = useState('');
   const [event, setEvent] = useState<SqlEvent>();
   const running = useRef<AbortController>(undefined);
   useEffect(() => () => running.current?.abort(), []);
-  if (shown.hasSql === false)
+  if (pageState.hasSql === false)
     return (
       <p class="card">
         A gateway runs no SQL. Use <code>npx kvorum dashboard</code> or <code>npx kvorum sql</code>.

@@ -63,21 +63,21 @@ const SILENT_COLUMNS: readonly Column<UnresponsiveSource>[] = [
 ];
 
 /** Shows request rates, errors, latency and availability of the last hour, for all services or the one named in the URL. */
-export function Traffic({ shown, place, filter }: ViewProps): JSX.Element {
-  const report = shown.parts as unknown as Partial<TrafficReport>;
+export function Traffic({ shown: pageState, place: location, filter }: ViewProps): JSX.Element {
+  const report = pageState.parts as unknown as Partial<TrafficReport>;
   // The headline names the missing permissions.
-  if (shown.summary?.denied?.length === 2) return <></>;
+  if (pageState.summary?.denied?.length === 2) return <></>;
   const { performance, services, routes, instances, nodes, gateways, silent } = report;
   if (services === undefined || routes === undefined || instances === undefined)
     return <p>Loading metrics.</p>;
-  const service = place.get('service') ?? '';
-  const addressOf = ({ name }: TrafficRow): string => urlWith(place, { service: name, q: undefined });
+  const service = location.get('service') ?? '';
+  const addressOf = ({ name }: TrafficRow): string => urlWith(location, { service: name, q: undefined });
   return (
     <>
       <p>
         {service !== '' && (
           <>
-            <a href={urlWith(place, { service: undefined })}>All services</a>.{' '}
+            <a href={urlWith(location, { service: undefined })}>All services</a>.{' '}
           </>
         )}
         {performance === null || performance === undefined
