@@ -296,6 +296,6 @@ export function wasRemoved({ members, nextId }: Configuration, id: NodeId): bool
  * Returns the id for a node that starts a new cluster from an old cluster's records: `wanted`, or an unused id if
  * `wanted` belonged to a removed member.
  */
-export function idForNewCluster(old: Configuration, wanted: NodeId): NodeId {
-  return wasRemoved(old, wanted) ? old.nextId : wanted;
+export function idForNewCluster(old: Configuration, requested: NodeId): NodeId {
+  return wasRemoved(old, requested) ? old.nextId : requested;
 }

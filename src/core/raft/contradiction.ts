@@ -87,8 +87,8 @@ function checkCommitIndex(state: RaftState, { term, commitIndex }: HeartbeatRequ
   return `this log was never acknowledged up to ${commitIndex}: it ends at ${log.lastIndex}`;
 }
 
-function checkEntryTerm(own: Term, term: Term): string | undefined {
-  return own > term ? `an entry of term ${own} in a message of term ${term}` : undefined;
+function checkEntryTerm(entryTerm: Term, term: Term): string | undefined {
+  return entryTerm > term ? `an entry of term ${entryTerm} in a message of term ${term}` : undefined;
 }
 
 /** Checks a response from a follower to the leader of its term. */

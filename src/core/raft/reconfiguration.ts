@@ -63,7 +63,7 @@ export function changeMembers(
     if (behind !== undefined) return refused('LEARNER_BEHIND', `learner ${step.id} ${behind}`);
   }
   return (
-    refuseIfQuorumAtRisk(state, leaderState, configuration, next) ??
+    checkQuorumRisk(state, leaderState, configuration, next) ??
     accepted(state, appendConfiguration(state, leaderState, next))
   );
 }
@@ -84,7 +84,7 @@ export function checkMembers(
   const next = applyChange(settled, change);
   return 'refused' in next
     ? refused(next.refused, next.message)
-    : refuseIfQuorumAtRisk(state, leaderState, settled, next);
+    : checkQuorumRisk(state, leaderState, settled, next);
 }
 
 /** Leaves a joint phase that does not end automatically. */
@@ -162,7 +162,7 @@ function whyBusy(state: RaftState, leaderState: Leading): string | undefined {
  * Refuses a change of the voters unless a majority of those in `after` has responded recently. A promoted learner counts as
  * responsive, since the promotion waits for that.
  */
-function refuseIfQuorumAtRisk(
+function checkQuorumRisk(
   state: RaftState,
   leaderState: Leading,
   before: Configuration,

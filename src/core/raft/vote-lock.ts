@@ -21,7 +21,7 @@ export class VoteLock {
   /** Duration of the promise not to vote, in ms; 0 if leader leases are disabled. */
   readonly promiseMs: number;
   #untilMs: number;
-  readonly #held = new Map<NodeId, AnyVoteRequest>();
+  readonly #heldRequests = new Map<NodeId, AnyVoteRequest>();
 
   constructor(config: RaftConfig, { isFresh }: { readonly isFresh: boolean }) {
     this.promiseMs = config.clockDriftMax > 0 ? config.electionTicksMin * config.tickMs : 0;
@@ -39,25 +39,25 @@ export class VoteLock {
 
   /** Drops the held requests, because this node has heard from a leader. */
   dropHeld(): void {
-    if (this.#held.size > 0) this.#held.clear();
+    if (this.#heldRequests.size > 0) this.#heldRequests.clear();
   }
 
   /** Releases the lock, because this node was elected. No earlier leader relies on the promise any more. */
   release(): void {
     this.#untilMs = 0;
-    this.#held.clear();
+    this.#heldRequests.clear();
   }
 
   /** Holds the newest request of each candidate until the lock expires. */
   hold(request: AnyVoteRequest): void {
-    this.#held.set(request.from, request);
+    this.#heldRequests.set(request.from, request);
   }
 
   /** Removes and returns the held requests, once the lock has expired. */
   takeHeld(nowMs: number): readonly AnyVoteRequest[] {
-    if (this.#held.size === 0 || this.isHeld(nowMs)) return [];
-    const questions = [...this.#held.values()];
-    this.#held.clear();
-    return questions;
+    if (this.#heldRequests.size === 0 || this.isHeld(nowMs)) return [];
+    const requests = [...this.#heldRequests.values()];
+    this.#heldRequests.clear();
+    return requests;
   }
 }

@@ -52,11 +52,11 @@ export class KeyNumbers {
   see(bytes: Uint8Array, from: number, to: number): void {
     const ranks = this.#ranks;
     const first = from + this.#depth;
-    const places = Math.min(to - first, POSITIONS);
-    for (let position = 0; position < places; position++)
+    const length = Math.min(to - first, POSITIONS);
+    for (let position = 0; position < length; position++)
       ranks[position * SYMBOLS + (bytes[first + position] ?? 0) + 1] = 1;
-    if (places < this.#shortest) this.#shortest = places;
-    if (places > this.#longest) this.#longest = places;
+    if (length < this.#shortest) this.#shortest = length;
+    if (length > this.#longest) this.#longest = length;
   }
 
   /** Ranks the symbols. Call this after every key has been recorded, and before `numberOf`. */

@@ -41,7 +41,7 @@ export class SpacePersistence {
   readonly #space: PersistedSpace;
   readonly #table: RecordTable;
   /** Rows of keys that were loaded as deleted. They are removed when loading ends. */
-  readonly #gone: Row[] = [];
+  readonly #deletedRows: Row[] = [];
   /** Next row that `renew` visits. */
   #renewRow: Row = 0;
   /** Set from `takeStored` until its records are closed. */
@@ -107,7 +107,7 @@ export class SpacePersistence {
     if (stamp === 0) {
       const row = this.#table.add(hash);
       this.#values.set(row, held);
-      this.#gone.push(row);
+      this.#deletedRows.push(row);
       return false;
     }
     this.#loadedNew(key, hash, held, stamp);
@@ -116,7 +116,7 @@ export class SpacePersistence {
 
   /** Finishes loading. Also builds the sorted index, so that the first caller who needs it does not have to wait. */
   endLoading(): void {
-    for (const row of this.#gone.splice(0)) {
+    for (const row of this.#deletedRows.splice(0)) {
       this.#table.unlink(row);
       this.#space.free(row);
     }
@@ -176,7 +176,8 @@ export class SpacePersistence {
   /** Returns every record as if it were new, with the stamp that it has in storage. */
   takeStored(): StoredCursor {
     // No other batch is taken until the storage has written these records.
-    const offload: Offload = (place, source, chunk) => this.#offload(chunk, { place, source }, () => true);
+    const offload: Offload = (location, source, chunk) =>
+      this.#offload(chunk, { place: location, source }, () => true);
     this.cursor = new StoredCursor(this.#space.name, this.#table, this.#values, this.#journal, offload);
     return this.cursor;
   }
@@ -193,22 +194,22 @@ export class SpacePersistence {
     const { age } = this.#journal;
     const isLast = (row: Row): boolean =>
       this.#table.ageOf(row) === age && this.cursor?.hasRead(row) !== true;
-    return (place, source, chunk) => this.#offload(chunk, { place, source }, isLast);
+    return (location, source, chunk) => this.#offload(chunk, { place: location, source }, isLast);
   }
 
   /**
    * A cold chunk is relocated in place, so that its row and all batches follow. That needs one chunk for each stored value.
    * So only the last batch that holds a chunk in memory replaces it by a cold one, and no chunk moves while a batch is open.
    */
-  #offload(chunk: Handle, { place, source }: ColdValue, isLast: (row: Row) => boolean): void {
+  #offload(chunk: Handle, { place: location, source }: ColdValue, isLast: (row: Row) => boolean): void {
     const table = this.#table;
     const { pieces: chunks, deferred } = this.#journal;
-    if (chunks.isCold(chunk)) return chunks.relocate(chunk, place);
+    if (chunks.isCold(chunk)) return chunks.relocate(chunk, location);
     const key = chunks.keyOf(chunk);
     const row = table.findBytes(key, hashOfBytes(key.bytes, key.from, key.to));
     if (row === NO_ROW || table.pieceOf(row) !== chunk || !isLast(row)) return;
-    const piece = chunks.storeCold(key, place, source);
-    this.#values.set(row, { piece, value: undefined, bytes: table.bytesOf(row) });
+    const coldChunk = chunks.storeCold(key, location, source);
+    this.#values.set(row, { piece: coldChunk, value: undefined, bytes: table.bytesOf(row) });
     deferred.release(chunk);
   }
 
@@ -217,18 +218,18 @@ export class SpacePersistence {
     return this.#table.findBytes(key, hash);
   }
 
-  #loadedNew(key: ByteRange, hash: number, held: HeldValue, stamp: number): void {
+  #loadedNew(key: ByteRange, hash: number, content: HeldValue, stamp: number): void {
     const row = this.#table.add(hash);
-    this.#loaded(row, held, stamp);
+    this.#loaded(row, content, stamp);
     this.#order.add(row);
     this.#space.onKeyLoaded(lengthOf(key));
   }
 
-  #loaded(row: Row, held: HeldValue, stamp: number): void {
+  #loaded(row: Row, content: HeldValue, stamp: number): void {
     const bytesBefore = this.#table.bytesOf(row);
-    updateSizes(this.#journal, bytesBefore, held.bytes);
-    this.#space.onValueLoaded(held.bytes - bytesBefore);
-    this.#values.set(row, held);
+    updateSizes(this.#journal, bytesBefore, content.bytes);
+    this.#space.onValueLoaded(content.bytes - bytesBefore);
+    this.#values.set(row, content);
     this.#table.stamp(row, stamp);
     this.#table.stored(row, this.#journal.age);
   }

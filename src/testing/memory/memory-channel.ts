@@ -99,10 +99,10 @@ export class MemoryChannel implements ClusterChannel {
   async command<T>(
     machine: string,
     make: () => unknown,
-    given: WriteOptions,
+    rawOptions: WriteOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
-    const options = given ?? {};
+    const options = rawOptions ?? {};
     if (isFenced(machine, make, options)) return sendFenced(this, machine, make, options, shape);
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
@@ -116,10 +116,10 @@ export class MemoryChannel implements ClusterChannel {
   async query<T>(
     machine: string,
     make: () => unknown,
-    given: ReadOptions,
+    rawOptions: ReadOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
-    const options = given ?? {};
+    const options = rawOptions ?? {};
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     checkRequestOptions(options, READ_OPTIONS, machine, make);
     checkChoice('consistency', options.consistency, CONSISTENCIES);
@@ -145,8 +145,12 @@ export class MemoryChannel implements ClusterChannel {
     return Promise.reject(new StoreError('CHANGE_INVALID', message, { outcome: 'not-applied' }));
   }
 
-  async adminQuery<T>(request: AdminRequest, given: ReadOptions, shape: (reply: Reply) => T): Promise<T> {
-    const options = given ?? {};
+  async adminQuery<T>(
+    request: AdminRequest,
+    rawOptions: ReadOptions,
+    shape: (reply: Reply) => T,
+  ): Promise<T> {
+    const options = rawOptions ?? {};
     checkRequestOptions(options, ADMIN_QUERY_OPTIONS, 'cluster', () => request);
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     checkChoice('consistency', options.consistency, CONSISTENCIES);

@@ -231,8 +231,14 @@ export class MemoryCluster {
 
   stop(): void {
     clearInterval(this.#timer);
-    for (const answer of this.#callers.values())
-      answer({ kind: 'error', caller: 0, code: 'CLOSED', message: 'the store is closed', leader: undefined });
+    for (const onReply of this.#callers.values())
+      onReply({
+        kind: 'error',
+        caller: 0,
+        code: 'CLOSED',
+        message: 'the store is closed',
+        leader: undefined,
+      });
     this.#callers.clear();
   }
 

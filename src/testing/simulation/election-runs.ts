@@ -128,7 +128,7 @@ function crashLeaders(world: World, random: Random): void {
  * candidates, who may all lose.
  */
 function timeFailover(world: World, old: SimulatedNode, onDone: () => void): void {
-  const { events, swarm, network, marks } = world;
+  const { events, swarm, network, marks: coverage } = world;
   const crashedUs = events.nowUs;
   const oldTerm = old.replica?.inspect().term ?? 0;
   const timeoutUs = swarm.electionTicksMax * swarm.tickMs * 1000;
@@ -159,7 +159,7 @@ function timeFailover(world: World, old: SimulatedNode, onDone: () => void): voi
     }
     events.after(POLL_US, poll);
   };
-  marks.count('failover timed');
+  coverage.count('failover timed');
   world.perform({ kind: 'crash', target: old.id, downMs: Infinity });
   poll();
 }

@@ -1,10 +1,10 @@
 import type { World } from './world.ts';
 
 /** Calls `act` after each delay, until the faults stop. */
-export function repeatUntilCalm(world: World, nextDelayUs: () => number, act: () => void): void {
+export function repeatUntilCalm(world: World, nextDelayUs: () => number, action: () => void): void {
   world.events.after(nextDelayUs(), () => {
     if (world.calmed) return;
-    act();
-    repeatUntilCalm(world, nextDelayUs, act);
+    action();
+    repeatUntilCalm(world, nextDelayUs, action);
   });
 }

@@ -373,26 +373,27 @@ export function checkOrder(calls: readonly CallRecord[]): number {
 }
 
 /** Updates the coverage counters for the situations that appear in the committed log. */
-function markHistory({ marks, safety: { reference } }: World): void {
-  markShop(marks, reference.events);
-  if (reference.retries > 0) marks.count('retry answered from the session', reference.retries);
-  if (reference.compactedRevision > 0) marks.count('history compacted', reference.compactedRevision);
+function markHistory({ marks: coverage, safety: { reference } }: World): void {
+  markShop(coverage, reference.events);
+  if (reference.retries > 0) coverage.count('retry answered from the session', reference.retries);
+  if (reference.compactedRevision > 0) coverage.count('history compacted', reference.compactedRevision);
   for (const { machine, kind, value } of reference.events) {
-    if (machine === 'registry' && kind === 'critical') marks.count('registration expired');
-    if (machine === 'kv' && 'expired' in (value as object)) marks.count('key ended by itself');
+    if (machine === 'registry' && kind === 'critical') coverage.count('registration expired');
+    if (machine === 'kv' && 'expired' in (value as object)) coverage.count('key ended by itself');
   }
   for (const { logged, outcome, effective } of reference.entries.values()) {
     if (logged.machine === 'kvorum-txn' && effective && outcome.kind === 'applied') {
       const { kind } = outcome.result as TxnResult | BatchTxnDone;
-      marks.count(kind === 'refused' ? 'transaction undone' : 'transaction done');
-      if (kind === 'puts') marks.count('atomic batch done');
+      coverage.count(kind === 'refused' ? 'transaction undone' : 'transaction done');
+      if (kind === 'puts') coverage.count('atomic batch done');
     }
-    if (outcome.kind === 'refused' && outcome.code === 'DENIED') marks.count('command denied in the log');
+    if (outcome.kind === 'refused' && outcome.code === 'DENIED') coverage.count('command denied in the log');
     const internal = decodeInternal(logged);
-    if (internal?.kind === 'chunk' && internal.chunk.length > 0) marks.count('chunk of a transaction staged');
+    if (internal?.kind === 'chunk' && internal.chunk.length > 0)
+      coverage.count('chunk of a transaction staged');
     if (internal?.kind !== 'reclaim-space') continue;
     const { length } = internal.endSessions;
-    marks.count(length === 0 ? 'history made room' : 'session made room', Math.max(1, length));
+    coverage.count(length === 0 ? 'history made room' : 'session made room', Math.max(1, length));
   }
 }
 

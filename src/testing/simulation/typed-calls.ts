@@ -20,12 +20,12 @@ export type TypedAnswer<Result> =
 export interface TypedCalls<Definition> {
   command<const Command extends CommandsOf<Definition>>(
     body: Command,
-    done?: (answer: TypedAnswer<ResultOf<Definition, Command['kind']>>) => void,
+    done?: (response: TypedAnswer<ResultOf<Definition, Command['kind']>>) => void,
   ): void;
   /** Sends a linearizable query. */
   query<const Query extends QueriesOf<Definition>>(
     body: Query,
-    done?: (answer: TypedAnswer<AnswerOf<Definition, Query['kind']>>) => void,
+    done?: (response: TypedAnswer<AnswerOf<Definition, Query['kind']>>) => void,
   ): void;
 }
 

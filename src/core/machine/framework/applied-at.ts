@@ -26,10 +26,10 @@ export class AppliedAt implements VersionedAt {
     tree: RecordTree,
     state: RootState,
     { timeMs, wallMs }: Pick<LoggedCommand, 'timeMs' | 'wallMs'>,
-    place: { readonly index: Index; readonly term: Term },
+    position: { readonly index: Index; readonly term: Term },
   ) {
-    this.index = place.index;
-    this.term = place.term;
+    this.index = position.index;
+    this.term = position.term;
     this.timeMs = timeMs;
     this.wallMs = wallMs;
     this.revision = state.revision + 1;

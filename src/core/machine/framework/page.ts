@@ -15,10 +15,10 @@ interface Page<Item> {
  *
  * @param found - undefined stands for an item that was examined but filtered out
  */
-export function* page<Item>(found: Iterable<Item | undefined>, limit: number): Steps<Page<Item>> {
+export function* page<Item>(candidates: Iterable<Item | undefined>, limit: number): Steps<Page<Item>> {
   const items: Item[] = [];
   let bytes = 0;
-  for (const item of found) {
+  for (const item of candidates) {
     yield;
     if (item === undefined) continue;
     bytes += sizeOf(item);

@@ -8,15 +8,15 @@ export type Steps<Answer> = Generator<unknown, Answer, never>;
 export type CompleteAnswer<Given> = Given extends Steps<infer Answer> ? Answer : Given;
 
 /** Returns whether a query returned a generator. Checking for `next` is enough, since results contain no functions. */
-export function isSteps(answer: unknown): answer is Steps<unknown> {
-  return typeof (answer as Partial<Steps<unknown>> | null | undefined)?.next === 'function';
+export function isSteps(result: unknown): result is Steps<unknown> {
+  return typeof (result as Partial<Steps<unknown>> | null | undefined)?.next === 'function';
 }
 
 /** Runs all steps synchronously. */
-export function complete<Given>(answer: Given): CompleteAnswer<Given> {
-  if (!isSteps(answer)) return answer as CompleteAnswer<Given>;
-  let step = answer.next();
-  while (step.done !== true) step = answer.next();
+export function complete<Given>(result: Given): CompleteAnswer<Given> {
+  if (!isSteps(result)) return result as CompleteAnswer<Given>;
+  let step = result.next();
+  while (step.done !== true) step = result.next();
   return step.value as CompleteAnswer<Given>;
 }
 

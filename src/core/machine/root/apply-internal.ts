@@ -33,8 +33,8 @@ import { activate, migrateRecords, stopMigration } from './versions/migration.ts
 
 /** Applies an internal command, and then continues the root's own background work: history retention and erasure. */
 export function applyInternal(entry: AppliedEntry, before: RootState, command: InternalCommand): MachineStep {
-  const { rules, tree, logged, place, progress } = entry;
-  const at = new AppliedAt(tree, before, logged, place);
+  const { rules, tree, logged, place: position, progress } = entry;
+  const at = new AppliedAt(tree, before, logged, position);
   switch (command.kind) {
     case 'upgrade':
       raiseVersion(rules, tree, command, at);

@@ -60,9 +60,9 @@ export function checkEvents(events: readonly MachineEvent[], { record, bytes }: 
  *
  * @throws ValueTooLargeError if the result is too large to send
  */
-export function checkQueryResult({ name }: AnyMachine, answer: unknown): number {
-  const bytes = sizeOf(answer);
-  if (!isBuiltIn(name)) checkSize('the answer', answer, bytes, QUERY_RESULT);
+export function checkQueryResult({ name }: AnyMachine, result: unknown): number {
+  const bytes = sizeOf(result);
+  if (!isBuiltIn(name)) checkSize('the answer', result, bytes, QUERY_RESULT);
   return bytes;
 }
 

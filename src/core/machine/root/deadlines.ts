@@ -34,12 +34,12 @@ const ROUND_RECORDS = expireRecordsMax({ clusterVersion: SINCE.expiryPerWrite })
  * many records as it writes.
  */
 export function expireDue(entry: AppliedEntry, state: RootState, hasTimeMoved: boolean): RootState {
-  const { tree, logged, place, progress } = entry;
+  const { tree, logged, place: position, progress } = entry;
   const { builtIn, expiring, history } = entry.rules;
   const version = readVersion(tree);
   const isRoundDue = hasTimeMoved || version < SINCE.expiryOnlyAsTimeMoves;
   // Entries with one write share a round, which costs much less than one for each.
-  const shared = !hasTimeMoved && place.index % ROUND_RECORDS === 0 ? ROUND_RECORDS : 0;
+  const shared = !hasTimeMoved && position.index % ROUND_RECORDS === 0 ? ROUND_RECORDS : 0;
   const backlogMax = version < SINCE.expiryPerWrite ? 0 : shared + countBulkWrites(builtIn, logged);
   if (!isRoundDue && backlogMax === 0) return state;
   let reached = state;
@@ -52,7 +52,7 @@ export function expireDue(entry: AppliedEntry, state: RootState, hasTimeMoved: b
     if (progress?.beginsExpiry(tree, machine.name, reached) === false) continue;
     if (!mayExpire(machine, tree) || !isDue(machine, tree, logged)) continue;
     if (isRoundDue)
-      reached = runExpire(machine, tree, reached, new AppliedAt(tree, reached, logged, place), history);
+      reached = runExpire(machine, tree, reached, new AppliedAt(tree, reached, logged, position), history);
     if (hasShare) reached = expireBacklog(entry, machine, reached, backlogMax);
     if (progress !== undefined) progress.hasChanged = true;
   }
@@ -72,7 +72,7 @@ function expireBacklog(
   state: RootState,
   recordsMax: number,
 ): RootState {
-  const { rules, tree, logged, place, progress } = entry;
+  const { rules, tree, logged, place: position, progress } = entry;
   let reached = state;
   for (let left = recordsMax; left > 0;) {
     if (!hasPassed(deadlineOf(machine, tree).ms, logged.timeMs - 1)) break;
@@ -87,7 +87,7 @@ function expireBacklog(
         return events;
       },
     };
-    reached = runExpire(round, tree, reached, new AppliedAt(tree, reached, logged, place), rules.history);
+    reached = runExpire(round, tree, reached, new AppliedAt(tree, reached, logged, position), rules.history);
     // A lease expires with all its keys, so a round can exceed its size.
     left -= Math.max(size, expired);
   }

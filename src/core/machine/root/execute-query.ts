@@ -33,8 +33,8 @@ export type QueryOutcome =
 /** Executes a query synchronously, including all of its steps. */
 export function executeQuery(machine: AnyMachine, spaces: ReadSpaces, body: unknown): QueryOutcome {
   try {
-    const answer = complete(queryMachine(machine, spaces, body));
-    return answered(machine, answer, readRootState(spaces).revision);
+    const result = complete(queryMachine(machine, spaces, body));
+    return succeeded(machine, result, readRootState(spaces).revision);
   } catch (error) {
     return failed(machine, error, body);
   }
@@ -49,8 +49,8 @@ export function executeShortQuery(
   const early = whyQueryIsEarly(machine, spaces, body);
   if (early !== undefined) return { kind: 'refused', code: 'VERSION_UNSUPPORTED', message: early };
   try {
-    const answer = queryMachine(machine, spaces, body);
-    return isSteps(answer) ? undefined : answered(machine, answer, readRootState(spaces).revision);
+    const result = queryMachine(machine, spaces, body);
+    return isSteps(result) ? undefined : succeeded(machine, result, readRootState(spaces).revision);
   } catch (error) {
     return failed(machine, error, body);
   }
@@ -66,7 +66,7 @@ export class OpenQuery {
   readonly #view: SpacesView;
   readonly #revision: Revision;
   readonly #steps: Steps<unknown>;
-  #taken = 0;
+  #stepCount = 0;
 
   constructor(machine: AnyMachine, tree: RecordTree, body: unknown, codec?: Codec) {
     this.#machine = machine;
@@ -78,7 +78,7 @@ export class OpenQuery {
 
   /** Work done so far: 1 for each step, 1 for each record read, and 1 for each KiB of values. */
   get work(): number {
-    return this.#taken + this.#view.work;
+    return this.#stepCount + this.#view.work;
   }
 
   /** Bytes of old values retained for this query. */
@@ -95,8 +95,8 @@ export class OpenQuery {
     try {
       do {
         const step = this.#steps.next();
-        if (step.done === true) return this.#answered(step.value);
-        this.#taken++;
+        if (step.done === true) return this.#outcomeOf(step.value);
+        this.#stepCount++;
       } while (this.work < end);
       return undefined;
     } catch (error) {
@@ -106,9 +106,9 @@ export class OpenQuery {
     }
   }
 
-  #answered(result: unknown): QueryOutcome {
+  #outcomeOf(result: unknown): QueryOutcome {
     const bytes = encodedBytes(result);
-    if (bytes === undefined) return answered(this.#machine, result, this.#revision);
+    if (bytes === undefined) return succeeded(this.#machine, result, this.#revision);
     return { kind: 'answered', result, bytes, revision: this.#revision };
   }
 
@@ -125,8 +125,8 @@ function queryMachine(machine: AnyBuiltInMachine, spaces: ReadSpaces, body: unkn
 }
 
 /** Returns the size of the pre-encoded list in a result; undefined if there is none. */
-function encodedBytes(answer: unknown): number | undefined {
-  const { entries } = (answer ?? {}) as { readonly entries?: unknown };
+function encodedBytes(result: unknown): number | undefined {
+  const { entries } = (result ?? {}) as { readonly entries?: unknown };
   return entries instanceof EncodedValue ? entries.bytes.length : undefined;
 }
 
@@ -141,11 +141,11 @@ function* stepsOf(
   body: unknown,
   codec: Codec | undefined,
 ): Steps<unknown> {
-  const answer = queryMachine(machine, spaces, body, codec);
-  return isSteps(answer) ? yield* answer : answer;
+  const result = queryMachine(machine, spaces, body, codec);
+  return isSteps(result) ? yield* result : result;
 }
 
-function answered(machine: AnyMachine, result: unknown, revision: Revision): QueryOutcome {
+function succeeded(machine: AnyMachine, result: unknown, revision: Revision): QueryOutcome {
   return { kind: 'answered', result, bytes: checkQueryResult(machine, result), revision };
 }
 

@@ -47,7 +47,7 @@ export class Audits {
   /** Each peer's hashes for its latest search. They may arrive before this node has applied the search's entry. */
   readonly #peers = new Map<NodeId, PeerHashes & { readonly index: Index }>();
   /** The last key that a search found. */
-  #found: Pick<Divergence, 'space' | 'key'> = {};
+  #lastDifference: Pick<Divergence, 'space' | 'key'> = {};
   #waitedTicks = 0;
 
   constructor(config: ReplicaConfig, raft: Raft) {
@@ -163,7 +163,7 @@ export class Audits {
       const response = hashes.index === index ? search.compare(peer, hashes) : undefined;
       return response === undefined ? [] : this.#message(peer, { index, hash: encodePayload(response) });
     });
-    if (search.key !== undefined) this.#found = { space: search.space, key: search.key };
+    if (search.key !== undefined) this.#lastDifference = { space: search.space, key: search.key };
     this.#compare();
     const isComplete = this.#others.every((peer) => search.isFinishedWith(peer));
     if (isComplete || this.#waitedTicks > SEARCH_WAIT_TICKS) this.#endSearch();
@@ -179,9 +179,9 @@ export class Audits {
     const { voters } = this.#raft.configuration;
     const split = this.#audit.withoutMajority(voters);
     const all = [...this.#audit.divergences(voters), ...(split === undefined ? [] : [split])];
-    if (all.length === 0 && !this.#isSearching) this.#found = {};
+    if (all.length === 0 && !this.#isSearching) this.#lastDifference = {};
     this.#divergences = all.map((each) =>
-      each.space === this.#found.space ? { ...each, ...this.#found } : each,
+      each.space === this.#lastDifference.space ? { ...each, ...this.#lastDifference } : each,
     );
     const own = this.#divergences.find(
       ({ node, others }) => node === this.#config.raft.id && others === undefined,

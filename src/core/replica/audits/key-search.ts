@@ -35,7 +35,7 @@ export class KeySearch {
   readonly #firstKeys: string[] = [];
   readonly #hashes: number[] = [];
   /** Peers whose blocks this node has compared with its own. */
-  readonly #answered = new Set<NodeId>();
+  readonly #compared = new Set<NodeId>();
   readonly #finished = new Set<NodeId>();
 
   constructor(index: Index, space: string, view: SpaceView, codec: Codec) {
@@ -69,8 +69,8 @@ export class KeySearch {
 
   /** Compares this node with a peer, as far as that peer's hashes have arrived. Returns what to send to it, if anything. */
   compare(peer: NodeId, { blocks, records }: PeerHashes): AuditPayload | undefined {
-    if (blocks !== undefined && !this.#answered.has(peer)) {
-      this.#answered.add(peer);
+    if (blocks !== undefined && !this.#compared.has(peer)) {
+      this.#compared.add(peer);
       const block = firstDifference(this.#hashes, blocks.hashes);
       if (block !== undefined) return this.#recordsOf(block);
       this.#finished.add(peer);

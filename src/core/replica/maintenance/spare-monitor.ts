@@ -137,9 +137,9 @@ export class SpareMonitor {
   #readySpares({ spares }: SpareState, members: Members, passedMs: number): readonly Spare[] {
     return spares.filter((spare) => {
       const { member } = spare;
-      const answeredMs = isReady(member, members) ? (this.#responsiveMs.get(member) ?? 0) + passedMs : 0;
-      this.#responsiveMs.set(member, answeredMs);
-      return isSteady(spare, answeredMs, this.#electionMs);
+      const responsiveMs = isReady(member, members) ? (this.#responsiveMs.get(member) ?? 0) + passedMs : 0;
+      this.#responsiveMs.set(member, responsiveMs);
+      return isSteady(spare, responsiveMs, this.#electionMs);
     });
   }
 

@@ -70,8 +70,8 @@ export function isReady(spare: NodeId, members: Members): boolean {
  * Whether the spare has been responsive for the larger of `afterMs × STEADY_SHARE` and 2 × `electionMs`. This wait
  * avoids a needless replacement when a network partition heals and the spare is reachable shortly before the voter.
  */
-export function isSteady({ afterMs }: Spare, answeredMs: number, electionMs: number): boolean {
-  return answeredMs >= Math.max(afterMs * STEADY_SHARE, 2 * electionMs);
+export function isSteady({ afterMs }: Spare, responsiveMs: number, electionMs: number): boolean {
+  return responsiveMs >= Math.max(afterMs * STEADY_SHARE, 2 * electionMs);
 }
 
 /**

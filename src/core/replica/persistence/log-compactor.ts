@@ -109,10 +109,11 @@ export class LogCompactor {
   startSync(applied: Index, { changedBytes, ages }: RecordTree): boolean {
     const isCollecting = ages.isCollecting && applied > this.#synced;
     const isStep = this.#diskSpace !== 'ample' && changedBytes >= STEP_BYTES;
-    const isAsked = this.#isSyncRequested || this.#raft.firstIndex <= Math.min(applied, this.#compactedMin);
+    const isRequested =
+      this.#isSyncRequested || this.#raft.firstIndex <= Math.min(applied, this.#compactedMin);
     const isDue =
       !this.#syncing &&
-      (isAsked || isCollecting || this.#isShortSyncDue(applied) || this.#isTooLong(applied));
+      (isRequested || isCollecting || this.#isShortSyncDue(applied) || this.#isTooLong(applied));
     if (!isStep && !isDue) return false;
     this.#syncing = true;
     this.#isSyncRequested = false;

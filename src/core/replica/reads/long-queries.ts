@@ -92,16 +92,16 @@ export class LongQueries {
    */
   runTurn(root: TimedRoot, tree: RecordTree, applied: Index): readonly CompletedQuery[] {
     if (this.size === 0) return NOTHING;
-    const answers: CompletedQuery[] = [];
+    const completed: CompletedQuery[] = [];
     const begin = (query: WaitingQuery): RunningQuery => {
       const { machine, body, codec } = query.due.query;
       return { ...query, open: root.openQuery(tree, machine, body, codec), index: applied, tookMs: 0 };
     };
-    if (!this.#runSlices(root, this.#new, begin, answers)) return answers;
-    const places = Math.max(0, this.#limits.queriesOpenMax - this.#open.length);
-    this.#open.push(...this.#waiting.splice(0, places).map(begin));
-    this.#runSlices(root, this.#open, (query) => query, answers);
-    return answers;
+    if (!this.#runSlices(root, this.#new, begin, completed)) return completed;
+    const freeSlots = Math.max(0, this.#limits.queriesOpenMax - this.#open.length);
+    this.#open.push(...this.#waiting.splice(0, freeSlots).map(begin));
+    this.#runSlices(root, this.#open, (query) => query, completed);
+    return completed;
   }
 
   /**
@@ -112,7 +112,7 @@ export class LongQueries {
     { timed, ownMachines }: TimedRoot,
     queue: Query[],
     begin: (query: Query) => RunningQuery,
-    answers: CompletedQuery[],
+    completed: CompletedQuery[],
   ): boolean {
     const turn: { work: number; current?: RunningQuery } = { work: 0 };
     const next = (): QueryInput | undefined =>
@@ -123,7 +123,7 @@ export class LongQueries {
         : undefined;
     const slice = (limit: TimeLimit | undefined): void => {
       turn.current = begin(present(queue.shift(), 'a query is next'));
-      turn.work += this.#work(turn.current, limit, answers);
+      turn.work += this.#runSlice(turn.current, limit, completed);
     };
     while (next() !== undefined) {
       const limitMs = limitOf(next());
@@ -140,7 +140,7 @@ export class LongQueries {
       const { open, due, index, sinceTick, wasStarved } = present(turn.current, 'a query was running');
       open.close();
       if (overrun.wasStarved && wasStarved !== true) this.#waiting.push({ due, sinceTick, wasStarved: true });
-      else answers.push({ due, index, outcome: overran(limit, overrun) });
+      else completed.push({ due, index, outcome: overran(limit, overrun) });
       return false;
     }
     return true;
@@ -164,20 +164,20 @@ export class LongQueries {
     const { queryTicksMax, queryHeldBytesMax } = this.#limits;
     const isLate = ({ sinceTick, due }: WaitingQuery): boolean =>
       this.#ticks - sinceTick >= queryTicksMax || (due.query.deadlineMs ?? Infinity) <= nowMs;
-    const isOver = (query: RunningQuery): boolean =>
+    const exceedsLimits = (query: RunningQuery): boolean =>
       isLate(query) || query.open.heldBytes > queryHeldBytesMax;
-    const over = this.#open.filter(isOver);
-    for (const { open } of over) open.close();
-    const late = [...this.#new.filter(isLate), ...this.#waiting.filter(isLate), ...over];
+    const aborted = this.#open.filter(exceedsLimits);
+    for (const { open } of aborted) open.close();
+    const late = [...this.#new.filter(isLate), ...this.#waiting.filter(isLate), ...aborted];
     if (late.length === 0) return [];
     this.#new = this.#new.filter((query) => !isLate(query));
     this.#waiting = this.#waiting.filter((query) => !isLate(query));
-    this.#open = this.#open.filter((query) => !over.includes(query));
+    this.#open = this.#open.filter((query) => !aborted.includes(query));
     return late.map(({ due }) => due.query);
   }
 
   /** Runs a query for one time slice. Returns the work done, in the units of `queryWorkPerTurn`. */
-  #work(query: RunningQuery, limit: TimeLimit | undefined, answers: CompletedQuery[]): number {
+  #runSlice(query: RunningQuery, limit: TimeLimit | undefined, completed: CompletedQuery[]): number {
     const { queryWorkPerTurn, queriesOpenMax } = this.#limits;
     const { open, due, index, sinceTick } = query;
     const before = open.work;
@@ -197,7 +197,7 @@ export class LongQueries {
       this.#waiting.push({ due, sinceTick });
       return work;
     }
-    answers.push({ due, outcome, index });
+    completed.push({ due, outcome, index });
     return work + workToSend(outcome);
   }
 }

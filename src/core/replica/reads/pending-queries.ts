@@ -35,7 +35,7 @@ export class PendingQueries {
   readonly #ticksMax: number;
   #size = 0;
   #nextRead = 1;
-  readonly #asked = new RisingMap<PendingQuery>();
+  readonly #requested = new RisingMap<PendingQuery>();
   #confirmed: Confirmed[] = [];
 
   /** @param ticksMax - a query is aborted if the state has not reached its index after this many ticks */
@@ -53,20 +53,20 @@ export class PendingQueries {
    * @param askedMs - the current time by this node's monotonic clock; undefined if the read index may come from a
    *   lease, which does not prove how fresh the state is
    */
-  add(queries: readonly QueryInput[], askedMs: number | undefined): number {
+  add(queries: readonly QueryInput[], requestedMs: number | undefined): number {
     const read = this.#nextRead++;
-    this.#asked.set(read, { askedMs, queries });
+    this.#requested.set(read, { askedMs: requestedMs, queries });
     this.#size += queries.length;
     return read;
   }
 
   /** Records the read index of a read: the leader has confirmed its leadership after the read's queries arrived. */
   confirmed({ id, index }: ReadyRead): void {
-    const asked = this.#asked.get(id);
-    if (asked === undefined) return;
-    this.#asked.delete(id);
-    const { askedMs, queries } = asked;
-    this.#confirmed.push({ askedMs, queries, index, ticks: 0 });
+    const pending = this.#requested.get(id);
+    if (pending === undefined) return;
+    this.#requested.delete(id);
+    const { askedMs: requestedMs, queries } = pending;
+    this.#confirmed.push({ askedMs: requestedMs, queries, index, ticks: 0 });
   }
 
   /** Removes and returns the queries that may be served from the state as of `applied`. */
@@ -77,14 +77,14 @@ export class PendingQueries {
     this.#confirmed = this.#confirmed.filter(({ index }) => index > applied);
     const queries = reached.flatMap((each) => each.queries);
     this.#size -= queries.length;
-    const askedMs = reached.flatMap((each) => each.askedMs ?? []);
-    return { queries, asOfMs: askedMs.length === 0 ? undefined : Math.max(...askedMs) };
+    const requestedMs = reached.flatMap((each) => each.askedMs ?? []);
+    return { queries, asOfMs: requestedMs.length === 0 ? undefined : Math.max(...requestedMs) };
   }
 
   /** Removes and returns the queries of a read that will not be confirmed. */
   abort(read: number): readonly QueryInput[] {
-    const queries = this.#asked.get(read)?.queries ?? [];
-    this.#asked.delete(read);
+    const queries = this.#requested.get(read)?.queries ?? [];
+    this.#requested.delete(read);
     this.#size -= queries.length;
     return queries;
   }

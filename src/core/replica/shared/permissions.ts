@@ -32,15 +32,15 @@ export class Permissions {
   }
 
   /** Checks RBAC permissions: returns why the user may not make the request; undefined if it is allowed. */
-  refuse(tree: RecordTree, by: Requester, wanted: AccessRequest): string | undefined {
+  refuse(tree: RecordTree, by: Requester, request: AccessRequest): string | undefined {
     if (by === 'internal') return undefined;
     const mode = authMode(tree);
     if (mode === 'off') return undefined;
-    const missing = missingPermission(tree, by.user, wanted);
+    const missing = missingPermission(tree, by.user, request);
     if (missing === undefined) {
       // The server's own permissions count too. Otherwise it could change the password of the user that it acts for.
-      if (by.via === undefined || wanted.kind !== 'command') return undefined;
-      return this.refuse(tree, { user: by.via, address: by.address }, wanted);
+      if (by.via === undefined || request.kind !== 'command') return undefined;
+      return this.refuse(tree, { user: by.via, address: by.address }, request);
     }
     const message = explainDenial(by.user, missing);
     if (mode === 'on') return message;
@@ -48,9 +48,9 @@ export class Permissions {
     return undefined;
   }
 
-  #recordDenial({ user, address }: Principal, lack: Permission, message: string): void {
-    const known = this.#observed.get(message);
-    if (known === undefined && this.#observed.size >= OBSERVED_MAX) return;
-    this.#observed.set(message, { user, address, lack, message, count: (known?.count ?? 0) + 1 });
+  #recordDenial({ user, address }: Principal, missing: Permission, message: string): void {
+    const existing = this.#observed.get(message);
+    if (existing === undefined && this.#observed.size >= OBSERVED_MAX) return;
+    this.#observed.set(message, { user, address, lack: missing, message, count: (existing?.count ?? 0) + 1 });
   }
 }

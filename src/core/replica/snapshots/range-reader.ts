@@ -40,7 +40,7 @@ export class RangeReader {
   #after = '';
   #atEnd = false;
   /** Ranges that the follower already has, and that end after the read position `#after`. */
-  #held: readonly DigestedRange[] = [];
+  #heldRanges: readonly DigestedRange[] = [];
   /** Whether the follower holds further ranges after those in `#held`. */
   #holdsMore = false;
   #read: StateSize = { records: 0, bytes: 0 };
@@ -69,21 +69,21 @@ export class RangeReader {
 
   /** Whether the follower has more ranges beyond the read position, but has not reported their bounds yet. */
   get isBeyondHeld(): boolean {
-    return this.#holdsMore && this.#held.length === 0;
+    return this.#holdsMore && this.#heldRanges.length === 0;
   }
 
   /**
    * Sets the ranges that the follower has kept from earlier transfers, beyond those accepted in the current transfer.
    * `holdsMore` is true if the follower has further ranges after those in `held`.
    */
-  setHeldRanges(held: readonly DigestedRange[], holdsMore: boolean): void {
-    this.#held = held.filter((range) => !this.#isAlreadyRead(range));
+  setHeldRanges(ranges: readonly DigestedRange[], holdsMore: boolean): void {
+    this.#heldRanges = ranges.filter((range) => !this.#isAlreadyRead(range));
     this.#holdsMore = holdsMore;
   }
 
   next(): ReadRange {
     assert(!this.#atEnd, 'a state ends once');
-    const aligned = this.#held.find(({ after }) => after === this.#after);
+    const aligned = this.#heldRanges.find(({ after }) => after === this.#after);
     const cut = this.#nextCut();
     const records = this.#take(cut, aligned === undefined ? 1 : 2);
     const isEnd = this.#ahead.done === true;
@@ -95,14 +95,14 @@ export class RangeReader {
     const isHeld = aligned !== undefined && aligned.upTo === upTo && equalBytes(aligned.digest, range.digest);
     this.#atEnd = isEnd;
     this.#after = upTo ?? this.#after;
-    this.#held = this.#held.filter((each) => !this.#isAlreadyRead(each));
+    this.#heldRanges = this.#heldRanges.filter((each) => !this.#isAlreadyRead(each));
     this.#read = { records: this.#read.records + records.length, bytes: this.#read.bytes + data.length };
     return { range, data, sizes: records.map(([, , bytes]) => bytes), isHeld };
   }
 
   /** Next key at which a range of the follower begins or ends. */
   #nextCut(): string | undefined {
-    const next = this.#held[0];
+    const next = this.#heldRanges[0];
     return next !== undefined && next.after > this.#after ? next.after : next?.upTo;
   }
 

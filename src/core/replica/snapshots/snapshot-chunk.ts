@@ -69,7 +69,7 @@ export interface SnapshotAck {
 
 const OFFER = 1;
 const RANGE = 2;
-const VERDICTS: readonly SnapshotAck['verdict'][] = ['taken', 'again', 'unusable'];
+const STATUSES: readonly SnapshotAck['verdict'][] = ['taken', 'again', 'unusable'];
 const DIGEST_BYTES = 16;
 
 /** Encodes a chunk as the data of a `SnapshotRequest`. */
@@ -77,8 +77,8 @@ export function encodeChunk(codec: Codec, chunk: SnapshotChunk): Uint8Array {
   if (chunk.kind === 'offer') {
     return codec.encode([OFFER, chunk.stream, chunk.total.records, chunk.total.bytes]);
   }
-  const { stream, range, data = null, whole = null, sizes } = chunk;
-  const fields = [RANGE, stream, range.after, range.upTo ?? null, range.digest, data, whole];
+  const { stream, range, data = null, whole: totalDigest = null, sizes } = chunk;
+  const fields = [RANGE, stream, range.after, range.upTo ?? null, range.digest, data, totalDigest];
   return codec.encode(sizes === undefined ? fields : [...fields, sizes]);
 }
 
@@ -92,25 +92,26 @@ export function decodeChunk(codec: Codec, bytes: Uint8Array): SnapshotChunk | un
     if (!isCount(records) || !isCount(total)) return undefined;
     return { kind: 'offer', stream, total: { records, bytes: total } };
   }
-  const [, , after, upTo, digest, data, whole, sizes] = fields;
+  const [, , after, upTo, digest, data, totalDigest, sizes] = fields;
   const range = rangeOf(after, upTo, digest);
   if (kind !== RANGE || range === undefined || !isOptional(data, isBytes)) return undefined;
-  if (!isOptional(whole, isDigest) || (whole === null) !== (range.upTo !== undefined)) return undefined;
+  if (!isOptional(totalDigest, isDigest) || (totalDigest === null) !== (range.upTo !== undefined))
+    return undefined;
   if (sizes !== undefined && !isSizes(sizes)) return undefined;
-  return { kind: 'range', stream, range, data: data ?? undefined, whole: whole ?? undefined, sizes };
+  return { kind: 'range', stream, range, data: data ?? undefined, whole: totalDigest ?? undefined, sizes };
 }
 
 /** Encodes an acknowledgement as the data of a `SnapshotResponse`. */
 export function encodeAck(codec: Codec, response: SnapshotAck): Uint8Array {
   const held = response.held.map(({ after, upTo, digest }) => [after, upTo ?? null, digest]);
-  return codec.encode([response.stream, VERDICTS.indexOf(response.verdict), held, response.holdsMore]);
+  return codec.encode([response.stream, STATUSES.indexOf(response.verdict), held, response.holdsMore]);
 }
 
 /** Decodes an acknowledgement. Returns undefined if the bytes are not a valid one. */
 export function decodeAck(codec: Codec, bytes: Uint8Array): SnapshotAck | undefined {
-  const [stream, verdictNumber, rows, holdsMore] = decodeList(codec, bytes) ?? [];
-  const verdict = isCount(verdictNumber) ? VERDICTS[verdictNumber] : undefined;
-  if (!isCount(stream) || verdict === undefined || typeof holdsMore !== 'boolean') return undefined;
+  const [stream, statusNumber, rows, holdsMore] = decodeList(codec, bytes) ?? [];
+  const status = isCount(statusNumber) ? STATUSES[statusNumber] : undefined;
+  if (!isCount(stream) || status === undefined || typeof holdsMore !== 'boolean') return undefined;
   if (!Array.isArray(rows)) return undefined;
   const held: DigestedRange[] = [];
   for (const row of rows as unknown[]) {
@@ -120,7 +121,7 @@ export function decodeAck(codec: Codec, bytes: Uint8Array): SnapshotAck | undefi
     if (range === undefined || (before !== undefined && !follows(before, range))) return undefined;
     held.push(range);
   }
-  return { stream, verdict, held, holdsMore };
+  return { stream, verdict: status, held, holdsMore };
 }
 
 /** Encodes the records of a range as the data of its chunk. */

@@ -178,7 +178,11 @@ export class SnapshotReceiver {
     this.#staged.rewind();
   }
 
-  #take(request: SnapshotRequest, stream: Stream, { range, data, sizes, whole }: Range): Received {
+  #take(
+    request: SnapshotRequest,
+    stream: Stream,
+    { range, data, sizes, whole: totalDigest }: Range,
+  ): Received {
     const { packing, digest, bytesMax } = this.#options;
     const { codec } = packing;
     const staged = this.#staged;
@@ -203,19 +207,25 @@ export class SnapshotReceiver {
     const id = ++this.#lastWrite;
     this.#storing.push({ id, stream, chunk: request.chunk });
     const steps: readonly StageStep[] = [{ kind: 'write', id, changes }];
-    if (whole === undefined) return { ...NOTHING, steps };
-    return this.#finish(stream, staged, whole, steps);
+    if (totalDigest === undefined) return { ...NOTHING, steps };
+    return this.#finish(stream, staged, totalDigest, steps);
   }
 
   /** Completes the snapshot, but only if it matches the leader's state exactly. */
-  #finish(stream: Stream, staged: StagedState, whole: Uint8Array, steps: readonly StageStep[]): Received {
+  #finish(
+    stream: Stream,
+    staged: StagedState,
+    totalDigest: Uint8Array,
+    steps: readonly StageStep[],
+  ): Received {
     const { tree } = staged;
     const { total, position } = stream;
     if (tree.size !== total.records || tree.bytes !== total.bytes) {
       const counted = `the leader counts ${total.records} records of ${total.bytes} bytes`;
       return this.#abort(stream, `${counted}, and this node ${tree.size} of ${tree.bytes}`);
     }
-    if (!equalBytes(stream.chain, whole)) return this.#abort(stream, 'its chunks do not match its digest');
+    if (!equalBytes(stream.chain, totalDigest))
+      return this.#abort(stream, 'its chunks do not match its digest');
     this.#staged = undefined;
     this.#refusal = undefined;
     return { response: undefined, steps, complete: { tree, position } };
@@ -241,29 +251,34 @@ export class SnapshotReceiver {
   #respond(
     request: SnapshotRequest,
     number: number,
-    verdict: SnapshotAck['verdict'],
+    status: SnapshotAck['verdict'],
     nextChunk: number,
   ): Received {
     const stream = this.#stream;
     if (stream?.number === number && stream.from === request.from && stream.term === request.term) {
-      return { ...NOTHING, response: this.#response(stream, verdict, nextChunk) };
+      return { ...NOTHING, response: this.#response(stream, status, nextChunk) };
     }
-    const answer = { stream: number, verdict, held: [], holdsMore: false };
-    return { ...NOTHING, response: this.#message(request, request.snapshot, nextChunk, answer) };
+    const response = { stream: number, verdict: status, held: [], holdsMore: false };
+    return { ...NOTHING, response: this.#message(request, request.snapshot, nextChunk, response) };
   }
 
-  #response(stream: Stream, verdict: SnapshotAck['verdict'], nextChunk: number): SnapshotResponse {
+  #response(stream: Stream, status: SnapshotAck['verdict'], nextChunk: number): SnapshotResponse {
     const { number, position, isDead } = stream;
     const behind = this.#staged?.remainingRanges ?? { held: [], holdsMore: false };
     const response: SnapshotAck = isDead
       ? { stream: number, verdict: 'unusable', held: [], holdsMore: false }
-      : { stream: number, verdict, ...behind };
+      : { stream: number, verdict: status, ...behind };
     return this.#message(stream, position, nextChunk, response);
   }
 
   /** Builds the response to the sender of a request or stream. */
-  #message(asked: Envelope, snapshot: Position, nextChunk: number, response: SnapshotAck): SnapshotResponse {
-    const { from: to, to: from, term } = asked;
+  #message(
+    request: Envelope,
+    snapshot: Position,
+    nextChunk: number,
+    response: SnapshotAck,
+  ): SnapshotResponse {
+    const { from: to, to: from, term } = request;
     const data = encodeAck(this.#options.packing.codec, response);
     return { kind: 'snapshot-response', from, to, term, snapshot, nextChunk, data };
   }

@@ -39,9 +39,9 @@ export class StagedState {
   readonly tree: RecordTree;
   readonly #codec: Codec;
   /** Contiguous ranges accepted from the current transfer attempt (stream). */
-  #taken: DigestedRange[] = [];
+  #acceptedRanges: DigestedRange[] = [];
   /** Ranges received in earlier transfer attempts. Those from index `#heldFrom` on come after the ranges in `#taken`. */
-  #held: readonly DigestedRange[] = [];
+  #heldRanges: readonly DigestedRange[] = [];
   #heldFrom = 0;
   /** Number of records that have been stored. */
   #changes = 0;
@@ -53,19 +53,19 @@ export class StagedState {
 
   /** The next range begins after this key. */
   get reached(): string {
-    return this.#taken.length === 0 ? '' : (this.#taken.at(-1)?.upTo ?? END);
+    return this.#acceptedRanges.length === 0 ? '' : (this.#acceptedRanges.at(-1)?.upTo ?? END);
   }
 
   /** Prepares for a new transfer attempt (stream), which may reuse the ranges received so far. */
   rewind(): void {
-    this.#held = [...this.#taken, ...this.#held.slice(this.#heldFrom)];
+    this.#heldRanges = [...this.#acceptedRanges, ...this.#heldRanges.slice(this.#heldFrom)];
     this.#heldFrom = 0;
-    this.#taken = [];
+    this.#acceptedRanges = [];
   }
 
   /** Whether the next range is already here, with the same bounds and digest. */
   holds(range: DigestedRange): boolean {
-    const held = this.#held[this.#heldFrom];
+    const held = this.#heldRanges[this.#heldFrom];
     return held !== undefined && equalRanges(held, range);
   }
 
@@ -118,20 +118,23 @@ export class StagedState {
     const held: DigestedRange[] = [];
     let bytes = 0;
     let at = this.#heldFrom;
-    for (; at < this.#held.length && held.length < HELD_RANGES_MAX && bytes < HELD_BYTES_MAX; at++) {
-      const range = this.#held[at];
+    for (; at < this.#heldRanges.length && held.length < HELD_RANGES_MAX && bytes < HELD_BYTES_MAX; at++) {
+      const range = this.#heldRanges[at];
       if (range === undefined) break;
       held.push(range);
       bytes += range.after.length + (range.upTo?.length ?? 0);
     }
-    return { held, holdsMore: at < this.#held.length };
+    return { held, holdsMore: at < this.#heldRanges.length };
   }
 
   #advance(range: DigestedRange): void {
-    this.#taken.push(range);
+    this.#acceptedRanges.push(range);
     const { reached } = this;
     // Skip kept ranges that overlap the newly accepted range, since their records may have changed.
-    while (this.#heldFrom < this.#held.length && (this.#held[this.#heldFrom]?.after ?? '') < reached) {
+    while (
+      this.#heldFrom < this.#heldRanges.length &&
+      (this.#heldRanges[this.#heldFrom]?.after ?? '') < reached
+    ) {
       this.#heldFrom++;
     }
   }

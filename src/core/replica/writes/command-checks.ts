@@ -77,8 +77,8 @@ export function checkCommand<State>(
 }
 
 function hasSpace(command: Command, context: WriteContext, tree: RecordTree): Checked {
-  if (lackOfSpace(command, context, tree) === undefined) return command;
-  return admitted(command, 'NO_SPACE', (each) => lackOfSpace(each, context, tree));
+  if (checkSpace(command, context, tree) === undefined) return command;
+  return admitted(command, 'NO_SPACE', (each) => checkSpace(each, context, tree));
 }
 
 /**
@@ -87,7 +87,7 @@ function hasSpace(command: Command, context: WriteContext, tree: RecordTree): Ch
  * A full store and a disk below its reserve reject new data. They accept commands that free space or keep a session
  * alive, and keep a reserve for those that finish or maintain existing work.
  */
-function lackOfSpace(
+function checkSpace(
   command: Command,
   { root, maintenance }: WriteContext,
   tree: RecordTree,
@@ -97,12 +97,12 @@ function lackOfSpace(
     const message = spaceReclaimer.isFullOfValues(tree)
       ? `the values on disk take more than diskValueBytesMax, which is ${stateLimit.diskBytes} bytes`
       : `the records take more than stateBytesMax, which is ${stateLimit.bytes} bytes`;
-    const hidden = spaceReclaimer.isFullOfValues(tree)
+    const idempotencyNote = spaceReclaimer.isFullOfValues(tree)
       ? ''
       : describeIdempotencyRecords(countIdempotencyRecords(tree));
-    if (!root.usesReserve(command)) return message + hidden;
+    if (!root.usesReserve(command)) return message + idempotencyNote;
     if (spaceReclaimer.isReserveUsed(tree))
-      return `${message}, and the reserve for existing work is used up${hidden}`;
+      return `${message}, and the reserve for existing work is used up${idempotencyNote}`;
   }
   const { diskSpace } = diskReclaimer;
   if (diskSpace === 'full') return "the leader's disk is full";
@@ -134,7 +134,7 @@ function isRolledOut(
 
 function isBeforeDeadline(
   command: Command,
-  _parts: WriteContext,
+  _context: WriteContext,
   { monotonicMs }: AppendTurn,
   input: CommandInput,
 ): Checked {
@@ -176,12 +176,12 @@ function isAuthorized(
  * either precedes the command and refuses it, or follows it and deletes its records.
  */
 function isAboutMembers(command: Command, context: WriteContext): Checked {
-  let refusal = refuseUnknownMember(command, context);
-  for (const part of commandsIn(command)) refusal ??= refuseUnknownMember(part, context);
+  let refusal = checkRequiredMember(command, context);
+  for (const part of commandsIn(command)) refusal ??= checkRequiredMember(part, context);
   return refusal ?? command;
 }
 
-function refuseUnknownMember(
+function checkRequiredMember(
   { machine, body }: Pick<Command, 'machine' | 'body'>,
   { root, raft }: WriteContext,
 ): RequestRefusal | undefined {
@@ -202,12 +202,12 @@ function admitted(
   check: (command: Command, at: number) => string | undefined,
 ): Checked {
   const { machine, session, body } = command;
-  const refuse = (each: Command, at: number): WriteRefusal | undefined => {
+  const refusalOf = (each: Command, at: number): WriteRefusal | undefined => {
     const message = check(each, at);
     return message === undefined ? undefined : { kind: 'refused', code, message };
   };
-  if (!isBatch(machine, body)) return refuse(command, 0) ?? command;
-  const rest = refuseWrites(body, (write, at) => refuse({ machine, session, body: write }, at));
+  if (!isBatch(machine, body)) return refusalOf(command, 0) ?? command;
+  const rest = refuseWrites(body, (write, at) => refusalOf({ machine, session, body: write }, at));
   return wholeRefusal(rest) ?? { machine, session, body: rest };
 }
 

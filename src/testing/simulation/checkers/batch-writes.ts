@@ -27,14 +27,20 @@ export function commandsOf(entry: ReferenceEntry): readonly ReferenceEntry[] {
     NAME,
     () => `entry ${index} has ${items.length} writes, but ${outcomes.length} outcomes`,
   );
-  return outcomes.flatMap((own, at) => {
+  return outcomes.flatMap((writeOutcome, at) => {
     const body = items[at];
     if (body?.kind === 'refused') {
-      claim(own.kind === 'refused', NAME, () => `write ${at} of entry ${index} was both refused and applied`);
+      claim(
+        writeOutcome.kind === 'refused',
+        NAME,
+        () => `write ${at} of entry ${index} was both refused and applied`,
+      );
       return [];
     }
     const given: CommandOutcome =
-      own.kind === 'applied' ? { ...own, index } : { ...own, code: own.code as CommandRefusal };
-    return { index, logged: { ...logged, body }, outcome: given, effective: own.kind === 'applied' };
+      writeOutcome.kind === 'applied'
+        ? { ...writeOutcome, index }
+        : { ...writeOutcome, code: writeOutcome.code as CommandRefusal };
+    return { index, logged: { ...logged, body }, outcome: given, effective: writeOutcome.kind === 'applied' };
   });
 }

@@ -68,12 +68,18 @@ function perform(state: Map<string, KvRecord>, { kind, key, value }: StoreEvent)
 }
 
 function checkRefusal(
-  { asked, revision }: HistoryRead,
+  { asked: requestedRevision, revision }: HistoryRead,
   { reason, compactedRevision }: KvQueryResult & { readonly kind: 'refused' },
 ): void {
   const isRight =
-    reason === 'future' ? asked > revision : asked < compactedRevision && compactedRevision <= revision;
-  claim(isRight, NAME, () => `revision ${asked} was refused as ${reason} at revision ${revision}`);
+    reason === 'future'
+      ? requestedRevision > revision
+      : requestedRevision < compactedRevision && compactedRevision <= revision;
+  claim(
+    isRight,
+    NAME,
+    () => `revision ${requestedRevision} was refused as ${reason} at revision ${revision}`,
+  );
 }
 
 function check(query: KvGet | KvRange, result: KvQueryResult, state: ReadonlyMap<string, KvRecord>): void {

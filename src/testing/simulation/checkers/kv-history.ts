@@ -54,15 +54,15 @@ function isLeased(body: unknown): boolean {
 
 function check(
   model: ReadonlyMap<string, KvRecord>,
-  { index, query, answer }: CompletedQuery<KvQuery, unknown>,
+  { index, query, answer: result }: CompletedQuery<KvQuery, unknown>,
 ): void {
   if (isLeased(query) || query.kind === 'list' || query.kind === 'changes' || query.revision !== undefined)
     return;
   const expected = query.kind === 'get' ? expectedGet(model, query.key) : expectedRange(model, query);
   claim(
-    deepEqual(answer, expected),
+    deepEqual(result, expected),
     NAME,
-    () => `a read at index ${index} gave ${toText(answer)}, where the store held ${toText(expected)}`,
+    () => `a read at index ${index} gave ${toText(result)}, where the store held ${toText(expected)}`,
   );
 }
 

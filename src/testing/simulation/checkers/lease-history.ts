@@ -49,20 +49,20 @@ export function checkLeaseHistory(calls: readonly CallRecord[], reference: Commi
     for (const read of reads.before(index)) checkRead(model, read);
     const events = reference.eventsOf(index);
     const { timeMs } = logged;
-    const ended = [expireDue(model, timeMs)];
+    const expired = [expireDue(model, timeMs)];
     if (effective && outcome.kind === 'applied') {
       const { machine, body } = logged;
       let expected: string | undefined;
       if (machine === 'kvorum-lease') {
         const command = body as LeaseCommand;
-        if (command.kind === 'revoke') ended.push(keysOf(model, command.id));
+        if (command.kind === 'revoke') expired.push(keysOf(model, command.id));
         expected = applyLease(model, command, timeMs);
       } else if (machine === 'kv') expected = applyKv(model, body as KvCommand, timeMs);
       const actual =
         expected === undefined ? undefined : formatResult(outcome.result as LeaseResult | KvResult);
       claimResult(NAME, entry, actual, expected);
     }
-    checkExpired(index, ended, events);
+    checkExpired(index, expired, events);
   }
   for (const read of reads.before(Infinity)) checkRead(model, read);
   checkNoneLeft(model);
@@ -71,8 +71,8 @@ export function checkLeaseHistory(calls: readonly CallRecord[], reference: Commi
 /** Expires the leases and keys that are due, and returns the expired keys. */
 function expireDue(model: Model, timeMs: number): readonly string[] {
   const over = [...model.leases].filter(([, { endMs }]) => endMs <= timeMs).map(([id]) => id);
-  const keys = [...model.keys].filter(([, life]) =>
-    typeof life === 'string' ? over.includes(life) : life !== undefined && life.endMs <= timeMs,
+  const keys = [...model.keys].filter(([, expiry]) =>
+    typeof expiry === 'string' ? over.includes(expiry) : expiry !== undefined && expiry.endMs <= timeMs,
   );
   for (const id of over) model.leases.delete(id);
   for (const [key] of keys) model.keys.delete(key);
@@ -80,7 +80,7 @@ function expireDue(model: Model, timeMs: number): readonly string[] {
 }
 
 function keysOf({ keys }: Model, id: string): readonly string[] {
-  return [...keys].filter(([, life]) => life === id).map(([key]) => key);
+  return [...keys].filter(([, expiry]) => expiry === id).map(([key]) => key);
 }
 
 /** Applies a command to the model, and returns the expected result as text. */
@@ -117,10 +117,10 @@ function applyKv({ leases, keys }: Model, command: KvCommand, timeMs: number): s
   if (command.kind === 'touch') {
     if (!keys.has(key)) return 'touch false';
     const { ttlMs } = command;
-    const life = ttlMs === undefined ? before : { ttlMs, endMs: timeMs + ttlMs };
-    keys.set(key, life);
-    const ending = typeof life === 'string' ? leases.get(life) : life;
-    const left = ending === undefined ? '' : ` ${ending.endMs - timeMs}`;
+    const expiry = ttlMs === undefined ? before : { ttlMs, endMs: timeMs + ttlMs };
+    keys.set(key, expiry);
+    const deadline = typeof expiry === 'string' ? leases.get(expiry) : expiry;
+    const left = deadline === undefined ? '' : ` ${deadline.endMs - timeMs}`;
     return `touch true${left}`;
   }
   claim(command.kind === 'put', NAME, () => `the workload does not send ${command.kind}`);
@@ -157,7 +157,7 @@ function formatResult(result: LeaseResult | KvResult): string {
  */
 function checkExpired(
   index: number,
-  ended: readonly (readonly string[])[],
+  expired: readonly (readonly string[])[],
   events: readonly StoreEvent[],
 ): void {
   const revisions = new Map<number, string[]>();
@@ -166,17 +166,20 @@ function checkExpired(
     revisions.set(revision, [...(revisions.get(revision) ?? []), key]);
   }
   const actual = [...revisions.values()].map((keys) => keys.sort().join()).join('; ');
-  const expected = ended.flatMap((keys) => (keys.length === 0 ? [] : [[...keys].sort().join()])).join('; ');
+  const expected = expired.flatMap((keys) => (keys.length === 0 ? [] : [[...keys].sort().join()])).join('; ');
   claim(actual === expected, NAME, () => `entry ${index} ended [${actual}] instead of [${expected}]`);
 }
 
-function checkRead({ keys }: Model, { index, query, answer }: CompletedQuery<KvQuery, KvQueryResult>): void {
-  if (query.kind !== 'get' || answer.kind !== 'get' || !query.key.startsWith(LEASED_KEYS)) return;
+function checkRead(
+  { keys }: Model,
+  { index, query, answer: result }: CompletedQuery<KvQuery, KvQueryResult>,
+): void {
+  if (query.kind !== 'get' || result.kind !== 'get' || !query.key.startsWith(LEASED_KEYS)) return;
   const { key } = query;
-  const life = keys.get(key);
-  const stored: KvLife | undefined = typeof life === 'object' ? life.endMs : life;
+  const expiry = keys.get(key);
+  const stored: KvLife | undefined = typeof expiry === 'object' ? expiry.endMs : expiry;
   const expected = keys.has(key) ? `a key with ${JSON.stringify(stored)}` : 'no key';
-  const actual = answer.entry === undefined ? 'no key' : `a key with ${JSON.stringify(answer.entry.life)}`;
+  const actual = result.entry === undefined ? 'no key' : `a key with ${JSON.stringify(result.entry.life)}`;
   claim(
     actual === expected,
     NAME,
@@ -186,8 +189,8 @@ function checkRead({ keys }: Model, { index, query, answer }: CompletedQuery<KvQ
 
 /** Checks that nothing with a short TTL outlives the idle phase at the end of the run, in which no client makes calls. */
 function checkNoneLeft({ leases, keys }: Model): void {
-  for (const [name, life] of [...leases, ...keys]) {
-    const isLate = typeof life === 'object' && life.ttlMs <= QUIET_MS;
+  for (const [name, expiry] of [...leases, ...keys]) {
+    const isLate = typeof expiry === 'object' && expiry.ttlMs <= QUIET_MS;
     claim(!isLate, NAME, () => `${JSON.stringify(name)} did not expire`);
   }
 }

@@ -45,9 +45,9 @@ export function checkLinearizable(
   const undecided: string[] = [];
   for (const [key, all] of groupBy(history, (operation) => operation.key)) {
     const operations = relevant(all);
-    const verdict = new Search(operations, options.stepsMax ?? STEPS_MAX).run();
-    if (verdict.kind === 'illegal') violations.push({ key, operations, explained: verdict.explained });
-    if (verdict.kind === 'undecided') undecided.push(key);
+    const result = new Search(operations, options.stepsMax ?? STEPS_MAX).run();
+    if (result.kind === 'illegal') violations.push({ key, operations, explained: result.explained });
+    if (result.kind === 'undecided') undecided.push(key);
   }
   return { ok: violations.length === 0, violations, undecided, operations: history.length };
 }

@@ -56,12 +56,12 @@ export function checkLockHistory(reference: Pick<CommittedHistory, 'entries' | '
 }
 
 /** Applies lock events to the set of held locks. Each element consists of a lock name and a fencing token. */
-function follow(held: Set<string>, events: readonly StoreEvent[]): void {
+function follow(heldLocks: Set<string>, events: readonly StoreEvent[]): void {
   for (const { machine, kind, key, value } of events) {
     if (machine !== 'kvorum-lock' || !key.startsWith('n')) continue;
     const { name, token } = value as LockEvent;
-    if (kind === 'hold') held.add(`${name} ${token}`);
-    if (kind === 'release') held.delete(`${name} ${token}`);
+    if (kind === 'hold') heldLocks.add(`${name} ${token}`);
+    if (kind === 'release') heldLocks.delete(`${name} ${token}`);
   }
 }
 
@@ -127,10 +127,10 @@ class LockModel {
       this.#drop(({ token }) => token === command.token, name);
       return String(existed);
     }
-    const known = [...line.held, ...line.waiting].find(
+    const existing = [...line.held, ...line.waiting].find(
       ({ lease, request }) => lease === command.lease && request === command.request,
     );
-    if (known === undefined) {
+    if (existing === undefined) {
       if (!this.#leases.has(command.lease)) return 'lease-gone';
       line.waiting = [...line.waiting, lockRequestOf(command, revision)];
       grantWaiters(line);
@@ -139,7 +139,7 @@ class LockModel {
         return 'taken';
       }
     }
-    const token = known?.token ?? revision;
+    const token = existing?.token ?? revision;
     return `${this.#holds(name, token) ? 'held' : 'waiting'} ${token}`;
   }
 
@@ -147,8 +147,8 @@ class LockModel {
     return getOrInsert(this.#queues, name, () => ({ held: [], waiting: [] }));
   }
 
-  #holds(name: string, wanted: number): boolean {
-    return this.#queueOf(name).held.some(({ token }) => token === wanted);
+  #holds(name: string, fencingToken: number): boolean {
+    return this.#queueOf(name).held.some(({ token }) => token === fencingToken);
   }
 
   #endLease(id: string): void {

@@ -93,10 +93,10 @@ function followLog({ entries }: Pick<CommittedHistory, 'entries'>): readonly Per
   let state: State | undefined;
   let from: Index = 0;
   const owners = new Map<number, string>();
-  const answered = new Set<string>();
+  const decidedStamps = new Set<string>();
   for (const entry of entries.values()) {
     noteOwner(owners, entry);
-    commandsOf(entry).forEach((command, part) => checkCommand(command, part, state, owners, answered));
+    commandsOf(entry).forEach((command, part) => checkCommand(command, part, state, owners, decidedStamps));
     const next = changedBy(entry, state);
     if (next === state) continue;
     if (state !== undefined) periods.push([from, state, entry.index]);
@@ -120,7 +120,7 @@ function checkCommand(
   part: number,
   state: State | undefined,
   owners: ReadonlyMap<number, string>,
-  answered: Set<string>,
+  decidedStamps: Set<string>,
 ): void {
   const { session, body, machine } = logged;
   if (session === undefined || (machine !== 'kv' && machine !== 'kvorum-txn')) return;
@@ -129,8 +129,8 @@ function checkCommand(
   const stamp = `${session.id}/${session.sequence}/${part}`;
   const isDenied = outcome.kind === 'refused' && outcome.code === 'DENIED';
   // A retry gets the original result, even if the permissions have changed since.
-  const isFirst = !answered.has(stamp);
-  if (isDenied || effective) answered.add(stamp);
+  const isFirst = !decidedStamps.has(stamp);
+  if (isDenied || effective) decidedStamps.add(stamp);
   if (!isFirst || (!isDenied && !effective)) return;
   const user = owners.get(session.id) ?? 'anonymous';
   const isAllowed = may(state, user, touched);
@@ -224,18 +224,18 @@ function touchedBy(body: unknown): readonly KeyAccess[] {
 
 /** The highest log index that clients had learned from completed calls, over time. */
 class AckedIndexes {
-  readonly #known: (readonly [atUs: number, index: Index])[] = [];
+  readonly #indexes: (readonly [atUs: number, index: Index])[] = [];
 
   constructor(calls: readonly CallRecord[]) {
     let last = 0;
     for (const { answer, returnUs } of calls) {
       if (answer.kind !== 'ok' || answer.index <= last) continue;
       last = answer.index;
-      this.#known.push([returnUs, last]);
+      this.#indexes.push([returnUs, last]);
     }
   }
 
   before(atUs: number): Index {
-    return this.#known.findLast(([ackedUs]) => ackedUs <= atUs)?.[1] ?? 0;
+    return this.#indexes.findLast(([ackedUs]) => ackedUs <= atUs)?.[1] ?? 0;
   }
 }

@@ -193,12 +193,12 @@ export class QueueModel {
     claim(got.length <= max, NAME, () => `a consumer got ${got.length} messages instead of ${max}`);
     const isAlone = ({ lost, losses = Infinity }: Message): boolean =>
       isProtocol13 && lost > 0 && lost + 1 >= losses;
-    const given: Message[] = [];
+    const delivered: Message[] = [];
     for (const { id, attempt, receipt } of got) {
       const message = this.messages.get(id);
       claim(message !== undefined, NAME, () => `a consumer got the unknown message ${id}`);
       if (message === undefined) return;
-      const earlier = given.map(({ key }) => key);
+      const earlier = delivered.map(({ key }) => key);
       this.#order.deliver(message, { ready: this.#ready(timeMs), running: this.#running, earlier }, timeMs);
       claim(
         !isAlone(message) || got.length === 1,
@@ -212,9 +212,9 @@ export class QueueModel {
       message.lateWallMs = Infinity;
       message.state = 'received';
       this.#deliveries.add(timeMs, rate);
-      given.push(message);
+      delivered.push(message);
     }
-    if (got.length === max || isPaused || this.#deliveries.mayBeFull(timeMs, rate) || given.some(isAlone))
+    if (got.length === max || isPaused || this.#deliveries.mayBeFull(timeMs, rate) || delivered.some(isAlone))
       return;
     const ready = this.#ready(timeMs);
     if (got.length > 0 && ready.some(isAlone)) return;

@@ -132,9 +132,9 @@ function statusOf({ critical, draining }: Instance): InstanceStatus {
 
 function check(
   model: Model,
-  { index, query, answer }: CompletedQuery<RegistryQuery, RegistryQueryResult>,
+  { index, query, answer: result }: CompletedQuery<RegistryQuery, RegistryQueryResult>,
 ): void {
-  if (query.kind !== 'lookup' || answer.kind !== 'lookup') return;
+  if (query.kind !== 'lookup' || result.kind !== 'lookup') return;
   const expected = [...model]
     .filter(([key]) => key.startsWith(`${query.service}/`))
     .filter(
@@ -145,7 +145,7 @@ function check(
     .map(([key, instance]) => `${key} ${statusOf(instance)}`)
     .sort()
     .join(', ');
-  const actual = answer.instances
+  const actual = result.instances
     .map(({ service, id, status }) => `${service}/${id} ${status}`)
     .sort()
     .join(', ');

@@ -25,19 +25,19 @@ export function checkShopRecords(records: ReadRecords): void {
 
 function checkProduct(
   { productId, stock, reserved, sold, supplied }: Product,
-  held: number,
-  gone: number,
+  openUnits: number,
+  confirmedUnits: number,
   { hasArchive }: { readonly hasArchive: boolean },
 ): void {
   const what = (): string =>
     `product ${productId}: stock ${stock}, reserved ${reserved}, sold ${sold} of ${supplied}`;
   claim(stock >= 0 && supplied === stock + reserved + sold, NAME, what);
-  claim(held === reserved, NAME, () => `${what()}, but open orders hold ${held}`);
+  claim(openUnits === reserved, NAME, () => `${what()}, but open orders hold ${openUnits}`);
   // Archived orders hold the rest of what was sold.
   claim(
-    hasArchive ? gone <= sold : gone === sold,
+    hasArchive ? confirmedUnits <= sold : confirmedUnits === sold,
     NAME,
-    () => `${what()}, but confirmed orders hold ${gone}`,
+    () => `${what()}, but confirmed orders hold ${confirmedUnits}`,
   );
 }
 

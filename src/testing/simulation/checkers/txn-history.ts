@@ -60,14 +60,14 @@ export function checkTxnHistory(
 
 function checkRead(
   model: ReadonlyMap<string, KvRecord>,
-  { index, query, answer }: CompletedQuery<Txn, unknown>,
+  { index, query, answer: result }: CompletedQuery<Txn, unknown>,
 ): void {
-  const expected = new Attempt(model, 0).txn(query, '', answer);
+  const expected = new Attempt(model, 0).txn(query, '', result);
   claim(
-    deepEqual(answer, expected),
+    deepEqual(result, expected),
     NAME,
     () =>
-      `a query at index ${index}, ${toText(query)}, gave ${toText(answer)} instead of ${toText(expected)}`,
+      `a query at index ${index}, ${toText(query)}, gave ${toText(result)} instead of ${toText(expected)}`,
   );
 }
 
@@ -108,21 +108,21 @@ class Attempt {
   }
 
   /** @param found - the actual result. The model copies from it the results of commands to other state machines. */
-  txn({ compare, success, failure }: Txn, path: string, found: unknown): unknown {
+  txn({ compare, success, failure }: Txn, path: string, actual: unknown): unknown {
     const succeeded = compare.every((comparison) => this.#holds(comparison));
     const results = (succeeded ? success : failure).map((operation, at) => {
-      const real = (found as { readonly results?: readonly unknown[] } | undefined)?.results?.[at];
+      const real = (actual as { readonly results?: readonly unknown[] } | undefined)?.results?.[at];
       return this.#operation(operation, `${path}${succeeded ? 'success' : 'failure'}[${at}]`, real);
     });
     return { kind: 'txn', succeeded, results };
   }
 
-  #operation(operation: TxnOperation, part: string, found: unknown): unknown {
+  #operation(operation: TxnOperation, part: string, actual: unknown): unknown {
     switch (operation.kind) {
       case 'txn':
-        return this.txn(operation, `${part}.`, found);
+        return this.txn(operation, `${part}.`, actual);
       case 'command':
-        return found;
+        return actual;
       case 'get':
       case 'range':
         return this.#read(operation);

@@ -58,7 +58,7 @@ interface RunModel {
  */
 export function checkWorkflowHistory(
   { entries, tree }: Pick<CommittedHistory, 'entries' | 'tree'>,
-  mark: (situation: string) => void,
+  countCoverage: (situation: string) => void,
 ): void {
   const runs = new Map<number, RunModel>();
   for (const entry of entries.values())
@@ -71,7 +71,7 @@ export function checkWorkflowHistory(
       if (command.kind !== 'turn' || result.kind !== 'turned') continue;
       const run = runs.get(command.id) ?? newRun(command);
       runs.set(run.id, run);
-      applyTurn(run, command, result, mark);
+      applyTurn(run, command, result, countCoverage);
     }
   const records = machineRecords(tree, QUEUES);
   for (const run of runs.values()) {
@@ -81,9 +81,9 @@ export function checkWorkflowHistory(
     // A small store evicts the history.
     const { run: ended } = findRun(records, run);
     if (ended?.endedWallMs === undefined) continue;
-    mark(`run ${ended.state}`);
-    checkSteps(run, ended, mark);
-    if (ended.state === 'completed') checkChild(run, ended, runs, records, mark);
+    countCoverage(`run ${ended.state}`);
+    checkSteps(run, ended, countCoverage);
+    if (ended.state === 'completed') checkChild(run, ended, runs, records, countCoverage);
   }
   checkNothingIsLeft(records);
 }
@@ -102,15 +102,15 @@ function applyTurn(
   run: RunModel,
   { report, turn }: TurnCommand,
   { isAccepted, begun, view }: TurnResult,
-  mark: (situation: string) => void,
+  countCoverage: (situation: string) => void,
 ): void {
   if (report !== undefined) applyReport(run, report);
-  if (!isAccepted) mark('turn after an unseen cancellation');
+  if (!isAccepted) countCoverage('turn after an unseen cancellation');
   if (isAccepted && turn !== undefined) {
     claim(turn.version >= run.advancedBy, NAME, () => `version ${turn.version} advanced run ${run.id} again`);
     run.advancedBy = turn.version;
     run.version ||= turn.version;
-    if (turn.version > run.version) mark('run continued by a later version');
+    if (turn.version > run.version) countCoverage('run continued by a later version');
   }
   run.seed = view?.seed ?? run.seed;
   for (const attempt of begun) {
@@ -125,7 +125,8 @@ function applyTurn(
     claim(step === before || mayChange, NAME, () => `${what} began under a second key`);
     claim(!step.isUndone, NAME, () => `${what} began again under the key with which it was undone`);
     claim(!run.isCancelled, NAME, () => `${what} began after its cancellation`);
-    if (before !== undefined) mark(step === before ? 'step repeated under its key' : 'step got a new key');
+    if (before !== undefined)
+      countCoverage(step === before ? 'step repeated under its key' : 'step got a new key');
     step.doubts++;
     step.isDone = false;
     run.steps.set(name, step);
@@ -146,21 +147,26 @@ function applyReport(run: RunModel, { call, error, hadNoEffect }: AttemptReport)
   else if (hadNoEffect === true) step.doubts--;
 }
 
-function checkSteps(run: RunModel, { state, workflow }: StoredRun, mark: (situation: string) => void): void {
+function checkSteps(
+  run: RunModel,
+  { state, workflow }: StoredRun,
+  countCoverage: (situation: string) => void,
+): void {
   const { inDoubt = [], notUndone = [] } = workflow ?? {};
   for (const { kind, name, hasUndo = false } of stagesOf(run.queue, run.version).flat()) {
     if (kind !== 'step') continue;
-    const { doubts = 0, isDone = false, isUndone = false } = run.steps.get(name) ?? {};
+    const { doubts: attemptsInDoubt = 0, isDone = false, isUndone = false } = run.steps.get(name) ?? {};
     const what = `${name} of the ${state} run ${run.id}`;
     if (state === 'completed') {
       claim(isDone && !isUndone && !run.isCancelled, NAME, () => `${what} has no effect, or was cancelled`);
       continue;
     }
-    const remains = doubts > 0 && !isUndone;
+    const remains = attemptsInDoubt > 0 && !isUndone;
     const list = isDone ? notUndone : inDoubt;
     claim(list.includes(name) === remains, NAME, () => `${what} is ${remains ? 'not' : 'wrongly'} named`);
     claim(!(remains && isDone && hasUndo), NAME, () => `${what} was not undone`);
-    if (doubts > 0) mark(isUndone ? 'step undone' : isDone ? 'step named as not undone' : 'step in doubt');
+    if (attemptsInDoubt > 0)
+      countCoverage(isUndone ? 'step undone' : isDone ? 'step named as not undone' : 'step in doubt');
   }
 }
 
@@ -170,7 +176,7 @@ function checkChild(
   { workflow }: StoredRun,
   runs: ReadonlyMap<number, RunModel>,
   records: ReadRecords,
-  mark: (situation: string) => void,
+  countCoverage: (situation: string) => void,
 ): void {
   const parent = runs.get(workflow?.parent?.id ?? 0);
   const ended = parent && findRun(records, parent).run;
@@ -179,7 +185,7 @@ function checkChild(
   const { inDoubt = [], notUndone = [] } = ended.workflow ?? {};
   const isKnown = [...parent.undoneChildren, ...inDoubt, ...notUndone].includes(name);
   claim(isKnown, NAME, () => `the child ${name} of the stopped run ${parent.id} is neither undone nor named`);
-  mark('completed child of a stopped run');
+  countCoverage('completed child of a stopped run');
 }
 
 function checkNothingIsLeft(records: ReadRecords): void {

@@ -22,10 +22,10 @@ export function driveJobRunners(world: World, random: SeededRandom): void {
   let times = 0;
   let isRefused = false;
   let isFinished = false;
-  const onTime = ({ kind, ...answer }: SimulatedAnswer): void => {
+  const onTime = ({ kind, ...response }: SimulatedAnswer): void => {
     // A rejection means that the store is full, or that some nodes run an earlier release.
     isRefused = kind === 'refused';
-    const isSent = 'result' in answer && (answer.result as QueueResult).kind === 'sent';
+    const isSent = 'result' in response && (response.result as QueueResult).kind === 'sent';
     if (world.calmed && isSent) times++;
   };
   const programs = Array.from({ length: random.integer(1, WORKERS_MAX) }, () => {
@@ -59,11 +59,11 @@ function countOpen(world: World): number {
  * Resumes the queue whenever it is paused, because the client that paused it may be gone. Keeps polling, because
  * in-flight requests may pause the queue again.
  */
-function resume(world: World, isOver: () => boolean): void {
-  if (isOver()) return;
+function resume(world: World, isFinished: () => boolean): void {
+  if (isFinished()) return;
   const metadata = machineRecords(world.safety.reference.tree, 'kvorum-queue').get<QueueMetadata>(`x${JOBS}`);
   const body = { kind: 'resume', queue: JOBS };
   if (metadata?.isPaused === true)
     world.clients[0]?.submit({ kind: 'command', machine: 'kvorum-queue', body }, () => undefined);
-  world.events.after(RESUME_POLL_INTERVAL_MS * 1_000, () => resume(world, isOver));
+  world.events.after(RESUME_POLL_INTERVAL_MS * 1_000, () => resume(world, isFinished));
 }

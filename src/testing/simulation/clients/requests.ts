@@ -68,7 +68,7 @@ export class Requests {
     id: NodeId,
     call: CallRecord['call'],
     makeInput: (caller: CallerId) => Input,
-    answer: (reply: ReplicaReply) => void,
+    onReply: (reply: ReplicaReply) => void,
   ): void {
     const { events, swarm, calmed } = this.#dependencies;
     const { latencyMinUs, latencyMaxUs, dropChance, tailChance, tailMaxUs } = swarm.network;
@@ -80,7 +80,7 @@ export class Requests {
       if (call === ADMINISTRATION) this.administering--;
       const node = this.#dependencies.node(id);
       const refuse = (code: 'UNREACHABLE' | 'BAD_REQUEST', message: string): void =>
-        answer({ kind: 'error', caller, code, message, leader: undefined });
+        onReply({ kind: 'error', caller, code, message, leader: undefined });
       if (!node.up) {
         refuse('UNREACHABLE', `node ${id} is down`);
         return;
@@ -90,7 +90,7 @@ export class Requests {
         refuse('BAD_REQUEST', rejection);
         return;
       }
-      this.#pending.set(caller, { call, node, life: node.life, askedUs: events.nowUs, answer });
+      this.#pending.set(caller, { call, node, life: node.life, askedUs: events.nowUs, answer: onReply });
       const input = this.#confineLeaseRead(makeInput(caller));
       if (!node.give(this.#dependencies.plant.asked?.(input) ?? input)) this.#pending.delete(caller);
     });
@@ -106,17 +106,17 @@ export class Requests {
   }
 
   /** Checks a node's reply and delivers it to the client. */
-  answered(node: SimulatedNode, given: ReplicaReply): void {
-    const { events, marks, swarm, safety, calmed } = this.#dependencies;
-    const pending = this.#pending.get(given.caller);
+  answered(node: SimulatedNode, nodeReply: ReplicaReply): void {
+    const { events, marks: coverage, swarm, safety, calmed } = this.#dependencies;
+    const pending = this.#pending.get(nodeReply.caller);
     assert(pending !== undefined, 'a caller is answered once');
-    this.#pending.delete(given.caller);
-    const judged = this.#readGuarantees.judge(node, pending.call, pending.askedUs, given);
+    this.#pending.delete(nodeReply.caller);
+    const judged = this.#readGuarantees.judge(node, pending.call, pending.askedUs, nodeReply);
     const reply = { ...judged, wallMs: node.replica?.clusterWallMs(node.clock.now(events.nowUs)) };
     const aborted = reply.kind === 'error' && pending.call.kind === 'query' && events.nowUs > pending.askedUs;
-    if (aborted && reply.code !== 'TOO_BUSY') marks.count('read given up by a node that no longer leads');
+    if (aborted && reply.code !== 'TOO_BUSY') coverage.count('read given up by a node that no longer leads');
     safety.answered(pending.call, reply, this.#dependencies.upgrade?.rootOf(node));
-    if (reply.kind === 'error' && reply.code === 'TOO_BUSY') marks.count(busyMark(reply.message));
+    if (reply.kind === 'error' && reply.code === 'TOO_BUSY') coverage.count(busyMark(reply.message));
     const { latencyMinUs, latencyMaxUs, dropChance } = swarm.network;
     if (!calmed && this.#random.chance(dropChance / 2)) return;
     events.after(this.#random.integer(latencyMinUs, latencyMaxUs), () => pending.answer(reply));
@@ -124,8 +124,8 @@ export class Requests {
 
   /** Whether any node still owes a reply. Discards requests whose node has crashed meanwhile, as they get no reply. */
   hasUnanswered(): boolean {
-    for (const [caller, { node, life }] of this.#pending) {
-      if (node.life === life) return true;
+    for (const [caller, { node, life: incarnation }] of this.#pending) {
+      if (node.life === incarnation) return true;
       this.#pending.delete(caller);
     }
     return false;

@@ -21,7 +21,7 @@ export interface SimulatedClientDependencies extends Pick<
     node: NodeId,
     call: SimulatedCall,
     makeInput: (caller: number) => Input,
-    answer: (reply: TimedReply) => void,
+    onReply: (reply: TimedReply) => void,
   ): void;
   settled(record: CallRecord): void;
 }
@@ -272,7 +272,7 @@ export class SimulatedClient {
     this.#settle(pending, certain ? { kind: 'refused', code } : { kind: 'unknown' });
   }
 
-  #settle(pending: Pending, answer: SimulatedAnswer): void {
+  #settle(pending: Pending, response: SimulatedAnswer): void {
     pending.over = true;
     this.#inFlight.delete(pending);
     const { call, stamp, callUs } = pending;
@@ -282,9 +282,9 @@ export class SimulatedClient {
       stamp,
       callUs,
       returnUs: this.#dependencies.events.nowUs,
-      answer,
+      answer: response,
     });
-    pending.done?.(answer);
+    pending.done?.(response);
     this.#next();
   }
 }

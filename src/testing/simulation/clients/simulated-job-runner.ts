@@ -50,7 +50,7 @@ export class SimulatedJobRunner implements WatchReader {
   readonly #random: SeededRandom;
   readonly #options: SimulatedJobRunnerOptions;
   /** Incarnation number of the running process. Responses to earlier incarnations are dropped. */
-  #life = 0;
+  #incarnation = 0;
   #waiter: number | undefined;
   /** Revision of the last `receive` response. The worker watches for a wake-up event after this revision. */
   #after: Revision = 0;
@@ -65,11 +65,11 @@ export class SimulatedJobRunner implements WatchReader {
   }
 
   start(): void {
-    const life = ++this.#life;
+    const incarnation = ++this.#incarnation;
     this.#receive();
     this.#runSchedule(new ScheduleTimes(this.#random.pick(this.#options.schedules)));
     this.#world.events.after(this.#random.integer(1, LIFETIME_MAX_MS) * 1_000, () => {
-      if (life !== this.#life || this.#world.calmed) return;
+      if (incarnation !== this.#incarnation || this.#world.calmed) return;
       if (this.#waiter !== undefined && this.#random.chance(0.5))
         this.#submit({ kind: 'leave', queue: JOBS, waiter: this.#waiter });
       this.stop();
@@ -80,7 +80,7 @@ export class SimulatedJobRunner implements WatchReader {
 
   /** Stops the worker immediately. */
   stop(): void {
-    this.#life++;
+    this.#incarnation++;
     this.#waiter = undefined;
     this.#unwatch();
   }
@@ -113,7 +113,7 @@ export class SimulatedJobRunner implements WatchReader {
     this.#submit(command, (response) => {
       if (response.kind !== 'ok') return this.#later(RETRY_DELAY_MS, () => this.#receive());
       const result = response.result as QueueResult & { readonly kind: 'received' };
-      for (const message of result.messages) this.#work(message);
+      for (const message of result.messages) this.#runJob(message);
       this.#waiter = result.waiter;
       this.#after = response.revision;
       if (result.waiter === undefined)
@@ -149,18 +149,18 @@ export class SimulatedJobRunner implements WatchReader {
     this.#watch = undefined;
   }
 
-  #work({ id, receipt }: ReceivedMessage): void {
-    const place = { queue: JOBS, id, receipt };
+  #runJob({ id, receipt }: ReceivedMessage): void {
+    const delivery = { queue: JOBS, id, receipt };
     const choice = this.#world.calmed ? 0 : this.#random.integer(1, 10);
     const fail = (isFinal: boolean): void =>
-      this.#submit({ kind: 'give-back', ...place, delayMs: 100, reason: 'no paper', isFinal });
+      this.#submit({ kind: 'give-back', ...delivery, delayMs: 100, reason: 'no paper', isFinal });
     if (choice === 1) return;
     if (choice === 2) return fail(this.#random.chance(0.2));
-    if (choice === 3) this.#submit({ kind: 'extend', ...place, finishMs: FINISH_MS, progress: '1 of 2' });
+    if (choice === 3) this.#submit({ kind: 'extend', ...delivery, finishMs: FINISH_MS, progress: '1 of 2' });
     const durationMs = choice === 4 ? 2 * FINISH_MS : this.#random.integer(0, FINISH_MS / 2);
     this.#later(durationMs, () => {
       const client = this.#random.pick(this.#world.clients);
-      client.submit(acknowledgeWithEffect(WORKED, place), ({ kind }) => {
+      client.submit(acknowledgeWithEffect(WORKED, delivery), ({ kind }) => {
         if (kind === 'refused') fail(false);
       });
     });
@@ -184,17 +184,17 @@ export class SimulatedJobRunner implements WatchReader {
   }
 
   #submit(body: QueueCommand, done: (response: SimulatedAnswer) => void = () => undefined): void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     const call = { kind: 'command', machine: 'kvorum-queue', body } as const;
     this.#random.pick(this.#world.clients).submit(call, (response) => {
-      if (life === this.#life) done(response);
+      if (incarnation === this.#incarnation) done(response);
     });
   }
 
-  #later(ms: number, act: () => void): void {
-    const life = this.#life;
+  #later(ms: number, action: () => void): void {
+    const incarnation = this.#incarnation;
     this.#world.events.after(ms * 1_000, () => {
-      if (life === this.#life) act();
+      if (incarnation === this.#incarnation) action();
     });
   }
 }

@@ -159,8 +159,8 @@ class SimulatedMirror implements WatchReader {
     this.#watch = undefined;
   }
 
-  #retryLater(act: () => void): void {
-    this.#world.events.after(this.#random.integer(1, RETRY_DELAY_MAX_MS) * 1_000, act);
+  #retryLater(action: () => void): void {
+    this.#world.events.after(this.#random.integer(1, RETRY_DELAY_MAX_MS) * 1_000, action);
   }
 
   #recordChanges(changes: readonly MirroredChange<Uint8Array>[]): void {
@@ -175,8 +175,8 @@ class SimulatedMirror implements WatchReader {
       NAME,
       () => `a change up to ${revision} was not reported`,
     );
-    const shown = Array.from(keys, ([key, { modRevision }]) => [key, modRevision] as const);
-    this.#states.push({ revision, keys: shown.sort(([left], [right]) => (left < right ? -1 : 1)) });
+    const revisions = Array.from(keys, ([key, { modRevision }]) => [key, modRevision] as const);
+    this.#states.push({ revision, keys: revisions.sort(([left], [right]) => (left < right ? -1 : 1)) });
   }
 }
 

@@ -60,7 +60,7 @@ export class Watcher implements WatchReader {
   #receivedRevision: Revision = 0;
   #connections = 0;
   /** Events received before each restart of the watch. The watch restarts when its next revision has been compacted. */
-  readonly #ended: WatchRecord[] = [];
+  readonly #earlierRecords: WatchRecord[] = [];
 
   /** @param guard - undefined for an internal watch of the node, which needs no permission */
   constructor(
@@ -79,7 +79,7 @@ export class Watcher implements WatchReader {
 
   /** Opens the watch at a random node, and moves it to another node after a while. */
   connect(): void {
-    const { events, endpoints, marks } = this.#dependencies;
+    const { events, endpoints, marks: coverage } = this.#dependencies;
     this.#unwatch();
     this.#node = this.#random.pick(endpoints);
     this.#watch = this.#dependencies.requests.newWatchId(this);
@@ -95,7 +95,7 @@ export class Watcher implements WatchReader {
       by: this.#guard?.by ?? 'internal',
     };
     const connected = this.#dependencies.tell(this.#node, input);
-    if (connected && resumes) marks.count('watch resumed');
+    if (connected && resumes) coverage.count('watch resumed');
     const lastsMs = connected
       ? this.#random.integer(1, CONNECTION_MAX_MS)
       : this.#random.integer(1, RECONNECT_MAX_MS);
@@ -146,7 +146,7 @@ export class Watcher implements WatchReader {
 
   /** Returns all received events, with a separate record for each restart of the watch. For `reached`, see `#record`. */
   records(reached: Revision): readonly WatchRecord[] {
-    return [...this.#ended, this.#record(reached)];
+    return [...this.#earlierRecords, this.#record(reached)];
   }
 
   /** Restarts the watch after a node reported its next revision as compacted, and verifies that report. */
@@ -154,7 +154,7 @@ export class Watcher implements WatchReader {
     const compacted = this.#dependencies.safety.reference.compactedRevision;
     claim(this.#receivedRevision + 1 <= compacted, 'watch', () => `${this.name}: ${message}, but it is not`);
     this.#dependencies.marks.count('history compacted under a watch');
-    this.#ended.push(this.#record(this.#receivedRevision));
+    this.#earlierRecords.push(this.#record(this.#receivedRevision));
     this.#fromRevision = undefined;
     this.#seen = [];
   }

@@ -125,13 +125,13 @@ export class RealLog {
    */
   rot(needed: readonly Entry[]): boolean {
     const paths = this.#wasOpened ? this.#disk.list(DIRECTORY).map((name) => `${DIRECTORY}/${name}`) : [];
-    const places = paths.map((path) => ({ path, from: 0, bytes: this.#disk.contents(path) }));
-    const aimed = this.#random.chance(TARGETED_CHANCE) ? this.#rangesOf(needed, places) : [];
-    const possible = (aimed.length > 0 ? aimed : places).filter(({ bytes }) => bytes.length > 0);
+    const files = paths.map((path) => ({ path, from: 0, bytes: this.#disk.contents(path) }));
+    const aimed = this.#random.chance(TARGETED_CHANCE) ? this.#rangesOf(needed, files) : [];
+    const possible = (aimed.length > 0 ? aimed : files).filter(({ bytes }) => bytes.length > 0);
     if (possible.length === 0) return false;
     const { path, from, bytes } = this.#random.pick(possible);
     const at = from + this.#random.integer(0, bytes.length - 1);
-    if (this.#random.chance(SECTORS_CHANCE)) this.#corruptSectors(path, at, places);
+    if (this.#random.chance(SECTORS_CHANCE)) this.#corruptSectors(path, at, files);
     else this.#disk.flipBit(path, 8 * at + this.#random.integer(0, 7));
     return true;
   }

@@ -95,8 +95,9 @@ export class StateDisk {
       if (encoded === undefined) this.#stage.delete(key);
       else this.#stage.set(key, { encoded, bytes, stamp, step: 0 });
       const source = this.values;
-      const place = encoded && this.#place(key, encoded, this.#stagedExtents);
-      if (source && place) offloads.push(() => tree?.offloadLoaded(key, stamp, { place, source }));
+      const location = encoded && this.#storeValue(key, encoded, this.#stagedExtents);
+      if (source && location)
+        offloads.push(() => tree?.offloadLoaded(key, stamp, { place: location, source }));
     }
     return () => offloads.forEach((offload) => offload());
   }
@@ -170,21 +171,21 @@ export class StateDisk {
       tree.loads(age, bytes < LARGE_BYTES_MIN ? encoded.length : 0);
       tree.load(key, encoded, bytes, stamp);
       const source = this.values;
-      const place = this.#place(key, encoded, this.#extents[age]);
-      if (source && place) tree.offloadLoaded(key, stamp, { place, source });
+      const location = this.#storeValue(key, encoded, this.#extents[age]);
+      if (source && location) tree.offloadLoaded(key, stamp, { place: location, source });
     }
     return tree;
   }
 
   /** Stores a value that may be cold, and adds its extent to a list: by default, that of the newest age. */
-  #place(key: string, encoded: Uint8Array, extents = this.#extents.at(-1)): ValuePlace | undefined {
+  #storeValue(key: string, encoded: Uint8Array, extents = this.#extents.at(-1)): ValuePlace | undefined {
     const location = this.values?.store(key, encoded);
     if (location !== undefined) extents?.push(location.extent);
     return location;
   }
 
   #placed(placements: Placements, change: RecordChange, encoded: Uint8Array): void {
-    const location = this.#place(change.key, encoded);
+    const location = this.#storeValue(change.key, encoded);
     if (location !== undefined) change.placed?.(placements, location);
   }
 

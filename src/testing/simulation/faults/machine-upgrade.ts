@@ -97,9 +97,9 @@ export class MachineUpgrade {
     const reason = outdated ? node.replica?.status().outdatedModule : undefined;
     if (reason === undefined) return false;
     claim(this.#old.has(node.id), this.name, () => `node ${node.id} has the new modules, but ${reason}`);
-    const { life } = node;
+    const { life: incarnation } = node;
     this.#world.events.after(0, () => {
-      if (node.life !== life) return;
+      if (node.life !== incarnation) return;
       this.#world.marks.count('node stopped because its module is too old');
       this.#deploy(node.id, { isNew: true });
     });
@@ -142,9 +142,9 @@ export class MachineUpgrade {
     this.#world.perform({ kind: 'crash', target: id, downMs: DOWN_MS });
   }
 
-  #after(maxMs: number, act: () => void): void {
+  #after(maxMs: number, action: () => void): void {
     this.#world.events.after(this.#random.integer(0, maxMs * 1000), () => {
-      if (!this.#world.calmed) act();
+      if (!this.#world.calmed) action();
     });
   }
 

@@ -26,7 +26,11 @@ export interface MemberNemesisDependencies {
   /** Starts a node with an empty disk, unless a node with this id exists. */
   addNode(id: NodeId): void;
   /** Sends a node an administrative request, such as a membership change. */
-  administer(id: NodeId, makeInput: (caller: CallerId) => Input, answer: (reply: ReplicaReply) => void): void;
+  administer(
+    id: NodeId,
+    makeInput: (caller: CallerId) => Input,
+    onReply: (reply: ReplicaReply) => void,
+  ): void;
 }
 
 /** Maximum number of members in a run. With more, each member would see too little activity. */
@@ -174,28 +178,28 @@ export class MemberNemesis {
   }
 
   #requestChange(leader: SimulatedNode, what: string, change: ConfigurationChange): void {
-    const { marks } = this.#dependencies;
+    const { marks: coverage } = this.#dependencies;
     if (change.changes.length === 0) return;
-    marks.count(`asked for: ${what}`);
+    coverage.count(`asked for: ${what}`);
     this.#dependencies.administer(
       leader.id,
       (caller) => ({ kind: 'change-members', caller, change }),
       (reply) => {
         if (reply.kind === 'error') {
-          marks.count(`member change answered by ${reply.code}`);
+          coverage.count(`member change answered by ${reply.code}`);
           return;
         }
-        marks.count('members changed');
+        coverage.count('members changed');
         for (const each of change.changes) this.#markDone(each, leader.id);
       },
     );
   }
 
   #markDone(change: MemberChange, leader: NodeId): void {
-    const { marks } = this.#dependencies;
-    if (change.kind === 'promote') marks.count('learner promoted');
+    const { marks: coverage } = this.#dependencies;
+    if (change.kind === 'promote') coverage.count('learner promoted');
     if (change.kind !== 'remove') return;
-    if (change.id === leader) marks.count('leader removed');
-    if (!this.#dependencies.node(change.id).up) marks.count('node removed while down');
+    if (change.id === leader) coverage.count('leader removed');
+    if (!this.#dependencies.node(change.id).up) coverage.count('node removed while down');
   }
 }

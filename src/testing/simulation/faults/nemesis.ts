@@ -202,12 +202,14 @@ export class Nemesis {
 
   /** Destroys the node's disk permanently. Only a minority may lose their disks, or acknowledged writes would be lost. */
   #wipe(node: SimulatedNode): void {
-    const { marks, nodes, requests } = this.#dependencies;
+    const { marks: coverage, nodes, requests } = this.#dependencies;
     // Skips the wipe unless all configurations are known. A node that is down, or has a membership change in its inbox,
     // may use a configuration that is not known here.
-    const isKnown = nodes.every(({ up, gone, isAskedToChange }) => gone || (up && !isAskedToChange));
+    const isKnown = nodes.every(
+      ({ up, gone: isRetired, isAskedToChange: hasPendingChange }) => isRetired || (up && !hasPendingChange),
+    );
     if (node.gone || !isKnown || requests.administering > 0 || !this.#mayLose(node)) return;
-    marks.count('node lost its disk');
+    coverage.count('node lost its disk');
     this.#dependencies.retire(node);
   }
 
@@ -258,27 +260,27 @@ export class Nemesis {
   }
 
   #crash(node: SimulatedNode, downMs: number, { losesState = false, keepsWrites = false } = {}): void {
-    const { marks, readers, events } = this.#dependencies;
+    const { marks: coverage, readers, events } = this.#dependencies;
     const raft = node.replica?.inspect();
     if (raft === undefined) return;
     if (raft.role === 'leader') {
-      marks.count('leader crashed');
-      if (isJoint(raft.configuration)) marks.count('leader crashed in a joint configuration');
+      coverage.count('leader crashed');
+      if (isJoint(raft.configuration)) coverage.count('leader crashed in a joint configuration');
       if (raft.commitIndex < raft.base.index + raft.entries.length)
-        marks.count('leader crashed with uncommitted entries');
+        coverage.count('leader crashed with uncommitted entries');
     }
-    if (raft.isStateLost && node.disk.stateIndex > 0) marks.count('crash after a state was given up');
+    if (raft.isStateLost && node.disk.stateIndex > 0) coverage.count('crash after a state was given up');
     node.crash({ keepsWrites });
     if (losesState && this.#mayLose(node)) {
       node.disk.state.lose();
       this.#stateless.add(node.id);
-      marks.count('stored state lost');
+      coverage.count('stored state lost');
     }
     for (const reader of readers) reader.nodeDown(node.id);
     this.#breakConnections(node);
-    const { life } = node;
+    const { life: incarnation } = node;
     events.after(downMs * 1000, () => {
-      if (!node.up && node.life === life) node.start();
+      if (!node.up && node.life === incarnation) node.start();
     });
   }
 

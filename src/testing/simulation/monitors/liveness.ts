@@ -50,8 +50,8 @@ export function settle(world: World): Revision {
     chore.stop();
   }
   finishCalls(world);
-  const isAnswered = world.runUntil(() => !world.requests.hasUnanswered(), RESPONSE_LIMIT_MS);
-  claim(isAnswered, 'every request is answered', () => `a request has got no answer: ${describe(world)}`);
+  const isDrained = world.runUntil(() => !world.requests.hasUnanswered(), RESPONSE_LIMIT_MS);
+  claim(isDrained, 'every request is answered', () => `a request has got no answer: ${describe(world)}`);
   mustSucceed(world, { kind: 'command', machine: 'sessions', body: { kind: 'open', ttlMs: 3_600_000 } });
   mustSucceed(world, {
     kind: 'query',
@@ -106,7 +106,7 @@ function requestMemberChange(
 ): void {
   // Waits between requests, because the previous one may still be in progress.
   const everyMs = world.swarm.electionTicksMin * world.swarm.tickMs;
-  const asked = world.events.nowUs;
+  const requestedUs = world.events.nowUs;
   const [id] = lost;
   if (isJoint(configuration)) {
     if (configuration.autoLeave) return;
@@ -115,7 +115,7 @@ function requestMemberChange(
     const change = { changes: [{ kind: 'remove', id } as const], transition: 'auto' as const };
     world.administer(leader.id, (caller) => ({ kind: 'change-members', caller, change }), ignore);
   }
-  world.runUntil(() => world.events.nowUs >= asked + everyMs * 1000, everyMs);
+  world.runUntil(() => world.events.nowUs >= requestedUs + everyMs * 1000, everyMs);
 }
 
 function finishCalls(world: World): void {
@@ -130,14 +130,14 @@ function mustSucceed(world: World, call: SimulatedCall): void {
   const ask = (): void => {
     client?.submit(call, (outcome) => {
       response = outcome;
-      if (outcome.kind !== 'ok' && !isOver()) ask();
+      if (outcome.kind !== 'ok' && !isTimedOut()) ask();
     });
   };
   const untilUs = world.events.nowUs + RESPONSE_LIMIT_MS * 1000;
-  const isOver = (): boolean => world.events.nowUs >= untilUs;
+  const isTimedOut = (): boolean => world.events.nowUs >= untilUs;
   ask();
-  const answered = world.runUntil(() => response?.kind === 'ok', RESPONSE_LIMIT_MS);
-  claim(answered, NAME, () => `a ${call.kind} did not succeed in time: ${JSON.stringify(response)}`);
+  const hasSucceeded = world.runUntil(() => response?.kind === 'ok', RESPONSE_LIMIT_MS);
+  claim(hasSucceeded, NAME, () => `a ${call.kind} did not succeed in time: ${JSON.stringify(response)}`);
 }
 
 /**

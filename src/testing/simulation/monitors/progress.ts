@@ -51,12 +51,12 @@ export class ProgressChecker {
   }
 
   #check(): void {
-    const { events, safety, marks } = this.#world;
+    const { events, safety, marks: coverage } = this.#world;
     const { lastIndex } = safety.ledger;
     const isDisturbed = this.#actions !== this.#world.memberActions;
     if (lastIndex > this.#lastIndex || isDisturbed || !this.#isQuorumIntact()) {
       if (this.#quorum.length > 0 && lastIndex > this.#lastIndex)
-        marks.count('progress of a connected quorum');
+        coverage.count('progress of a connected quorum');
       this.#lastIndex = lastIndex;
       this.#actions = this.#world.memberActions;
       this.#quorum = this.#findQuorum();

@@ -55,13 +55,13 @@ export class ReadGuarantees {
    *
    * @throws Violation
    */
-  judge(node: SimulatedNode, call: SimulatedCall, askedUs: number, reply: ReplicaReply): ReplicaReply {
+  judge(node: SimulatedNode, call: SimulatedCall, receivedUs: number, reply: ReplicaReply): ReplicaReply {
     if (call.kind !== 'query' || reply.kind !== 'result') return reply;
     const raft = node.replica?.inspect();
     if (reply.index < (node.replica?.applied.index ?? 0))
       this.#coverage.count('query answered after later entries were applied');
     const slowness = Math.max(1, (1 - this.#swarm.clockDriftMax) / node.clock.slowest);
-    if (this.#staleness.check(call, askedUs, reply, slowness))
+    if (this.#staleness.check(call, receivedUs, reply, slowness))
       this.#coverage.count('stale read held to its bound');
     if (call.consistency === 'linearizable' && raft?.role !== 'leader')
       this.#coverage.count('linearizable read answered by a node that does not lead');
@@ -125,7 +125,7 @@ export class Staleness {
    * @param slowness factor by which the node's clock may have been slower than the node's drift allowance assumes
    * @throws Violation
    */
-  check(call: SimulatedCall, askedUs: number, reply: ReplicaReply, slowness: number): boolean {
+  check(call: SimulatedCall, receivedUs: number, reply: ReplicaReply, slowness: number): boolean {
     if (call.kind !== 'query' || call.consistency !== 'stale' || reply.kind !== 'result') return false;
     const { maxStaleMs } = call;
     const { staleMs, index } = reply;
@@ -135,7 +135,7 @@ export class Staleness {
       () => `a read that may be ${maxStaleMs} ms old got an answer that is ${staleMs} ms old`,
     );
     if (staleMs === undefined) return false;
-    const due = this.#acknowledgedBefore(askedUs - staleMs * 1000 * slowness);
+    const due = this.#acknowledgedBefore(receivedUs - staleMs * 1000 * slowness);
     claim(
       index >= due,
       NAME,

@@ -94,15 +94,23 @@ export class Safety {
   readonly #spareReplacement: SpareReplacementChecker;
   readonly #configurationIndex = new Map<NodeId, Index>();
 
-  constructor({ nodes, cluster, root, codec, marks, inflightAppendsMax, areClocksBound }: SafetyOptions) {
+  constructor({
+    nodes,
+    cluster,
+    root,
+    codec,
+    marks: coverage,
+    inflightAppendsMax,
+    areClocksBound,
+  }: SafetyOptions) {
     this.#nodes = nodes;
     this.#cluster = cluster;
     this.#root = root;
     this.#codec = codec;
-    this.#coverage = marks;
-    this.#snapshotMarks = new SnapshotMarks(codec, marks);
-    this.#appendMarks = new AppendMarks(inflightAppendsMax, marks);
-    this.#spareReplacement = new SpareReplacementChecker(marks);
+    this.#coverage = coverage;
+    this.#snapshotMarks = new SnapshotMarks(codec, coverage);
+    this.#appendMarks = new AppendMarks(inflightAppendsMax, coverage);
+    this.#spareReplacement = new SpareReplacementChecker(coverage);
     this.reference = new Reference(root, codec, this.ledger);
     // Order matters: `StateMachineSafety` adds newly committed entries to the ledger, so properties that need these
     // entries must come after it.

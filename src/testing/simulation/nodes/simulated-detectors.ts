@@ -38,7 +38,7 @@ export class SimulatedDetectors {
   }
 
   started(node: SimulatedNode): void {
-    const { swarm, marks } = this.#world;
+    const { swarm, marks: coverage } = this.#world;
     const { id, replica, protocol } = node;
     if (swarm.slowNodes === undefined || replica === undefined || protocol < SINCE.slowNodes) return;
     const meter = new WaitMeter(swarm.tickMs);
@@ -50,7 +50,7 @@ export class SimulatedDetectors {
       isStateQueueFull: () => false,
       send: (to, probe) => this.#probe(id, to, probe),
       give: (input) => node.give(input),
-      onHandover: () => marks.count('slow leader handed over'),
+      onHandover: () => coverage.count('slow leader handed over'),
     });
     this.#nodes.set(id, { node, meter, detector, inbox: [] });
   }

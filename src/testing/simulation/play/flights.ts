@@ -24,7 +24,7 @@ const LOST_AFTER_US = 60_000;
 export class Flights {
   readonly #world: World;
   readonly #flights = new Map<number, Flight>();
-  #ended: EndedFlight[] = [];
+  #finished: EndedFlight[] = [];
   #count = 0;
   /** Id of the last message that a link dropped. These ids count down from -1, since a user cannot act on such messages. */
   #lost = 0;
@@ -46,7 +46,7 @@ export class Flights {
 
   /** The last messages that have arrived or were lost. */
   get ended(): readonly EndedFlight[] {
-    return this.#ended;
+    return this.#finished;
   }
 
   lose(number: number): void {
@@ -81,7 +81,7 @@ export class Flights {
   }
 
   #end(flight: Flight, { isLost }: { readonly isLost: boolean }): void {
-    this.#ended.push({ ...flight, isLost });
-    if (this.#ended.length > 2 * ENDED_MAX) this.#ended = this.#ended.slice(-ENDED_MAX);
+    this.#finished.push({ ...flight, isLost });
+    if (this.#finished.length > 2 * ENDED_MAX) this.#finished = this.#finished.slice(-ENDED_MAX);
   }
 }

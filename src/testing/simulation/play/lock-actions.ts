@@ -26,8 +26,8 @@ export const lock: ActionHandler = (stage, [word, name]) => {
     },
     { kind: 'query', machine: LOCKS, body: { kind: 'requests', lease }, consistency: 'linearizable' },
   ];
-  calls.make(id, `lock ${name}`, requests, (answer) => {
-    const result = answer.result as
+  calls.make(id, `lock ${name}`, requests, (response) => {
+    const result = response.result as
       | LeaseResult
       | LockResult
       | (LockQueryResult & { readonly kind: 'requests' });

@@ -45,22 +45,22 @@ export class ManualCalls {
     node: NodeId,
     text: string,
     requests: readonly SimulatedCall[],
-    say: (answer: SimulatedAnswer & { readonly kind: 'ok' }) => string | undefined,
+    describe: (response: SimulatedAnswer & { readonly kind: 'ok' }) => string | undefined,
   ): void {
     const { events } = this.#world;
     const made = this.#record(node, text);
     const ask = ([request, ...later]: readonly SimulatedCall[]): void => {
       if (request === undefined || this.#world.calmed) return;
       this.clientAt(node).submit(request, (response) => {
-        const said = response.kind === 'ok' ? say(response) : refusal(response);
-        if (said === undefined) {
+        const description = response.kind === 'ok' ? describe(response) : refusal(response);
+        if (description === undefined) {
           if (later.length > 0) ask(later);
           else events.after(RETRY_INTERVAL_US, () => ask([request]));
           return;
         }
         made.endUs = events.nowUs;
         made.isRefused = response.kind !== 'ok';
-        made.answer = said;
+        made.answer = description;
       });
     };
     ask(requests);
@@ -125,9 +125,9 @@ export class ManualCalls {
     const { network } = this.#world;
     const client = this.#world.makeClient(FIRST_CLIENT + node, new SeededRandom(node), {
       endpoints: [node],
-      ask: (target, call, makeInput, answer) => {
+      ask: (target, call, makeInput, onReply) => {
         const isReached = target === node || !(network.isCut(node, target) || network.isCut(target, node));
-        this.#world.requests.ask(isReached ? target : node, call, makeInput, answer);
+        this.#world.requests.ask(isReached ? target : node, call, makeInput, onReply);
       },
     });
     this.#clients.set(node, client);
@@ -149,10 +149,10 @@ export class ManualCalls {
   }
 }
 
-function refusal(answer: Exclude<SimulatedAnswer, { readonly kind: 'ok' }>): string {
-  return answer.kind === 'unknown'
+function refusal(response: Exclude<SimulatedAnswer, { readonly kind: 'ok' }>): string {
+  return response.kind === 'unknown'
     ? 'no answer in time: it may have taken effect, or may still do so'
-    : `refused, without effect: ${answer.code}`;
+    : `refused, without effect: ${response.code}`;
 }
 
 function formatEvent({ kind, value, revision }: StoreEvent): string {

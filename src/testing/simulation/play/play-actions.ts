@@ -233,10 +233,10 @@ export function perform(stage: Stage, text: string): string {
 }
 
 /** Replaces the word `leader` with the leader's id in each argument that expects a node id. */
-function withLeader(stage: Stage, { words }: PlayActionKind, given: readonly string[]): readonly string[] {
-  const places = words.startsWith('A ') ? given.length : words.startsWith('NODE') ? 1 : 0;
+function withLeader(stage: Stage, { words }: PlayActionKind, args: readonly string[]): readonly string[] {
+  const nodeIdCount = words.startsWith('A ') ? args.length : words.startsWith('NODE') ? 1 : 0;
   const idOf = (): string => String(leaderOf(stage).id);
-  return given.map((word, at) => (at < places ? word.replace(/\bleader\b/g, idOf) : word));
+  return args.map((word, at) => (at < nodeIdCount ? word.replace(/\bleader\b/g, idOf) : word));
 }
 
 function kill({ world }: Stage, { id, up }: SimulatedNode): void {
@@ -255,9 +255,9 @@ function setDisk(node: SimulatedNode, state: string | undefined): void {
   node.lies = state === 'lies';
 }
 
-function faultsOf(words: string | undefined): readonly FaultKind[] {
-  if (words === undefined || words === 'none') return [];
-  return words.split(',').map((word) => {
+function faultsOf(list: string | undefined): readonly FaultKind[] {
+  if (list === undefined || list === 'none') return [];
+  return list.split(',').map((word) => {
     const kind = FAULT_KINDS.find((known) => known === word);
     return kind ?? refuse(`there is no fault ${JSON.stringify(word)}: use ${FAULT_KINDS.join(', ')}`);
   });

@@ -129,7 +129,7 @@ function nodeView(node: SimulatedNode, isMember: boolean): NodeView {
   const raft = replica?.inspect();
   // For a node that is down, shows the entries on its disk.
   const entries = raft?.entries ?? disk.entries;
-  const shown = entries.slice(-ENTRIES_MAX);
+  const lastEntries = entries.slice(-ENTRIES_MAX);
   return {
     id,
     state: node.gone ? 'gone' : glyphOf(node),
@@ -139,8 +139,8 @@ function nodeView(node: SimulatedNode, isMember: boolean): NodeView {
     disk: diskOf(node),
     commitIndex: raft?.commitIndex ?? 0,
     storedIndex: raft?.stableIndex ?? disk.lastIndex,
-    baseIndex: (shown[0]?.index ?? 1) - 1,
-    entries: shown.map(({ index, term, ...entry }) => ({ index, term, text: describeEntry(entry) })),
+    baseIndex: (lastEntries[0]?.index ?? 1) - 1,
+    entries: lastEntries.map(({ index, term, ...entry }) => ({ index, term, text: describeEntry(entry) })),
   };
 }
 
@@ -152,8 +152,8 @@ function diskOf({ lies, diskSpace, isDiskSlow }: SimulatedNode): NodeView['disk'
 
 function describeEntry({ kind, data }: Pick<Entry, 'kind' | 'data'>): string {
   if (kind !== 'command') return kind === 'configuration' ? 'members' : 'new term';
-  const said = describeCommand(decodeLogged(msgpackCodec, data));
-  return said.length > TEXT_LENGTH_MAX ? `${said.slice(0, TEXT_LENGTH_MAX - 1)}…` : said;
+  const description = describeCommand(decodeLogged(msgpackCodec, data));
+  return description.length > TEXT_LENGTH_MAX ? `${description.slice(0, TEXT_LENGTH_MAX - 1)}…` : description;
 }
 
 function describeCommand({ machine, body }: LoggedCommand): string {

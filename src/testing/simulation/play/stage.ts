@@ -72,10 +72,10 @@ export class Stage {
   }
 
   /** Performs an action on the cluster, unless a guarantee has already been violated. */
-  attempt(act: () => void): void {
+  attempt(action: () => void): void {
     if (this.failure !== undefined) return;
     try {
-      act();
+      action();
     } catch (error) {
       // Rethrows BAD_REQUEST, which means invalid user input and not a failure of the cluster.
       if (error instanceof StoreError && error.code === 'BAD_REQUEST') throw error;

@@ -8,17 +8,17 @@ import { type Property, type TurnView } from './property.ts';
  */
 export class CommitsCurrentTermOnly implements Property {
   readonly name = 'commit of the own term';
-  readonly #leading = new Map<NodeId, { readonly term: Term; readonly commitIndex: Index }>();
+  readonly #leaders = new Map<NodeId, { readonly term: Term; readonly commitIndex: Index }>();
 
   afterTurn({ id, raft }: TurnView): void {
-    const before = this.#leading.get(id);
+    const before = this.#leaders.get(id);
     if (raft.role !== 'leader') {
-      if (before !== undefined) this.#leading.delete(id);
+      if (before !== undefined) this.#leaders.delete(id);
       return;
     }
     const { term, commitIndex } = raft;
     if (before?.term === term && before.commitIndex === commitIndex) return;
-    this.#leading.set(id, { term, commitIndex });
+    this.#leaders.set(id, { term, commitIndex });
     // Skips a newly elected leader, whose commit index was set by earlier leaders.
     if (before?.term !== term) return;
     claim(
@@ -30,6 +30,6 @@ export class CommitsCurrentTermOnly implements Property {
   }
 
   restarted(id: NodeId): void {
-    this.#leading.delete(id);
+    this.#leaders.delete(id);
   }
 }

@@ -11,7 +11,7 @@ type ObservedLeader = Pick<RaftInspection, 'term' | 'commitIndex' | 'configurati
  */
 export class CommittedByAcknowledgement implements Property {
   readonly name = 'committed by acknowledgement';
-  readonly #leading = new Map<NodeId, ObservedLeader>();
+  readonly #leaders = new Map<NodeId, ObservedLeader>();
   /** Highest index that was acknowledged, by leader, term and follower. */
   readonly #acknowledged = new Map<number, Index>();
 
@@ -21,16 +21,16 @@ export class CommittedByAcknowledgement implements Property {
       const key = linkInTerm(message.to, message.term, id);
       this.#acknowledged.set(key, Math.max(this.#acknowledged.get(key) ?? 0, message.matchIndex));
     }
-    const before = this.#leading.get(id);
+    const before = this.#leaders.get(id);
     if (raft.role !== 'leader') {
-      if (before !== undefined) this.#leading.delete(id);
+      if (before !== undefined) this.#leaders.delete(id);
       return;
     }
     const { term, commitIndex, configuration } = raft;
     this.#checkMatches(raft, cluster);
     if (before?.term === term && before.commitIndex === commitIndex && before.configuration === configuration)
       return;
-    this.#leading.set(id, { term, commitIndex, configuration });
+    this.#leaders.set(id, { term, commitIndex, configuration });
     if (before?.term !== term || before.commitIndex === commitIndex) return;
     const holders = cluster.members.filter(
       (member) => member === id || (this.#acknowledged.get(linkInTerm(id, term, member)) ?? 0) >= commitIndex,
@@ -58,6 +58,6 @@ export class CommittedByAcknowledgement implements Property {
   }
 
   restarted(id: NodeId): void {
-    this.#leading.delete(id);
+    this.#leaders.delete(id);
   }
 }

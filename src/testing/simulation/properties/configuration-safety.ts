@@ -51,11 +51,12 @@ export class ConfigurationSafety implements Property {
 
   #checkInUse(raft: RaftInspection): void {
     const { id, configuration, configurationIndex: index, commitIndex } = raft;
-    const known = this.#knownToBeCommitted(raft);
+    const committed = this.#knownToBeCommitted(raft);
     claim(
-      index >= (known?.index ?? 0),
+      index >= (committed?.index ?? 0),
       this.name,
-      () => `node ${id} uses the members of entry ${index}, but those of entry ${known?.index} are committed`,
+      () =>
+        `node ${id} uses the members of entry ${index}, but those of entry ${committed?.index} are committed`,
     );
     const entry = index > commitIndex ? raft.entryAt(index) : undefined;
     claim(
@@ -67,7 +68,7 @@ export class ConfigurationSafety implements Property {
     if (before?.index === index && before.configuration === configuration) return;
     // Until it is committed, the entry may be overwritten.
     if (index <= commitIndex) this.#inUse.set(id, { index, configuration });
-    const brought = entry === undefined ? known?.configuration : decodeConfiguration(entry.data);
+    const brought = entry === undefined ? committed?.configuration : decodeConfiguration(entry.data);
     claim(
       brought === undefined || hasSameMembers(configuration, brought),
       this.name,
@@ -80,7 +81,7 @@ export class ConfigurationSafety implements Property {
     return cluster.durable(id).stateIndex < base.index ? undefined : this.#configurations.get(id);
   }
 
-  #checkChange(raft: RaftInspection, entry: Entry, known: Configuration | undefined): void {
+  #checkChange(raft: RaftInspection, entry: Entry, committed: Configuration | undefined): void {
     const { id } = raft;
     const uncommitted = raft.entries.filter(
       ({ kind, index }) => kind === 'configuration' && index > raft.commitIndex && index <= entry.index,
@@ -92,7 +93,7 @@ export class ConfigurationSafety implements Property {
         () => `node ${id} leads with several member changes in progress, in entries ${indexes(uncommitted)}`,
       );
     }
-    const before = previousConfiguration(raft, entry) ?? known;
+    const before = previousConfiguration(raft, entry) ?? committed;
     if (before === undefined || before.voters.length === 0) return;
     const after = decodeConfiguration(entry.data);
     if (raft.role === 'leader' && entry.term === raft.term && !hasSameMembers(before, after)) {

@@ -102,18 +102,18 @@ export class ElectionRestriction implements Property {
    */
   #checkPreVote(id: NodeId, inputs: readonly Input[], { to, term }: PreVoteResponse): void {
     const last = this.#preVoteRequests.get(keyInTerm(to, term));
-    const own = this.#lost.endOf(id) ?? this.#ends.get(id);
+    const voterLast = this.#lost.endOf(id) ?? this.#ends.get(id);
     // Skips the check if a leader's message arrived in the same batch, since that message may have changed the log.
-    if (last === undefined || own === undefined || inputs.some(isFromLeader)) return;
-    this.#checkUpToDate(last, { id, own, does: `would vote in term ${term} for node ${to}` });
+    if (last === undefined || voterLast === undefined || inputs.some(isFromLeader)) return;
+    this.#checkUpToDate(last, { id, own: voterLast, does: `would vote in term ${term} for node ${to}` });
   }
 
-  #checkUpToDate(last: Position, { id, own, does }: VoteToCheck): void {
+  #checkUpToDate(last: Position, { id, own: voterLast, does }: VoteToCheck): void {
     claim(
-      isNoOlder(last, own),
+      isNoOlder(last, voterLast),
       this.name,
       () =>
-        `node ${id}, whose log ends at ${describePosition(own)}, ${does}, whose log ends at ${describePosition(last)}`,
+        `node ${id}, whose log ends at ${describePosition(voterLast)}, ${does}, whose log ends at ${describePosition(last)}`,
     );
   }
 }
@@ -151,7 +151,7 @@ function describePosition({ index, term }: Position): string {
  */
 class LostEntries {
   /** End of the log on each node's disk before any corruption. */
-  readonly #held = new Map<NodeId, Position>();
+  readonly #durableEnds = new Map<NodeId, Position>();
   readonly #lost = new Map<NodeId, Position>();
 
   afterTurn({ id, raft, output, cluster }: Turn): void {
@@ -163,11 +163,11 @@ class LostEntries {
     if (!isFinished) return;
     this.#lost.delete(id);
     // Confirms the position on the disk, because Raft counts a snapshot's position as stable before the disk has it.
-    if (cluster.durable(id).termAt(stable.index) === stable.term) this.#held.set(id, stable);
+    if (cluster.durable(id).termAt(stable.index) === stable.term) this.#durableEnds.set(id, stable);
   }
 
   restarted({ id, raft }: Pick<Turn, 'id' | 'raft'>): void {
-    const held = this.#held.get(id);
+    const held = this.#durableEnds.get(id);
     if (held !== undefined && raft.lastIndex < held.index) this.#lost.set(id, held);
     else this.#lost.delete(id);
   }

@@ -11,17 +11,17 @@ interface LeaderLog {
 /** A leader never overwrites or deletes entries in its log; it only appends (Raft paper, figure 3). */
 export class LeaderAppendOnly implements Property {
   readonly name = 'leader append-only';
-  readonly #leading = new Map<NodeId, LeaderLog>();
+  readonly #leaders = new Map<NodeId, LeaderLog>();
 
   afterTurn({ id, raft, output }: TurnView): void {
-    const before = this.#leading.get(id);
+    const before = this.#leaders.get(id);
     if (raft.role !== 'leader') {
-      if (before !== undefined) this.#leading.delete(id);
+      if (before !== undefined) this.#leaders.delete(id);
       return;
     }
     const lastIndex = raft.lastIndex;
     const lastTerm = raft.termAt(lastIndex);
-    this.#leading.set(id, { term: raft.term, lastIndex, lastTerm });
+    this.#leaders.set(id, { term: raft.term, lastIndex, lastTerm });
     if (before === undefined || before.term !== raft.term) return;
     const { write } = output;
     const what = (): string => `node ${id}, leader of term ${raft.term}, `;
@@ -37,6 +37,6 @@ export class LeaderAppendOnly implements Property {
   }
 
   restarted(id: NodeId): void {
-    this.#leading.delete(id);
+    this.#leaders.delete(id);
   }
 }

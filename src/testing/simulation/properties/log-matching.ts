@@ -20,7 +20,7 @@ interface Known {
 export class LogMatching implements Property {
   readonly name = 'log matching';
   /** The distinct entries that logs have contained at each index, one per term. */
-  readonly #known = new Map<Index, Known[]>();
+  readonly #entries = new Map<Index, Known[]>();
 
   afterTurn({ id, raft, output }: TurnView): void {
     for (const entry of output.write?.entries ?? []) this.#check(id, raft, entry);
@@ -32,7 +32,7 @@ export class LogMatching implements Property {
 
   #check(id: NodeId, raft: RaftInspection, entry: Entry): void {
     const previousTerm = entry.index === 1 ? 0 : raft.termAt(entry.index - 1);
-    const known = getOrInsert(this.#known, entry.index, () => []);
+    const known = getOrInsert(this.#entries, entry.index, () => []);
     const same = known.find((each) => each.entry.term === entry.term);
     if (same === undefined) {
       known.push({ entry, previousTerm });

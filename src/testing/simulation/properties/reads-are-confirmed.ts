@@ -40,7 +40,7 @@ export class ReadsAreConfirmed implements Property {
   readonly #queries = new Map<CallerId, ArrivedRead>();
   /** ReadIndex requests, by leader, requesting node and request id. */
   readonly #readIndexRequests = new Map<string, ArrivedRead>();
-  readonly #leading = new Map<NodeId, LeaderReads>();
+  readonly #leaders = new Map<NodeId, LeaderReads>();
 
   /**
    * @param ledger the committed log, without the current turn's commits. This property must therefore run before the
@@ -52,8 +52,8 @@ export class ReadsAreConfirmed implements Property {
 
   afterTurn(turn: TurnView): void {
     const { raft, output } = turn;
-    const leading = raft.role === 'leader' ? this.#leadingOf(raft) : undefined;
-    this.#recordInputs(turn, leading);
+    const leaderReads = raft.role === 'leader' ? this.#leaderReadsOf(raft) : undefined;
+    this.#recordInputs(turn, leaderReads);
     for (const reply of output.replies) {
       const read = this.#queries.get(reply.caller);
       if (read === undefined) continue;
@@ -65,55 +65,56 @@ export class ReadsAreConfirmed implements Property {
         () =>
           `node ${raft.id} answered a read as of entry ${reply.index}; ${read.committed} was committed before`,
       );
-      this.#checkConfirmed(raft, leading, read);
+      this.#checkConfirmed(raft, leaderReads, read);
     }
-    for (const message of output.send) this.#onSent(raft, leading, message);
+    for (const message of output.send) this.#onSent(raft, leaderReads, message);
   }
 
   restarted(id: NodeId): void {
-    this.#leading.delete(id);
+    this.#leaders.delete(id);
   }
 
-  #leadingOf({ id, term, configuration }: RaftInspection): LeaderReads {
-    let leading = this.#leading.get(id);
-    if (leading?.term !== term) {
-      leading = { term, configurations: [], rounds: 0, answered: new Map() };
-      this.#leading.set(id, leading);
+  #leaderReadsOf({ id, term, configuration }: RaftInspection): LeaderReads {
+    let leaderReads = this.#leaders.get(id);
+    if (leaderReads?.term !== term) {
+      leaderReads = { term, configurations: [], rounds: 0, answered: new Map() };
+      this.#leaders.set(id, leaderReads);
     }
-    if (leading.configurations.at(-1) !== configuration) leading.configurations.push(configuration);
-    return leading;
+    if (leaderReads.configurations.at(-1) !== configuration) leaderReads.configurations.push(configuration);
+    return leaderReads;
   }
 
-  #recordInputs({ id, raft, inputs }: TurnView, leading: LeaderReads | undefined): void {
+  #recordInputs({ id, raft, inputs }: TurnView, leaderReads: LeaderReads | undefined): void {
     for (const input of inputs) {
       if (input.kind === 'query' && input.consistency !== 'stale') {
-        this.#queries.set(input.caller, this.#arrival(input.consistency, leading));
+        this.#queries.set(input.caller, this.#arrival(input.consistency, leaderReads));
       }
-      if (input.kind !== 'message' || input.message.term !== raft.term || leading === undefined) continue;
+      if (input.kind !== 'message' || input.message.term !== raft.term || leaderReads === undefined) continue;
       const { message } = input;
       if (message.kind === 'heartbeat-response' && message.readRound > 0) {
-        const { answered } = leading;
-        answered.set(message.from, Math.max(message.readRound, answered.get(message.from) ?? 0));
+        const { answered: acknowledged } = leaderReads;
+        acknowledged.set(message.from, Math.max(message.readRound, acknowledged.get(message.from) ?? 0));
       }
       if (message.kind !== 'read-index-request') continue;
       const key = `${id}/${message.from}/${message.id}`;
       // A duplicated request may be served as of its first arrival.
-      if (this.#readIndexRequests.get(key)?.ledTerm === leading.term) continue;
-      this.#readIndexRequests.set(key, this.#arrival(message.lease ? 'lease' : 'linearizable', leading));
+      if (this.#readIndexRequests.get(key)?.ledTerm === leaderReads.term) continue;
+      this.#readIndexRequests.set(key, this.#arrival(message.lease ? 'lease' : 'linearizable', leaderReads));
     }
   }
 
-  #arrival(consistency: Consistency, leading: LeaderReads | undefined): ArrivedRead {
+  #arrival(consistency: Consistency, leaderReads: LeaderReads | undefined): ArrivedRead {
     const committed = this.#ledger.lastIndex;
-    return { consistency, committed, ledTerm: leading?.term, rounds: leading?.rounds ?? 0 };
+    return { consistency, committed, ledTerm: leaderReads?.term, rounds: leaderReads?.rounds ?? 0 };
   }
 
-  #onSent(raft: RaftInspection, leading: LeaderReads | undefined, message: Message): void {
-    if (leading === undefined) return;
-    if (message.kind === 'heartbeat-request') leading.rounds = Math.max(leading.rounds, message.readRound);
+  #onSent(raft: RaftInspection, leaderReads: LeaderReads | undefined, message: Message): void {
+    if (leaderReads === undefined) return;
+    if (message.kind === 'heartbeat-request')
+      leaderReads.rounds = Math.max(leaderReads.rounds, message.readRound);
     if (message.kind !== 'read-index-response' || message.index === undefined) return;
     const read = this.#readIndexRequests.get(`${raft.id}/${message.to}/${message.id}`);
-    if (read !== undefined) this.#checkConfirmed(raft, leading, read);
+    if (read !== undefined) this.#checkConfirmed(raft, leaderReads, read);
   }
 
   /**
@@ -122,10 +123,10 @@ export class ReadsAreConfirmed implements Property {
    */
   #checkConfirmed(
     raft: RaftInspection,
-    leading: LeaderReads | undefined,
+    leaderReads: LeaderReads | undefined,
     { consistency, ledTerm, rounds }: ArrivedRead,
   ): void {
-    if (leading === undefined || ledTerm !== leading.term) return;
+    if (leaderReads === undefined || ledTerm !== leaderReads.term) return;
     const { id, term, commitIndex } = raft;
     claim(
       raft.termAt(commitIndex) === term,
@@ -133,9 +134,9 @@ export class ReadsAreConfirmed implements Property {
       () => `node ${id} answered a read in term ${term}, of which it has committed nothing`,
     );
     if (consistency !== 'linearizable') return;
-    const { answered, configurations } = leading;
-    const holders = [id, ...answered.keys()].filter(
-      (each) => each === id || (answered.get(each) ?? 0) > rounds,
+    const { answered: acknowledged, configurations } = leaderReads;
+    const holders = [id, ...acknowledged.keys()].filter(
+      (each) => each === id || (acknowledged.get(each) ?? 0) > rounds,
     );
     claim(
       configurations.some((each) => isQuorum(each, holders)),

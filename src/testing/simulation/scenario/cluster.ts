@@ -71,19 +71,19 @@ export class Disk {
   /** Returns the log that a starting node reads from this disk, given that its applied state is intact. */
   open(): RebasedLog {
     const { hardState, base, lost, applied } = this;
-    const held = this.entries.filter(({ index }) => !lost.has(index));
+    const intact = this.entries.filter(({ index }) => !lost.has(index));
     const gap = this.entries.findIndex(({ index }) => lost.has(index));
-    if (gap < 0) return { contents: { hardState, base, entries: held }, rebase: undefined };
+    if (gap < 0) return { contents: { hardState, base, entries: intact }, rebase: undefined };
     const starts = [base, ...this.entries].filter(({ term }, at, all) => all[at - 1]?.term !== term);
     const { index, term } = present(this.entries.at(-1), 'there is a gap');
     const damage = {
       first: base.index + gap + 1,
       anchor: { index, term },
-      beyond: held.slice(gap),
+      beyond: intact.slice(gap),
       terms: starts,
       what: '',
     };
-    return rebaseDamagedLog({ hardState, base, entries: held.slice(0, gap), damage }, applied);
+    return rebaseDamagedLog({ hardState, base, entries: intact.slice(0, gap), damage }, applied);
   }
 
   apply(write: LogWrite): void {

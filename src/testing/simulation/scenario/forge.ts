@@ -9,13 +9,13 @@ export function forgeMessage([link = '', kind = '', ...details]: readonly string
   const [from, to] = link.split('>');
   const fields = new Map(details.map((detail) => detail.split('=') as [string, string | undefined]));
   const number = (name: string): number => Number(fields.get(name) ?? 0);
-  const place = (name: string): Position => parsePosition(fields.get(name) ?? '0/0');
+  const position = (name: string): Position => parsePosition(fields.get(name) ?? '0/0');
   const envelope = { from: Number(from), to: Number(to), term: number('term') };
   switch (kind) {
     case 'pre-vote-request':
-      return { kind, ...envelope, last: place('last') };
+      return { kind, ...envelope, last: position('last') };
     case 'vote-request':
-      return { kind, ...envelope, last: place('last'), transfer: fields.has('transfer') };
+      return { kind, ...envelope, last: position('last'), transfer: fields.has('transfer') };
     case 'timeout-now':
       return { kind, ...envelope };
     case 'pre-vote-response':
@@ -23,13 +23,13 @@ export function forgeMessage([link = '', kind = '', ...details]: readonly string
       return { kind, ...envelope, granted: fields.has('granted') };
     case 'append-request': {
       const entries = entriesOf(fields.get('entries') ?? '-');
-      return { kind, ...envelope, previous: place('previous'), entries, commitIndex: number('commit') };
+      return { kind, ...envelope, previous: position('previous'), entries, commitIndex: number('commit') };
     }
     case 'append-accepted':
       return { kind, ...envelope, matchIndex: number('match') };
     case 'append-rejected': {
       const needsSnapshot = fields.has('needs-snapshot');
-      return { kind, ...envelope, previousIndex: number('previous'), hint: place('hint'), needsSnapshot };
+      return { kind, ...envelope, previousIndex: number('previous'), hint: position('hint'), needsSnapshot };
     }
     case 'heartbeat-request':
       return { kind, ...envelope, commitIndex: number('commit'), readRound: number('round'), sentMs: 0 };
@@ -37,7 +37,7 @@ export function forgeMessage([link = '', kind = '', ...details]: readonly string
       return { kind, ...envelope, readRound: number('round'), sentMs: 0, clockMs: 0, promiseMs: 0 };
     case 'snapshot-request': {
       const whole = { chunk: 0, last: true, data: encodeConfiguration(votersOnly([1, 2, 3])) };
-      return { kind, ...envelope, snapshot: place('snapshot'), ...whole };
+      return { kind, ...envelope, snapshot: position('snapshot'), ...whole };
     }
     default:
       throw new Error(`a ${kind} cannot be forged`);

@@ -97,20 +97,20 @@ function pictureOf(
   numbers: Map<Message, number>,
 ): Pick<Frame, 'nodes' | 'cuts' | 'messages'> {
   const lanes = new Map<string, number>();
-  const places = cluster.network.map((message) => {
+  const positions = cluster.network.map((message) => {
     const lane = `${message.from}>${message.to}`;
-    const place = (lanes.get(lane) ?? 0) + 1;
-    lanes.set(lane, place);
-    return { message, lane, place };
+    const position = (lanes.get(lane) ?? 0) + 1;
+    lanes.set(lane, position);
+    return { message, lane, place: position };
   });
   return {
     nodes: cluster.members.map(nodeView),
     cuts: Array.from(cuts, (cut) => cut.split('>').map(Number) as [NodeId, NodeId]),
-    messages: places.map(({ message, lane, place }): MessageView => {
+    messages: positions.map(({ message, lane, place: position }): MessageView => {
       const number = numbers.get(message) ?? numbers.size + 1;
       numbers.set(message, number);
       // The oldest message on a link is drawn closest to its destination.
-      const part = 1 - place / ((lanes.get(lane) ?? 1) + 1);
+      const part = 1 - position / ((lanes.get(lane) ?? 1) + 1);
       const { from, to, kind } = message;
       const entries = 'entries' in message ? message.entries.length : 0;
       return { number, from, to, kind, sentMs: -part, arrivesMs: 1 - part, entries };

@@ -172,19 +172,22 @@ export class Scenario {
 
   #disk([id, ...settings]: readonly string[]): void {
     const member = this.#member(id);
-    const given = new Map(settings.map((setting) => setting.split('=') as [string, string]));
+    const values = new Map(settings.map((setting) => setting.split('=') as [string, string]));
     const { disk } = member;
-    const vote = given.get('vote');
-    disk.hardState = { term: Number(given.get('term')), vote: vote === undefined ? undefined : Number(vote) };
-    disk.base = parsePosition(given.get('base') ?? '0/0');
-    const terms = (given.get('log') ?? '').split(',').filter((term) => term !== '');
+    const vote = values.get('vote');
+    disk.hardState = {
+      term: Number(values.get('term')),
+      vote: vote === undefined ? undefined : Number(vote),
+    };
+    disk.base = parsePosition(values.get('base') ?? '0/0');
+    const terms = (values.get('log') ?? '').split(',').filter((term) => term !== '');
     disk.entries = terms.map((term, n) => ({
       index: disk.base.index + 1 + n,
       term: Number(term),
       kind: 'command',
       data: new Uint8Array(1),
     }));
-    const applied = Number(given.get('applied') ?? disk.base.index);
+    const applied = Number(values.get('applied') ?? disk.base.index);
     const at = disk.entries[applied - disk.base.index - 1];
     disk.applied = { index: applied, term: at?.term ?? disk.base.term };
     member.restart();
@@ -215,8 +218,8 @@ export class Scenario {
     );
   }
 
-  #printRefusal(id: string | undefined, answer: { readonly kind: string; readonly code?: string }): void {
-    if (answer.kind === 'refused') this.#print(`n${id} refuses: ${answer.code}`);
+  #printRefusal(id: string | undefined, result: { readonly kind: string; readonly code?: string }): void {
+    if (result.kind === 'refused') this.#print(`n${id} refuses: ${result.code}`);
   }
 
   #crash([id, surviving = 'keep=0']: readonly string[]): void {
@@ -301,8 +304,8 @@ export class Scenario {
     const matching = this.#cluster.network.filter((message) => {
       if (from !== '' && message.from !== Number(from)) return false;
       if (to !== '' && message.to !== Number(to)) return false;
-      const said = messageLine(message).split(' ');
-      return others.every((word) => said.includes(word));
+      const words = messageLine(message).split(' ');
+      return others.every((word) => words.includes(word));
     });
     return args.includes('once') ? matching.slice(0, 1) : matching;
   }

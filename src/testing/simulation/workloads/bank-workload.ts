@@ -52,10 +52,10 @@ export class BankWorkload implements Workload {
     let version = FIRST_VERSION;
     for (const { index, logged, outcome: given, effective } of reference.entries.values()) {
       if (logged.machine === CLOCK) version = Math.max(version, versionIn(logged.body));
-      const asked = transferIn(logged, given);
-      if (asked === undefined) continue;
-      const { outcome } = asked;
-      const { from, to, amount, purpose = '' } = asked.transfer;
+      const applied = transferIn(logged, given);
+      if (applied === undefined) continue;
+      const { outcome } = applied;
+      const { from, to, amount, purpose = '' } = applied.transfer;
       const hasFailed = outcome.kind === 'refused' && outcome.code === 'MACHINE_FAILED';
       if (!effective && !hasFailed) continue;
       const stamp = `${logged.session?.id}/${logged.session?.sequence}`;

@@ -23,7 +23,7 @@ export class LeaseWorkload implements Workload {
       const kind = random.pick(['revoke', 'time-to-live']);
       this.#sendLeaseCommand(submit, { kind, id: random.pick([...IDS, ...this.#generatedIds]) });
     } else if (choice <= 10) {
-      const life = random.pick([
+      const expiry = random.pick([
         { ttlMs: random.pick(TTLS_MS) },
         { ttlMs: random.pick(TTLS_MS) },
         { lease: random.pick([...IDS, ...this.#generatedIds]) },
@@ -34,7 +34,7 @@ export class LeaseWorkload implements Workload {
       submit({
         kind: 'command',
         machine: 'kv',
-        body: { kind: 'put', key, value: new Uint8Array(1), ...life },
+        body: { kind: 'put', key, value: new Uint8Array(1), ...expiry },
       });
     } else if (choice === 11) {
       const ttl = random.chance(0.5) ? { ttlMs: random.pick(TTLS_MS) } : {};

@@ -47,14 +47,14 @@ export class PermissionsWorkload implements Workload {
   /** Creates all users and roles and enables RBAC, in one transaction. */
   #setUp(submit: Submit): void {
     const others = this.#machines.filter((machine) => machine !== 'kv');
-    const rights: readonly Permission[] = [
+    const permissions: readonly Permission[] = [
       ...['cluster', ...others].map((machine): Permission => ({ machine, may: 'own', from: '' })),
       { machine: 'kv', may: 'own', from: '', to: SECRETS.from },
       { machine: 'kv', may: 'own', from: SECRETS.to },
     ];
     const commands: readonly AuthCommand[] = [
       { kind: 'put-user', name: 'root', roles: ['admin'], password: PASSWORD_HASH, secret },
-      { kind: 'put-role', name: 'others', rights },
+      { kind: 'put-role', name: 'others', rights: permissions },
       { kind: 'put-role', name: 'reader', rights: [secrets('read')] },
       { kind: 'put-role', name: 'writer', rights: [secrets('write')] },
       ...this.#users.map((name): AuthCommand => ({ kind: 'put-user', name, roles: ['others'] })),
@@ -72,10 +72,10 @@ export class PermissionsWorkload implements Workload {
     if (choice === 2) return { kind: 'set-mode', mode: 'on' };
     const role = random.pick(['reader', 'writer']);
     if (choice > 4) return { kind: random.pick(['grant', 'revoke']), user: random.pick(this.#users), role };
-    const right = secrets(role === 'reader' ? 'read' : 'write');
+    const permission = secrets(role === 'reader' ? 'read' : 'write');
     // Half of the time, the role covers only the first key.
-    const rights = random.chance(0.5) ? [right] : [{ ...right, to: `${KEYS[0]}\0` }];
-    return { kind: 'put-role', name: role, rights };
+    const permissions = random.chance(0.5) ? [permission] : [{ ...permission, to: `${KEYS[0]}\0` }];
+    return { kind: 'put-role', name: role, rights: permissions };
   }
 }
 

@@ -55,7 +55,7 @@ export class QueueWorkload implements Workload {
       const result = response.result as QueueResult;
       if (result.kind !== 'received') return;
       this.#wallMs = result.messages.at(-1)?.sentWallMs ?? this.#wallMs;
-      for (const message of result.messages) this.#work(random, submit, message);
+      for (const message of result.messages) this.#processMessage(random, submit, message);
     });
   }
 
@@ -73,13 +73,14 @@ export class QueueWorkload implements Workload {
       );
   }
 
-  #work(random: Random, submit: Submit, { id, receipt }: ReceivedMessage): void {
-    const place = { queue: QUEUE, id, receipt };
+  #processMessage(random: Random, submit: Submit, { id, receipt }: ReceivedMessage): void {
+    const delivery = { queue: QUEUE, id, receipt };
     const choice = random.integer(1, 10);
     if (choice === 1) return;
-    if (choice === 2) return send(submit, { kind: 'give-back', ...place, delayMs: random.integer(0, 500) });
-    if (choice === 3) send(submit, { kind: 'extend', ...place, finishMs: 1_000 });
-    submit(acknowledgeWithEffect(DONE, place));
+    if (choice === 2)
+      return send(submit, { kind: 'give-back', ...delivery, delayMs: random.integer(0, 500) });
+    if (choice === 3) send(submit, { kind: 'extend', ...delivery, finishMs: 1_000 });
+    submit(acknowledgeWithEffect(DONE, delivery));
   }
 }
 
@@ -130,10 +131,10 @@ function sendJob(random: Random, submit: Submit): void {
 }
 
 /** A transaction that acknowledges a message, and writes its effect: a key of the prefix and the message's id. */
-export function acknowledgeWithEffect(prefix: string, held: QueueReceipt): SimulatedCall {
+export function acknowledgeWithEffect(prefix: string, receipt: QueueReceipt): SimulatedCall {
   return txnCall([
-    { kind: 'put', key: prefix + String(held.id), value: new Uint8Array() },
-    { kind: 'command', machine: 'kvorum-queue', body: { kind: 'acknowledge', ...held } },
+    { kind: 'put', key: prefix + String(receipt.id), value: new Uint8Array() },
+    { kind: 'command', machine: 'kvorum-queue', body: { kind: 'acknowledge', ...receipt } },
   ]);
 }
 

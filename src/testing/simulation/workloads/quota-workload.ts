@@ -32,19 +32,20 @@ export class QuotaWorkload implements Workload {
 export function checkQuotas(tree: RecordTree): void {
   for (const { prefix, keys, bytes } of keyQuotas(tree)) {
     const { next } = readUse(tree.space(QUOTA_USAGE), prefix);
-    let found = 0;
+    let foundKeys = 0;
     let foundBytes = 0;
     for (const [key, row] of tree
       .space('kv')
       .range<readonly [number, number, number, Uint8Array]>(prefix, next)) {
       if (!key.startsWith(prefix)) break;
-      found++;
+      foundKeys++;
       foundBytes += key.length + row[3].length;
     }
     claim(
-      keys === found && bytes === foundBytes,
+      keys === foundKeys && bytes === foundBytes,
       NAME,
-      () => `${JSON.stringify(prefix)} has ${found} keys and ${foundBytes} bytes, not ${keys} and ${bytes}`,
+      () =>
+        `${JSON.stringify(prefix)} has ${foundKeys} keys and ${foundBytes} bytes, not ${keys} and ${bytes}`,
     );
   }
 }

@@ -40,9 +40,9 @@ export class ShoppersWorkload implements Workload {
   /** Statistics of the sale, set by `check`. */
   statistics: SaleStatistics | undefined;
 
-  constructor(shoppers: number, pieces: number) {
+  constructor(shoppers: number, units: number) {
     this.#shoppers = shoppers;
-    this.#units = pieces;
+    this.#units = units;
   }
 
   get came(): number {

@@ -64,11 +64,11 @@ export function splitWrites({ documents, ...shared }: InsertDocuments): readonly
 export function deleteSpan(records: Space, span: DeleteSpan, at: At): Applied<CollectionResult> {
   const collection = readCollection(records, span.collection);
   // The records must not change while they are iterated.
-  const { found, last } = readStep(records, span, collection?.indexes ?? []);
-  const result = { kind: 'deleted', count: found.length, ...(last !== undefined && { last }) } as const;
-  if (collection === undefined || found.length === 0) return { result, events: [] };
+  const { found: documents, last } = readStep(records, span, collection?.indexes ?? []);
+  const result = { kind: 'deleted', count: documents.length, ...(last !== undefined && { last }) } as const;
+  if (collection === undefined || documents.length === 0) return { result, events: [] };
   const account = openAccount(records, collection);
-  const events = found.map((record) =>
+  const events = documents.map((record) =>
     deleteRecord(records, latest(records, collection), record, at, account),
   );
   records.put(usageKey(collection), account.usage);
@@ -98,7 +98,7 @@ function readStep(
 ): { readonly found: readonly DocumentRecord[]; readonly last?: string | undefined } {
   const hasLists = indexes.some(({ each }) => each !== undefined);
   // An index on a list may have a document several times. Its text includes its key.
-  const found = new Map<string | number, DocumentRecord>();
+  const documents = new Map<string | number, DocumentRecord>();
   let work = 0;
   let bytes = 0;
   let last: string | undefined;
@@ -106,13 +106,13 @@ function readStep(
     const [, text] = record;
     bytes += utf8Bytes(text);
     const isFull =
-      found.size === STEP_DOCUMENTS_MAX || work >= STEP_RECORDS_MAX || bytes > PAGE_DOCUMENT_BYTES_MAX;
-    if (isFull && last !== undefined) return { found: [...found.values()], last };
-    found.set(hasLists ? text : found.size, record);
+      documents.size === STEP_DOCUMENTS_MAX || work >= STEP_RECORDS_MAX || bytes > PAGE_DOCUMENT_BYTES_MAX;
+    if (isFull && last !== undefined) return { found: [...documents.values()], last };
+    documents.set(hasLists ? text : documents.size, record);
     work += 1 + entryCount(indexes, hasLists ? (JSON.parse(text) as JsonObject) : {});
     last = position;
   }
-  return { found: [...found.values()] };
+  return { found: [...documents.values()] };
 }
 
 /** A write changes the record of its collection only for an index that is not ready. */

@@ -36,7 +36,7 @@ export function valueAt(document: JsonObject, path: string): unknown {
 /** Merges objects recursively, as JSON Merge Patch (RFC 7396) does, except that null is a value. Then removes the paths `unset`. */
 export function mergeDocuments(
   stored: JsonObject,
-  given: JsonObject,
+  changes: JsonObject,
   unset: readonly (readonly string[])[],
 ): JsonObject {
   const removed = new Set(unset.map((path) => JSON.stringify(path)));
@@ -53,7 +53,7 @@ export function mergeDocuments(
     const merged = Object.fromEntries(fields);
     return path.length > 0 && looksTagged(merged) ? { $object: [...fields] } : merged;
   };
-  return merge(stored, given, []);
+  return merge(stored, changes, []);
 }
 
 /** Returns the result of an increment, or why it is refused. A value that is outside its bounds may move towards them. */

@@ -77,16 +77,20 @@ export function define(
 }
 
 /** Returns the stored index of the same name; undefined if there is none. Refuses one that is defined differently. */
-export function findIndex(collection: CollectionRecord, wanted: IndexDefinition): IndexRecord | undefined {
-  const index = collection.indexes.find(({ name }) => name === wanted.name);
+export function findIndex(
+  collection: CollectionRecord,
+  definition: IndexDefinition,
+): IndexRecord | undefined {
+  const index = collection.indexes.find(({ name }) => name === definition.name);
   if (index === undefined) return undefined;
   const { on, unique, collation, each, missing, where } = index;
-  const hasSameFields = on.length === wanted.on.length && on.every((field, at) => field === wanted.on[at]);
+  const hasSameFields =
+    on.length === definition.on.length && on.every((field, at) => field === definition.on[at]);
   const hasSameOptions =
-    unique === wanted.unique && collation === wanted.collation && missing === wanted.missing;
+    unique === definition.unique && collation === definition.collation && missing === definition.missing;
   const hasSameDocuments =
-    each === wanted.each &&
-    (where === wanted.where || JSON.stringify(where) === JSON.stringify(wanted.where));
+    each === definition.each &&
+    (where === definition.where || JSON.stringify(where) === JSON.stringify(definition.where));
   if (hasSameFields && hasSameOptions && hasSameDocuments) return index;
   throw new Refusal({ reason: 'index-conflict', stored: definitionOf(index) });
 }
@@ -158,9 +162,9 @@ export function addEntries(
   return violation;
 }
 
-export function withViolations(index: IndexRecord, found: readonly IndexViolation[]): IndexRecord {
-  const violations = [...index.violations, ...found].slice(0, VIOLATIONS_NAMED_MAX);
-  return { ...index, violations, violationCount: index.violationCount + found.length };
+export function withViolations(index: IndexRecord, added: readonly IndexViolation[]): IndexRecord {
+  const violations = [...index.violations, ...added].slice(0, VIOLATIONS_NAMED_MAX);
+  return { ...index, violations, violationCount: index.violationCount + added.length };
 }
 
 /** Removes a deleted document's key from the indexes that are not ready, so that an erasure leaves nothing of it. */
@@ -198,7 +202,7 @@ function backfill(
 ): IndexRecord {
   const prefix = documentPrefix(collection);
   // Collected first, since the records must not change during the iteration.
-  const found: [key: string, entries: IndexEntries][] = [];
+  const batch: [key: string, entries: IndexEntries][] = [];
   let next: string | undefined;
   let left = work;
   for (const [key, [, text]] of records.range<DocumentRecord>(prefix + index.next, prefix + INDEX_END)) {
@@ -207,11 +211,11 @@ function backfill(
       break;
     }
     const entries = indexEntries(index, JSON.parse(text) as JsonObject);
-    found.push([key.slice(prefix.length), entries]);
+    batch.push([key.slice(prefix.length), entries]);
     left -= Math.max(1, heldEntries(entries).length) + (text.length >>> 10);
   }
   AppliedAt.addWork(at, 1 + work - left);
-  const violations = found.flatMap(([key, entries]) => addEntries(records, index, entries, key) ?? []);
+  const violations = batch.flatMap(([key, entries]) => addEntries(records, index, entries, key) ?? []);
   const noted = withViolations(index, violations);
   if (next !== undefined) return { ...noted, next };
   return { ...noted, next: '', state: noted.violationCount === 0 ? 'ready' : 'failed' };

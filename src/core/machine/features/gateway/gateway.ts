@@ -31,10 +31,10 @@ const EVENT_KEY = 'settings';
 
 function applyGateway(records: Records, command: GatewayCommand, at: At): Applied<GatewayResult> {
   const live = liveRevision(records);
-  if (command.base !== live) return refuse('base-changed', live);
+  if (command.base !== live) return createRefusal('base-changed', live);
   const restored = command.kind === 'rollback' ? command.revision : undefined;
   const document = command.kind === 'apply' ? command.document : readDocument(records, command.revision);
-  if (document === undefined) return refuse('unknown-revision', live);
+  if (document === undefined) return createRefusal('unknown-revision', live);
   if (document === readDocument(records, live))
     return { result: { kind: 'live', revision: live, changed: false }, events: [] };
   const { author, message } = command;
@@ -54,7 +54,7 @@ function applyGateway(records: Records, command: GatewayCommand, at: At): Applie
   };
 }
 
-function refuse(
+function createRefusal(
   reason: Extract<GatewayResult, { kind: 'refused' }>['reason'],
   revision: number,
 ): Applied<GatewayResult> {

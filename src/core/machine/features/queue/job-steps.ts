@@ -57,12 +57,19 @@ export function applyStepCommand(records: Records, command: StepCommand, at: At)
     return { result: { kind: 'waited', step }, events: beginCompensation(records, message, at) };
   }
   const before = getSteps(records, message);
-  const { result, step, known, isLatest, changes, wakeWallMs } = decide(command, message, before, at);
+  const {
+    result,
+    step,
+    known: existing,
+    isLatest,
+    changes,
+    wakeWallMs,
+  } = decide(command, message, before, at);
   if (step === undefined) return { result, events: [], ...(result.kind === 'refused' && { refused: true }) };
   const steps =
-    known === undefined || isLatest === true
-      ? [...before.filter((each) => each !== known), step]
-      : before.map((each) => (each === known ? step : each));
+    existing === undefined || isLatest === true
+      ? [...before.filter((each) => each !== existing), step]
+      : before.map((each) => (each === existing ? step : each));
   // A job with a full history must still be able to give up, and to undo its steps.
   if (step.state !== 'gave-up' && step.state !== 'undone' && isOverLimit(steps))
     return { result: { kind: 'refused', reason: 'steps-full' }, events: [], refused: true };
@@ -70,7 +77,7 @@ export function applyStepCommand(records: Records, command: StepCommand, at: At)
   // Once a job has made progress, its last failure reason and its lost workers are forgotten.
   const { lost, reason, failure, ...started } = message.notes ?? {};
   const isLater = LATER_STATES.has(step.state);
-  const isProgress = command.kind !== 'signal' && step !== known && !isLater;
+  const isProgress = command.kind !== 'signal' && step !== existing && !isLater;
   const version = isLater ? { stepsVersion: SINCE.workflowRuns } : undefined;
   const notes = {
     ...(isProgress ? started : message.notes),
@@ -92,11 +99,11 @@ function decide(
   at: At,
 ): Decision {
   if (command.kind === 'step') return record(command, message, steps, at);
-  const known = steps.find((each) => each.name === command.name && isSignal(each));
-  if (command.kind === 'wait') return wait(command, message, known, at);
+  const existing = steps.find((each) => each.name === command.name && isSignal(each));
+  if (command.kind === 'wait') return wait(command, message, existing, at);
   const isEnding =
     message.notes?.cancelReason !== undefined || steps.some(({ state }) => state === 'gave-up');
-  return isEnding ? IGNORED : signal(command, message, known, at);
+  return isEnding ? IGNORED : signal(command, message, existing, at);
 }
 
 function record(
@@ -108,13 +115,13 @@ function record(
   const { name, state, value, hasUndo, hasActed, attempts, parents, tookMs } = command;
   const result =
     message.notes?.cancelReason === undefined ? DONE : ({ kind: 'cancelled', isAccepted: true } as const);
-  const known = steps.find((each) => each.name === name && isStep(each));
+  const existing = steps.find((each) => each.name === name && isStep(each));
   const hasGivenUp = steps.some((each) => each.state === 'gave-up');
-  if (state === 'undone' && hasGivenUp && known?.state === 'done')
-    return { result, known, step: { ...known, state, wallMs } };
+  if (state === 'undone' && hasGivenUp && existing?.state === 'done')
+    return { result, known: existing, step: { ...existing, state, wallMs } };
   if (state === 'undone' || hasGivenUp) return KNOWN;
   if (state === 'retrying' && value === undefined)
-    return known?.state === 'failed' ? { result, known, step: { ...known, state } } : KNOWN;
+    return existing?.state === 'failed' ? { result, known: existing, step: { ...existing, state } } : KNOWN;
   const startedWallMs = tookMs === undefined ? undefined : wallMs - tookMs;
   const details = withoutUndefined({ hasActed, attempts, parents, startedWallMs });
   const step = {
@@ -126,30 +133,33 @@ function record(
     ...details,
   };
   if (!isStep(step)) return steps.some((each) => each.state === state) ? KNOWN : { result, step };
-  return known === undefined || known.state === 'retrying' ? { result, step, known, isLatest: true } : KNOWN;
+  return existing === undefined || existing.state === 'retrying'
+    ? { result, step, known: existing, isLatest: true }
+    : KNOWN;
 }
 
 function wait(
   { name, timeoutMs, isDate }: WaitForSignal,
   { attempts }: MessageRecord,
-  known: StoredStep | undefined,
+  existing: StoredStep | undefined,
   at: At,
 ): Decision {
   const { timeMs, wallMs } = at;
-  if (known !== undefined && known.state !== 'waiting') return { result: { kind: 'waited', step: known } };
-  const dueMs = known?.dueMs ?? timeMs + timeoutMs;
-  const untilWallMs = known?.untilWallMs ?? wallMs + timeoutMs;
+  if (existing !== undefined && existing.state !== 'waiting')
+    return { result: { kind: 'waited', step: existing } };
+  const dueMs = existing?.dueMs ?? timeMs + timeoutMs;
+  const untilWallMs = existing?.untilWallMs ?? wallMs + timeoutMs;
   const wakeWallMs = isDate === true && at.clusterVersion >= SINCE.sleepDates ? untilWallMs : undefined;
   const step: StoredStep =
     dueMs <= timeMs || (wakeWallMs ?? Infinity) <= wallMs
-      ? { name, state: 'timed-out', wallMs, ...startOf(known, at) }
-      : (known ?? { name, state: 'waiting', wallMs, untilWallMs, dueMs });
+      ? { name, state: 'timed-out', wallMs, ...startOf(existing, at) }
+      : (existing ?? { name, state: 'waiting', wallMs, untilWallMs, dueMs });
   // A delivery that ends in a wait is not an attempt.
   const delayed = { state: 'delayed', dueMs, receipt: 0, attempts: attempts - 1 } as const;
   return {
     result: { kind: 'waited', step },
     step,
-    known,
+    known: existing,
     ...(step.state === 'waiting' && { changes: delayed, wakeWallMs }),
   };
 }
@@ -157,16 +167,16 @@ function wait(
 function signal(
   { name, value }: SendSignal,
   message: MessageRecord,
-  known: StoredStep | undefined,
+  existing: StoredStep | undefined,
   at: At,
 ): Decision {
   const { timeMs, wallMs } = at;
-  if (known !== undefined && (known.dueMs ?? 0) <= timeMs) return IGNORED;
-  const wakes = known !== undefined && message.state === 'delayed';
+  if (existing !== undefined && (existing.dueMs ?? 0) <= timeMs) return IGNORED;
+  const wakes = existing !== undefined && message.state === 'delayed';
   return {
     result: { kind: 'signalled', isAccepted: true },
-    step: { name, state: 'signalled', wallMs, value, ...startOf(known, at) },
-    known,
+    step: { name, state: 'signalled', wallMs, value, ...startOf(existing, at) },
+    known: existing,
     changes: wakes ? { state: 'ready', dueMs: timeMs } : {},
   };
 }

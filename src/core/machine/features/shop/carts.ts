@@ -39,11 +39,11 @@ type CommandOf<Kind> = Extract<OrderCommand, { readonly kind: Kind }>;
 /** Opens a cart with these lines. */
 export function openCart(
   records: Records,
-  { userId, lines: wanted }: CommandOf<'open-cart'>,
+  { userId, lines: requested }: CommandOf<'open-cart'>,
   at: At,
 ): Applied<ShopResult> {
   if (readUser(records, userId) === undefined) return unknownUser(userId);
-  const lines = buildOrderLines(records, wanted, at);
+  const lines = buildOrderLines(records, requested, at);
   if (isRefused(lines)) return lines;
   const cart = newOrder(userId, 'cart', lines, at);
   return applyOrderChange(
@@ -58,17 +58,20 @@ export function openCart(
 export function setLine(
   records: Records,
   cart: Order,
-  { line: wanted }: CommandOf<'set-line'>,
+  { line: requested }: CommandOf<'set-line'>,
   at: At,
 ): Applied<ShopResult> {
   if (cart.state !== 'cart') return refuse('not-a-cart', `order ${cart.orderId} is ${cart.state}`);
   const before = linesOf(withCurrentLines(records, cart));
   // The SKU may have moved to another product since the line was added.
-  const product = 'sku' in wanted ? findProduct(records, wanted.sku) : undefined;
-  const old = findLine(before, product === undefined ? wanted : { ...wanted, productId: product.productId });
-  if (wanted.quantity === 0 && old === undefined) return unchanged(cart);
+  const product = 'sku' in requested ? findProduct(records, requested.sku) : undefined;
+  const old = findLine(
+    before,
+    product === undefined ? requested : { ...requested, productId: product.productId },
+  );
+  if (requested.quantity === 0 && old === undefined) return unchanged(cart);
   const lines =
-    wanted.quantity === 0 ? before.filter((line) => line !== old) : putLine(records, before, wanted);
+    requested.quantity === 0 ? before.filter((line) => line !== old) : putLine(records, before, requested);
   if (isRefused(lines)) return lines;
   const after = withTimeout(withLines(cart, lines), CART_MS, at);
   return applyOrderChange(records, 'cart-changed', { before: cart, after }, at);
@@ -85,10 +88,10 @@ export function checkout(
   details: CheckoutDetails,
   at: At,
 ): Applied<ShopResult> {
-  const wanted = linesOf(order).map(({ productId, quantity }) => ({ productId, quantity }));
+  const requested = linesOf(order).map(({ productId, quantity }) => ({ productId, quantity }));
   const isNew = order.state === 'cart';
   const isChecked = isNew || at.clusterVersion < SINCE.moneyReports;
-  const today = isChecked ? buildOrderLines(records, wanted, at) : linesOf(order);
+  const today = isChecked ? buildOrderLines(records, requested, at) : linesOf(order);
   if (isRefused(today)) return today;
   const lines = isNew || at.clusterVersion < SINCE.heldPrices ? today : linesOf(order);
   const detailed = withLines(withDetails(order, details), lines);
@@ -113,9 +116,9 @@ export function checkout(
 
 /** Creates an order directly, without a cart. */
 export function placeOrder(records: Records, command: CommandOf<'place-order'>, at: At): Applied<ShopResult> {
-  const { userId, lines: wanted, reserveMs = RESERVE_MS } = command;
+  const { userId, lines: requested, reserveMs = RESERVE_MS } = command;
   if (readUser(records, userId) === undefined) return unknownUser(userId);
-  const lines = buildOrderLines(records, wanted, at);
+  const lines = buildOrderLines(records, requested, at);
   if (isRefused(lines)) return lines;
   const order = withLines(withDetails(newOrder(userId, 'created', lines, at), command), lines);
   return refusalOf(order, command) ?? created(records, withTimeout(order, reserveMs, at), lines, at);
@@ -152,9 +155,9 @@ function newOrder(userId: number, state: OrderState, lines: readonly OrderLine[]
 function putLine(
   records: Records,
   before: readonly OrderLine[],
-  wanted: CommandOf<'set-line'>['line'],
+  requested: CommandOf<'set-line'>['line'],
 ): readonly OrderLine[] | Refused {
-  const line = lineFor(records, wanted);
+  const line = lineFor(records, requested);
   if (isRefused(line)) return line;
   const isNew = before.every(({ productId }) => productId !== line.productId);
   const lines = before.map((each) => (each.productId === line.productId ? line : each));
@@ -190,14 +193,14 @@ function keepsReservation(
 /** Builds the order lines for the requested quantities, merged into one line per product. */
 function buildOrderLines(
   records: ReadRecords,
-  wanted: readonly WantedLine[],
+  requested: readonly WantedLine[],
   at: At,
 ): readonly OrderLine[] | Refused {
   const lines = new Map<number, OrderLine>();
-  for (const each of wanted) {
+  for (const each of requested) {
     const line = lineFor(records, each);
     if (isRefused(line))
-      return at.clusterVersion < SINCE.unsoldLines ? line : refuseAll(records, wanted, line);
+      return at.clusterVersion < SINCE.unsoldLines ? line : createLinesRefusal(records, requested, line);
     const quantity = line.quantity + (lines.get(line.productId)?.quantity ?? 0);
     lines.set(line.productId, { ...line, quantity });
   }
@@ -205,9 +208,13 @@ function buildOrderLines(
 }
 
 /** Rejects an order with the reason of its first unsellable line, and lists all unsellable lines. */
-function refuseAll(records: ReadRecords, wanted: readonly WantedLine[], { result: first }: Refused): Refused {
+function createLinesRefusal(
+  records: ReadRecords,
+  requested: readonly WantedLine[],
+  { result: first }: Refused,
+): Refused {
   const messages: string[] = [];
-  const lines = wanted.flatMap((each): readonly UnsoldLine[] => {
+  const lines = requested.flatMap((each): readonly UnsoldLine[] => {
     const { quantity, ...product } = each;
     const line = lineFor(records, each);
     if (isRefused(line)) {

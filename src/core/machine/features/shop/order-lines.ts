@@ -22,19 +22,19 @@ export function checkedLines(lines: readonly OrderLine[]): readonly OrderLine[] 
 }
 
 /** Builds the line for a requested quantity of a product, at the current price. */
-export function lineFor(records: ReadRecords, wanted: WantedLine): OrderLine | Refused {
-  const isById = 'productId' in wanted;
-  const product = isById ? readProduct(records, wanted.productId) : findProduct(records, wanted.sku);
+export function lineFor(records: ReadRecords, requested: WantedLine): OrderLine | Refused {
+  const isById = 'productId' in requested;
+  const product = isById ? readProduct(records, requested.productId) : findProduct(records, requested.sku);
   if (product === undefined)
-    return refuse('unknown-product', `there is no product ${isById ? wanted.productId : wanted.sku}`);
+    return refuse('unknown-product', `there is no product ${isById ? requested.productId : requested.sku}`);
   if (product.active === false) return refuse('not-on-sale', `product ${product.productId} is not on sale`);
-  return lineOf(product, wanted.quantity);
+  return lineOf(product, requested.quantity);
 }
 
 /** Finds the order line that matches a requested line, even if the line's product has been deleted. */
-export function findLine(lines: readonly OrderLine[], wanted: WantedLine): OrderLine | undefined {
-  if ('productId' in wanted) return lines.find(({ productId }) => productId === wanted.productId);
-  const sku = wanted.sku.toLowerCase();
+export function findLine(lines: readonly OrderLine[], requested: WantedLine): OrderLine | undefined {
+  if ('productId' in requested) return lines.find(({ productId }) => productId === requested.productId);
+  const sku = requested.sku.toLowerCase();
   return lines.find((line) => line.sku?.toLowerCase() === sku);
 }
 

@@ -28,9 +28,9 @@ export function timeKeys({
   createdWallMs,
   refundDueMinor,
 }: Order): readonly string[] {
-  const place = positionKey({ index: createdWallMs, orderId });
+  const position = positionKey({ index: createdWallMs, orderId });
   const lists = refundDueMinor === undefined ? [state] : [state, 'due'];
-  return [ALL_USERS, userId].flatMap((user) => lists.map((list) => `${indexPrefix(user, list)}/${place}`));
+  return [ALL_USERS, userId].flatMap((user) => lists.map((list) => `${indexPrefix(user, list)}/${position}`));
 }
 
 /**

@@ -90,7 +90,7 @@ function addProduct(
 ): Applied<ShopResult> {
   const { sku, name, description, priceMinor, stock, active } = command;
   if (sku !== undefined && findProduct(records, sku) !== undefined) return skuTaken(sku);
-  const pieces = { stock, reserved: 0, sold: 0, supplied: stock };
+  const units = { stock, reserved: 0, sold: 0, supplied: stock };
   const product: Product = {
     productId: AppliedAt.id(at),
     ...(sku !== undefined && { sku }),
@@ -98,7 +98,7 @@ function addProduct(
     description,
     ...(active === false && { active }),
     priceMinor,
-    ...pieces,
+    ...units,
   };
   if (sku !== undefined) records.put(skuKey(sku), product.productId);
   indexProduct(records, product, at);

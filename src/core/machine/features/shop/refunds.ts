@@ -20,13 +20,13 @@ export function refundOrder(records: Records, before: Order, report: NewRefund, 
   const order = withCredits(before);
   const { refunds = [] } = order;
   const { reference, restock = [] } = report;
-  const known = refunds.find((each) => reference !== undefined && each.reference === reference);
-  const refund = known === undefined ? newRefund(order, report, at) : mergeRefund(known, report, at);
+  const existing = refunds.find((each) => reference !== undefined && each.reference === reference);
+  const refund = existing === undefined ? newRefund(order, report, at) : mergeRefund(existing, report, at);
   if (isRefused(refund)) return refund;
   const back = returnedLines(order, refund.restocked === true ? [] : restock);
   if (isRefused(back)) return back;
-  if (refund === known && back.length === 0) {
-    const isOvertaken = known.state === 'failed' && stateOf(report) === 'done';
+  if (refund === existing && back.length === 0) {
+    const isOvertaken = existing.state === 'failed' && stateOf(report) === 'done';
     return isOvertaken ? refuse('payment-state', `refund ${reference} is failed`) : unchanged(before);
   }
   const stored = back.length === 0 ? refund : asReturn(refund, shareOfTotal(order, back));
@@ -86,13 +86,13 @@ function newRefund(order: Order, report: NewRefund, at: At): Refund | Refused {
 }
 
 /** Merges a further report into its refund. Returns `known` itself if the report has no later state, and no first reason. */
-function mergeRefund(known: Refund, report: NewRefund, at: At): Refund | Refused {
+function mergeRefund(existing: Refund, report: NewRefund, at: At): Refund | Refused {
   const { amountMinor, reason, reference } = report;
-  if (amountMinor !== known.amountMinor)
-    return refuse('payment-taken', `refund ${reference} was recorded with ${known.amountMinor}`);
-  const refund = known.reason === undefined && reason !== undefined ? { ...known, reason } : known;
+  if (amountMinor !== existing.amountMinor)
+    return refuse('payment-taken', `refund ${reference} was recorded with ${existing.amountMinor}`);
+  const refund = existing.reason === undefined && reason !== undefined ? { ...existing, reason } : existing;
   const state = stateOf(report);
-  const isLater = REFUND_STATES.indexOf(state) > REFUND_STATES.indexOf(known.state);
+  const isLater = REFUND_STATES.indexOf(state) > REFUND_STATES.indexOf(existing.state);
   return isLater ? { ...refund, state, recordedWallMs: at.wallMs } : refund;
 }
 

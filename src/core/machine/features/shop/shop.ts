@@ -55,7 +55,7 @@ function applyShop(records: Records, command: ShopCommand, at: At): Applied<Shop
   if (at.clusterVersion < SINCE.idempotencyKeys) return applyOne(records, command, at);
   const known = replayResult(records, command, at);
   if (known !== undefined) return known;
-  const applied = refuseChanged(records, command) ?? applyOne(records, command, at);
+  const applied = checkRevisions(records, command) ?? applyOne(records, command, at);
   cacheResult(records, command, applied.result, at);
   appendToChangeLog(records, applied.events, at, 'reason' in command ? command.reason : undefined);
   return applied;
@@ -87,7 +87,7 @@ function applyOne(records: Records, command: ShopCommand, at: At): Applied<ShopR
 }
 
 /** Optimistic concurrency control: rejects a command if its record has none of the revisions that the command expects. */
-function refuseChanged(records: ReadRecords, command: ShopCommand): Refused | undefined {
+function checkRevisions(records: ReadRecords, command: ShopCommand): Refused | undefined {
   const { ifRevisions = 'ifRevision' in command ? [command.ifRevision] : undefined } = command;
   if (ifRevisions === undefined) return undefined;
   const { name, record } = subjectOf(records, command);

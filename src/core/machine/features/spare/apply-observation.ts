@@ -39,9 +39,9 @@ export function recordSpareObservation(
   const records = tree.space(SPARES);
   const isHeld = membersInMaintenance(tree, wallMs).size > 0;
   const at = { index, timeMs, isHeld };
-  const { state, act } = applyObservation(readSpares(records), body.spares, at);
+  const { state, act: action } = applyObservation(readSpares(records), body.spares, at);
   writeSpares(records, state);
-  if (act !== undefined) addEvent(tree.space(ALERTS), act, wallMs);
+  if (action !== undefined) addEvent(tree.space(ALERTS), action, wallMs);
 }
 
 /**

@@ -30,21 +30,21 @@ export function authMode(tree: RecordTree): AuthMode {
 export function missingPermission(
   tree: RecordTree,
   user: string,
-  wanted: AccessRequest,
+  request: AccessRequest,
 ): Permission | undefined {
   const check = new UserPermissionCheck(user, tree, readAuth(tree.space(AUTH)));
-  switch (wanted.kind) {
+  switch (request.kind) {
     case 'command':
-      check.command(wanted.machine, wanted.body);
+      check.command(request.machine, request.body);
       break;
     case 'query':
-      check.query(wanted.machine, wanted.body);
+      check.query(request.machine, request.body);
       break;
     case 'watch':
-      check.watch(wanted.machine, wanted.selection);
+      check.watch(request.machine, request.selection);
       break;
     default:
-      check.part(wanted.may, wanted.part);
+      check.part(request.may, request.part);
   }
   return check.missing;
 }
@@ -64,21 +64,23 @@ export function missingDelegation(tree: RecordTree, server: string, user: string
 export function explainDenial(user: string, missing: Permission): string {
   if (user === ANONYMOUS) return rewordStored(describeDenial(user, missing));
   const { machine, may, from, to } = missing;
-  const word = permissionPrefixOf(machine) ?? machine;
-  const keys = describeKeys(machine === QUEUE_INSPECTION ? 'queue' : word, from, to).replace(
+  const resource = permissionPrefixOf(machine) ?? machine;
+  const keys = describeKeys(machine === QUEUE_INSPECTION ? 'queue' : resource, from, to).replace(
     /^all of (collection|queue|lock|lease)$/,
     'all $1s',
   );
-  const isWritable = from.length <= SHOWN_MAX && (to === `${from}\0` || to === prefixEnd(from));
-  const grant = isWritable ? shellQuote(formatPermission(missing)) : `on a prefix of ${word} that covers it`;
+  const fitsFlag = from.length <= KEY_LENGTH_SHOWN_MAX && (to === `${from}\0` || to === prefixEnd(from));
+  const grant = fitsFlag
+    ? shellQuote(formatPermission(missing))
+    : `on a prefix of ${resource} that covers it`;
   return `${user} ${MAY_NOT} ${may} ${keys}: ask an administrator for a role with --${may} ${grant}`;
 }
 
 /** Like `explainDenial`, in the wording that sessions retain, and that therefore cannot change. */
 export function describeDenial(user: string, { machine, may, from, to }: Permission): string {
-  const next =
+  const advice =
     user === ANONYMOUS ? 'log in, or show a token' : 'somebody who administers rights can give a role for it';
-  return `${user} ${MAY_NOT} ${may} ${describeKeys(machine, from, to)}: ${next}`;
+  return `${user} ${MAY_NOT} ${may} ${describeKeys(machine, from, to)}: ${advice}`;
 }
 
 function describeKeys(machine: string, from: string, to: string | undefined): string {
@@ -94,8 +96,10 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Quotes a key for display. Keys are bytes, but usually contain text. */
 function quoted(key: string): string {
-  const shown = JSON.stringify(decoder.decode(binaryBytes(key.slice(0, SHOWN_MAX)) ?? new Uint8Array()));
-  return key.length > SHOWN_MAX ? `${shown}…` : shown;
+  const text = JSON.stringify(
+    decoder.decode(binaryBytes(key.slice(0, KEY_LENGTH_SHOWN_MAX)) ?? new Uint8Array()),
+  );
+  return key.length > KEY_LENGTH_SHOWN_MAX ? `${text}…` : text;
 }
 
-const SHOWN_MAX = 100;
+const KEY_LENGTH_SHOWN_MAX = 100;

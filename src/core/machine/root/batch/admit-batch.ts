@@ -39,10 +39,10 @@ export function parseBatch(value: object, machine: AnyMachine): Parsed<Batch> {
 /** Returns the batch with refusals in place of the writes for which `refuse` returns one. Calls it once per write, in order. */
 export function refuseWrites(
   batch: Batch,
-  refuse: (write: BatchWrite, at: number) => WriteRefusal | undefined,
+  check: (write: BatchWrite, at: number) => WriteRefusal | undefined,
 ): Batch {
   const items = unpackBatch(batch);
-  const checked = items.map((item, at) => (item.kind === 'refused' ? item : (refuse(item, at) ?? item)));
+  const checked = items.map((item, at) => (item.kind === 'refused' ? item : (check(item, at) ?? item)));
   return checked.every((item, at) => item === items[at]) ? batch : packBatch(checked);
 }
 

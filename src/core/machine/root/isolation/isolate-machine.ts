@@ -36,17 +36,17 @@ export function isolateMachine(machine: AnyMachine, monitor: MachineMonitor): An
     parseCommand: (value) => calls.parse(value, () => machine.parseCommand(value)),
     parseQuery: (value) => calls.parse(value, () => machine.parseQuery(value)),
     apply: (records, command, at) =>
-      calls.change(records, at, (own, copy) => {
-        if (copy) return copyApplied(synchronous(machine.apply(own, copyPlain(command), at)), copy);
-        const applied = machine.apply(own, command, at);
+      calls.change(records, at, (isolated, copy) => {
+        if (copy) return copyApplied(synchronous(machine.apply(isolated, copyPlain(command), at)), copy);
+        const applied = machine.apply(isolated, command, at);
         discardPromise(applied);
         return applied;
       }),
     query: (records, query) => calls.query(records, query),
     ...(expire && {
       expire: (records, at) =>
-        calls.change(records, at, (own, copy) => {
-          const events = synchronous(expire.call(machine, own, at));
+        calls.change(records, at, (isolated, copy) => {
+          const events = synchronous(expire.call(machine, isolated, at));
           return copy ? copyEvents(events, copy) : events;
         }),
     }),
@@ -57,7 +57,7 @@ export function isolateMachine(machine: AnyMachine, monitor: MachineMonitor): An
     ...(upgrade && {
       upgrade: (records, before, at) =>
         calls.or('upgrade', undefined, () =>
-          calls.change(records, at, (own) => synchronous(upgrade.call(machine, own, before, at))),
+          calls.change(records, at, (isolated) => synchronous(upgrade.call(machine, isolated, before, at))),
         ),
     }),
     ...(mayGrow && { mayGrow: (body) => calls.or('mayGrow', true, () => mayGrow.call(machine, body)) }),
@@ -124,22 +124,22 @@ class MachineCalls {
     if (at.clusterVersion < SINCE.machineIsolation)
       return this.#run(undefined, this.#warn, () => call(records));
     const copy = at.clusterVersion < SINCE.canonicalNaN ? copyPlain : copyCanonical;
-    const own = new IsolatedRecords(records, records as RecordSpace, copy);
-    return this.#run(own, this.#onSource, () => call(own, copy));
+    const isolated = new IsolatedRecords(records, records as RecordSpace, copy);
+    return this.#run(isolated, this.#onSource, () => call(isolated, copy));
   }
 
   query(records: ReadRecords, query: unknown): unknown {
-    const own = new IsolatedRecords(records);
-    return this.#run(own, this.#onSource, () => {
-      const answer = synchronous(this.#machine.query(own, copyPlain(query)));
-      return isSteps(answer) ? this.#steps(own, answer) : copyPlain(answer);
+    const isolated = new IsolatedRecords(records);
+    return this.#run(isolated, this.#onSource, () => {
+      const result = synchronous(this.#machine.query(isolated, copyPlain(query)));
+      return isSteps(result) ? this.#steps(isolated, result) : copyPlain(result);
     });
   }
 
   deadline(records: ReadRecords, nextMs: (records: ReadRecords) => number | undefined): number | undefined {
-    const own = new IsolatedRecords(records);
-    return this.#run(own, this.#onSource, () => {
-      const given: unknown = synchronous(nextMs.call(this.#machine, own));
+    const isolated = new IsolatedRecords(records);
+    return this.#run(isolated, this.#onSource, () => {
+      const given: unknown = synchronous(nextMs.call(this.#machine, isolated));
       if (given === undefined) return undefined;
       const deadlineMs = Number(given);
       // NaN would hide the deadlines of all other state machines.
@@ -148,27 +148,27 @@ class MachineCalls {
     });
   }
 
-  *#steps(own: IsolatedRecords, steps: Steps<unknown>): Steps<unknown> {
+  *#steps(isolated: IsolatedRecords, steps: Steps<unknown>): Steps<unknown> {
     const next = (): { readonly value: unknown } | undefined => {
       const step = synchronous(steps.next());
       return step.done === true ? { value: copyPlain(step.value) } : undefined;
     };
     for (;;) {
-      const last = this.#run(own, this.#onSource, next);
+      const last = this.#run(isolated, this.#onSource, next);
       if (last !== undefined) return last.value;
       yield;
     }
   }
 
   /** Whoever interrupts this without running `finally` must call `watchSources(undefined)`. */
-  #run<T>(own: IsolatedRecords | undefined, onSource: SourceHandler, call: () => T): T {
-    if (own !== undefined) IsolatedRecords.setOpen(own, true);
+  #run<T>(isolated: IsolatedRecords | undefined, onSource: SourceHandler, call: () => T): T {
+    if (isolated !== undefined) IsolatedRecords.setOpen(isolated, true);
     this.#monitor.watchSources(onSource);
     try {
       return call();
     } finally {
       this.#monitor.watchSources(undefined);
-      if (own !== undefined) IsolatedRecords.setOpen(own, false);
+      if (isolated !== undefined) IsolatedRecords.setOpen(isolated, false);
     }
   }
 

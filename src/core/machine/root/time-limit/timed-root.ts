@@ -30,7 +30,7 @@ export interface TimedMachines {
   /** Parses the requests that need the watchdog in one run of it. The next `parseCommand` and `parseQuery` calls use that. */
   parseAhead(requests: readonly UnparsedRequest[]): void;
   /** Runs a command on the current records, and rolls it back. Only its duration matters. */
-  dryRun(tree: RecordTree, logged: LoggedCommand, place: EntryPosition): void;
+  dryRun(tree: RecordTree, logged: LoggedCommand, position: EntryPosition): void;
 }
 
 interface UnparsedRequest {
@@ -100,7 +100,7 @@ export function createTimedRoot(
       parseAhead: (requests) => {
         ahead = parseTogether(root, limit, requests);
       },
-      dryRun: (tree, logged, place) => dryRun(root, tree, logged, place),
+      dryRun: (tree, logged, position) => dryRun(root, tree, logged, position),
     },
   };
 }
@@ -121,12 +121,12 @@ function mayExpire(machine: AnyMachine, tree: RecordTree, logged: LoggedCommand)
   return isPossible && !isExpirySuspended(tree, machine.name);
 }
 
-function dryRun(root: Root, tree: RecordTree, logged: LoggedCommand, place: EntryPosition): void {
+function dryRun(root: Root, tree: RecordTree, logged: LoggedCommand, position: EntryPosition): void {
   const machine = activeMachine(
     present(root.machine(logged.machine), 'a parsed command has a machine'),
     tree,
   );
-  const at = new AppliedAt(tree, readRootState(tree), logged, place);
+  const at = new AppliedAt(tree, readRootState(tree), logged, position);
   const records = tree.space(machine.name);
   records.settle();
   tree.savepoint(recordLimits(machine, at));

@@ -63,10 +63,10 @@ function trackedMachine(machine: AnyMachine, limit: TimeLimit): AnyMachine {
       parseQuery: (value) => limit.call(name, 'parse', value, () => machine.parseQuery(value)),
       apply: (records, command, at) => machine.apply(tracked(records), command, at),
       query: (records, query) => {
-        const answer = machine.query(tracked(records), query);
-        return isSteps(answer)
-          ? { next: () => limit.call(name, 'query', query, () => answer.next()) }
-          : answer;
+        const result = machine.query(tracked(records), query);
+        return isSteps(result)
+          ? { next: () => limit.call(name, 'query', query, () => result.next()) }
+          : result;
       },
       ...(machine.expire !== undefined && {
         expire: (records, at) => machine.expire?.(tracked(records), at) as never,

@@ -41,9 +41,9 @@ export function decodeToApply(
   codec: Codec,
   bytes: Uint8Array,
   tree: RecordTree,
-  known?: LoggedCommand,
+  cached?: LoggedCommand,
 ): LoggedCommand {
-  const logged = known ?? decodeWhole(codec, bytes, tree);
+  const logged = cached ?? decodeWhole(codec, bytes, tree);
   return readVersion(tree) < SINCE.exactTexts ? dropByteOrderMarks(logged) : logged;
 }
 

@@ -164,10 +164,10 @@ class TxnRun {
    * key is not in the result.
    */
   #read(read: KvRead): unknown {
-    const answer = this.#kv.query(this.#spaces.space('kv'), read, this.#spaces);
-    if (!isSteps(answer)) return answer;
-    let step = answer.next();
-    for (; step.done !== true; step = answer.next()) this.#countRangeKeys('read', 1);
+    const result = this.#kv.query(this.#spaces.space('kv'), read, this.#spaces);
+    if (!isSteps(result)) return result;
+    let step = result.next();
+    for (; step.done !== true; step = result.next()) this.#countRangeKeys('read', 1);
     if (isRefusalResult(step.value))
       this.#abort('part-refused', `${this.#part} reads what is not kept`, step.value);
     return step.value;

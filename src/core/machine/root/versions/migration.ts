@@ -59,10 +59,10 @@ export function migrateRecords(entry: AppliedEntry, root: RootState, command: Mi
   const definition = definitionAt(machine, version);
   const { keys, next } = batchOf(tree, name, migration.next, `${migration.last}\0`, limit);
   let reached = migration.next;
-  const marks = versionsOf(machine).tracker.records(state);
+  const markers = versionsOf(machine).tracker.records(state);
   const step = (records: Records): void => {
     for (reached of keys) {
-      if (marks.delete(writtenKey(name, reached))) continue;
+      if (markers.delete(writtenKey(name, reached))) continue;
       records.put(reached, migrated(definition, migration.versions, reached, records.get(reached)));
     }
   };

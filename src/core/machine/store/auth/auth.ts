@@ -43,7 +43,7 @@ export const auth: MachineOf<typeof AUTH_REQUESTS> = defineBuiltInMachine(AUTH_R
   },
 });
 
-const NOBODY_LEFT = refuse(
+const NOBODY_LEFT = createRefusal(
   'nobody-left',
   'afterwards nobody could administer the cluster: first give a user with a password or a token the role `admin`',
 );
@@ -86,7 +86,7 @@ function setMode(records: Records, { mode, secret }: CommandOf<'set-mode'>): App
   else setSecretIfMissing(records, secret);
   // Without a secret, no password or operator token would be accepted.
   if (mode === 'on' && table.getSecret(records) === undefined)
-    return refuse('no-secret', 'nodes could not check any login: add `secret`, 32 random bytes');
+    return createRefusal('no-secret', 'nodes could not check any login: add `secret`, 32 random bytes');
   records.put('mode', mode);
   return done('mode', mode);
 }
@@ -105,11 +105,12 @@ function putUser(
   at: At,
 ): Applied<AuthResult> {
   const before = table.getUser(records, name);
-  if (before !== undefined && isNew === true) return refuse('user-exists', `there is a user ${name} already`);
+  if (before !== undefined && isNew === true)
+    return createRefusal('user-exists', `there is a user ${name} already`);
   if (before === undefined && isNew === false) return unknownUser(name);
   if (before === undefined && countOf(at, 'u') >= limits.USERS_MAX) return tooMany(limits.USERS_MAX, 'users');
   const unknown = roles?.find((role) => table.getRole(records, role) === undefined);
-  if (unknown !== undefined) return refuse('unknown-role', `there is no role ${unknown}`);
+  if (unknown !== undefined) return createRefusal('unknown-role', `there is no role ${unknown}`);
   setSecretIfMissing(records, secret);
   const { password: former, ...existing } = before ?? {
     roles: [],
@@ -147,22 +148,26 @@ function putRole(
 ): Applied<AuthResult> {
   if (table.BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
   const before = table.getRole(records, name);
-  if (before !== undefined && isNew === true) return refuse('role-exists', `there is a role ${name} already`);
-  if (before === undefined && isNew === false) return refuse('unknown-role', `there is no role ${name}`);
+  if (before !== undefined && isNew === true)
+    return createRefusal('role-exists', `there is a role ${name} already`);
+  if (before === undefined && isNew === false)
+    return createRefusal('unknown-role', `there is no role ${name}`);
   if (before === undefined && countOf(at, 'r') >= limits.ROLES_MAX) return tooMany(limits.ROLES_MAX, 'roles');
   const unknown = roles.find((role) => role !== name && table.getRole(records, role) === undefined);
-  if (unknown !== undefined) return refuse('unknown-role', `there is no role ${unknown}`);
+  if (unknown !== undefined) return createRefusal('unknown-role', `there is no role ${unknown}`);
   if (table.rolesWithin(records, roles).has(name))
-    return refuse('role-cycle', `the role ${name} would include itself`);
+    return createRefusal('role-cycle', `the role ${name} would include itself`);
   records.put(table.roleKey(name), { rights, roles });
   return done('role', name);
 }
 
 function deleteRole(records: Records, name: string): Applied<AuthResult> {
   if (table.BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
-  if (table.getRole(records, name) === undefined) return refuse('unknown-role', `there is no role ${name}`);
+  if (table.getRole(records, name) === undefined)
+    return createRefusal('unknown-role', `there is no role ${name}`);
   const holder = table.holderOf(records, name);
-  if (holder !== undefined) return refuse('role-used', `${holder} has the role ${name}: take it away first`);
+  if (holder !== undefined)
+    return createRefusal('role-used', `${holder} has the role ${name}: take it away first`);
   records.delete(table.roleKey(name));
   return done('role', name);
 }
@@ -173,7 +178,8 @@ function changeRoles(
 ): Applied<AuthResult> {
   const user = table.getUser(records, name);
   if (user === undefined) return unknownUser(name);
-  if (table.getRole(records, role) === undefined) return refuse('unknown-role', `there is no role ${role}`);
+  if (table.getRole(records, role) === undefined)
+    return createRefusal('unknown-role', `there is no role ${role}`);
   const others = user.roles.filter((each) => each !== role);
   records.put(table.userKey(name), { ...user, roles: kind === 'grant' ? [...others, role] : others });
   return done('user', name);
@@ -188,7 +194,7 @@ function addToken(
   if (countOf(at, 't') >= limits.TOKENS_MAX) return tooMany(limits.TOKENS_MAX, 'tokens');
   const key = binaryText(hash, 0, hash.length);
   if (table.getToken(records, key) !== undefined)
-    return refuse('token-exists', 'the store has this token already');
+    return createRefusal('token-exists', 'the store has this token already');
   const token: TokenRecord = {
     id: AppliedAt.id(at),
     user,
@@ -207,7 +213,8 @@ function addToken(
 function endToken(records: Records, id: number, at: At): Applied<AuthResult> {
   const [found] = table.tokensAfter(records, id - 1);
   const [hash, token] = found ?? [];
-  if (hash === undefined || token?.id !== id) return refuse('unknown-token', `there is no token ${id}`);
+  if (hash === undefined || token?.id !== id)
+    return createRefusal('unknown-token', `there is no token ${id}`);
   deleteToken(records, hash, token, at);
   return done('token', String(id));
 }
@@ -237,11 +244,11 @@ function useToken(
   const hash = binaryText(bytes, 0, bytes.length);
   const token = table.getToken(records, hash);
   if (token?.joins !== true)
-    return refuse('unknown-token', 'the token has ended, was taken back, or is not of this cluster');
+    return createRefusal('unknown-token', 'the token has ended, was taken back, or is not of this cluster');
   const expiry = describeExpiryAt('token', token.endsWallMs, at);
-  if (expiry !== undefined) return refuse('unknown-token', expiry);
+  if (expiry !== undefined) return createRefusal('unknown-token', expiry);
   if (token.usedBy !== undefined && token.usedBy !== by)
-    return refuse('token-used', 'another node has joined with this token: each one needs its own');
+    return createRefusal('token-used', 'another node has joined with this token: each one needs its own');
   table.putToken(records, hash, { ...token, usedBy: by });
   return done('token', String(token.id));
 }
@@ -306,18 +313,18 @@ function done(kind: string, key: string): Applied<AuthResult> {
   return { result: { kind: 'done' }, events: [eventOf(kind, key)] };
 }
 
-function refuse(reason: AuthRefusal, message: string): Applied<AuthResult> {
+function createRefusal(reason: AuthRefusal, message: string): Applied<AuthResult> {
   return { result: { kind: 'refused', reason, message }, events: [], refused: true };
 }
 
 function unknownUser(name: string): Applied<AuthResult> {
-  return refuse('unknown-user', `there is no user ${name}`);
+  return createRefusal('unknown-user', `there is no user ${name}`);
 }
 
 function builtInRoleRefusal(name: string): Applied<AuthResult> {
-  return refuse('role-fixed', `the role ${name} is the same in every store`);
+  return createRefusal('role-fixed', `the role ${name} is the same in every store`);
 }
 
 function tooMany(max: number, what: string): Applied<AuthResult> {
-  return refuse('too-many', `a store has at most ${max} ${what}`);
+  return createRefusal('too-many', `a store has at most ${max} ${what}`);
 }

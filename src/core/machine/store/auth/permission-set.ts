@@ -64,9 +64,9 @@ function spansOf(permissions: readonly Permission[]): ReadonlyMap<string, Spans>
 export class Spans {
   readonly #spans: readonly Span[];
 
-  constructor(given: readonly Span[]) {
+  constructor(spans: readonly Span[]) {
     const merged: Span[] = [];
-    for (const span of given.toSorted((one, other) => byteOrder(one.from, other.from))) {
+    for (const span of spans.toSorted((one, other) => byteOrder(one.from, other.from))) {
       const last = merged.at(-1);
       if (last === undefined || isBefore(last.to, span.from)) merged.push(span);
       else merged[merged.length - 1] = { from: last.from, to: later(last.to, span.to) };

@@ -31,7 +31,7 @@ const PACKED_BYTES_MAX = 15 * 1024;
 const EMPTY_BYTES: number = sizeOf([]);
 const ONE_REVISION_HEADER_BYTES: number = encodedArrayHeaderLength(1);
 /** A large revision stays in its buffer if it fills this fraction of it. Otherwise a copy saves memory. */
-const IN_PLACE_SHARE_MIN = 7 / 8;
+const ZERO_COPY_SHARE_MIN = 7 / 8;
 
 /** The recent changes of each history, tracked from the first change made in this process. */
 const RECENT = new WeakMap<ReadRecords, RecentChanges>();
@@ -231,7 +231,7 @@ export class OpenRecord implements Draft {
     const length = encodedArrayHeaderLength(count) + at;
     const isLarge = Math.max(length, this.#bytes) > CHUNK_BYTES_MAX;
     const own = isLarge && count === 1 ? this.#large : undefined;
-    const isInPlace = own !== undefined && length >= IN_PLACE_SHARE_MIN * own.length;
+    const isInPlace = own !== undefined && length >= ZERO_COPY_SHARE_MIN * own.length;
     const large = isInPlace ? own.subarray(0, length) : isLarge ? new Uint8Array(length) : undefined;
     const out = new MsgpackCursor(large ?? bytes);
     if (large === undefined) out.seek(this.#records.putPacked(key, length, this.#bytes));

@@ -93,10 +93,10 @@ export function kvChangeOf([kind, , stored]: StoredKvEvent, modRevision: number)
     };
     return hasExpired === true ? { ...deleted, expired: true } : deleted;
   }
-  const [createRevision, version, previousRevision, , life = 0, row] = stored as PutRow;
+  const [createRevision, version, previousRevision, , expiry = 0, row] = stored as PutRow;
   const replaced = row === undefined ? undefined : fromKvRow(row);
   const put = { createRevision, modRevision, version, previousRevision, isPut: true, replaced };
-  return life === 0 ? put : { ...put, life };
+  return expiry === 0 ? put : { ...put, life: expiry };
 }
 
 /**

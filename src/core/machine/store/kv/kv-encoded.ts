@@ -41,14 +41,14 @@ export function* encodedRange(
     bytes += added ?? 0;
     if (added !== undefined && (list.length > limit || (list.length > 1 && bytes > RANGE_BYTES_MAX))) {
       list.undo();
-      return answerOf(list, { more: true });
+      return resultOf(list, { more: true });
     }
     if (++steps % STEP_RECORDS === 0) yield;
   }
-  return answerOf(list, { more: false });
+  return resultOf(list, { more: false });
 }
 
-function answerOf(list: EntryList, { more }: { readonly more: boolean }): KvQueryResult {
+function resultOf(list: EntryList, { more }: { readonly more: boolean }): KvQueryResult {
   const count = list.length;
   // The cast is safe: only the codec reads this result, and it accepts the encoded list in place of the entries.
   const entries = list.end() as unknown as readonly KvEntry[];

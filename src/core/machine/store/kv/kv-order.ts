@@ -9,7 +9,7 @@ type SortedRange = Pick<KvRange, 'limit' | 'reverse' | 'keysOnly'> & { readonly 
 
 /** Sorts entries by `sortBy` and returns the first `limit`, up to RANGE_BYTES_MAX. Memory use is about twice the result. */
 export function* sorted(
-  found: RangeScan,
+  scan: RangeScan,
   { limit, reverse, keysOnly, sortBy }: SortedRange,
 ): Steps<KvQueryResult> {
   const compare = comparison(sortBy);
@@ -25,7 +25,7 @@ export function* sorted(
     others = [];
     bytes = 0;
   };
-  for (const each of found) {
+  for (const each of scan) {
     yield;
     if (each === undefined) continue;
     const entry = entryOf(each[0], each[1], { keysOnly: keysOnly && sortBy !== 'value' });

@@ -51,27 +51,27 @@ function isSimple(query: KvRange): boolean {
 }
 
 function* queryHistory(spaces: ReadSpaces, query: KvQuery, codec: Codec | undefined): Steps<KvQueryResult> {
-  const past = new MvccHistoryReader(spaces);
-  if (query.kind === 'changes') return yield* changesOf(past, query);
-  const { revision = past.last } = query;
-  const refused = revisionRefused(past, revision);
+  const history = new MvccHistoryReader(spaces);
+  if (query.kind === 'changes') return yield* changesOf(history, query);
+  const { revision = history.last } = query;
+  const refused = revisionRefused(history, revision);
   if (refused !== undefined) return refused;
   switch (query.kind) {
     case 'get':
-      return getResult(query.key, yield* past.at(query.key, revision));
+      return getResult(query.key, yield* history.at(query.key, revision));
     case 'list':
-      return yield* levelOf((from, to) => rangeAt(spaces, past, { from, to }, revision), query);
+      return yield* levelOf((from, to) => rangeAt(spaces, history, { from, to }, revision), query);
     default:
       if (codec !== undefined && isSimple(query)) {
         const { stored } = spaces.space('kv');
         const isComplete = deletedKeys(spaces, query.from, query.to, { limit: 1 }).next().done === true;
         if (stored !== undefined && isComplete)
           return yield* encodedRange({ stored: stored.bind(spaces.space('kv')) }, query, codec, {
-            past,
+            past: history,
             revision,
           });
       }
-      return yield* range(rangeAt(spaces, past, query, revision), query);
+      return yield* range(rangeAt(spaces, history, query, revision), query);
   }
 }
 
@@ -80,10 +80,10 @@ function getResult(key: string, record: KvRecord | undefined): KvQueryResult {
 }
 
 /** Returns at most `limit` entries, up to RANGE_BYTES_MAX. The first entry is always returned. */
-function* range(found: RangeScan, query: KvRange): Steps<KvQueryResult> {
+function* range(scan: RangeScan, query: KvRange): Steps<KvQueryResult> {
   const { limit, keysOnly, countOnly, sortBy } = query;
-  if (countOnly) return yield* countFound(found, query);
-  const chosen = isFiltered(query) ? filtered(found, query) : found;
+  if (countOnly) return yield* countFound(scan, query);
+  const chosen = isFiltered(query) ? filtered(scan, query) : scan;
   if (sortBy !== undefined) return yield* sorted(chosen, { ...query, sortBy });
   const entries: KvEntry[] = [];
   let bytes = 0;
@@ -100,9 +100,9 @@ function* range(found: RangeScan, query: KvRange): Steps<KvQueryResult> {
   return { kind: 'range', entries, count: entries.length, more: false };
 }
 
-function* countFound(found: RangeScan, filter: KvFilter): Steps<KvQueryResult> {
+function* countFound(scan: RangeScan, filter: KvFilter): Steps<KvQueryResult> {
   let counted = 0;
-  for (const each of filtered(found, filter)) {
+  for (const each of filtered(scan, filter)) {
     if (each !== undefined) counted++;
     if (counted > COUNT_LIMIT_MAX) break;
     yield;
@@ -110,9 +110,9 @@ function* countFound(found: RangeScan, filter: KvFilter): Steps<KvQueryResult> {
   return count(counted);
 }
 
-function count(found: number): KvQueryResult {
-  const more = found > COUNT_LIMIT_MAX;
-  return { kind: 'range', entries: [], count: more ? COUNT_LIMIT_MAX : found, more };
+function count(total: number): KvQueryResult {
+  const more = total > COUNT_LIMIT_MAX;
+  return { kind: 'range', entries: [], count: more ? COUNT_LIMIT_MAX : total, more };
 }
 
 function isFiltered(filter: KvFilter): boolean {
@@ -123,10 +123,10 @@ function isFiltered(filter: KvFilter): boolean {
 }
 
 /** Yields undefined in place of each entry that the filter excludes. */
-function* filtered(found: RangeScan, filter: KvFilter): Generator<RecordEntry<KvRecord> | undefined> {
+function* filtered(scan: RangeScan, filter: KvFilter): Generator<RecordEntry<KvRecord> | undefined> {
   const { createRevisionMin = 0, createRevisionMax = Infinity } = filter;
   const { modRevisionMin = 0, modRevisionMax = Infinity } = filter;
-  for (const each of found) {
+  for (const each of scan) {
     const { createRevision = 0, modRevision = 0 } = each?.[1] ?? {};
     const fits =
       createRevision >= createRevisionMin &&

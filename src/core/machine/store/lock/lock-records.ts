@@ -84,8 +84,8 @@ export function getRequest(
   return row === undefined ? undefined : fromRequest(name, token, row);
 }
 
-export function putRequest(records: Records, list: 'h' | 'w', asked: LockRequest): void {
-  const { name, token, holdersMax, lease, request, sinceWallMs, host, process, value } = asked;
+export function putRequest(records: Records, list: 'h' | 'w', lockRequest: LockRequest): void {
+  const { name, token, holdersMax, lease, request, sinceWallMs, host, process, value } = lockRequest;
   const row: RequestRow = [holdersMax, lease, request, sinceWallMs, host, process];
   records.put(keyOf(list, name, token), value === undefined ? row : [...row, value]);
 }
@@ -119,9 +119,9 @@ export function detachRequest(records: Records, request: LockRequest): void {
 /** Returns the fencing token already issued to this request, if it is a retry; undefined if the request is new. */
 export function tokenOf(
   records: ReadRecords,
-  asked: Pick<LockRequest, 'lease' | 'request' | 'name'>,
+  lockRequest: Pick<LockRequest, 'lease' | 'request' | 'name'>,
 ): number | undefined {
-  return records.get(attachedKey(asked));
+  return records.get(attachedKey(lockRequest));
 }
 
 /** Number of locks that a lease holds or waits for. */
@@ -156,6 +156,6 @@ function fromRequest(
   token: number,
   [holdersMax, lease, request, sinceWallMs, host, process, value]: RequestRow,
 ): LockRequest {
-  const asked = { name, token, holdersMax, lease, request, sinceWallMs, host, process };
-  return value === undefined ? asked : { ...asked, value };
+  const lockRequest = { name, token, holdersMax, lease, request, sinceWallMs, host, process };
+  return value === undefined ? lockRequest : { ...lockRequest, value };
 }

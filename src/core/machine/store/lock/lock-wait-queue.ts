@@ -83,7 +83,7 @@ export function releaseLeaseLocks(
   const holds = ({ name, token }: (typeof attached)[number]): boolean =>
     isHeld(records, { lock: name, token });
   const held = attached.filter(holds);
-  const waiting = attached.filter((asked) => !holds(asked));
+  const waiting = attached.filter((request) => !holds(request));
   return [...waiting, ...held].flatMap(({ name, token }) =>
     releaseRequest(records, name, token, at, options),
   );

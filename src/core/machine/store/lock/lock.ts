@@ -83,8 +83,12 @@ function acquire(records: Records, command: LockAcquire, at: At): Applied<LockRe
   const reason = refusal(command, state, isFree, at);
   if (reason !== undefined) return { result: { kind: 'refused', reason }, events: [], refused: true };
   const token = at.revision;
-  const asked = { name, token, holdersMax, lease, request, sinceWallMs: at.wallMs, host, process };
-  const events = grantOrEnqueue(records, value === undefined ? asked : { ...asked, value }, isFree);
+  const lockRequest = { name, token, holdersMax, lease, request, sinceWallMs: at.wallMs, host, process };
+  const events = grantOrEnqueue(
+    records,
+    value === undefined ? lockRequest : { ...lockRequest, value },
+    isFree,
+  );
   return { result: { kind: isFree ? 'held' : 'waiting', token }, events };
 }
 

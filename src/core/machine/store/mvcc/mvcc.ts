@@ -74,15 +74,15 @@ function applyMvcc(records: Records, command: MvccCommand, at: At): MvccResult {
 /** Validates the revision to compact. The root state machine deletes the events after this command is applied. */
 function compact(
   records: Records,
-  { revision: wanted, keepEvents }: Extract<MvccCommand, { kind: 'compact' }>,
+  { revision: requested, keepEvents }: Extract<MvccCommand, { kind: 'compact' }>,
   at: At,
 ): MvccResult {
   const revision = at.revision - 1;
   const compactedRevision = Math.max(AppliedAt.compactedRevision(at), readFloor(records));
-  if (wanted <= compactedRevision)
+  if (requested <= compactedRevision)
     return { kind: 'refused', reason: 'compacted', compactedRevision, revision };
-  if (wanted > revision) return { kind: 'refused', reason: 'future', compactedRevision, revision };
-  if (keepEvents !== true) return { kind: 'compacted', compactedRevision: wanted };
-  records.put('floor', wanted);
-  return { kind: 'compacted', compactedRevision: wanted - 1 };
+  if (requested > revision) return { kind: 'refused', reason: 'future', compactedRevision, revision };
+  if (keepEvents !== true) return { kind: 'compacted', compactedRevision: requested };
+  records.put('floor', requested);
+  return { kind: 'compacted', compactedRevision: requested - 1 };
 }

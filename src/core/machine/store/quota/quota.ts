@@ -65,7 +65,7 @@ function limitKeys(
   const key = `k${prefix}`;
   const before = readLimits(records, prefix);
   if (before === undefined && readQuotas(records).prefixes.length >= QUOTAS_MAX)
-    return refuse('too-many-quotas');
+    return createRefusal('too-many-quotas');
   const wanted: KeyLimits = withoutUndefined({ keysMax, bytesMax });
   if (before === undefined) AppliedAt.space(at, QUOTA_USAGE).put(prefix, { keys: 0, bytes: 0, next: prefix });
   const isCounted = before === undefined ? countNextBatch(prefix, at) : before.counting !== true;
@@ -80,12 +80,12 @@ function limitRequests(
 ): Applied<QuotaResult> {
   const known = AppliedAt.space(at, AUTH);
   const { of, name } = whose;
-  if (of === 'role' && getRole(known, name) === undefined) return refuse('unknown-role');
+  if (of === 'role' && getRole(known, name) === undefined) return createRefusal('unknown-role');
   if (of === 'user' && name !== ANONYMOUS && getUser(known, name) === undefined)
-    return refuse('unknown-user');
+    return createRefusal('unknown-user');
   const key = keyOf(whose);
   if (records.get(key) === undefined && readQuotas(records).requests.length >= REQUEST_QUOTAS_MAX)
-    return refuse('too-many-quotas');
+    return createRefusal('too-many-quotas');
   records.put(key, perSecond);
   return { result: { kind: 'limited' }, events: [limited(key, { perSecond })] };
 }
@@ -95,7 +95,7 @@ function removeQuota(records: Records, key: string): Applied<QuotaResult> {
   return { result: { kind: 'freed', existed }, events: existed ? [{ kind: 'freed', key, value: null }] : [] };
 }
 
-function refuse(reason: QuotaRefusal): Applied<QuotaResult> {
+function createRefusal(reason: QuotaRefusal): Applied<QuotaResult> {
   return { result: { kind: 'refused', reason }, events: [] };
 }
 

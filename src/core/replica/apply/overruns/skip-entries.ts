@@ -32,7 +32,7 @@ export class SkipEntries {
   readonly #log: RaftInspection;
   readonly #codec: Codec;
   readonly #suffix: Uint8Array;
-  #found: FoundSkipEntry[] = [];
+  #entries: FoundSkipEntry[] = [];
   #scanned: Position = { index: 0, term: -1 };
 
   constructor(log: RaftInspection, codec: Codec) {
@@ -52,7 +52,9 @@ export class SkipEntries {
     let from = this.#scanned.index;
     if (log.termAt(from) !== this.#scanned.term) {
       from = applied;
-      this.#found = this.#found.filter(({ at }) => at.index <= applied && log.termAt(at.index) === at.term);
+      this.#entries = this.#entries.filter(
+        ({ at }) => at.index <= applied && log.termAt(at.index) === at.term,
+      );
     } else if (from === log.lastIndex) return;
     const { lastIndex } = log;
     for (let index = Math.max(from, log.base.index) + 1; index <= lastIndex; index++) {
@@ -64,17 +66,17 @@ export class SkipEntries {
 
   /** Returns the latest skip entry for the entry at `index`. */
   latest(index: Index): FoundSkipEntry | undefined {
-    return this.#found.findLast((each) => each.index === index);
+    return this.#entries.findLast((each) => each.index === index);
   }
 
   /** A `hold` without a decision after it, if there is one. */
   get undecided(): FoundSkipEntry | undefined {
-    return this.#found.find((each) => each.action === 'hold' && this.latest(each.index) === each);
+    return this.#entries.find((each) => each.action === 'hold' && this.latest(each.index) === each);
   }
 
   /** Whether any skip entry is about the entry at `index`. */
   concerns(index: Index): boolean {
-    return this.#found.length > 0 && this.latest(index) !== undefined;
+    return this.#entries.length > 0 && this.latest(index) !== undefined;
   }
 
   /** Whether the entry at `index` must not be applied yet. Even an uncommitted `hold` counts, since waiting is safe. */
@@ -89,8 +91,8 @@ export class SkipEntries {
 
   /** Returns the steps to skip in an entry that is not held. */
   skippedSteps(index: Index): readonly string[] {
-    if (this.#found.length === 0) return NO_STEPS;
-    return this.#found
+    if (this.#entries.length === 0) return NO_STEPS;
+    return this.#entries
       .filter((each) => each.index === index && each.action === 'skip')
       .map(({ step }) => step);
   }
@@ -105,7 +107,7 @@ export class SkipEntries {
   #add({ index, term, data }: Entry, applied: Index): void {
     const logged = decodeLogged(this.#codec, data);
     if (!isSkipEntry(logged)) return;
-    this.#found.push({ ...(logged.body as SkipEntry), at: { index, term } });
-    while ((this.#found[APPLIED_MAX]?.at.index ?? Infinity) <= applied) this.#found.shift();
+    this.#entries.push({ ...(logged.body as SkipEntry), at: { index, term } });
+    while ((this.#entries[APPLIED_MAX]?.at.index ?? Infinity) <= applied) this.#entries.shift();
   }
 }

@@ -30,7 +30,7 @@ export interface SkipVoteOptions extends ReplicaContext {
   readonly apply: TimedApply;
 }
 
-type Answer = OverrunMessage['answer'];
+type VoteResponse = OverrunMessage['answer'];
 type Failure = Pick<Extract<ReplicaReply, { kind: 'error' }>, 'code' | 'message'>;
 
 interface Vote {
@@ -39,7 +39,7 @@ interface Vote {
   readonly entry: SkipEntry;
   /** Index of the `hold`. */
   readonly hold: Index;
-  readonly answers: Map<NodeId, Answer>;
+  readonly answers: Map<NodeId, VoteResponse>;
   ticks: number;
   /** Why the entry is released; undefined if it is skipped, or not decided yet. */
   failure?: Failure | undefined;
@@ -102,17 +102,18 @@ export class SkipVote {
     const { stall } = apply;
     const about = vote?.entry ?? (stall && { index: stall.index, step: stepOf(stall.overrun) });
     if (about === undefined || this.#ticks++ % config.raft.heartbeatTicks !== 0) return [];
-    const question = { index: about.index, step: about.step, hold: vote?.hold ?? 0, answer: 'asks' } as const;
+    const request = { index: about.index, step: about.step, hold: vote?.hold ?? 0, answer: 'asks' } as const;
     return this.#members
       .filter((id) => id !== this.#self && versions.supports(id, SINCE.skippedEntries))
-      .map((to) => this.#message(to, question));
+      .map((to) => this.#message(to, request));
   }
 
   /** Handles a request or a response. Returns the response to a request. */
   receive(message: OverrunMessage): Message | undefined {
     const { raft, apply } = this.#options;
     const { from, index, step, hold, answer } = message;
-    if (answer === 'asks') return this.#message(from, { index, step, hold, answer: this.#answer(message) });
+    if (answer === 'asks')
+      return this.#message(from, { index, step, hold, answer: this.#responseTo(message) });
     const vote = this.#vote;
     const isInVote = vote?.hold === hold && vote.entry.index === index && vote.entry.step === step;
     if (isInVote && vote.answers.get(from) !== 'applied') vote.answers.set(from, answer);
@@ -125,7 +126,7 @@ export class SkipVote {
     return undefined;
   }
 
-  #answer({ index, step, hold }: Pick<OverrunMessage, 'index' | 'step' | 'hold'>): Answer {
+  #responseTo({ index, step, hold }: Pick<OverrunMessage, 'index' | 'step' | 'hold'>): VoteResponse {
     const { raft, state, skips, apply } = this.#options;
     const next = state.applied.index + 1;
     if (index < next || (index === next && step < apply.step)) return 'applied';
@@ -164,17 +165,17 @@ export class SkipVote {
   }
 
   #decide(vote: Vote): void {
-    const { request, entry, hold, answers, ticks } = vote;
-    answers.set(this.#self, this.#answer({ ...entry, hold }));
-    const withAnswer = (answer: Answer): readonly NodeId[] =>
-      this.#members.filter((id) => (answers.get(id) ?? 'behind') === answer);
-    const applied = withAnswer('applied');
-    const silent = withAnswer('behind');
-    const restarted = withAnswer('restarted');
+    const { request, entry, hold, answers: responses, ticks } = vote;
+    responses.set(this.#self, this.#responseTo({ ...entry, hold }));
+    const withResponse = (response: VoteResponse): readonly NodeId[] =>
+      this.#members.filter((id) => (responses.get(id) ?? 'behind') === response);
+    const applied = withResponse('applied');
+    const behind = withResponse('behind');
+    const restarted = withResponse('restarted');
     const ticksMax = VOTE_TIMEOUTS * this.#options.config.raft.electionTicksMax;
-    if (applied.length === 0 && silent.length > 0 && ticks < ticksMax) return;
+    if (applied.length === 0 && behind.length > 0 && ticks < ticksMax) return;
     if (applied.length > 0) vote.failure = alreadyApplied(entry.index, applied);
-    else vote.failure = request.force ? undefined : uncertain(entry.index, silent, restarted);
+    else vote.failure = request.force ? undefined : uncertain(entry.index, behind, restarted);
     this.#propose({ ...entry, action: vote.failure === undefined ? 'skip' : 'release' });
   }
 
@@ -219,11 +220,11 @@ function alreadyApplied(index: Index, members: readonly NodeId[]): Failure {
 
 function uncertain(
   index: Index,
-  silent: readonly NodeId[],
+  behind: readonly NodeId[],
   restarted: readonly NodeId[],
 ): Failure | undefined {
   const reasons = [
-    ...silent.map((id) => `node ${id} is down or behind`),
+    ...behind.map((id) => `node ${id} is down or behind`),
     ...restarted.map((id) => `node ${id} may have applied it before a restart`),
   ];
   if (reasons.length === 0) return undefined;

@@ -207,8 +207,8 @@ export class TimedApply {
 
   #next(): LoggedCommand | undefined {
     if (this.#decoded.length === 0) {
-      const { codec, known, state } = this.#options;
-      const commands = readAhead(codec, state.tree, this.#entries, this.#at, known, READ_AHEAD_ENTRIES);
+      const { codec, known: loggedAt, state } = this.#options;
+      const commands = readAhead(codec, state.tree, this.#entries, this.#at, loggedAt, READ_AHEAD_ENTRIES);
       state.lookAhead(commands);
       this.#decoded = commands.toReversed();
     }

@@ -140,15 +140,15 @@ export class CollectionModel {
 
   /** The result has `more` in place of the encoded position. */
   #deleteSpan({ collection, index, from }: DeleteSpan, at: Moment): object {
-    const found = this.select(findView(index.name, from));
-    if (typeof found === 'string') throw new ModelRefusal(found);
+    const selected = this.select(findView(index.name, from));
+    if (typeof selected === 'string') throw new ModelRefusal(selected);
     const indexes = Array.from(
       this.collections.get(collection)?.indexes.values() ?? [],
       ({ definition }) => definition,
     );
     let count = 0;
     let work = 0;
-    for (const { ticket } of found.slice(0, STEP_DOCUMENTS_MAX)) {
+    for (const { ticket } of selected.slice(0, STEP_DOCUMENTS_MAX)) {
       if (work >= STEP_RECORDS_MAX) break;
       work +=
         1 +
@@ -157,7 +157,7 @@ export class CollectionModel {
       this.apply({ kind: 'delete', collection, keyField: 'id', key: ticket.id }, at);
       count++;
     }
-    return { kind: 'deleted', count, more: count < found.length };
+    return { kind: 'deleted', count, more: count < selected.length };
   }
 
   #increment({ collection, key, field, by, initial, max = Infinity }: IncrementField, at: Moment): object {
@@ -309,9 +309,13 @@ function fieldOf(ticket: Ticket, path: string): unknown {
   return isRecord(ticket['owner']) ? ticket['owner']['name'] : undefined;
 }
 
-function merge(stored: Ticket, given: Ticket, unset: readonly (readonly string[])[]): Ticket {
+function merge(stored: Ticket, changes: Ticket, unset: readonly (readonly string[])[]): Ticket {
   const kept = Object.fromEntries(Object.entries(stored).filter(([name]) => !unset.flat().includes(name)));
   const owner = kept['owner'];
-  const patch = given['owner'];
-  return { ...kept, ...given, ...(isRecord(owner) && isRecord(patch) && { owner: { ...owner, ...patch } }) };
+  const patch = changes['owner'];
+  return {
+    ...kept,
+    ...changes,
+    ...(isRecord(owner) && isRecord(patch) && { owner: { ...owner, ...patch } }),
+  };
 }

@@ -11,9 +11,9 @@ export class DeletedUsersAreErased implements ShopRule {
   readonly #owners = new Map<string, number>();
   readonly #deleted = new Set<number>();
 
-  check({ asked, shop }: ShopStep): void {
-    if (asked === undefined || asked.result.kind === 'refused') return;
-    const { command, result } = asked;
+  check({ asked: applied, shop }: ShopStep): void {
+    if (applied === undefined || applied.result.kind === 'refused') return;
+    const { command, result } = applied;
     if (command.kind === 'delete-user') this.#deleted.add(command.userId);
     const { userId = 0 } = result.kind === 'user' ? result.user : result.kind === 'order' ? result.order : {};
     if (!shop.users.has(userId)) return;

@@ -12,9 +12,9 @@ const AUTOMATIC_EVENT_KINDS: readonly string[] = ['stock-changed', 'cart-deleted
  */
 export class IdempotencyKeysWorkOnce implements ShopRule {
   check(step: ShopStep): void {
-    const { asked, first } = step;
-    if (asked === undefined || first === undefined) return;
-    const { command, result } = asked;
+    const { asked: applied, first } = step;
+    if (applied === undefined || first === undefined) return;
+    const { command, result } = applied;
     const effect = step.events.find((event) => !isAutomatic(event, step));
     const what = `${command.kind} with a key that was used for ${first.command.kind}`;
     claimAt(effect === undefined, step, () => `${what} made the event ${effect?.kind} ${effect?.key}`);

@@ -40,9 +40,9 @@ export class MoneyIsConserved implements ShopRule {
   }
 
   /** Records a payment that this entry captured, or reported as failed. Returns the id of its order. */
-  #report({ asked, first }: ShopStep): number | undefined {
-    if (asked === undefined || first !== undefined || asked.result.kind === 'refused') return undefined;
-    const { command } = asked;
+  #report({ asked: applied, first }: ShopStep): number | undefined {
+    if (applied === undefined || first !== undefined || applied.result.kind === 'refused') return undefined;
+    const { command } = applied;
     if (command.kind !== 'record-payment') return undefined;
     const { orderId, provider, reference, amountMinor, state } = command;
     if (state !== 'captured' && state !== 'failed') return undefined;

@@ -9,7 +9,7 @@ import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.t
 export class OrdersAreArchivedOnce implements ShopRule {
   readonly #archived = new Set<number>();
   /** Whether each file was accepted. */
-  readonly #verdicts = new Map<string, boolean>();
+  readonly #decisions = new Map<string, boolean>();
 
   check(step: ShopStep): void {
     const deleted = archivedIn(step);
@@ -30,24 +30,24 @@ export class OrdersAreArchivedOnce implements ShopRule {
 
   /** Returns the entry's command if it adds a file to the archive. */
   #newFile(step: ShopStep): ArchiveCommand | undefined {
-    const { asked, first } = step;
-    if (asked?.command.kind !== 'archive-orders' || first !== undefined) return undefined;
-    const { fileId } = asked.command.file;
-    const isAccepted = asked.result.kind === 'archived';
-    const earlier = this.#verdicts.get(fileId);
+    const { asked: applied, first } = step;
+    if (applied?.command.kind !== 'archive-orders' || first !== undefined) return undefined;
+    const { fileId } = applied.command.file;
+    const isAccepted = applied.result.kind === 'archived';
+    const earlier = this.#decisions.get(fileId);
     claimAt(
       (earlier ?? isAccepted) === isAccepted,
       step,
       () => `the verdict on archive file ${fileId} changed`,
     );
-    this.#verdicts.set(fileId, isAccepted);
-    return isAccepted && earlier === undefined ? asked.command : undefined;
+    this.#decisions.set(fileId, isAccepted);
+    return isAccepted && earlier === undefined ? applied.command : undefined;
   }
 
   #checkRefusal(step: ShopStep): void {
-    const { asked, first } = step;
-    if (asked === undefined || first !== undefined) return;
-    const { command, result } = asked;
+    const { asked: applied, first } = step;
+    if (applied === undefined || first !== undefined) return;
+    const { command, result } = applied;
     if (!('orderId' in command) || !this.#archived.has(command.orderId)) return;
     const what = (): string =>
       `${command.kind} of archived order ${command.orderId} gave ${JSON.stringify(result)}`;

@@ -11,16 +11,16 @@ type Quantities = ReadonlyMap<number, number>;
  */
 export class OrdersMatchRequests implements ShopRule {
   check(step: ShopStep): void {
-    const { asked, first, shop } = step;
-    if (asked === undefined || first !== undefined) return;
-    const { command, result } = asked;
-    const wanted = wantedBy(step, command);
-    if (wanted === undefined) return;
-    if (result.kind === 'refused' && result.reason === 'out-of-stock') checkOutOfStock(step, wanted);
+    const { asked: applied, first, shop } = step;
+    if (applied === undefined || first !== undefined) return;
+    const { command, result } = applied;
+    const requested = wantedBy(step, command);
+    if (requested === undefined) return;
+    if (result.kind === 'refused' && result.reason === 'out-of-stock') checkOutOfStock(step, requested);
     if (result.kind !== 'order') return;
     const order = shop.orders.get(result.order.orderId);
     if (order === undefined) return;
-    checkQuantities(step, wanted, order);
+    checkQuantities(step, requested, order);
     if ('userId' in command)
       claimAt(order.userId === command.userId, step, () => `the order is that of user ${order.userId}`);
     if (command.kind !== 'open-cart') checkPrice(step, order);
@@ -69,26 +69,26 @@ function productOf({ products }: ShopContents, line: WantedLine): number {
   return 0;
 }
 
-function checkOutOfStock(step: ShopStep, wanted: Quantities): void {
+function checkOutOfStock(step: ShopStep, requested: Quantities): void {
   const { command } = step.asked ?? {};
   const { orders, products } = step.shop;
   const held = command?.kind === 'checkout' ? orders.get(command.orderId)?.state : undefined;
   claimAt(held !== 'created', step, () => 'an order is refused because of the pieces that it holds itself');
-  const isShort = [...wanted].some(([id, quantity]) => (products.get(id)?.stock ?? 0) < quantity);
+  const isShort = [...requested].some(([id, quantity]) => (products.get(id)?.stock ?? 0) < quantity);
   claimAt(isShort, step, () => 'an order is refused for lack of stock, and all pieces are there');
 }
 
-function checkQuantities(step: ShopStep, wanted: Quantities, order: Order): void {
+function checkQuantities(step: ShopStep, requested: Quantities, order: Order): void {
   const held = quantities(unitsOf(order).map((line) => [line.productId, line.quantity]));
   const isSame =
-    held.size === wanted.size && [...held].every(([id, quantity]) => wanted.get(id) === quantity);
+    held.size === requested.size && [...held].every(([id, quantity]) => requested.get(id) === quantity);
   const list = (sums: Quantities): string => [...sums].map(([id, count]) => `${count} of ${id}`).join(', ');
-  claimAt(isSame, step, () => `the order holds ${list(held)}, and was to hold ${list(wanted)}`);
+  claimAt(isSame, step, () => `the order holds ${list(held)}, and was to hold ${list(requested)}`);
 }
 
 function checkPrice(step: ShopStep, { orderId, lines, totalMinor, ...order }: Order): void {
   const { command } = step.asked ?? {};
-  const held = command?.kind === 'checkout' ? heldPrices(step, orderId) : undefined;
+  const cartPrices = command?.kind === 'checkout' ? heldPrices(step, orderId) : undefined;
   let total = (order.shippingMinor ?? 0) + (order.taxMinor ?? 0);
   for (const { productId, quantity } of unitsOf({
     orderId,
@@ -97,13 +97,13 @@ function checkPrice(step: ShopStep, { orderId, lines, totalMinor, ...order }: Or
     ...(lines && { lines }),
   })) {
     const product = step.shop.products.get(productId);
-    const isHeld = held?.has(productId) === true && step.version >= SINCE.moneyReports;
+    const isHeld = cartPrices?.has(productId) === true && step.version >= SINCE.moneyReports;
     claimAt(
       isHeld || product?.active !== false,
       step,
       () => `it sold product ${productId}, which is off sale`,
     );
-    total += (held?.get(productId) ?? product?.priceMinor ?? 0) * quantity;
+    total += (cartPrices?.get(productId) ?? product?.priceMinor ?? 0) * quantity;
   }
   claimAt(total === totalMinor, step, () => `order ${orderId} costs ${totalMinor}, by the books ${total}`);
   const { expectTotalMinor = total } = command !== undefined && 'expectTotalMinor' in command ? command : {};

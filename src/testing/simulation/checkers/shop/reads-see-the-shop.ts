@@ -2,22 +2,26 @@ import type { Order, ShopQueryResult, ShopQuery } from '../../../../core/machine
 import { deepEqual } from '../../deep-equal.ts';
 import { claimAt, type ShopContents, type ShopRead } from './shop-step.ts';
 
-type AnswerOf<Kind> = Extract<ShopQueryResult, { readonly kind: Kind }>;
+type QueryResultOf<Kind> = Extract<ShopQueryResult, { readonly kind: Kind }>;
 
 /** Checks that a read saw the shop as it was at the read's log index. */
 export function checkRead(read: ShopRead, shop: ShopContents): void {
-  const { query, answer } = read;
-  if (answer.kind === 'product') checkProduct(read, shop, answer);
-  if (answer.kind === 'products') checkProducts(read, shop, answer);
-  if (answer.kind === 'orders') checkOrders(read, shop, answer);
-  if (answer.kind === 'login' && query.kind === 'login') {
+  const { query, answer: result } = read;
+  if (result.kind === 'product') checkProduct(read, shop, result);
+  if (result.kind === 'products') checkProducts(read, shop, result);
+  if (result.kind === 'orders') checkOrders(read, shop, result);
+  if (result.kind === 'login' && query.kind === 'login') {
     const name = query.name.toLowerCase();
     const user = [...shop.users.values()].find((each) => each.name.toLowerCase() === name);
-    claimAt(answer.userId === user?.userId, read, () => `a read found user ${answer.userId} as ${name}`);
+    claimAt(result.userId === user?.userId, read, () => `a read found user ${result.userId} as ${name}`);
   }
 }
 
-function checkProduct(read: ShopRead, { products }: ShopContents, { product }: AnswerOf<'product'>): void {
+function checkProduct(
+  read: ShopRead,
+  { products }: ShopContents,
+  { product }: QueryResultOf<'product'>,
+): void {
   const { query } = read;
   if (query.kind !== 'find-product') return;
   const sku = query.sku.toLowerCase();
@@ -27,7 +31,7 @@ function checkProduct(read: ShopRead, { products }: ShopContents, { product }: A
   claimAt(deepEqual(product, booked), read, what);
 }
 
-function checkProducts(read: ShopRead, shop: ShopContents, { products }: AnswerOf<'products'>): void {
+function checkProducts(read: ShopRead, shop: ShopContents, { products }: QueryResultOf<'products'>): void {
   const booked = [...shop.products.values()];
   claimAt(
     deepEqual(products, booked),
@@ -37,7 +41,7 @@ function checkProducts(read: ShopRead, shop: ShopContents, { products }: AnswerO
 }
 
 /** Compares lists of orders only by id and state, because carts are shown with current prices. */
-function checkOrders(read: ShopRead, shop: ShopContents, { orders }: AnswerOf<'orders'>): void {
+function checkOrders(read: ShopRead, shop: ShopContents, { orders }: QueryResultOf<'orders'>): void {
   const { query } = read;
   const booked = [...shop.orders.values()].filter((order) => isIn(order, query));
   const sorted = orders.toSorted((left, right) => left.orderId - right.orderId);
@@ -55,6 +59,6 @@ function isIn(order: Order, query: ShopQuery): boolean {
   return query.state === undefined ? order.state !== 'cart' : order.state === query.state;
 }
 
-function describeStock(products: AnswerOf<'products'>['products']): string {
+function describeStock(products: QueryResultOf<'products'>['products']): string {
   return products.map(({ productId, stock }) => `${stock} pieces of ${productId}`).join(', ');
 }

@@ -18,9 +18,9 @@ export class ReportsCountOnce implements ShopRule {
   check(step: ShopStep): void {
     for (const { orderId } of archivedIn(step))
       for (const [name, owner] of this.#owners) if (owner === orderId) this.#owners.delete(name);
-    const { asked, first } = step;
-    if (asked?.command.kind !== 'record-payment') return;
-    const { command, result } = asked;
+    const { asked: applied, first } = step;
+    if (applied?.command.kind !== 'record-payment') return;
+    const { command, result } = applied;
     const { orderId, provider, reference, state, amountMinor, authorisation } = command;
     const name = `${provider}/${reference}`;
     const report = `${name}/${state}/${amountMinor}/${authorisation}/${orderId}`;

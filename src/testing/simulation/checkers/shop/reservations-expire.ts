@@ -38,9 +38,9 @@ export class ReservationsExpire implements ShopRule {
   }
 
   #reserve(step: ShopStep): void {
-    const { asked, first, timeMs, version, orders } = step;
-    if (asked === undefined || first !== undefined) return;
-    const { command, result } = asked;
+    const { asked: applied, first, timeMs, version, orders } = step;
+    if (applied === undefined || first !== undefined) return;
+    const { command, result } = applied;
     if (result.kind !== 'order' || result.order.state !== 'created') return;
     const { orderId } = result.order;
     const wasReserved = orders.some(

@@ -10,7 +10,7 @@ export class SessionsEnd implements ShopRule {
   /** User of each active session. */
   readonly #live = new Map<number, number>();
   /** Ids of the sessions for which the shop currently stores a token. */
-  readonly #found = new Set<number>();
+  readonly #stored = new Set<number>();
   /** Wall-clock time in ms until which each session's start or last renewal has made it valid. */
   readonly #expiries = new Map<number, number>();
   /** Session of each token. */
@@ -23,25 +23,25 @@ export class SessionsEnd implements ShopRule {
   readonly #accounts = new Map<number, string>();
 
   check(step: ShopStep): void {
-    const { asked, first, tokens } = step;
-    for (const { before } of tokens) if (before !== undefined) this.#found.delete(before[1]);
-    for (const { after } of tokens) if (after !== undefined) this.#found.add(after[1]);
-    if (asked !== undefined && asked.result.kind !== 'refused') {
-      if (first === undefined) this.#apply(step, asked);
-      else this.#repeat(asked);
+    const { asked: applied, first, tokens } = step;
+    for (const { before } of tokens) if (before !== undefined) this.#stored.delete(before[1]);
+    for (const { after } of tokens) if (after !== undefined) this.#stored.add(after[1]);
+    if (applied !== undefined && applied.result.kind !== 'refused') {
+      if (first === undefined) this.#apply(step, applied);
+      else this.#repeat(applied);
     }
-    for (const id of this.#found)
+    for (const id of this.#stored)
       claimAt(this.#live.has(id), step, () => `session ${id} has ended, but is still found`);
     for (const id of this.#live.keys())
-      claimAt(this.#found.has(id), step, () => `session ${id} is not found any more`);
+      claimAt(this.#stored.has(id), step, () => `session ${id} is not found any more`);
   }
 
   /** Checks the result of a session lookup by token. */
-  read({ index, query, answer, wallMs = 0 }: ShopRead): void {
-    if (query.kind !== 'read-session' || answer.kind !== 'session') return;
+  read({ index, query, answer: result, wallMs = 0 }: ShopRead): void {
+    if (query.kind !== 'read-session' || result.kind !== 'session') return;
     const known = this.#tokens.get(String(query.tokenHash)) ?? 0;
     const expected = this.#live.has(known) && wallMs < (this.#expiries.get(known) ?? 0) ? known : undefined;
-    const found = answer.session?.sessionId;
+    const found = result.session?.sessionId;
     claimAt(found === expected, { index }, () => `a read found session ${found}, by the books ${expected}`);
   }
 

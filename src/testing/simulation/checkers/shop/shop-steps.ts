@@ -45,14 +45,14 @@ export class ShopSteps {
     for (const each of orders) applyChange(this.#orders, each, ({ orderId }) => orderId);
     for (const each of products) applyChange(this.#products, each, ({ productId }) => productId);
     for (const each of users) applyChange(this.#users, each, ({ userId }) => userId);
-    const asked = appliedCommandIn(entry);
+    const applied = appliedCommandIn(entry);
     const version = this.#version;
     if (logged.machine === CLOCK) this.#version = Math.max(version, versionIn(logged.body));
     return {
       index,
       timeMs: logged.timeMs,
       version,
-      ...(asked !== undefined && { asked, ...this.#firstOf(asked) }),
+      ...(applied !== undefined && { asked: applied, ...this.#firstOf(applied) }),
       orders,
       products,
       users,
@@ -87,10 +87,10 @@ function changesIn<T>(changes: readonly Changed[], space: string): readonly Chan
 }
 
 function applyChange<T>(
-  known: Map<number, T>,
+  byId: Map<number, T>,
   { before, after }: Change<T>,
   idOf: (value: T) => number,
 ): void {
-  if (after !== undefined) known.set(idOf(after), after);
-  else if (before !== undefined) known.delete(idOf(before));
+  if (after !== undefined) byId.set(idOf(after), after);
+  else if (before !== undefined) byId.delete(idOf(before));
 }

@@ -15,7 +15,7 @@ const RESERVING: readonly OrderState[] = ['created', 'paid'];
  */
 export class StockIsConserved implements ShopRule {
   /** Units held by orders, by product. */
-  readonly #held = new Map<number, Held>();
+  readonly #heldUnits = new Map<number, Held>();
   /** Units supplied by commands, by product. */
   readonly #supplied = new Map<number, number>();
 
@@ -46,12 +46,12 @@ export class StockIsConserved implements ShopRule {
   }
 
   #heldOf(productId: number): Held {
-    return getOrInsert(this.#held, productId, () => ({ reserved: 0, sold: 0 }));
+    return getOrInsert(this.#heldUnits, productId, () => ({ reserved: 0, sold: 0 }));
   }
 
-  #supply({ asked, first }: ShopStep): void {
-    if (asked === undefined || first !== undefined || asked.result.kind !== 'product') return;
-    const { command, result } = asked;
+  #supply({ asked: applied, first }: ShopStep): void {
+    if (applied === undefined || first !== undefined || applied.result.kind !== 'product') return;
+    const { command, result } = applied;
     if (command.kind === 'add-product') this.#supplied.set(result.product.productId, command.stock);
     if (command.kind !== 'update-product') return;
     const { productId, restock = 0 } = command;

@@ -76,7 +76,7 @@ function injectFault(world: World, random: SeededRandom): void {
 }
 
 function driveLiveQuery(world: World, random: SeededRandom): void {
-  const { marks, safety } = world;
+  const { marks: coverage, safety } = world;
   const { collection, index, from, to } = OPEN_TICKETS.span;
   const start = `${collection}#${index.name}#`;
   const selection = { machine: COLLECTIONS, key: start + from, to: start + to, prefix: false };
@@ -91,7 +91,7 @@ function driveLiveQuery(world: World, random: SeededRandom): void {
     check(expected) {
       for (const record of watcher.records(reached)) {
         checkLiveQuery(record, expected);
-        if (record.events.length > 0) marks.count('live query changed', record.events.length);
+        if (record.events.length > 0) coverage.count('live query changed', record.events.length);
       }
     },
   });

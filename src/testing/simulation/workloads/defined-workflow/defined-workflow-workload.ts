@@ -82,14 +82,14 @@ class DefinedWorkflowWorkload implements Workload {
   }
 
   check({ reference }: FinishedRun): void {
-    checkWorkflowHistory(reference, (mark) => this.#world?.marks.count(mark));
+    checkWorkflowHistory(reference, (situation) => this.#world?.marks.count(situation));
   }
 
-  #repeat(world: World, random: Random, everyMs: number, act: () => unknown): void {
+  #repeat(world: World, random: Random, everyMs: number, action: () => unknown): void {
     world.events.after(random.integer(1, 2 * everyMs) * 1_000, () => {
       if (this.#isFinished) return;
-      if (!world.clients.some(({ overloaded }) => overloaded)) act();
-      this.#repeat(world, random, everyMs, act);
+      if (!world.clients.some(({ overloaded }) => overloaded)) action();
+      this.#repeat(world, random, everyMs, action);
     });
   }
 
@@ -131,10 +131,10 @@ class DefinedWorkflowWorkload implements Workload {
     const finishMs = world.calmed ? CALM_FINISH_MS : FINISH_MS;
     const announced = { stepsVersion: SINCE.workflowRuns, ...(version > 0 && { workflow: { version } }) };
     // Simulated clients let idle sessions expire. After the faults, that must not cost a visibility timeout each time.
-    const send = (call: SimulatedCall, then: (result: unknown) => void, held: QueueReceipt): void =>
+    const send = (call: SimulatedCall, then: (result: unknown) => void, receipt: QueueReceipt): void =>
       this.#send(world, random, call, then, ({ kind }) => {
         if (kind !== 'ok' && world.calmed && !this.#isBlocked)
-          send(command({ kind: 'give-back', ...held, unseen: true }), () => undefined, held);
+          send(command({ kind: 'give-back', ...receipt, unseen: true }), () => undefined, receipt);
       });
     const onReceived = (result: unknown): void => {
       for (const { id, receipt, run } of (result as QueueResult & { kind: 'received' }).messages) {

@@ -52,7 +52,7 @@ export class SimulatedDelivery {
 
   /** Replays the recorded turns, and continues from there. */
   start(): void {
-    if (this.#view.turns === 0) return this.#act();
+    if (this.#view.turns === 0) return this.#advance();
     this.#query('turns', ({ run, turns }) => {
       for (const { index, calls } of turns) {
         const made = callsOfTurn(this.#receipt.queue, run?.version ?? 0, index) ?? [];
@@ -64,7 +64,7 @@ export class SimulatedDelivery {
           () => `turn ${index} of run ${this.#receipt.id} has ${namesOf(calls)}`,
         );
       }
-      this.#act();
+      this.#advance();
     });
   }
 
@@ -72,7 +72,7 @@ export class SimulatedDelivery {
     return this.#view.version ?? this.#worker.version;
   }
 
-  #act(): void {
+  #advance(): void {
     const { turns, next, ending, isFailing } = this.#view;
     this.#isClosing ||= this.#happens(0.02);
     if (this.#attempts.length > 0) return this.#finishAttempt();
@@ -150,7 +150,7 @@ export class SimulatedDelivery {
   }
 
   /** An attempt that has completed commits a write together with its report. */
-  #commit(update: RunUpdate, then: (isAccepted: boolean) => void = () => this.#act()): void {
+  #commit(update: RunUpdate, then: (isAccepted: boolean) => void = () => this.#advance()): void {
     const body = { kind: 'turn', ...this.#receipt, epoch: this.#view.epoch, ...update };
     const command = { kind: 'command', machine: QUEUES, body } as const;
     const onResult = (result: QueueResult | undefined): void => {

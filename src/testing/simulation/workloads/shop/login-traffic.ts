@@ -38,7 +38,7 @@ export class LoginTraffic {
     const choice = session === undefined ? 1 : random.integer(1, 10);
     if (session === undefined || choice <= 3) this.#logIn(random, submit);
     else if (choice <= 6) this.#read(random, submit, session);
-    else if (choice <= 8) this.#channel.send(random, submit, this.#ending(random, session));
+    else if (choice <= 8) this.#channel.send(random, submit, this.#logoutCommand(random, session));
     else this.#reset(random, submit);
   }
 
@@ -63,7 +63,7 @@ export class LoginTraffic {
     submit({ kind: 'query', machine: 'shop', body, ...drawReadKind(random) });
   }
 
-  #ending(random: Random, { userId, sessionId, token }: KnownSession): ShopCommand {
+  #logoutCommand(random: Random, { userId, sessionId, token }: KnownSession): ShopCommand {
     return random.pick<ShopCommand>([
       { kind: 'end-session', userId, sessionId },
       { kind: 'end-sessions', userId, keepSessionId: sessionId },

@@ -11,7 +11,7 @@ type Named = Pick<User, 'name' | 'email'>;
 export class RegistrationTraffic {
   readonly #channel: ShopChannel;
   /** Names and email addresses that users have, or had. */
-  readonly #taken: Named[] = [];
+  readonly #usedNames: Named[] = [];
 
   constructor(channel: ShopChannel) {
     this.#channel = channel;
@@ -43,12 +43,12 @@ export class RegistrationTraffic {
     this.#channel.send(random, submit, command, (result) => {
       if (result.kind !== 'user') return;
       this.#channel.users.push(result.user);
-      this.#taken.push(named);
+      this.#usedNames.push(named);
     });
   }
 
   #registerTaken(random: Random, submit: Submit): void {
-    const taken = random.pick(this.#taken);
+    const taken = random.pick(this.#usedNames);
     const fresh = this.#freshName();
     const named = random.chance(0.5)
       ? { name: taken.name.toUpperCase(), email: fresh.email }
@@ -58,7 +58,7 @@ export class RegistrationTraffic {
 
   #update(random: Random, submit: Submit): void {
     const { userId, modRevision = 0 } = random.pick(this.#channel.users);
-    const { name, email } = random.pick(this.#taken);
+    const { name, email } = random.pick(this.#usedNames);
     const change = random.pick([
       { name },
       { email },
@@ -66,7 +66,7 @@ export class RegistrationTraffic {
       { role: 'staff' as const, ifRevision: modRevision },
     ]);
     this.#channel.send(random, submit, { kind: 'update-user', userId, ...change }, (result) => {
-      if (result.kind === 'user') this.#taken.push(result.user);
+      if (result.kind === 'user') this.#usedNames.push(result.user);
     });
   }
 

@@ -143,7 +143,7 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
   readonly queue: string;
   readonly id: number;
   readonly head: RunHead;
-  readonly #own: RunRecords;
+  readonly #runRecords: RunRecords;
   #savedBytes: number;
   #isDeleted = false;
 
@@ -152,7 +152,7 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
     this.queue = address.queue;
     this.id = address.id;
     this.head = { ...head };
-    this.#own = new RunRecords(records, prefixOf(address));
+    this.#runRecords = new RunRecords(records, prefixOf(address));
     this.#savedBytes = head.bytes;
   }
 
@@ -187,21 +187,21 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
   }
 
   get<Value>(key: string): Value | undefined {
-    return this.#own.get<Value>(key);
+    return this.#runRecords.get<Value>(key);
   }
 
   /** Yields the values of the records whose keys start with `list`, from the key `list + from` on. */
   *values<Value>(list: string, from: string = ''): Generator<Value> {
-    for (const [, value] of this.#own.entries<Value>(list, from)) yield value;
+    for (const [, value] of this.#runRecords.entries<Value>(list, from)) yield value;
   }
 
   /** Returns the first call in an index; undefined if there is none. */
   firstIn(index: 'o' | 'w' | 'd' | 'r' | 'x', from: string = ''): StoredCall | undefined {
     if (this.head.calls === 0) return undefined;
     // Each turn asks for `d`, `o` and `r`. The first two are usually empty, so one scan serves all three.
-    let first = index < 's' ? this.#own.first<number>('d', 's') : undefined;
+    let first = index < 's' ? this.#runRecords.first<number>('d', 's') : undefined;
     if (index > 's' || (first !== undefined && first[0] < index + from))
-      first = this.#own.first<number>(index + from, `${index}\xff`);
+      first = this.#runRecords.first<number>(index + from, `${index}\xff`);
     return first?.[0].startsWith(index) === true ? this.call(first[1]) : undefined;
   }
 
@@ -268,7 +268,7 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
 
   /** Deletes the records of a list that has no index. */
   clear(this: StoredWorkflow, list: 'k' | 'v'): void {
-    for (const [key, value] of this.#own.entries<object>(list)) this.#replace(key, value, undefined);
+    for (const [key, value] of this.#runRecords.entries<object>(list)) this.#replace(key, value, undefined);
   }
 
   setDeadline(this: StoredWorkflow, timeMs: number | undefined): void {
@@ -281,28 +281,28 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
     if (this.#isDeleted) return;
     addMessageBytes(this.records, this, this.head.bytes - this.#savedBytes);
     this.#savedBytes = this.head.bytes;
-    this.#own.flush();
+    this.#runRecords.flush();
     this.records.put(`${prefixOf(this)}z`, withoutUndefined(this.head));
   }
 
   /** Deletes all records of the run. Removing its message frees `savedBytes`. */
   delete(this: StoredWorkflow): void {
     this.setDeadline(undefined);
-    this.#own.deleteAll();
+    this.#runRecords.deleteAll();
     this.#isDeleted = true;
   }
 
   #replace(key: string, before: object | undefined, value: object | undefined): void {
     const after = value && withoutUndefined(value);
     this.head.bytes += sizeOfRecord(after) - sizeOfRecord(before);
-    this.#own.set(key, before, after);
+    this.#runRecords.set(key, before, after);
   }
 
   #replaceCall(this: StoredWorkflow, number: number, call: StoredCall | undefined): void {
     const old = indexKeys(this.set(`c${orderedKey(number)}`, call));
     const now = indexKeys(call);
-    for (const key of old) if (!now.includes(key)) this.#own.set(key, number, undefined);
-    for (const key of now) if (!old.includes(key)) this.#own.set(key, undefined, number);
+    for (const key of old) if (!now.includes(key)) this.#runRecords.set(key, number, undefined);
+    for (const key of now) if (!old.includes(key)) this.#runRecords.set(key, undefined, number);
   }
 }
 

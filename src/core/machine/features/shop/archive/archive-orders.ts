@@ -52,7 +52,7 @@ function readVersions(records: ReadRecords, versions: readonly OrderVersion[]): 
   const orders = new Map<number, Order>();
   for (const { orderId, modRevision } of versions) {
     const order = readOrder(records, orderId);
-    if (order === undefined) return refuseMissing(records, versions, orderId);
+    if (order === undefined) return createMissingRefusal(records, versions, orderId);
     if ((order.modRevision ?? 0) !== modRevision)
       return refuse('changed', `order ${orderId} has changed since revision ${modRevision}`);
     if (!isSettled(order))
@@ -63,7 +63,11 @@ function readVersions(records: ReadRecords, versions: readonly OrderVersion[]): 
 }
 
 /** `changed` proves that the file was never recorded. There is no such proof if it may be one of the unlisted files. */
-function refuseMissing(records: ReadRecords, versions: readonly OrderVersion[], missingId: number): Refused {
+function createMissingRefusal(
+  records: ReadRecords,
+  versions: readonly OrderVersion[],
+  missingId: number,
+): Refused {
   const { unlistedOrderId } = readArchiveSummary(records);
   const mayBeUnlisted = versions.every(
     ({ orderId }) => orderId <= unlistedOrderId && readOrder(records, orderId) === undefined,

@@ -37,18 +37,18 @@ export function recordPayment(
   const name = `payment ${reference} of ${provider}`;
   if (owner !== order.orderId) return refuse('payment-taken', `${name} belongs to order ${owner}`);
   const payments = paymentsOf(order);
-  const known = payments.find((each) => each.provider === provider && each.reference === reference);
+  const existing = payments.find((each) => each.provider === provider && each.reference === reference);
   // Providers may send their reports out of order.
-  if (known !== undefined && state === 'authorised') return unchanged(order);
-  if (known?.state === state) {
-    if (known.amountMinor === amountMinor) return unchanged(order);
-    return refuse('payment-taken', `${name} was recorded with ${known.amountMinor}`);
+  if (existing !== undefined && state === 'authorised') return unchanged(order);
+  if (existing?.state === state) {
+    if (existing.amountMinor === amountMinor) return unchanged(order);
+    return refuse('payment-taken', `${name} was recorded with ${existing.amountMinor}`);
   }
-  if (known !== undefined && known.state !== 'authorised')
-    return refuse('payment-state', `${name} is ${known.state}`);
-  if (known === undefined && payments.length >= ORDER_PAYMENTS_MAX)
+  if (existing !== undefined && existing.state !== 'authorised')
+    return refuse('payment-state', `${name} is ${existing.state}`);
+  if (existing === undefined && payments.length >= ORDER_PAYMENTS_MAX)
     return refuse('order-limit', `an order has at most ${ORDER_PAYMENTS_MAX} payments`);
-  const others = payments.filter((each) => each !== known);
+  const others = payments.filter((each) => each !== existing);
   const sumMinor = others.reduce((sum, each) => sum + each.amountMinor, amountMinor);
   if (!Number.isSafeInteger(sumMinor))
     return refuse('order-limit', `the payments of an order come to at most ${Number.MAX_SAFE_INTEGER}`);
@@ -82,12 +82,12 @@ export function refundOrder(
 ): Applied<ShopResult> {
   const { refunds = [] } = order;
   const { reference, restock = [] } = report;
-  const known = refunds.find((each) => reference !== undefined && each.reference === reference);
-  const refund = known === undefined ? newRefund(order, report, at) : updatedRefund(known, report, at);
+  const existing = refunds.find((each) => reference !== undefined && each.reference === reference);
+  const refund = existing === undefined ? newRefund(order, report, at) : updatedRefund(existing, report, at);
   if (isRefused(refund)) return refund;
   const back = returnedLines(order, refund.restocked === true ? [] : restock);
   if (isRefused(back)) return back;
-  if (refund === known && back.length === 0) return unchanged(order);
+  if (refund === existing && back.length === 0) return unchanged(order);
   const lines = withReturns(order, back);
   const stored: Refund = reference !== undefined && back.length > 0 ? { ...refund, restocked: true } : refund;
   const after = { ...order, lines, refunds: refunds.toSpliced(refund.refundId - 1, 1, stored) };
@@ -115,13 +115,13 @@ function newRefund(order: Order, report: CommandOf<'refund-order'>, at: At): Ref
 }
 
 /** Returns `known` itself if the report adds nothing to it. */
-function updatedRefund(known: Refund, report: CommandOf<'refund-order'>, at: At): Refund | Refused {
+function updatedRefund(existing: Refund, report: CommandOf<'refund-order'>, at: At): Refund | Refused {
   const { amountMinor, reason, reference, pending = false } = report;
-  if (amountMinor !== known.amountMinor)
-    return refuse('payment-taken', `refund ${reference} was recorded with ${known.amountMinor}`);
-  const refund = known.reason === undefined && reason !== undefined ? { ...known, reason } : known;
-  if (pending || known.state === 'done') return refund;
-  if (known.state === 'failed') return refuse('payment-state', `refund ${reference} is failed`);
+  if (amountMinor !== existing.amountMinor)
+    return refuse('payment-taken', `refund ${reference} was recorded with ${existing.amountMinor}`);
+  const refund = existing.reason === undefined && reason !== undefined ? { ...existing, reason } : existing;
+  if (pending || existing.state === 'done') return refund;
+  if (existing.state === 'failed') return refuse('payment-state', `refund ${reference} is failed`);
   return { ...refund, state: 'done', recordedWallMs: at.wallMs };
 }
 
