@@ -29,19 +29,23 @@ const STEP_TIMEOUT_MS = 3_600_000;
 export class Attempt {
   readonly begun: BegunAttempt;
   readonly name: string;
-  /** Both are set once the attempt has ended. */
+  /** How the attempt has ended; undefined until then. */
   end: AttemptEnd | undefined;
+  /** What the cluster records about the attempt; undefined until it has ended. */
   report: AttemptReport | undefined;
-  /** Set if a command with its report and the next turn was refused, to find out which of them was the cause. */
+  /**
+   * Set if the cluster has refused a command with both this attempt's report and the next turn. The report is then sent
+   * alone, which shows whether it or the turn was the cause.
+   */
   isReportedAlone = false;
-  /** How long the action has run, once it has ended. */
+  /** How long the action has run, in ms. It is set once the attempt has ended. */
   tookMs = 0;
   #startedMs: number | undefined;
   readonly #host: AttemptHost;
-  readonly #over = new AbortController();
+  readonly #abortController = new AbortController();
   #isAborted = false;
   #tx: Transaction | undefined;
-  /** Exists only if a conflict would cause a backoff. */
+  /** Records the writes of the client's other steps. It exists only if one more conflict would cause a backoff. */
   #contention: Contention | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -69,19 +73,22 @@ export class Attempt {
     const onTimeout = (): void => {
       const error = new StoreError('TIMEOUT', `it took longer than ${timeoutMs} ms`);
       this.#finish({ kind: 'threw', error });
-      this.#over.abort(error);
+      this.#abortController.abort(error);
     };
     if (timeoutMs <= TIMER_MS_MAX) this.#timer = setTimeout(onTimeout, timeoutMs);
     void this.#call(action).then((end) => this.#finish(end));
   }
 
-  /** Aborts the action's signal. A result still counts. An attempt that has not started ends at once. */
+  /**
+   * Aborts the action's signal. If the action returns a result nevertheless, that result is recorded. An attempt that
+   * has not started ends at once.
+   */
   abort(reason: Error): void {
     this.#isAborted = true;
     this.#contention?.close();
     if (this.end !== undefined) return;
     if (this.#startedMs === undefined) this.setEnd({ kind: 'unstarted', error: reason });
-    else this.#over.abort(reason);
+    else this.#abortController.abort(reason);
   }
 
   /** Aborts the action, and does not wait for it. */
@@ -90,7 +97,7 @@ export class Attempt {
     this.#finish({ kind: 'interrupted', error });
   }
 
-  /** Sets how the attempt has ended, or corrects that after its commit was refused. */
+  /** Sets how the attempt has ended. It is called again if the attempt's commit has a conflict, or is refused. */
   setEnd(end: AttemptEnd): void {
     clearTimeout(this.#timer);
     this.#tx?.seal();
@@ -100,12 +107,14 @@ export class Attempt {
       const reads = this.#tx?.reads ?? [];
       const who = `the ${this.begun.isUndo ? 'undo of the ' : ''}step ${JSON.stringify(this.name)}`;
       warnOfConflicts(who, countConflicts(this.begun, this.#host.options.attempts), reads);
+      // Conflicts with this client's own steps stop once those have committed, so they need no backoff.
       if (this.report.delayMs !== undefined && this.#contention?.overlaps(reads) === true)
         this.report = { ...this.report, delayMs: 0 };
     }
     this.#host.onEnd();
   }
 
+  /** Called once the cluster has recorded the report, and committed the transaction if there is one. */
   onReported(): void {
     this.#contention?.close();
     if (this.transaction !== undefined) Contention.onCommitted(this.#host.channel, this.transaction);
@@ -121,10 +130,11 @@ export class Attempt {
     const { makeTransaction, makeKey, name } = this.#host;
     const getTransaction = (): Transaction => {
       this.#tx ??= makeTransaction();
+      // An action that is still running after its timeout must not add writes.
       if (this.end !== undefined) this.#tx.seal();
       return this.#tx;
     };
-    const over = this.#over;
+    const abortController = this.#abortController;
     let result: unknown;
     try {
       result = await action({
@@ -136,11 +146,12 @@ export class Attempt {
           return makeKey();
         },
         get signal() {
-          return over.signal;
+          return abortController.signal;
         },
       });
     } catch (error) {
-      // An inconsistent read may have caused the error.
+      // The error may result from inconsistent reads. If the values that the action has read have changed since, the
+      // attempt counts as a conflict instead of a failure.
       const holds = (await this.#tx?.holds().catch(() => true)) ?? true;
       return holds ? { kind: 'threw', error } : { kind: 'conflict' };
     }

@@ -35,7 +35,8 @@ export async function checkRuns(
   for await (const listed of queue.list(options)) {
     const { id, customId } = listed;
     const log = new RunLog(channel, toBinary(queue.name), id, options);
-    // The input is read between two reads of the log, since a restart replaces both.
+    // A restart of the run replaces both its input and its log. So the input is read between two reads of the log, and
+    // all three reads are repeated if the epoch has changed in between.
     for (let message: ListedMessage | undefined = listed; message?.workflowVersion !== undefined;) {
       const before = await log.turns(Number.MAX_SAFE_INTEGER);
       message = await queue.get(id, options);
@@ -55,7 +56,11 @@ export async function checkRuns(
   return { checked, stopped, warnings };
 }
 
-/** @param advancedBy - the highest version that has advanced the run */
+/**
+ * Returns why the handler would stop a run, and a warning about its recorded values.
+ *
+ * @param advancedBy - the highest version that has advanced the run
+ */
 async function checkRun(
   code: WorkflowCode,
   run: ExecutedRun,

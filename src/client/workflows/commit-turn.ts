@@ -7,7 +7,7 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { Transaction } from '../txn/transact.ts';
 
-/** `conflict` and `refused` mean that nothing was changed. `gone`: the worker no longer has the run. */
+/** `conflict` and `refused` mean that nothing was changed. `gone` means that the worker has lost the run. */
 export type CommitResult =
   | TurnResult
   | { readonly kind: 'conflict' }
@@ -17,8 +17,8 @@ export type CommitResult =
 const RETRY_DELAY_MS = 1_000;
 
 /**
- * Commits a `turn` command, together with a step's transaction if there is one. It outlasts outages and a full store, since
- * the step has had its effect.
+ * Commits a `turn` command, together with a step's transaction if there is one. It retries during outages and while the
+ * store is full, because the step has already had its effect, and would otherwise run again.
  *
  * @throws StoreError if the outcome is unknown, or the signal is aborted
  */

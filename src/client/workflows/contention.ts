@@ -1,4 +1,7 @@
-/** Tells contention among one client's steps, which ends as they commit, from conflicts that need a backoff. */
+/**
+ * Distinguishes two causes of a conflict. Contention among the steps of one client stops as those steps commit, so a
+ * retry needs no delay. Any other conflict needs a backoff.
+ */
 
 import type {
   DocumentKey,
@@ -14,7 +17,7 @@ interface Write {
   readonly key: DocumentKey | undefined;
 }
 
-/** Number of other steps' writes after which an attempt records no more. */
+/** Maximum number of other steps' writes that are recorded during one attempt. */
 const WRITES_MAX = 10_000;
 const RECORDS = new WeakMap<ClusterChannel, Set<Contention>>();
 
@@ -28,6 +31,7 @@ export class Contention {
     RECORDS.set(channel, this.#open);
   }
 
+  /** Adds the writes of a committed step to the records of all the client's attempts that have one. */
   static onCommitted(channel: ClusterChannel, tx: Transaction): void {
     for (const each of RECORDS.get(channel) ?? [])
       for (const { request, documentKey } of tx.writes.slice(0, WRITES_MAX - each.#writes.length)) {
@@ -36,7 +40,10 @@ export class Contention {
       }
   }
 
-  /** Whether they have written a key or document that was read, or to a collection whose index was read. */
+  /**
+   * Whether the other steps have written a key or document that this attempt has read, or to a collection whose index
+   * it has read.
+   */
   overlaps(reads: readonly object[]): boolean {
     return reads.some((read) => this.#writes.some((write) => covers(read, write)));
   }
@@ -49,6 +56,7 @@ export class Contention {
 function covers(read: Partial<DocumentsComparison & Write>, { collection, key }: Write): boolean {
   if (read.collection !== collection || key === undefined) return false;
   if (collection === undefined) return read.key === undefined ? isWithin(read, `${key}`) : read.key === key;
+  // A write does not show which entries of a secondary index it changes, so any write to the collection counts.
   if (read.index?.name !== '') return true;
   return rangesOf(read as DocumentsComparison).some((range) => isWithin(range, encodeKey(key)));
 }

@@ -180,7 +180,7 @@ export function newRun({ deadlineMs }: DefinedWorkflow, seed: string = randomUUI
   return deadlineMs === undefined ? { seed } : { seed, deadlineMs };
 }
 
-/** Returns what is wrong with the name of a call or a signal; undefined if nothing is. */
+/** Returns why the name of a call or a signal is invalid; undefined if it is valid. */
 export function findNameError(name: unknown): string | undefined {
   if (typeof name === 'string' && name.length <= STEP_NAME_LENGTH_MAX && /^[^\p{Cc}\p{Cs}]+$/u.test(name))
     return undefined;
@@ -192,7 +192,7 @@ function anyValue(what: string): Shape<unknown> {
   return { write: (value) => serialize(what, value), read: fromTypedJson };
 }
 
-/** A signal's data is never undefined, which is what a wait returns after a timeout. */
+/** Returns the codec of a signal's data. It rejects undefined, because a wait returns that after a timeout. */
 function signalShape(name: string, schema: JobSchema | true): Shape<unknown> {
   const what = `the signal ${JSON.stringify(name)}`;
   const nameError = findNameError(name);

@@ -7,12 +7,18 @@ const CACHE_BYTES_MAX = 32 * 1_024 * 1_024;
 const EXECUTION_BYTES = 12 * 1_024;
 const CALL_BYTES = 640;
 
-/** The executions of the most recently suspended runs. Without them, a run with n children would be replayed n times. */
+/**
+ * Caches the executions of the most recently suspended runs. Without it, a run with n children would be replayed n
+ * times.
+ */
 export class ExecutionCache {
   readonly #entries = new Map<number, { readonly execution: Execution; readonly bytes: number }>();
   #bytes = 0;
 
-  /** Keeps an execution unless its handler is done. The latest one stays even if it exceeds the limit alone. */
+  /**
+   * Caches an execution, unless its handler has ended and has no open calls. The oldest executions are evicted to make
+   * space. The new one is cached even if it alone exceeds the limit.
+   */
   keep(execution: Execution): void {
     const { run, calls, valueBytes, end, hasOpenCalls } = execution;
     if (end !== undefined && !hasOpenCalls) return;

@@ -9,8 +9,9 @@ interface Effect {
 }
 
 /**
- * Returns a UUID of version 8 (RFC 9562), since many providers accept only those or limit a key to their length. Keys
- * depend only on what the cluster stores, so they survive a restore. Changing this function would repeat effects.
+ * Returns a UUID of version 8 (RFC 9562), since many providers accept only UUIDs, or no longer keys. A key depends only
+ * on what the cluster stores, so it is the same after a restore. Never change this function: the retries of open steps
+ * would get new keys, and repeat their effects.
  */
 export function idempotencyKey(
   workflow: string,

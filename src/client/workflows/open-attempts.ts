@@ -21,12 +21,12 @@ interface AttemptsHost {
 
 const STOPPED = new StoreError('ABORTED', 'the run was stopped');
 
-/** The attempts of one run whose start is recorded, and whose end is not. */
+/** The attempts of one run whose start the cluster has recorded, but whose end it has not. */
 export class OpenAttempts {
   readonly #host: AttemptsHost;
   readonly #all = new Set<Attempt>();
-  readonly #ended = new Set<Attempt>();
-  /** Exists from the first conflict on. */
+  readonly #finished = new Set<Attempt>();
+  /** Serializes the retries after conflicts. It is created at the run's first conflict. */
   #lane: ConflictLane | undefined;
 
   constructor(host: AttemptsHost) {
@@ -38,15 +38,18 @@ export class OpenAttempts {
   }
 
   get hasRunning(): boolean {
-    return this.#all.size > this.#ended.size;
+    return this.#all.size > this.#finished.size;
   }
 
   /** The attempt to report next; undefined if none has ended. */
   get firstEnded(): Attempt | undefined {
-    return this.#ended.values().next().value;
+    return this.#finished.values().next().value;
   }
 
-  /** Whether the commit of an attempt is likely to fail, so that the handler should not see its result before. */
+  /**
+   * Whether an attempt's commit is likely to conflict. The handler then sees the result only after the commit, because
+   * an execution that has seen an uncommitted result must be discarded and replayed.
+   */
   mayConflict(attempt: Attempt): boolean {
     return this.#lane !== undefined && this.#all.size > 1 && attempt.transaction !== undefined;
   }
@@ -67,7 +70,7 @@ export class OpenAttempts {
       makeTransaction,
       makeKey: () => makeKey(name, begun),
       onEnd: () => {
-        this.#ended.add(attempt);
+        this.#finished.add(attempt);
         onEnd();
       },
     });
@@ -80,12 +83,12 @@ export class OpenAttempts {
   onReported(attempt: Attempt): void {
     attempt.onReported();
     this.#all.delete(attempt);
-    this.#ended.delete(attempt);
+    this.#finished.delete(attempt);
     if (attempt.end?.kind === 'conflict') this.#lane ??= new ConflictLane();
     this.#lane?.leave(attempt);
   }
 
-  /** Aborts the steps from the call `from` on. Their results still count. */
+  /** Aborts the steps whose call number is at least `from`. A result that such a step still returns is recorded. */
   abortSteps(from: number): void {
     for (const attempt of this.#all)
       if (!attempt.begun.isUndo && attempt.begun.call >= from) attempt.abort(STOPPED);

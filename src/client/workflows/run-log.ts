@@ -45,7 +45,7 @@ export class RunLog {
     }
   }
 
-  /** Reads the steps and children that have an outcome, in the order in which they got it. */
+  /** Reads the steps and children that have an outcome, in the order in which their outcomes were recorded. */
   async settledCalls(): Promise<readonly SettledCall[]> {
     const calls: SettledCall[] = [];
     for (let from: number | undefined = 0; from !== undefined;) {
@@ -62,6 +62,8 @@ export class RunLog {
 }
 
 /**
+ * Replays recorded turns in order.
+ *
  * @param amend - returns what to replay instead of a turn, once the earlier ones have run
  * @throws Refusal if the handler does not make the recorded calls
  */
@@ -87,7 +89,7 @@ export async function tryReplay(replay: () => Promise<void>): Promise<boolean> {
   }
 }
 
-/** A turn begins in a macrotask of its own, so that no action runs during it. */
+/** Waits for a new macrotask. A turn starts in one, so that no pending microtask of an action runs during the turn. */
 export function nextMacrotask(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }

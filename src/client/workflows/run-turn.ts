@@ -4,10 +4,11 @@ import { nextTick } from '../../lib/process/node-globals.ts';
 /**
  * Calls `start`, and then `end` once the microtask queue is empty. No timer or I/O callback can run in between.
  *
- * A promise that a handler will await in a later turn must not count as an unhandled rejection now. So every promise
- * that settles meanwhile is marked as handled, where the runtime can report those.
+ * A handler may await a rejected promise only in a later turn, which must not count as an unhandled rejection. So every
+ * promise that settles during the turn is marked as handled, if the runtime has a hook that reports them.
  */
 export async function runTurn(start: () => void, end: () => void): Promise<void> {
+  // The rest must run in a microtask: only then does the `nextTick` below wait until the microtask queue is empty.
   await new Promise(nextTick);
   const settled: Promise<unknown>[] = [];
   const unhook = onSettled((promise) => settled.push(promise));

@@ -8,14 +8,14 @@ import type { StepContext } from './workflow-run.ts';
 
 const EMPTY = new Uint8Array();
 
-/** Rule 6: the undos that remain in a run that is stopping. */
+/** The undos that remain in a run that is stopping (rule 6 of src/docs/guides/workflows.md). */
 export class UndoPlan {
   readonly execution: Execution;
   /** Names of the calls that could not be undone. */
   readonly stuck: string[];
-  /** The next one is last. */
-  readonly #left: SettledCall[];
-  /** What the handler has got from each call. */
+  /** The calls that are still to be undone. The last element is undone next. */
+  readonly #remaining: SettledCall[];
+  /** The result that the handler has received from each call, by call number. */
   readonly #seen: ReadonlyMap<number, Uint8Array>;
 
   private constructor(
@@ -28,13 +28,16 @@ export class UndoPlan {
       undo === 'failed' || (hasUndo && !calls.has(call));
     this.execution = execution;
     this.stuck = open.filter(isStuck).map(({ name }) => name);
-    this.#left = open.filter((each) => !isStuck(each) && calls.get(each.call)?.options.undo !== undefined);
+    this.#remaining = open.filter(
+      (each) => !isStuck(each) && calls.get(each.call)?.options.undo !== undefined,
+    );
     this.#seen = seen;
   }
 
   /**
-   * Plans the undos of the calls from the number `from` on. A plain replay finds the current `undo` functions, as far as it
-   * matches. No action runs. Resolves to undefined if `readTurns` does.
+   * Plans the undos of the calls whose number is at least `from`. It replays the run to get the handler's current
+   * `undo` functions, and stops at the first turn that does not match. No action runs. Resolves to undefined if
+   * `readTurns` does.
    */
   static async create(
     execution: Execution,
@@ -63,22 +66,22 @@ export class UndoPlan {
 
   /** Number of the call to undo next; undefined if none is left. */
   get next(): number | undefined {
-    return this.#left.at(-1)?.call;
+    return this.#remaining.at(-1)?.call;
   }
 
-  /** Calls the next undo with the value that the handler has got, or would have got. */
+  /** Calls the next undo with the result that the handler has received, or would have received. */
   undoNext(step: StepContext): unknown {
-    const { call = -1, value = EMPTY } = this.#left.at(-1) ?? {};
+    const { call = -1, value = EMPTY } = this.#remaining.at(-1) ?? {};
     const { options, output } = this.execution.calls.get(call) ?? {};
     const seen = this.#seen.get(call);
     const read = seen === undefined && output !== undefined ? output.read : fromTypedJson;
     return options?.undo?.(read(bytesText(seen ?? value)), step);
   }
 
-  /** Moves on once the last attempt at the next undo is recorded. */
+  /** Advances to the following undo once the last attempt at the current one is recorded. */
   onReported({ begun, report, name }: Attempt): void {
     if (!begun.isUndo || report?.delayMs !== undefined || this.next !== begun.call) return;
-    this.#left.pop();
+    this.#remaining.pop();
     if (report?.error !== undefined) this.stuck.push(name);
   }
 }

@@ -15,13 +15,13 @@ import { addressOf, type JobId } from '../queue/run-record.ts';
 export async function waitForOutcome(
   channel: ClusterChannel,
   workflow: string,
-  given: JobId,
+  runId: JobId,
   signal: AbortSignal,
 ): Promise<string> {
   const machine = builtInMachineClient(channel, QUEUE_REQUESTS);
   const queue = toBinary(workflow);
-  const what = `run ${JSON.stringify(given)} of ${JSON.stringify(workflow)}`;
-  for (let address = addressOf(queue, given); ;) {
+  const what = `run ${JSON.stringify(runId)} of ${JSON.stringify(workflow)}`;
+  for (let address = addressOf(queue, runId); ;) {
     const reply = await machine.query({ kind: 'outcome', ...address }, { timeoutMs: Infinity, signal });
     const { id, state, reason, result, isResultInParent } = expectKind(reply.result, 'outcome');
     if (result !== undefined) return bytesText(result);
@@ -40,7 +40,8 @@ export async function waitForOutcome(
       });
     if (state === 'gave-up' || state === 'cancelled' || state === 'deleted') {
       const how = state === 'gave-up' ? 'gave up' : `was ${state}`;
-      // A stored reason may begin with the outcome, and in a summary it is nothing else.
+      // The message already names the outcome, so it is removed from the stored reason. That may begin with the
+      // outcome, and consists of nothing else if the history keeps only a summary.
       const why = reason?.replace(state === 'gave-up' ? /^gave up$/ : /^cancelled(: |$)/, '') ?? '';
       throw new StoreError('JOB_FAILED', `${what} ${how}${why && `: ${why}`}`, {
         advice: '`getRun` names its steps that are in doubt, or were not undone.',

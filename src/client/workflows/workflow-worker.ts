@@ -32,7 +32,7 @@ export interface WorkflowWorkOptions<Input = unknown> extends Pick<
   readonly retryMs?: (attempt: number, error: unknown) => number | undefined;
 }
 
-/** Says that something has arrived for a run, or that it has ended or failed. */
+/** The value of a watch event: something has arrived for a run or, with `isOver`, the run has ended or failed. */
 interface RunNotice {
   readonly id: number;
   readonly isOver?: boolean;
@@ -87,7 +87,8 @@ export class WorkflowWorker implements AsyncDisposable {
       closing: this.#worker.closing,
       refusesTimers: isTest,
       replayedTurnsMax: isTest ? REPLAYED_TURNS_MAX : 0,
-      // Tests let steps fail on purpose, but never break a rule on purpose.
+      // The in-memory store does not warn of failures, since tests let steps fail on purpose. It does warn of a
+      // refusal, which means that the handler breaks a rule of workflows.
       onAttemptFailure: (id, attempt) => isTest || this.#warnOfAttempt(id, attempt),
       onRunFailure: (id, { reason, step, isRefusal }, error = { name: 'Error', message: reason }) => {
         noteFailure(error);
@@ -130,7 +131,10 @@ export class WorkflowWorker implements AsyncDisposable {
     this.#worker.freeSlot(driver, message, undefined);
   }
 
-  /** Passes on what arrives for the runs that this worker has. Their next renewal makes up for a missed event. */
+  /**
+   * Notifies the drivers of events for their runs. A missed event only causes a delay, because each renewal notifies
+   * the driver too.
+   */
   async #watch(signal: AbortSignal): Promise<void> {
     const { channel, workflow } = this.#host;
     const target = { machine: QUEUES, key: `n${toBinary(workflow.name)}`, prefix: false };
