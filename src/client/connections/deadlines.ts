@@ -4,7 +4,7 @@ import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
 export class Deadlines<Purpose extends string> {
   readonly #timers = new Map<Purpose, NodeJS.Timeout>();
 
-  /** Replaces the purpose's deadline. It does not keep the process alive. */
+  /** Sets the timer for a purpose, and cancels an earlier one. The timer does not keep the process alive. */
   set(purpose: Purpose, delayMs: number, action: () => void): void {
     this.clear(purpose);
     const timer = setTimeout(() => {

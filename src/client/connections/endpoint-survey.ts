@@ -41,7 +41,10 @@ export function findUnsurveyed(links: readonly Link[], endpoints: readonly strin
   );
 }
 
-/** Sorts the links in the order in which the client accepts them: those with a number first, led by the leader's. */
+/**
+ * Sorts the links in the order in which the client accepts them. Links whose node has announced a cluster number come
+ * first, and among equal ones the link to the leader.
+ */
 export function sortByPreference(links: readonly Link[]): readonly Link[] {
   return links.toSorted((one, other) => rank(other) - rank(one));
 }

@@ -26,13 +26,14 @@ export interface MemberRoute {
 
 interface Endpoint {
   /**
-   * A `member` was reported by the client's own cluster, and a `probe` by any node that was asked for its status. All
-   * but the `configured` ones are learned: behind a published port or a tunnel, they may lead to any other cluster.
+   * Where the address comes from. The client's own cluster has reported a `member`, any node's status has listed a
+   * `probe`, and a login or another client has passed on an `inherited` one. These three are called learned. Behind a
+   * published port or a tunnel, a learned address may lead to a different cluster.
    */
   source: 'configured' | 'member' | 'probe' | 'inherited';
   /** The cluster that has reported a `probe` or an `inherited` address. */
   reporter?: AnnouncedCluster | undefined;
-  /** What the client's cluster last announced here; undefined if it has never responded here. */
+  /** The identity that the client's cluster last announced here; undefined if it has never responded here. */
   seen?: AnnouncedCluster;
   /** The member that has this address. */
   member?: MemberAddress;
@@ -47,13 +48,13 @@ interface RespondingNode extends AnnouncedCluster {
 
 /** Every address that a client knows, and which cluster it accepts there. All connections of a client share it. */
 export class EndpointTable {
-  /** The endpoint at which the cluster has last responded is the last of those with `seen`. */
+  /** The entries by address. Those with `seen` are ordered by the time of their last response, with the latest last. */
   readonly #endpoints = new Map<string, Endpoint>();
   /** The configured and the inherited addresses. */
   readonly initial: readonly string[];
   /** The cluster that serves the client's calls; undefined until one has responded. */
   own: AnnouncedCluster | undefined;
-  /** Addresses of its nodes by id, as a node last reported them. */
+  /** Addresses of the cluster's members by node id, as a node last reported them. */
   members: ReadonlyMap<NodeId, string> = new Map();
 
   constructor(initial: readonly string[], inherited: InheritedAddresses) {
@@ -69,7 +70,7 @@ export class EndpointTable {
     return [...new Set([...this.members.values(), ...this.initial])];
   }
 
-  /** Until a member has responded at its own address, only the other endpoints are known to work. */
+  /** Whether a member has responded at its own address. Until then, only the other endpoints are known to work. */
   get hasReachedMember(): boolean {
     return [...this.members.values()].some((address) => this.hasServed(address));
   }
@@ -78,7 +79,7 @@ export class EndpointTable {
     return this.initial.filter((address) => this.#endpoints.get(address)?.source === 'configured');
   }
 
-  /** The learned ones among `endpoints`, for another client. */
+  /** The learned addresses among `endpoints`, which another client can inherit. */
   get learned(): InheritedAddresses {
     return new Map(
       this.endpoints.flatMap((address) => {
@@ -100,8 +101,8 @@ export class EndpointTable {
 
   /**
    * Returns one address for each node other than the link's. If the link does not use a member's address, these are the
-   * configured endpoints, since only those reach nodes behind mapped ports. An only endpoint may be a load balancer, and
-   * lead to another node this time.
+   * configured endpoints, since only those reach nodes behind mapped ports. A single configured endpoint is itself
+   * included, since it may be a load balancer that picks another node next time.
    */
   besides({ nodeId, endpoint, isRelayed }: RespondingNode): readonly string[] {
     const isOther = (address: string): boolean =>
@@ -128,7 +129,7 @@ export class EndpointTable {
     return this.isMember(address) || (this.hasServed(address) && this.initial.includes(address));
   }
 
-  /** Whether an address is configured, and has certainly led to the client's cluster, or is a member's. */
+  /** Whether an address is a configured one, and either has certainly led to the client's cluster or is a member's. */
   wasClusterAt(address: string): boolean {
     const { source, seen } = this.#endpoints.get(address) ?? {};
     const wasOwn = seen !== undefined && compareClusters(this.own ?? {}, seen) === 'same';
@@ -141,31 +142,37 @@ export class EndpointTable {
     return endpoint?.source === 'member' ? this.own : endpoint?.reporter;
   }
 
-  /** Returns the relays to the member at an address. A configured one has none, so that its failure stays visible. */
+  /**
+   * Returns the relays to the member at an address. A configured address gets no relay, which would hide its failure.
+   */
   relaysTo(address: string): readonly MemberRoute[] {
     const { source, member } = this.#endpoints.get(address) ?? {};
     if (source === 'configured' || member === undefined) return [];
     return this.configured.map((endpoint) => ({ endpoint, member }));
   }
 
-  /** Returns why the client must not use the node at an address. The error's `reason` is the verdict. */
+  /**
+   * Returns why the client must not use the node at an address; undefined if it may. The error's `reason` names the
+   * result of `compareClusters`.
+   */
   check(address: string, seen: AnnouncedCluster, purpose: LinkPurpose): StoreError | undefined {
     const learned = compareClusters(this.reporterOf(address) ?? {}, seen);
     if (learned === 'unknown' && purpose === 'status') return undefined;
     if (learned !== 'same') return unreachableCluster(learned);
     if (this.own === undefined || purpose === 'survey' || purpose === 'status') return undefined;
-    const verdict = compareClusters(this.own, seen);
-    // A node announces 0 while it starts or rebuilds its state, but can already name the leader, and relay.
+    const comparison = compareClusters(this.own, seen);
+    // A node announces cluster number 0 while it starts or rebuilds its state. The search still accepts it, since it
+    // can already name the leader and relay to it.
     const mayBeOwn = this.own.clusterNumber === 0 || (purpose === 'search' && this.wasClusterAt(address));
-    if (verdict === 'same' || (verdict === 'unknown' && mayBeOwn)) return undefined;
-    if (verdict === 'unknown' || verdict === 'recreated') return unreachableCluster(verdict);
+    if (comparison === 'same' || (comparison === 'unknown' && mayBeOwn)) return undefined;
+    if (comparison === 'unknown' || comparison === 'recreated') return unreachableCluster(comparison);
     const message = `the node belongs to cluster ${seen.clusterId}, not ${this.own.clusterId}`;
-    return new StoreError('CLUSTER_MISMATCH', message, { reason: `${verdict}-cluster` });
+    return new StoreError('CLUSTER_MISMATCH', message, { reason: `${comparison}-cluster` });
   }
 
   /**
-   * Returns what a failure at an address means for the client. Its TLS options may be those of a proxy, so a TLS failure
-   * at a learned address that has never served it only makes that address unreachable.
+   * Returns the error to report for a failure at an address. The client's TLS options may be meant for a proxy in front
+   * of the nodes. So a TLS failure at a learned address that has never served the client counts only as UNREACHABLE.
    */
   interpret(address: string, error: StoreError): StoreError {
     const isTlsFailure = isRefusal(error) && error.code !== 'DENIED';
@@ -178,16 +185,21 @@ export class EndpointTable {
     const endpoint = this.#endpointAt(node.endpoint);
     const wasForming = this.own?.clusterNumber === 0;
     this.own = updateIdentity(this.own, node);
-    // A number that arrives at a learned address is also that of the endpoints which led there.
+    // The cluster had no number when it responded at the earlier endpoints. This address was learned through them, so
+    // the number that it announces applies to them too.
     if (wasForming && endpoint.source !== 'configured')
       for (const other of this.#endpoints.values())
         if (other.seen?.clusterNumber === 0) other.seen = this.own;
     endpoint.seen = updateIdentity(endpoint.seen, node);
+    // Inserting the entry again moves it to the end, which keeps the map in the order of the last responses.
     this.#endpoints.delete(node.endpoint);
     this.#endpoints.set(node.endpoint, endpoint);
   }
 
-  /** Lets the next number at a configured endpoint become that of the client's cluster, which was created again. */
+  /**
+   * Forgets the cluster number after the cluster was created again. The client then adopts the next number that a
+   * configured endpoint announces.
+   */
   forgetNumber(): void {
     this.own = { ...this.own, clusterNumber: 0 };
   }
@@ -227,12 +239,12 @@ export class EndpointTable {
 }
 
 /** Creates the error for an address that counts as unreachable, because of the cluster that responds there. */
-export function unreachableCluster(verdict: Exclude<ClusterVerdict, 'same'>): StoreError {
+export function unreachableCluster(comparison: Exclude<ClusterVerdict, 'same'>): StoreError {
   const message =
-    verdict === 'unknown'
+    comparison === 'unknown'
       ? 'the identity of its cluster cannot be verified yet'
       : 'from here, this address leads to another cluster';
-  return new StoreError('UNREACHABLE', message, { reason: `${verdict}-cluster` });
+  return new StoreError('UNREACHABLE', message, { reason: `${comparison}-cluster` });
 }
 
 /** Whether a link has failed because another cluster responds at its address. */
@@ -245,10 +257,12 @@ export function mayRelayAfter(error: StoreError): boolean {
   return error.code !== 'DENIED' && !isOtherCluster(error);
 }
 
-/** Keeps a known number, since a node that has just restarted announces 0. */
+/** Returns a node's announced identity, but keeps a known cluster number, since a restarted node announces 0. */
 function updateIdentity(
-  known: AnnouncedCluster | undefined,
+  previous: AnnouncedCluster | undefined,
   { clusterId, clusterNumber }: AnnouncedCluster,
 ): AnnouncedCluster {
-  return known && known.clusterId === clusterId && !clusterNumber ? known : { clusterId, clusterNumber };
+  return previous && previous.clusterId === clusterId && !clusterNumber
+    ? previous
+    : { clusterId, clusterNumber };
 }

@@ -12,7 +12,7 @@ const LEADER_TIMEOUTS_MAX = 3;
  */
 export class HandshakePacing {
   #lastRoute: 'direct' | 'relayed' | undefined;
-  /** Whether all nodes have been tried in vain since the client last had a leader. */
+  /** Whether all nodes have been tried without success since the client last had a leader. */
   #isOutage = false;
   #respondedMs: number | undefined;
 
@@ -32,9 +32,9 @@ export class HandshakePacing {
   }
 
   /**
-   * Whether the client opens no further link for now.
+   * Whether the client should wait for its pending links or for an election, instead of opening another link.
    *
-   * @param leader - address that the current node reports
+   * @param leader - address of the leader that the current node reports
    */
   waits(pending: Iterable<Link>, current: Link | undefined, leader: string | undefined): boolean {
     const accepted = [...pending].filter(({ addresses, timeouts }) => addresses.isAccepted && timeouts === 0);
@@ -46,7 +46,7 @@ export class HandshakePacing {
     return performance.now() - this.#respondedMs < ELECTION_WAIT_MS;
   }
 
-  /** Whether a pending link is an accepted dial to the reported leader, which outlasts its timeout. */
+  /** Whether a pending link is an accepted dial to the reported leader. Such a link stays open after its timeout. */
   keeps({ endpoint, isRelayed, addresses, timeouts }: Link, leader: string | undefined): boolean {
     const expectsDirect = this.#lastRoute === undefined ? this.#isOutage : this.#lastRoute === 'direct';
     return (

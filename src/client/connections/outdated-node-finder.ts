@@ -23,16 +23,16 @@ export class OutdatedNodeFinder {
       this.#probing = undefined;
     });
     const needed = requiredVersionOf(frame);
-    const found = new Map((await this.#probing).map(({ status }) => [status.nodeId, status]));
-    const behind = [...found.values()].filter(({ protocol }) => protocol < needed);
-    return behind.length === 0 ? error : versionUnsupportedError(frame, behind);
+    const statuses = new Map((await this.#probing).map(({ status }) => [status.nodeId, status]));
+    const outdated = [...statuses.values()].filter(({ protocol }) => protocol < needed);
+    return outdated.length === 0 ? error : versionUnsupportedError(frame, outdated);
   }
 
   async #probeAll(): Promise<readonly StatusProbe[]> {
     const probes = this.#settings.table.endpoints.map((endpoint) =>
       probeStatus(endpoint, this.#settings, { timeoutMs: PROBE_MS }),
     );
-    const answers = await Promise.allSettled(probes);
-    return answers.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+    const results = await Promise.allSettled(probes);
+    return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   }
 }

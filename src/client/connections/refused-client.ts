@@ -20,7 +20,10 @@ export function isDenied(error: unknown): boolean {
   return error instanceof StoreError && (error.code === 'DENIED' || error.code === 'CERTIFICATE_REFUSED');
 }
 
-/** Like `isDenied`, but false if this client has refused a node's certificate, which for a server is an outage. */
+/**
+ * Like `isDenied`, but false if this client has refused a node's certificate. A server treats that case as an outage,
+ * not as a denial.
+ */
 export function isDeniedByNode(error: unknown): boolean {
   return error instanceof StoreError && isDenied(error) && error.reason !== 'untrusted-node';
 }

@@ -8,14 +8,14 @@ const JITTER_MS = 100;
 const PING_MS = SILENT_MS / 2;
 
 export interface SilenceHandler {
-  /** Returns whether a call waits for its reply, since the last bytes may have been something else. */
+  /** Returns whether a call waits for its reply. The last bytes received may have belonged to another frame. */
   hasCalls(): boolean;
   ping(): void;
   /** Called once for each period of silence. */
   onSilent(): void;
 }
 
-/** Notices that a node sends nothing although it owes a response. No timer runs while it owes none. */
+/** Detects that a node sends nothing although a response is outstanding. No timer runs while none is outstanding. */
 export class SilenceDetector {
   readonly #handler: SilenceHandler;
   readonly #silentMs = SILENT_MS + Math.random() * JITTER_MS;
@@ -50,7 +50,10 @@ export class SilenceDetector {
     this.#state = 'closed';
   }
 
-  /** The socket is read once more before the check, because this process may have stalled rather than the node. */
+  /**
+   * Schedules a check. `setImmediate` lets Node read the socket first, because this process may have stalled instead of
+   * the node.
+   */
   #checkAfter(delayMs: number): void {
     this.#isCheckDue = true;
     setTimeout(() => setImmediate(() => this.#check()), delayMs).unref();

@@ -14,7 +14,7 @@ const BACKOFF_MS_MAX = 60_000;
  * has responded or the client's cluster has more than one member.
  */
 export class SilentEndpoints {
-  readonly #left: Set<string>;
+  readonly #remaining: Set<string>;
   readonly #settings: ClientSettings;
   readonly #onOtherCluster: () => void;
   readonly #links = new Set<Link>();
@@ -22,14 +22,14 @@ export class SilentEndpoints {
   #timer: NodeJS.Timeout | undefined;
 
   constructor(endpoints: readonly string[], settings: ClientSettings, onOtherCluster: () => void) {
-    this.#left = new Set(endpoints);
+    this.#remaining = new Set(endpoints);
     this.#settings = settings;
     this.#onOtherCluster = onOtherCluster;
     this.#scheduleProbes();
   }
 
   async close(): Promise<void> {
-    this.#left.clear();
+    this.#remaining.clear();
     clearTimeout(this.#timer);
     await Promise.all(Array.from(this.#links, (link) => link.close()));
   }
@@ -39,9 +39,9 @@ export class SilentEndpoints {
   }
 
   #scheduleProbes(): void {
-    if (this.#left.size === 0 || !this.#isAlone) return;
+    if (this.#remaining.size === 0 || !this.#isAlone) return;
     this.#timer = setTimeout(() => {
-      for (const endpoint of this.#left) this.#probe(endpoint);
+      for (const endpoint of this.#remaining) this.#probe(endpoint);
     }, this.#backoff.nextMs());
     this.#timer.unref();
   }
@@ -52,11 +52,11 @@ export class SilentEndpoints {
       if (this.#links.size === 0) this.#scheduleProbes();
     };
     const handler: LinkHandler = {
-      onWelcome: (answered) => {
-        void answered.close();
-        if (answered.clusterNumber !== 0) this.#left.delete(endpoint);
-        done(answered);
-        if (this.#isAlone && areDistinct(this.#settings.table.own ?? {}, answered)) this.#onOtherCluster();
+      onWelcome: (welcomed) => {
+        void welcomed.close();
+        if (welcomed.clusterNumber !== 0) this.#remaining.delete(endpoint);
+        done(welcomed);
+        if (this.#isAlone && areDistinct(this.#settings.table.own ?? {}, welcomed)) this.#onOtherCluster();
       },
       onFrames: () => undefined,
       onDrain: () => undefined,

@@ -56,7 +56,10 @@ export class StandbyPolicy {
     return missing.flatMap((id) => table.members.get(id) ?? []);
   }
 
-  /** There are none behind a single address, such as a load balancer, since the client cannot choose a node there. */
+  /**
+   * Returns the voters other than the leader that should have a standby link. There are none behind a single address,
+   * such as a load balancer, since the client cannot choose a node there.
+   */
   #votersBeside({ nodeId, isRelayed, cluster: { voters = [] } }: Link): readonly number[] {
     const { table } = this.#settings;
     const choosesNodes = table.hasReachedMember || table.configured.length > 1;
