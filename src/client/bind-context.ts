@@ -14,13 +14,13 @@ export const requestContexts: AsyncLocalStorage<unknown> = shareAcrossCopies(
 export function bindContext<Callback>(callback: Callback): Callback {
   if (typeof callback !== 'function') return callback;
   const context = new AsyncResource('KvorumCallback', { requireManualDestroy: true });
-  const call = callback as (...given: unknown[]) => unknown;
-  return ((...given: unknown[]) => context.runInAsyncScope(call, undefined, ...given)) as Callback;
+  const call = callback as (...args: unknown[]) => unknown;
+  return ((...args: unknown[]) => context.runInAsyncScope(call, undefined, ...args)) as Callback;
 }
 
 /** Like `bindContext`, for a callback that outlives its request, and so leaves that request's trace and deadline. */
 export function bindListener<Callback>(listener: Callback): Callback {
   const bind = (): Callback => inRootContext(() => bindContext(listener));
-  // `run` may turn on async hooks, which slow down every promise.
+  // `requestContexts.run` is called only within a request, since it may turn on async hooks, which slow every promise.
   return requestContexts.getStore() === undefined ? bind() : requestContexts.run(undefined, bind);
 }

@@ -49,7 +49,7 @@ export function binaryText(binary: string): string {
  */
 export function toValue(bytes: Bytes): Uint8Array {
   if (typeof bytes === 'string') return Buffer.from(bytes, 'utf8');
-  // The value is encoded later, and again for each retry. The caller may reuse its buffer meanwhile.
+  // The bytes are copied, because the caller may reuse its buffer before the request, or a retry, is encoded.
   return Buffer.from(bytesOf(bytes) ?? notValue(bytes));
 }
 

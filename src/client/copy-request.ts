@@ -17,7 +17,7 @@ export function copyRequest<Request>(request: Request): Request {
 function copyPart(part: unknown, depth: number, copies: Map<object, unknown>): unknown {
   if (!isObject(part) || depth > DEPTH_MAX) return part;
   if (!copies.has(part)) {
-    // A circular reference finds this entry.
+    // A circular reference finds this placeholder, which ends the recursion.
     copies.set(part, part);
     copies.set(
       part,

@@ -36,12 +36,12 @@ export async function fetchAllStatuses(
   options: CallOptions,
 ): Promise<readonly NodeReport[]> {
   const reports = new Map<string, NodeReport>();
-  const known = new Set<string>();
+  const respondedNodes = new Set<string>();
   const ids = new Map<string, NodeId>();
   const note = ({ report, members }: ProbeResult): void => {
     for (const { id, address } of members) ids.set(address, id);
     reports.set(report.endpoint, report);
-    if ('status' in report) known.add(nodeName(report.status.clusterId, report.status.nodeId));
+    if ('status' in report) respondedNodes.add(nodeName(report.status.clusterId, report.status.nodeId));
   };
   let wave = channel.endpoints;
   while (wave.length > 0) {
@@ -52,11 +52,13 @@ export async function fetchAllStatuses(
       others.map((endpoint) => probeNode(channel, endpoint, options)),
     )) {
       const { report } = finding;
-      if ('status' in report && !known.has(nodeName(report.status.clusterId, report.status.nodeId)))
+      if ('status' in report && !respondedNodes.has(nodeName(report.status.clusterId, report.status.nodeId)))
         note(finding);
     }
     const named = found.flatMap(({ report, members }) =>
-      'error' in report ? [] : members.filter(({ id }) => !known.has(nodeName(report.status.clusterId, id))),
+      'error' in report
+        ? []
+        : members.filter(({ id }) => !respondedNodes.has(nodeName(report.status.clusterId, id))),
     );
     wave = [...new Set(named.map(({ address }) => address))].filter((address) => !reports.has(address));
   }

@@ -70,30 +70,30 @@ export interface TypedMachineClient<Definition> extends Pick<MachineClient, 'nam
 }
 
 /** A client of a built-in state machine, typed by the declaration of its requests. */
-export interface BuiltInMachineClient<Command, Result, Query, Answer> {
+export interface BuiltInMachineClient<Command, Result, Query, QueryResult> {
   command(command: Command, options?: WriteOptions): Promise<TypedReply<Result>>;
-  query(query: Query, options?: ReadOptions): Promise<TypedReply<Answer>>;
+  query(query: Query, options?: ReadOptions): Promise<TypedReply<QueryResult>>;
 }
 
 /** Returns a client that neither copies its requests nor checks its arguments, because its callers do. */
-export function builtInMachineClient<Command extends WithKind, Result, Query extends WithKind, Answer>(
+export function builtInMachineClient<Command extends WithKind, Result, Query extends WithKind, QueryResult>(
   channel: ClusterChannel,
-  { name }: Requests<Command, Result, Query, Answer>,
-): BuiltInMachineClient<Command, Result, Query, CompleteAnswer<Answer>> {
+  { name }: Requests<Command, Result, Query, QueryResult>,
+): BuiltInMachineClient<Command, Result, Query, CompleteAnswer<QueryResult>> {
   return {
     command: (body, options = {}) => channel.command(name, () => body, options, plainReply<Result>),
     query: (body, options = {}) =>
-      channel.query(name, () => body, options, plainReply<CompleteAnswer<Answer>>),
+      channel.query(name, () => body, options, plainReply<CompleteAnswer<QueryResult>>),
   };
 }
 
 /** Returns a result after checking that it has one of the expected kinds. */
-export function expectKind<Answer extends WithKind, Kind extends Answer['kind']>(
-  answer: Answer,
+export function expectKind<Result extends WithKind, Kind extends Result['kind']>(
+  result: Result,
   ...kinds: readonly Kind[]
-): OfKind<Answer, Kind> {
-  if (kinds.some((kind) => kind === answer.kind)) return answer as OfKind<Answer, Kind>;
-  throw unexpectedKind(answer.kind);
+): OfKind<Result, Kind> {
+  if (kinds.some((kind) => kind === result.kind)) return result as OfKind<Result, Kind>;
+  throw unexpectedKind(result.kind);
 }
 
 /** Returns the error for a response whose kind does not match its request. */
@@ -129,8 +129,8 @@ export class MachineClient {
   watch(key: Bytes, options?: WatchOptions): Watch<MachineWatchEvent>;
   /** Watches one key, or all keys with a prefix. */
   watch(options: WatchKeys & WatchOptions): Watch<MachineWatchEvent>;
-  watch(...given: readonly unknown[]): Watch<MachineWatchEvent> {
-    const options = readWatchArguments<WatchOptions>(given, WATCH_KEYS_OPTIONS);
+  watch(...args: readonly unknown[]): Watch<MachineWatchEvent> {
+    const options = readWatchArguments<WatchOptions>(args, WATCH_KEYS_OPTIONS);
     return this.#channel.watch(watchTarget(this.name, options), pickOptions(options, WATCH_OPTIONS), asEvent);
   }
 }
@@ -142,10 +142,10 @@ export class MachineClient {
  * @throws StoreError BAD_REQUEST
  */
 export function readWatchArguments<Options>(
-  given: readonly unknown[],
+  args: readonly unknown[],
   known: typeof WATCH_KEYS_OPTIONS & OptionSpec<Options>['known'],
 ): WatchKeys & Options {
-  const [first, second] = given;
+  const [first, second] = args;
   const hasKey = typeof first === 'string' || first instanceof Uint8Array;
   const advice = 'Read the events in a loop: for await (const event of watch(…)).';
   const signature: Signature = {
@@ -156,7 +156,7 @@ export function readWatchArguments<Options>(
     unknown: 'warn',
     advice,
   };
-  checkArguments(given, signature);
+  checkArguments(args, signature);
   if (!hasKey) {
     requireArgument(
       first,

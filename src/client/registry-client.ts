@@ -232,7 +232,7 @@ export class RegistryClient {
     options: CallOptions,
     onResult: (result: RegistryResult) => void = () => undefined,
   ): Promise<{ readonly result: RegistryResult; readonly revision: Revision }> {
-    // If this throws, no call must be left whose rejection nobody handles.
+    // `nameOfInstance` may throw. It runs before the command is sent, whose rejection would otherwise be unhandled.
     const subject = nameOfInstance(command);
     const sent = this.#channel.command(
       MACHINE,

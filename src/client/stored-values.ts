@@ -75,8 +75,8 @@ export function warnIfChanged(
   const change = changeIn(value, hasSchema);
   if (change === undefined) return;
   const { path, kind } = change;
-  const place = path.length === 0 ? 'is' : `has at ${path.join('.')}`;
-  const message = `${what} ${place} ${kind}, which is not read back as it was written: convert it to plain data or a Uint8Array`;
+  const location = path.length === 0 ? 'is' : `has at ${path.join('.')}`;
+  const message = `${what} ${location} ${kind}, which is not read back as it was written: convert it to plain data or a Uint8Array`;
   // The steps and list items of a loop differ only in their numbers.
   warnOnce(message, { code: 'KVORUM_VALUE_CHANGED', subject: message.replaceAll(/\d+/g, '') });
 }
@@ -126,20 +126,20 @@ function changeIn(
   if (typeof value === 'function' || typeof value === 'symbol')
     return { path: [], kind: `a ${typeof value}` };
   if (!isObject(value)) return undefined;
-  const isFieldset = isPlain(value);
-  if (isFieldset && typeof value['toJSON'] === 'function') return { path: ['toJSON'], kind: 'a function' };
-  if (!isFieldset) {
+  const isPlainObject = isPlain(value);
+  if (isPlainObject && typeof value['toJSON'] === 'function') return { path: ['toJSON'], kind: 'a function' };
+  if (!isPlainObject) {
     const name: unknown = (value as object).constructor?.name;
     if (hasSchema && name === 'Buffer') return undefined;
     if (!KEPT_CLASSES.has(name)) return { path: [], kind: `an instance of ${String(name) || 'a class'}` };
     if (types.isDate(value) || types.isUint8Array(value)) return undefined;
   }
-  // `Promise.all` of calls without a result.
+  // A list of only undefined needs no warning: `Promise.all` returns one for calls without a result.
   if (Array.isArray(value) && value.every((each) => each === undefined)) return undefined;
-  const entries = isFieldset ? Object.entries(value) : Array.from(value as Iterable<unknown>).entries();
+  const entries = isPlainObject ? Object.entries(value) : Array.from(value as Iterable<unknown>).entries();
   for (const [name, each] of entries) {
     const change =
-      !isFieldset && each === undefined ? { path: [], kind: 'undefined' } : changeIn(each, hasSchema);
+      !isPlainObject && each === undefined ? { path: [], kind: 'undefined' } : changeIn(each, hasSchema);
     if (change !== undefined) return { ...change, path: [name, ...change.path] };
   }
   return undefined;

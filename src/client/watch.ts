@@ -77,7 +77,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   #takeFrom: Revision | undefined;
   /** Wakes a pending call of `take`. */
   #wake: (() => void) | undefined;
-  #ended = false;
+  #isClosed = false;
   #failure: StoreError | undefined;
   request: RequestId | undefined;
   unlisten: (() => void) | undefined;
@@ -105,7 +105,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   }
 
   get isEnded(): boolean {
-    return this.#ended;
+    return this.#isClosed;
   }
 
   get isSated(): boolean {
@@ -121,7 +121,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
     this.#stopIfAborted();
     const event = this.#buffer.shift();
     if (event !== undefined) {
-      if (this.request === undefined && !this.#ended && this.#isBelowLowWater) this.#host.onHungry(this);
+      if (this.request === undefined && !this.#isClosed && this.#isBelowLowWater) this.#host.onHungry(this);
       return Promise.resolve({ done: false, value: event });
     }
     if (this.#failure !== undefined) {
@@ -129,7 +129,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
       this.#failure = undefined;
       return failure.retryable ? this.#fail(failure).catch(rejectLater) : this.#fail(failure);
     }
-    if (this.#ended) return Promise.resolve({ done: true, value: undefined });
+    if (this.#isClosed) return Promise.resolve({ done: true, value: undefined });
     return this.#keepAliveDuring(new Promise((resolve) => this.#readers.push({ resolve })));
   }
 
@@ -139,7 +139,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
    * has ended. Use `take` instead of `next`, and do not call it while an earlier call is pending.
    */
   async take(): Promise<TakenEvents<Event> | undefined> {
-    while (!this.#ended && this.#buffer.length === 0 && this.#nextRevision === this.#takeFrom) {
+    while (!this.#isClosed && this.#buffer.length === 0 && this.#nextRevision === this.#takeFrom) {
       const woken = new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -147,11 +147,11 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
     }
     this.#stopIfAborted();
     const events = this.#buffer.drain();
-    if (events.length === 0 && this.#ended) {
+    if (events.length === 0 && this.#isClosed) {
       const { done } = await this.next();
       if (done === true) return undefined;
     }
-    if (this.request === undefined && !this.#ended) this.#host.onHungry(this);
+    if (this.request === undefined && !this.#isClosed) this.#host.onHungry(this);
     this.#takeFrom = this.#nextRevision;
     return { events, revision: (this.#nextRevision ?? 1) - 1 };
   }
@@ -193,8 +193,8 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
   }
 
   end(failure: StoreError | undefined): void {
-    if (this.#ended) return;
-    this.#ended = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#failure = failure;
     this.unlisten?.();
     this.#host.onSated(this);

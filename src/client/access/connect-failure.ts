@@ -13,8 +13,8 @@ export function connectFailure(error: NodeJS.ErrnoException): StoreError {
     return refused('this node requires a client certificate', error);
   const [, alert] = /^ERR_SSL_.*ALERT_(.+)$/.exec(code) ?? [];
   if (alert !== undefined) {
-    const words = alert.toLowerCase().replaceAll('_', ' ');
-    return refused(`this node refuses TLS with this client: ${words}`, error);
+    const description = alert.toLowerCase().replaceAll('_', ' ');
+    return refused(`this node refuses TLS with this client: ${description}`, error);
   }
   const reason =
     code === 'ECONNREFUSED'

@@ -67,7 +67,8 @@ export class Login implements Credentials {
   }
 
   async authorization(endpoint: string, open: OpenSocket): Promise<string> {
-    // The node of a standby dial may have stalled, which must not delay the search for the leader.
+    // A pending login for a standby link may be at a stalled node. Any other link logs in again instead of waiting for
+    // it, so that the search for the leader is not delayed.
     const overtakes = this.#pendingAt?.isStandby === true && open.isStandby !== true;
     if (overtakes || wallMs() >= this.#untilMs) this.#login = undefined;
     this.#login ??= this.#logIn(endpoint, open);

@@ -42,23 +42,23 @@ export function closeAccess({ tls }: NodeAccess): void {
   tls?.close();
 }
 
-function followTls(given: boolean | TlsOptions | undefined, isSecure: boolean): ReloadingTls | undefined {
-  if (given === undefined ? !isSecure : given === false) {
+function followTls(tls: boolean | TlsOptions | undefined, isSecure: boolean): ReloadingTls | undefined {
+  if (tls === undefined ? !isSecure : tls === false) {
     if (isSecure) throw invalid('the endpoints require TLS (https:// or wss://), but `tls` is false');
     return undefined;
   }
-  const { ca, cert, key } = typeof given === 'object' ? given : {};
+  const { ca, cert, key } = typeof tls === 'object' ? tls : {};
   const files = { ca: fileOf(ca, 'ca'), cert: fileOf(cert, 'cert'), key: fileOf(key, 'key') };
   return new ReloadingTls(files, { onFault: (message) => process.emitWarning(message, 'KvorumWarning') });
 }
 
 /** Validates and returns a file path or PEM content. */
-function fileOf(given: string | Uint8Array | undefined, name: string): string | Uint8Array | undefined {
-  if (typeof given !== 'string' || nameOf(given) === undefined) return given;
+function fileOf(pathOrPem: string | Uint8Array | undefined, name: string): string | Uint8Array | undefined {
+  if (typeof pathOrPem !== 'string' || nameOf(pathOrPem) === undefined) return pathOrPem;
   // The error omits the value, which may be a private key whose PEM header line is missing.
-  if (given === '' || given.includes('\n'))
+  if (pathOrPem === '' || pathOrPem.includes('\n'))
     throw invalid(`tls.${name} is neither the path of a file nor its content in PEM format`);
-  return given;
+  return pathOrPem;
 }
 
 function tlsOfEnvironment(): TlsOptions | undefined {

@@ -40,10 +40,10 @@ export function connectNode(tls: ReloadingTls | undefined, options: TcpNetConnec
   return socket;
 }
 
-/** Calls `act` once the node's certificate has been verified, or immediately without TLS. */
-export function onceChecked(socket: Socket, act: () => void): void {
-  if (!isSecure(socket) || socket.authorized) act();
-  else socket.once('secureConnect', () => socket.authorized && act());
+/** Calls `callback` once the node's certificate has been verified, or immediately without TLS. */
+export function onceChecked(socket: Socket, callback: () => void): void {
+  if (!isSecure(socket) || socket.authorized) callback();
+  else socket.once('secureConnect', () => socket.authorized && callback());
 }
 
 /** Returns the member identity in a verified certificate; undefined if the certificate names a host, or without TLS. */

@@ -94,17 +94,17 @@ export class AlertsClient {
   }
 
   /** Suppresses notifications for matching alerts for a period of time. The alerts are still listed. */
-  async silence(given: SilenceOptions = {}): Promise<Silence> {
+  async silence(silenceOptions: SilenceOptions = {}): Promise<Silence> {
     checkArguments(arguments, { call: 'silence()', effect: 'destructive', optionsAt: 0 });
-    // Unlike other options, null is not taken for none, which would silence all alerts.
-    if (given === null)
+    // Other methods treat null as no options. Here that would silence all alerts, so null is refused.
+    if (silenceOptions === null)
       throw wrongArgument(
-        given,
+        silenceOptions,
         'an object',
         'the options of silence()',
         "alerts.silence({ name: 'node-down' })",
       );
-    const { name = '', subject = '', forMs = SILENCE_MS, reason = '', ...options } = given;
+    const { name = '', subject = '', forMs = SILENCE_MS, reason = '', ...options } = silenceOptions;
     const result = await this.#command({ kind: 'silence', name, subject, forMs, reason }, options);
     return silenceOf(expectKind(result, 'silenced').silence);
   }

@@ -269,9 +269,9 @@ export class AuthClient {
   ): Promise<AuthReply<'token'>> {
     checkArguments(arguments, { call: 'addCertificate()', effect: 'write', optionsAt: 2 });
     const { label, ttlMs, ...rest } = options ?? {};
-    const [own] = readCertificates(certificate, 'The certificate');
-    if (own === undefined) throw new StoreError('CONFIG_INVALID', 'there is no certificate');
-    const identity = identityOf(own);
+    const [leaf] = readCertificates(certificate, 'The certificate');
+    if (leaf === undefined) throw new StoreError('CONFIG_INVALID', 'there is no certificate');
+    const identity = identityOf(leaf);
     if (identity !== undefined) {
       const holder = identity.kind === 'user' ? `the user ${identity.name}` : `node ${identity.nodeId}`;
       throw new StoreError(
@@ -279,12 +279,12 @@ export class AuthClient {
         `the certificate already identifies ${holder}, so it cannot be mapped to another user`,
       );
     }
-    if (own.ca)
+    if (leaf.ca)
       throw new StoreError(
         'CONFIG_INVALID',
         'this is a CA certificate: specify the certificate that the CA signed for the person or application',
       );
-    if (!hasHolder(own))
+    if (!hasHolder(leaf))
       throw new StoreError(
         'CONFIG_INVALID',
         'the certificate has neither a subject nor an alternative name',
@@ -295,9 +295,9 @@ export class AuthClient {
     const command: AuthCommand = {
       kind: 'add-token',
       user,
-      hash: subjectHashOf(own),
+      hash: subjectHashOf(leaf),
       certificate: true,
-      label: label ?? (subjectOf(own) || 'certificate').slice(0, TOKEN_LABEL_LENGTH_MAX),
+      label: label ?? (subjectOf(leaf) || 'certificate').slice(0, TOKEN_LABEL_LENGTH_MAX),
       ...(ttlMs !== undefined && { ttlMs }),
     };
     return this.#command('token', command, rest);
@@ -383,19 +383,19 @@ export class AuthClient {
 
 function toCommand(
   name: string,
-  given: RolePermissions,
+  permissions: RolePermissions,
   { isNew }: { readonly isNew: boolean },
 ): AuthCommand {
-  checkSettings(given, { call: 'a role', known: { read: true, write: true, own: true, roles: true } });
-  const { roles, ...byVerb } = given;
+  checkSettings(permissions, { call: 'a role', known: { read: true, write: true, own: true, roles: true } });
+  const { roles, ...byVerb } = permissions;
   const all = VERBS.flatMap((may) => toPermissions(may, byVerb[may] ?? []));
   return { kind: 'put-role', name, isNew, rights: all, ...(roles !== undefined && { roles }) };
 }
 
 function toRole({ name, rights: permissions, roles }: AuthRole): ListedRole {
-  const words = (verb: Verb): readonly string[] =>
+  const formatFor = (verb: Verb): readonly string[] =>
     permissions.filter(({ may }) => may === verb).map((each) => formatPermission(each));
-  return { name, read: words('read'), write: words('write'), own: words('own'), roles };
+  return { name, read: formatFor('read'), write: formatFor('write'), own: formatFor('own'), roles };
 }
 
 function toPermissions(may: Verb, texts: readonly string[]): readonly Permission[] {

@@ -72,7 +72,8 @@ export class CallQueues {
   #sendFrom(queue: Queue<Call>, nowMs: number): boolean {
     const first = queue.peek();
     if (first === undefined) return false;
-    // Only renewals overtake: a release or an acknowledgement stays behind earlier ones.
+    // Renewals may overtake writes, but not the reverse: a release or an acknowledgement must stay behind the renewals
+    // that were made before it.
     const isNewWrite = queue === this.writes && first.request === 0;
     if (isNewWrite && (this.renewals.peek()?.startMs ?? Infinity) <= first.startMs) return false;
     return this.#send(queue, first, nowMs);

@@ -31,7 +31,7 @@ export class KnownOutage {
       return undefined;
     const { current, leader, failures } = this.#links;
     if ((isForAnyNode(call) ? current : leader) !== undefined) return undefined;
-    // A refusal is no outage, and its caller needs the true error.
+    // If the nodes refuse this client, the call must report that refusal instead of an outage.
     if (failures.isRefused === true) return undefined;
     this.#links.open();
     const reason = current === undefined ? describeUnreachable(this.#links) : 'no leader was found';

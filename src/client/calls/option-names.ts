@@ -119,45 +119,45 @@ export interface OptionSpec<Options> {
  * @throws StoreError BAD_REQUEST
  */
 export function checkArguments<Options = object>(
-  given: ArrayLike<unknown>,
+  args: ArrayLike<unknown>,
   signature: Signature & { readonly known?: Known<keyof NonNullable<Options>> },
 ): void {
   const first = 'optionsAt' in signature ? signature.optionsAt : signature.count;
-  if (given.length <= first) return;
-  if (!isIterationCallback(given)) checkFrom(first, given, signature);
+  if (args.length <= first) return;
+  if (!isIterationCallback(args)) checkFrom(first, args, signature);
   if (signature.unknown === 'refuse')
-    refuseUnknownOptions(given[first] ?? {}, { call: signature.call, known: signature.known ?? {} });
+    refuseUnknownOptions(args[first] ?? {}, { call: signature.call, known: signature.known ?? {} });
 }
 
-function checkFrom(first: number, given: ArrayLike<unknown>, signature: Signature): void {
+function checkFrom(first: number, args: ArrayLike<unknown>, signature: Signature): void {
   const hasOptions = 'optionsAt' in signature;
-  for (let at = first; at < given.length; at++) {
-    const value: unknown = given[at];
+  for (let at = first; at < args.length; at++) {
+    const value: unknown = args[at];
     if (!value) continue;
     if (!isOptions(value)) reportValue(value, at, signature);
-    else if (hasOptions && at === first) checkOptions(value, given, signature);
+    else if (hasOptions && at === first) checkOptions(value, args, signature);
     else
       checkIgnoredFields(
         value,
         `argument ${at + 1}`,
         { call: signature.call, effect: signature.effect },
-        argumentsBefore(given, value),
+        argumentsBefore(args, value),
       );
   }
 }
 
 /** Like `checkArguments`, for a method that returns a promise, but is too frequent to be `async`. */
 export function rejectArguments(
-  given: ArrayLike<unknown>,
+  args: ArrayLike<unknown>,
   signature: Signature & { readonly optionsAt: number },
 ): Promise<never> | undefined {
-  // This much is inlined, so that a call without options does not even allocate its `arguments`.
-  return given.length <= signature.optionsAt ? undefined : rejectionOf(given, signature);
+  // This check is small enough for V8 to inline, so that a call without options does not allocate its `arguments`.
+  return args.length <= signature.optionsAt ? undefined : rejectionOf(args, signature);
 }
 
-function rejectionOf(given: ArrayLike<unknown>, signature: Signature): Promise<never> | undefined {
+function rejectionOf(args: ArrayLike<unknown>, signature: Signature): Promise<never> | undefined {
   try {
-    checkArguments(given, signature);
+    checkArguments(args, signature);
     return undefined;
   } catch (error) {
     return Promise.reject(error);
@@ -165,13 +165,13 @@ function rejectionOf(given: ArrayLike<unknown>, signature: Signature): Promise<n
 }
 
 /** Whether `forEach` or `map` has called a method, with an item, its position and the whole collection. */
-export function isIterationCallback(given: ArrayLike<unknown>): boolean {
-  if (given.length !== 3) return false;
-  const all = given[2];
-  // Asking `types` about the options of each put would be slow.
+export function isIterationCallback(args: ArrayLike<unknown>): boolean {
+  if (args.length !== 3) return false;
+  const all = args[2];
+  // Plain objects return early, because calling `util.types` for the options of every put would be slow.
   if (!isObject(all) || all.constructor === Object) return false;
-  if (Array.isArray(all)) return typeof given[1] === 'number' && Object.is(all[given[1]], given[0]);
-  return (types.isSet(all) || types.isMap(all)) && all.has(given[1]);
+  if (Array.isArray(all)) return typeof args[1] === 'number' && Object.is(all[args[1]], args[0]);
+  return (types.isSet(all) || types.isMap(all)) && all.has(args[1]);
 }
 
 /**
@@ -210,7 +210,7 @@ export function checkSettings(
   readOnly: readonly string[] = [],
 ): void {
   const advice = `Its fields are ${Object.keys(known).join(', ')}.`;
-  // As in `isLimited && { keysMax }`.
+  // `false` means no settings, as in `isLimited && { keysMax }`.
   if (settings === false) return;
   if (!isOptions(settings)) throw invalid(`${call} must be an object, not ${describeType(settings)}`, advice);
   const unknown = Object.keys(settings).filter(
@@ -303,9 +303,9 @@ export function checkCallOptions(options: {
 }): StoreError | undefined {
   const { timeoutMs, signal } = options;
   if (timeoutMs !== undefined && (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs))) {
-    const given =
+    const args =
       typeof timeoutMs === 'number' || timeoutMs === null ? timeoutMs : `of type ${typeof timeoutMs}`;
-    return invalid(`timeoutMs must be a number of milliseconds, or Infinity for no timeout, but is ${given}`);
+    return invalid(`timeoutMs must be a number of milliseconds, or Infinity for no timeout, but is ${args}`);
   }
   return signalError(signal);
 }
@@ -321,7 +321,7 @@ export function checkSignal(signal: AbortSignal | undefined): void {
 }
 
 function signalError(signal: Partial<AbortSignal> | null | undefined): StoreError | undefined {
-  // Not `instanceof`, so that polyfills and the signals of other realms work.
+  // This avoids `instanceof`, which would reject polyfills and the signals of other realms.
   if (signal !== undefined && typeof signal?.addEventListener !== 'function')
     return invalid('signal must be an AbortSignal, such as `controller.signal` of an AbortController');
   return undefined;
@@ -337,7 +337,7 @@ export function isOptions(value: unknown): value is Readonly<Record<string, unkn
 /** Refuses the harmful ones among a method's unknown options. */
 function checkOptions(
   options: Readonly<Record<string, unknown>>,
-  given: ArrayLike<unknown>,
+  args: ArrayLike<unknown>,
   signature: Signature,
 ): void {
   const { call, effect, known = WRITE_OPTIONS } = signature;
@@ -346,7 +346,7 @@ function checkOptions(
     if (value && value !== true && FLAGS.has(name)) checkChoice(name, value, [true, false]);
     if (typeof value !== 'number' && typeof value !== 'boolean') checkConvertible(name, value);
     if (!isUnknown(options, name, known)) continue;
-    if (isHarmfulToIgnore(options, name, effect, argumentsBefore(given, options)))
+    if (isHarmfulToIgnore(options, name, effect, argumentsBefore(args, options)))
       throw wouldIgnore(call, `the option ${JSON.stringify(name)}`, REMOVE_ADVICE);
     if (signature.unknown === 'warn') warn(name, call, known);
   }
@@ -375,18 +375,18 @@ function isHarmfulToIgnore(
 ): boolean {
   const value: unknown = Reflect.get(fields, name);
   if (effect === 'read' || value === null || value === false) return false;
-  // A deletion of what does not exist changes nothing anyway.
+  // `ifExists` is safe to ignore, since deleting what does not exist changes nothing anyway.
   if (effect === 'destructive' && name === 'ifExists') return false;
   if (!CONDITIONS.has(name) && !(effect === 'destructive' && BOUNDS.has(name))) return false;
-  // Options that are shared with reads may say which node responds.
+  // In options that are shared with reads, `from` selects the node that responds, and is no bound.
   if (name === 'from' && READ_TARGETS.includes(value)) return false;
   return !others.some((other) =>
     isOptions(other) ? other[name] === value : IDENTIFIERS.has(name) && other === value,
   );
 }
 
-function argumentsBefore(given: ArrayLike<unknown>, argument: unknown): readonly unknown[] {
-  const all: readonly unknown[] = Array.from(given);
+function argumentsBefore(args: ArrayLike<unknown>, argument: unknown): readonly unknown[] {
+  const all: readonly unknown[] = Array.from(args);
   return all.slice(0, all.lastIndexOf(argument));
 }
 
@@ -397,7 +397,7 @@ function reportValue(value: unknown, at: number, signature: Signature): void {
   const what = `argument ${at + 1}, which is ${describeType(value)}${isOptionsPosition ? ' instead of an object of options' : ''}`;
   if (typeof value === 'function')
     throw wouldIgnore(call, what, signature.advice ?? 'It takes no callback: use its result.');
-  // `Array.from` passes a position there, and `process.on` the number of a signal.
+  // A number is tolerated as the second argument: `Array.from` passes an index there, and `process.on` a signal number.
   const isNumber =
     typeof value === 'bigint' || types.isDate(value) || (typeof value === 'number' && at !== 1);
   const isSelection = typeof value === 'string' || isList(value) || types.isRegExp(value);
@@ -445,7 +445,7 @@ function setOf(names: string): ReadonlySet<string> {
 }
 
 function nameOf(machine: string, body: () => unknown): string {
-  // The call itself reports why its request cannot be built.
+  // An error in building the request is ignored here, because the call itself reports it.
   return tryOr(() => `${machine} ${kindOfBody(body()) ?? 'request'}`, machine);
 }
 
@@ -456,12 +456,12 @@ function warn(name: string, call: string, known: object): void {
   });
 }
 
-function suggestion(name: string, known: readonly string[]): string {
+function suggestion(name: string, knownNames: readonly string[]): string {
   const stem = name.toLowerCase().replace(/(?:ms|millis|milliseconds|sec|secs|seconds|s)$/, '');
-  const longer = stem === '' ? undefined : known.find((each) => each.toLowerCase().startsWith(stem));
+  const longer = stem === '' ? undefined : knownNames.find((each) => each.toLowerCase().startsWith(stem));
   const synonym = SCHEMA_OPTIONS.includes(name)
-    ? known.find((each) => SCHEMA_OPTIONS.includes(each))
+    ? knownNames.find((each) => SCHEMA_OPTIONS.includes(each))
     : undefined;
-  const meant = synonym ?? longer ?? nearestWord(name, known);
+  const meant = synonym ?? longer ?? nearestWord(name, knownNames);
   return meant === undefined ? '' : `: did you mean ${JSON.stringify(meant)}?`;
 }

@@ -6,26 +6,30 @@ import { isOptions } from './option-names.ts';
  * Builds a request from a caller's fields and those that the method sets, such as the kind and the ID. The caller's
  * fields may come from an untrusted request body, so they may repeat the method's fields, but never override them.
  *
- * @throws StoreError BAD_REQUEST if a caller's field contradicts one of the method, or `given` is no object
+ * @throws StoreError BAD_REQUEST if a caller's field contradicts one of the method, or `callerFields` is no object
  */
 export function withOwnFields<const Own extends object, Given extends object>(
-  own: Own,
-  given: Given,
+  methodFields: Own,
+  callerFields: Given,
 ): Own & Given {
-  // A spread would drop it, so that `orders.find(userId)` would list the orders of all users.
-  if (given && !isOptions(given))
-    throw new StoreError('BAD_REQUEST', `the fields of ${Object.values(own).join(' ')} must be an object`, {
-      outcome: 'not-applied',
-    });
-  const request = { ...own, ...given };
-  for (const name in own) {
+  // A spread would silently drop a value that is no object, so `orders.find(userId)` would list all users' orders.
+  if (callerFields && !isOptions(callerFields))
+    throw new StoreError(
+      'BAD_REQUEST',
+      `the fields of ${Object.values(methodFields).join(' ')} must be an object`,
+      {
+        outcome: 'not-applied',
+      },
+    );
+  const request = { ...methodFields, ...callerFields };
+  for (const name in methodFields) {
     const value: unknown = request[name];
-    if (value === undefined || Object.is(value, own[name])) continue;
-    const message = `the field ${name} is ${inspect(value)}, but the call is for ${name} ${inspect(own[name])}`;
+    if (value === undefined || Object.is(value, methodFields[name])) continue;
+    const message = `the field ${name} is ${inspect(value)}, but the call is for ${name} ${inspect(methodFields[name])}`;
     throw new StoreError('BAD_REQUEST', message, {
       outcome: 'not-applied',
       advice: `Remove ${name} from the fields.`,
     });
   }
-  return Object.assign(request, own);
+  return Object.assign(request, methodFields);
 }

@@ -70,12 +70,12 @@ export function evaluateCluster(observation: ClusterObservation): ClusterState {
 function evaluateResponding(
   { role, leader }: NodeStatus,
   member: Member | undefined,
-  found: Leader | undefined,
+  clusterLeader: Leader | undefined,
 ): NodeCondition {
   if (role === 'forming') return 'forming';
   // In a one-way partition, the node still follows the leader, but the leader receives none of its responses.
   const isCutOff = leader === undefined || member?.progress?.recentlyActive === false;
-  return found !== undefined && isCutOff ? 'cut-off' : 'well';
+  return clusterLeader !== undefined && isCutOff ? 'cut-off' : 'well';
 }
 
 function evaluateUnresponsive(
@@ -121,8 +121,8 @@ export function noResponseError({ nodes }: Pick<ClusterState, 'nodes'>): StoreEr
 }
 
 function mixedClustersError(clusters: ReadonlyMap<string, readonly string[]>): StoreError {
-  const places = Array.from(clusters, ([id, endpoints]) => `${endpoints.join(', ')} to ${id}`);
-  const message = `the nodes belong to different clusters: ${places.join('; ')}`;
+  const descriptions = Array.from(clusters, ([id, endpoints]) => `${endpoints.join(', ')} to ${id}`);
+  const message = `the nodes belong to different clusters: ${descriptions.join('; ')}`;
   return new StoreError('CLUSTER_MISMATCH', message, { advice: ONE_CLUSTER_ADVICE });
 }
 
@@ -154,14 +154,16 @@ function findLeader(
   if (newest?.leader === undefined) return undefined;
   const { leader: id, term } = newest;
   const mayFollow = (voter: Pick<Member, 'id'>): boolean => {
-    const said = statuses.get(voter.id);
+    const voterStatus = statuses.get(voter.id);
     // Assumes that unreachable remote nodes follow the leader, which would step down without a quorum (check quorum).
-    return said === undefined ? !isLocal : said.leader === id && said.term === term;
+    return voterStatus === undefined ? !isLocal : voterStatus.leader === id && voterStatus.term === term;
   };
-  const silent = reports.filter((report) => 'error' in report).map(() => ({ id: 0, role: 'voter' }) as const);
+  const unresponsive = reports
+    .filter((report) => 'error' in report)
+    .map(() => ({ id: 0, role: 'voter' }) as const);
   const known = members ?? [
     ...Array.from(statuses.keys(), (each) => ({ id: each, role: 'voter' }) as const),
-    ...silent,
+    ...unresponsive,
   ];
   // During a membership change (joint consensus), a leader needs a majority of both the old and the new members.
   const isFollowed = (['incoming', 'outgoing'] as const).every((leftOut) => {

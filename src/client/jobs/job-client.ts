@@ -85,31 +85,31 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
   get op(): JobOperations<Sent> {
     const { name: job } = this.#job;
     return {
-      send: (...given) => {
-        checkArguments<(typeof given)[1]>(given, {
+      send: (...args) => {
+        checkArguments<(typeof args)[1]>(args, {
           call: 'op.send()',
           effect: 'write',
           optionsAt: 1,
           known: KNOWN_OPTIONS,
           unknown: 'refuse',
         });
-        const [input, options = {}] = given;
+        const [input, options = {}] = args;
         return queueOperation(sendCommand(this.#channel, this.#defined, input, options), idOf);
       },
-      signal: (...given) => {
-        checkArguments(given, { call: 'op.signal()', effect: 'write', count: 3 });
-        const [id, name, data] = given;
+      signal: (...args) => {
+        checkArguments(args, { call: 'op.signal()', effect: 'write', count: 3 });
+        const [id, name, data] = args;
         return queueOperation(signalCommand(job, id, name, data), isAccepted);
       },
-      cancel: (...given) => {
-        checkArguments<(typeof given)[1]>(given, {
+      cancel: (...args) => {
+        checkArguments<(typeof args)[1]>(args, {
           call: 'op.cancel()',
           effect: 'write',
           optionsAt: 1,
           known: { reason: true },
           unknown: 'refuse',
         });
-        const [id, options = {}] = given;
+        const [id, options = {}] = args;
         return queueOperation(cancelCommand(job, id, options?.reason), isAccepted);
       },
     };

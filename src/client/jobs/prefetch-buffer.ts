@@ -17,8 +17,8 @@ const HOLD_MS_MAX = 500;
 export class PrefetchBuffer {
   readonly #max: number;
   readonly #giveBack: (message: QueueMessage) => void;
-  #held: QueueMessage[] = [];
-  #heldSinceMs = 0;
+  #messages: QueueMessage[] = [];
+  #bufferedSinceMs = 0;
   #shortJobs = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -36,8 +36,8 @@ export class PrefetchBuffer {
   /** Holds jobs for which no slot is free. The buffer must be empty. */
   hold(messages: readonly QueueMessage[]): void {
     if (messages.length === 0) return;
-    this.#held = messages.toReversed();
-    this.#heldSinceMs = performance.now();
+    this.#messages = messages.toReversed();
+    this.#bufferedSinceMs = performance.now();
     if (messages.every(({ mayPrefetch }) => mayPrefetch))
       this.#timer = setTimeout(() => this.release(), HOLD_MS_MAX);
     else this.release();
@@ -45,10 +45,11 @@ export class PrefetchBuffer {
 
   /** Takes the next job to start; undefined if there is none. */
   take(): QueueMessage | undefined {
-    // After a blocked event loop, the timer may not have fired yet, although another worker has the jobs.
-    if (this.#held.length > 0 && performance.now() - this.#heldSinceMs > HOLD_MS_MAX) this.release();
-    if (this.#held.length === 1) clearTimeout(this.#timer);
-    return this.#held.pop();
+    // If the event loop was blocked, the timer may not have fired yet, although the jobs may have been redelivered to
+    // another worker.
+    if (this.#messages.length > 0 && performance.now() - this.#bufferedSinceMs > HOLD_MS_MAX) this.release();
+    if (this.#messages.length === 1) clearTimeout(this.#timer);
+    return this.#messages.pop();
   }
 
   /** Records how long a job took that succeeded. */
@@ -60,6 +61,6 @@ export class PrefetchBuffer {
   release(): void {
     clearTimeout(this.#timer);
     this.#shortJobs = 0;
-    for (const message of this.#held.splice(0).reverse()) this.#giveBack(message);
+    for (const message of this.#messages.splice(0).reverse()) this.#giveBack(message);
   }
 }

@@ -139,7 +139,7 @@ export class QueueWorker implements AsyncDisposable {
     this.#running.add(delivery);
   }
 
-  /** @param tookMs - undefined after a failure, when the queue may be about to pause */
+  /** @param durationMs - undefined after a failure, when the queue may be about to pause */
   freeSlot(delivery: Delivery, message: QueueMessage, durationMs: number | undefined): void {
     this.#running.delete(delivery);
     if (durationMs === undefined) this.#prefetched.release();
@@ -286,9 +286,9 @@ export class QueueWorker implements AsyncDisposable {
     );
   }
 
-  /** Makes `close` wait for this work. */
-  #track(work: Promise<unknown>): void {
-    const settled = work.finally(() => this.#unsettled.delete(settled));
+  /** Makes `close` wait for this task. */
+  #track(task: Promise<unknown>): void {
+    const settled = task.finally(() => this.#unsettled.delete(settled));
     this.#unsettled.add(settled);
   }
 

@@ -26,7 +26,7 @@ export function checkRange(
   { call, effect }: Pick<Signature, 'call' | 'effect'>,
   options?: WriteOptions,
 ): void {
-  // Building the request reports any other value.
+  // A range that is no object is reported when the request is built.
   if (!isOptions(range)) return;
   const known = 'prefix' in range ? PREFIX : BOUNDS;
   if (effect === 'destructive' && !('prefix' in range) && range.to === undefined)

@@ -40,12 +40,12 @@ export function putCommand(
 ): KvCommand | LazyBody {
   const name = toKey(key);
   const { previous } = options ?? {};
-  const life = expiryOptions(options ?? {});
+  const expiry = expiryOptions(options ?? {});
   const make = (): KvCommand => {
     const command = { kind: 'put', key: name, value: toValue(value) } as const;
     const put = previous === true ? { ...command, previous } : command;
-    const whole = life === undefined ? put : { ...put, ...life };
-    return expect === undefined ? whole : { ...whole, expect };
+    const withExpiry = expiry === undefined ? put : { ...put, ...expiry };
+    return expect === undefined ? withExpiry : { ...withExpiry, expect };
   };
   return typeof value === 'string' && value.length > BATCH_FIELD_BYTES_MAX
     ? new LazyBody(name, value, make)

@@ -58,18 +58,18 @@ export function asKeyTime(reply: Reply): KeyTime | undefined {
 }
 
 export function asDeleted(key: Bytes, { result, revision, index }: Reply): DeleteResult {
-  const answer = result as KvResult;
-  if (answer.kind === 'refused') throw refusal(answer.reason);
-  if (answer.kind !== 'delete') throw unexpectedKind(answer.kind);
-  const previous = asKeyValue(key, answer.previous);
-  return { kind: 'deleted', revision, index, existed: answer.deleted === 1, previous };
+  const kvResult = result as KvResult;
+  if (kvResult.kind === 'refused') throw refusal(kvResult.reason);
+  if (kvResult.kind !== 'delete') throw unexpectedKind(kvResult.kind);
+  const previous = asKeyValue(key, kvResult.previous);
+  return { kind: 'deleted', revision, index, existed: kvResult.deleted === 1, previous };
 }
 
 /** Returns how many keys one command deleted, and whether more remain. */
 export function asDeletedKeys({ result }: Reply): KvResult & { readonly kind: 'delete-range' } {
-  const answer = result as KvResult;
-  if (answer.kind === 'refused') throw refusal(answer.reason);
-  return expectKind(answer, 'delete-range');
+  const kvResult = result as KvResult;
+  if (kvResult.kind === 'refused') throw refusal(kvResult.reason);
+  return expectKind(kvResult, 'delete-range');
 }
 
 /** Like `asDeletedKeys`, but undefined if the range has too many keys for the command. */
@@ -79,9 +79,9 @@ export function asDeletedPart(reply: Reply): ReturnType<typeof asDeletedKeys> | 
 }
 
 export function asFailed(key: Bytes, { result, revision, index }: Reply): ConditionFailed | undefined {
-  const answer = result as KvResult;
-  if (answer.kind !== 'condition-failed') return undefined;
-  return { kind: 'condition-failed', revision, index, current: asKeyValue(key, answer.current) };
+  const kvResult = result as KvResult;
+  if (kvResult.kind !== 'condition-failed') return undefined;
+  return { kind: 'condition-failed', revision, index, current: asKeyValue(key, kvResult.current) };
 }
 
 function asKeyValue(key: Bytes, record: KvRecord | undefined): KeyValue | undefined {
@@ -97,9 +97,9 @@ export function asQueryResult<Kind extends KvQueryResult['kind']>(
   { result }: Reply,
   kind: Kind,
 ): KvQueryResult & { readonly kind: Kind } {
-  const answer = result as KvQueryResult;
-  if (answer.kind === kind) return answer as KvQueryResult & { readonly kind: Kind };
-  throw answer.kind === 'refused' ? revisionRefused(answer) : unexpectedKind(answer.kind);
+  const queryResult = result as KvQueryResult;
+  if (queryResult.kind === kind) return queryResult as KvQueryResult & { readonly kind: Kind };
+  throw queryResult.kind === 'refused' ? revisionRefused(queryResult) : unexpectedKind(queryResult.kind);
 }
 
 export function asPage(range: KeyRange, { reverse, sortBy }: RangeOptions, reply: Reply): Page {

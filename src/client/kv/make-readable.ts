@@ -15,8 +15,8 @@ interface Keyed {
 export function makeReadable({ prototype }: { readonly prototype: Keyed }, name: string): void {
   function describe(this: Keyed, depth: number | null, options: InspectOptions): string {
     const { key, value } = this;
-    const shown = value === undefined ? {} : { value: textOf(value) ?? value };
-    const fields = { key, ...shown, ...(this as object), ...shown };
+    const readableValue = value === undefined ? {} : { value: textOf(value) ?? value };
+    const fields = { key, ...readableValue, ...(this as object), ...readableValue };
     // The entries of a page are at the default depth limit, where bytes would appear only as `[Uint8Array]`.
     return `${name} ${inspect(fields, { ...options, depth: depth === null ? null : Math.max(1, depth) })}`;
   }

@@ -75,9 +75,9 @@ export class LeaseRenewer {
     const groups = Array.from({ length: Math.ceil(due.length / KEEP_ALIVES_MAX) }, (_, at) =>
       due.slice(at * KEEP_ALIVES_MAX, (at + 1) * KEEP_ALIVES_MAX),
     );
-    const answers = await Promise.all(groups.map((group) => this.#renewGroup(group, nowMs)));
+    const results = await Promise.all(groups.map((group) => this.#renewGroup(group, nowMs)));
     this.#isRenewing = false;
-    const hasFailed = answers.includes(false);
+    const hasFailed = results.includes(false);
     if (!hasFailed) this.#backoff.reset();
     const earliestMs = hasFailed ? performance.now() + this.#backoff.nextMs() : 0;
     let nextMs = Infinity;

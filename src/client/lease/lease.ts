@@ -34,7 +34,7 @@ export class Lease implements AsyncDisposable {
   readonly id: LeaseId;
   readonly ttlMs: number;
   readonly #host: LeaseHost;
-  readonly #ended = new AbortController();
+  readonly #abortController = new AbortController();
   /** When the last acknowledged renewal was sent, on the clock of `performance.now()`. */
   #renewedMs: number;
   /** Whether a revocation has started but not yet succeeded. */
@@ -60,7 +60,7 @@ export class Lease implements AsyncDisposable {
   get signal(): AbortSignal {
     // Checks the expiry here too, since the timer fires late if the process was busy or paused.
     if (performance.now() >= this.endsMs) this.end('it was not renewed in time');
-    return this.#ended.signal;
+    return this.#abortController.signal;
   }
 
   /** Fetches the remaining TTL from the cluster; undefined if the lease no longer exists. */
@@ -121,8 +121,8 @@ export class Lease implements AsyncDisposable {
    */
   end(reason: string): void {
     clearTimeout(this.#timer);
-    if (this.#ended.signal.aborted) return;
-    this.#ended.abort(new StoreError('LEASE_GONE', `the lease ${this.id} is gone: ${reason}`));
+    if (this.#abortController.signal.aborted) return;
+    this.#abortController.abort(new StoreError('LEASE_GONE', `the lease ${this.id} is gone: ${reason}`));
   }
 
   /** Sets a timer for the lease's expiry. If a renewal has moved the expiry by the time it fires, the timer is set again. */

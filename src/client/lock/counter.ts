@@ -63,8 +63,8 @@ export class Counter {
     checkArguments(arguments, { call: 'value()', effect: 'read', optionsAt: 0 });
     const query = () => ({ kind: 'get', key: toKey(this.key) }) as const;
     return this.#channel.query('kv', query, options, ({ result }) => {
-      const answer = result as KvQueryResult;
-      const entry = answer.kind === 'get' ? answer.entry : undefined;
+      const queryResult = result as KvQueryResult;
+      const entry = queryResult.kind === 'get' ? queryResult.entry : undefined;
       if (entry === undefined) return 0;
       const text = bytesText(entry.value);
       if (!/^-?\d+$/.test(text) || !Number.isSafeInteger(Number(text))) throw refusal('no-number');

@@ -99,8 +99,8 @@ export class Election {
       const { leader, revision } = await this.#read({ timeoutMs: Infinity, ...options });
       if (leader?.token !== reportedToken) yield leader;
       reportedToken = leader?.token;
-      const place = { machine: LOCKS, key: `n${toBinary(this.name)}`, after: revision };
-      const eventKind = await nextEvent(this.#channel, place, signal, (kind) => kind !== 'wait');
+      const position = { machine: LOCKS, key: `n${toBinary(this.name)}`, after: revision };
+      const eventKind = await nextEvent(this.#channel, position, signal, (kind) => kind !== 'wait');
       if (eventKind === undefined) return;
     }
   }

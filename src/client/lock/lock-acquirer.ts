@@ -86,8 +86,8 @@ export class LockAcquirer implements LockSource {
     }
   }
 
-  async acquire(request: LockAcquireRequest, given: LockOptions): Promise<HeldLock | undefined> {
-    const options = given ?? {};
+  async acquire(request: LockAcquireRequest, callerOptions: LockOptions): Promise<HeldLock | undefined> {
+    const options = callerOptions ?? {};
     checkSignal(options.signal);
     checkOptionNames(options, { call: 'a lock', known: LOCK_OPTIONS });
     const { signal, timeoutMs = request.wait ? Infinity : this.#tryTimeoutMs } = options;
@@ -126,7 +126,7 @@ export class LockAcquirer implements LockSource {
     deadline: WaitDeadline,
   ): Promise<HeldLock | undefined> {
     const key = toBinary(name);
-    const wanted = {
+    const fields = {
       name: key,
       holders,
       wait,
@@ -142,23 +142,24 @@ export class LockAcquirer implements LockSource {
       if (lost !== undefined) await deadline.during(session.release(key, lost));
       lost = undefined;
       if (deadline.isOver) await deadline.check();
-      const asked = session.acquire(wanted);
-      // A lock that no caller gets must not keep the process alive.
-      const turn = asked.then((result) =>
+      const acquiring = session.acquire(fields);
+      // After the deadline, no caller would receive the lock. It is not waited for, since it would keep the process
+      // alive.
+      const grant = acquiring.then((result) =>
         deadline.isOver ? 'lost' : waitForGrant(session, name, key, result),
       );
       try {
-        const held = await deadline.during(turn);
+        const held = await deadline.during(grant);
         if (held !== 'lost') {
           // A busy process may read the grant only after the lease has ended.
           if (held?.signal.aborted !== true) return held;
           void held.release();
         }
-        const result = await asked;
+        const result = await acquiring;
         if ('token' in result) lost = result.token;
       } catch (error) {
         if (session.lease.signal.aborted && !deadline.isOver) continue;
-        const withdrawn = asked.then(
+        const withdrawn = acquiring.then(
           (result) => ('token' in result ? session.release(key, result.token) : undefined),
           () => undefined,
         );

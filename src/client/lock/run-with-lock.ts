@@ -28,30 +28,30 @@ type Outcome<Result> =
  * @param lost - the caller aborts it to give up the lock before `work` has ended
  */
 export async function runWithLock<Result>(
-  held: HeldLock,
+  lock: HeldLock,
   work: LockedWork<Result>,
   signal: AbortSignal | undefined,
-  lost: AbortSignal = held.signal,
+  lost: AbortSignal = lock.signal,
 ): Promise<Outcome<Result>> {
   const stop = new AbortController();
-  const sources = [...new Set([held.signal, lost, ...(signal === undefined ? [] : [signal])])];
+  const sources = [...new Set([lock.signal, lost, ...(signal === undefined ? [] : [signal])])];
   const unlisteners = sources.map((source) => onAbort(source, () => stop.abort(source.reason)));
-  const isLost = (): boolean => held.signal.aborted || lost.aborted;
+  const isLost = (): boolean => lock.signal.aborted || lost.aborted;
   const run = async (): Promise<Result> => {
     // The lock may have been lost, or the caller may have aborted, since the grant.
-    if (isLost() || signal?.aborted === true) throw abortedError(held.name, signal);
-    return work({ fence: held.fence, token: held.token, signal: stop.signal });
+    if (isLost() || signal?.aborted === true) throw abortedError(lock.name, signal);
+    return work({ fence: lock.fence, token: lock.token, signal: stop.signal });
   };
-  const [ended] = await Promise.allSettled([run()]);
+  const [settled] = await Promise.allSettled([run()]);
   const wasLost = isLost();
   for (const unlisten of unlisteners) unlisten();
-  stop.abort(new StoreError('LOCK_GONE', `the lock ${JSON.stringify(held.name)} was released`));
-  await held.release();
+  stop.abort(new StoreError('LOCK_GONE', `the lock ${JSON.stringify(lock.name)} was released`));
+  await lock.release();
   // A fenced write can fail before the notification of the loss arrives.
-  if (wasLost || held.wasGone)
-    return lostOutcome(held, ended.status === 'rejected' ? ended.reason : undefined);
-  if (ended.status === 'rejected') throw ended.reason;
-  return { kind: 'done', result: ended.value };
+  if (wasLost || lock.wasGone)
+    return lostOutcome(lock, settled.status === 'rejected' ? settled.reason : undefined);
+  if (settled.status === 'rejected') throw settled.reason;
+  return { kind: 'done', result: settled.value };
 }
 
 /** @throws StoreError BAD_REQUEST */

@@ -9,7 +9,7 @@ const OUTAGE_ADVICE = 'The cluster has not responded: run `npx kvorum why`.';
 
 /** Ends a caller's wait for a lock when it is aborted or times out, or its client closes. */
 export class WaitDeadline {
-  readonly #over: Promise<never>;
+  readonly #rejection: Promise<never>;
   readonly #end = new AbortController();
   #reject: (error: StoreError) => void = () => undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -25,8 +25,8 @@ export class WaitDeadline {
     timeoutMs: number,
   ) {
     const { name, wait } = request;
-    this.#over = new Promise((_, reject) => (this.#reject = reject));
-    this.#over.catch(() => undefined);
+    this.#rejection = new Promise((_, reject) => (this.#reject = reject));
+    this.#rejection.catch(() => undefined);
     const abort = (): void => this.giveUp(abortedError(name, signal));
     if (signal?.aborted === true) abort();
     else if (signal !== undefined) this.#unlisten = onAbort(signal, abort);
@@ -51,9 +51,9 @@ export class WaitDeadline {
     this.#reject(error);
   }
 
-  /** Waits for `work` until the deadline. If both have happened, the deadline wins. */
-  during<T>(work: Promise<T>): Promise<T> {
-    return Promise.race([this.#over, work]);
+  /** Waits for `promise` until the deadline. If it has settled and the deadline has passed, the deadline wins. */
+  during<T>(promise: Promise<T>): Promise<T> {
+    return Promise.race([this.#rejection, promise]);
   }
 
   /** Rejects if the wait is over. */

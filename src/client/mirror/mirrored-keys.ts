@@ -30,12 +30,12 @@ export class MirroredKeys<Entry> {
   }
 
   /** Replaces the copy with the keys read at a revision. Returns the differences. */
-  replace(found: readonly MirroredKey<Entry>[], revision: Revision): readonly MirroredChange<Entry>[] {
-    const present = new Set(found.map(({ key }) => key));
+  replace(readKeys: readonly MirroredKey<Entry>[], revision: Revision): readonly MirroredChange<Entry>[] {
+    const present = new Set(readKeys.map(({ key }) => key));
     const changes: MirroredChange<Entry>[] = [];
     for (const key of this.#keys.keys())
       if (!present.has(key)) changes.push({ key, revision, entry: undefined });
-    for (const { key, modRevision, entry } of found)
+    for (const { key, modRevision, entry } of readKeys)
       if (this.#keys.get(key)?.modRevision !== modRevision)
         changes.push({ key, revision: modRevision, entry });
     this.apply(changes, revision);

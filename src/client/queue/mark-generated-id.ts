@@ -8,6 +8,6 @@ export function markGeneratedId(
   send: Operation<number>,
   { hasResult }: { readonly hasResult: boolean },
 ): Operation<number> {
-  const mark: GeneratedId = hasResult ? 'with-result' : 'without-result';
-  return { ...send, request: setSendField(TXN, send.request, 'generatedId', mark) as object };
+  const generatedId: GeneratedId = hasResult ? 'with-result' : 'without-result';
+  return { ...send, request: setSendField(TXN, send.request, 'generatedId', generatedId) as object };
 }

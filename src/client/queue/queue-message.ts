@@ -236,7 +236,8 @@ export class QueueMessage {
   async giveBackAndPause(forMs: number, options: CallOptions): Promise<void> {
     const paused = this.#command({ kind: 'pause', queue: this.#delivery.queue, forMs }, options);
     const isPaused = await unlessCode(paused, 'VERSION_UNSUPPORTED', 'DENIED');
-    // A delay would end after the pause, so that other messages would overtake this one.
+    // If the queue is paused, the message gets no delay: that would end after the pause, so other messages would
+    // overtake it.
     const delayMs = isPaused === true ? 0 : forMs;
     await this.#command({ kind: 'give-back', ...this.#delivery, unseen: true, delayMs }, options);
   }

@@ -162,29 +162,29 @@ export class Queue {
   /** Operations for `Client.txn` and `Transaction.do`. */
   get op(): QueueOperations {
     return {
-      send: (...given) => {
-        checkArguments<(typeof given)[1]>(given, {
+      send: (...args) => {
+        checkArguments<(typeof args)[1]>(args, {
           call: 'op.send()',
           effect: 'write',
           optionsAt: 1,
           known: MESSAGE_OPTIONS,
           unknown: 'refuse',
         });
-        const [body, options = {}] = given;
+        const [body, options = {}] = args;
         return queueOperation(this.#sendCommand(body, options), (result) => expectKind(result, 'sent').id);
       },
-      acknowledge: (...given) => {
-        checkArguments(given, { call: 'op.acknowledge()', effect: 'write', count: 1 });
-        return queueOperation(this.#acknowledgeCommand(given[0]), (result) => result);
+      acknowledge: (...args) => {
+        checkArguments(args, { call: 'op.acknowledge()', effect: 'write', count: 1 });
+        return queueOperation(this.#acknowledgeCommand(args[0]), (result) => result);
       },
     };
   }
 
   /** Sends a message. Resolves to its id. Ids increase monotonically. */
-  async send(body: Bytes, given: SendOptions = {}): Promise<number> {
+  async send(body: Bytes, sendOptions: SendOptions = {}): Promise<number> {
     checkArguments(arguments, SEND);
-    const options = pickOptions(given, WRITE_OPTIONS);
-    const command = this.#sendCommand(body, given);
+    const options = pickOptions(sendOptions, WRITE_OPTIONS);
+    const command = this.#sendCommand(body, sendOptions);
     return expectKind((await this.#machine.command(command, options)).result, 'sent').id;
   }
 
@@ -430,8 +430,8 @@ export class Queue {
     return { kind: 'acknowledge', queue: this.#key, id: readId(message.id), receipt: message.receipt };
   }
 
-  #sendCommand(body: Bytes, given: SendOptions): QueueSend {
-    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = given ?? {};
+  #sendCommand(body: Bytes, options: SendOptions): QueueSend {
+    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = options ?? {};
     return {
       kind: 'send',
       queue: this.#key,

@@ -50,8 +50,8 @@ export async function receiveMessages(
       ({ waiter } = received);
       if (received.messages.length > 0 || over.signal.aborted) return received.messages;
       const key = waiter === undefined ? `r${request.queue}` : `w${request.queue}${orderedKey(waiter)}`;
-      const place = { machine: QUEUES, key, after: received.after };
-      const eventKind = await nextEvent(channel, place, over.signal).catch((error: unknown) => {
+      const position = { machine: QUEUES, key, after: received.after };
+      const eventKind = await nextEvent(channel, position, over.signal).catch((error: unknown) => {
         if (over.signal.aborted && signal?.aborted !== true) return undefined;
         throw error;
       });

@@ -35,9 +35,9 @@ const CURSOR = /^(\d{1,16})@(.*)$/s;
 export async function readShopChanges(
   channel: ClusterChannel,
   cursor: string | undefined,
-  given: ShopChangesOptions,
+  callerOptions: ShopChangesOptions,
 ): Promise<ShopChanges> {
-  const { limit, ...options } = given ?? {};
+  const { limit, ...options } = callerOptions ?? {};
   const [, digits, clusterId] = CURSOR.exec(typeof cursor === 'string' ? cursor : '') ?? [];
   const after = Number(digits ?? 0);
   if (cursor !== undefined && (digits === undefined || !Number.isSafeInteger(after))) {

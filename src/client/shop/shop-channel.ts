@@ -53,10 +53,13 @@ export class ShopChannel {
   async command<Kind extends ShopResult['kind']>(
     kind: Kind,
     command: ShopCommandRequest,
-    given: ShopCallOptions,
+    callerOptions: ShopCallOptions,
   ): Promise<ShopReply<Kind>> {
-    const options = pickOptions(given, WRITE_OPTIONS, { call: `shop ${command.kind}`, known: SHOP_OPTIONS });
-    const { idempotencyKey, caller, ifRevisions, actor } = given ?? {};
+    const options = pickOptions(callerOptions, WRITE_OPTIONS, {
+      call: `shop ${command.kind}`,
+      known: SHOP_OPTIONS,
+    });
+    const { idempotencyKey, caller, ifRevisions, actor } = callerOptions ?? {};
     const body = {
       ...copyRequest(command),
       ...(idempotencyKey !== undefined && { idempotencyKey }),
@@ -75,28 +78,29 @@ export class ShopChannel {
   async query<Kind extends ShopQueryResult['kind']>(
     kind: Kind,
     query: ShopQueryRequest,
-    given: ReadOptions & OnBehalf,
+    callerOptions: ReadOptions & OnBehalf,
   ): Promise<OfKind<ShopQueryResult, Kind>> {
-    // A server passes one set of options to all calls of a request, and a read changes nothing to attribute.
-    const { actor: _, ...options } = given ?? {};
+    // `actor` is ignored: a server passes the same options to all calls of a request, but a read has no change to
+    // attribute to an actor.
+    const { actor: _, ...options } = callerOptions ?? {};
     const { result } = await this.#machine.query(query as ShopQuery, options);
     return expectKind(withDerivedFields(result), kind);
   }
 }
 
 /** Adds to each order of a result what the store does not keep, so that orders of every release have it. */
-export function withDerivedFields<Result extends ShopResult | ShopQueryResult>(given: Result): Result {
-  const result: ShopResult | ShopQueryResult = given;
+export function withDerivedFields<Result extends ShopResult | ShopQueryResult>(original: Result): Result {
+  const result: ShopResult | ShopQueryResult = original;
   if (result.kind === 'order' && result.order !== undefined)
-    return { ...given, order: withRefunded(result.order) };
-  if (result.kind === 'orders') return { ...given, orders: result.orders.map(withRefunded) };
-  if (result.kind !== 'events') return given;
+    return { ...original, order: withRefunded(result.order) };
+  if (result.kind === 'orders') return { ...original, orders: result.orders.map(withRefunded) };
+  if (result.kind !== 'events') return original;
   const events = result.events.map((event) =>
     event.value !== undefined && 'orderId' in event.value
       ? { ...event, value: withRefunded(event.value) }
       : event,
   );
-  return { ...given, events };
+  return { ...original, events };
 }
 
 /**
@@ -105,9 +109,9 @@ export function withDerivedFields<Result extends ShopResult | ShopQueryResult>(g
  */
 function conditionOf(
   { kind }: ShopCommandRequest,
-  given: readonly number[],
+  revisions: readonly number[],
 ): { readonly ifRevision?: number; readonly ifRevisions?: readonly number[] } {
-  const ifRevisions = types.isSet(given) ? [...given] : given;
+  const ifRevisions = types.isSet(revisions) ? [...revisions] : revisions;
   requireArgument(ifRevisions, 'a list', 'the option ifRevisions', '{ ifRevisions: [record.modRevision] }');
   const [ifRevision] = ifRevisions;
   const isKnownToAll = ifRevision !== undefined && ifRevisions.length === 1 && kind.startsWith('update-');

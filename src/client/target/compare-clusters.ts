@@ -26,7 +26,7 @@ export function compareClusters(expected: AnnouncedCluster, seen: AnnouncedClust
   // A recovery keeps the name and the number, and gets a new suffix.
   const keepsNumber = byNumber === 'same' || expected.clusterNumber === 0;
   if (!keepsNumber || clusterName(expected.clusterId) !== clusterName(seen.clusterId)) return 'other';
-  // So does another restore of the same backup, which only its ancestors reveal.
+  // Another restore of the same backup also keeps the name and the number. Only its ancestors distinguish it.
   const suffix = numberInId(expected.clusterId);
   const descends = suffix === undefined || (seen.ancestors?.includes(suffix) ?? true);
   return descends && numberInId(seen.clusterId) !== undefined ? 'recovered' : 'related';
@@ -34,8 +34,8 @@ export function compareClusters(expected: AnnouncedCluster, seen: AnnouncedClust
 
 /** Whether two clusters are certainly not the same. */
 export function areDistinct(one: AnnouncedCluster, other: AnnouncedCluster): boolean {
-  const verdict = compareClusters(one, other);
-  return verdict !== 'same' && verdict !== 'unknown';
+  const comparison = compareClusters(one, other);
+  return comparison !== 'same' && comparison !== 'unknown';
 }
 
 function compareNumbers(expected: number | undefined, seen: number | undefined): ClusterVerdict {

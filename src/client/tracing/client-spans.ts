@@ -110,6 +110,6 @@ function callSpan(machine: string, body: unknown): SpanOptions {
     'db.operation.name': operation,
     'db.collection.name': name,
   };
-  const words = new Set([operation ?? namespace, name ?? namespace]);
-  return { name: [...words].join(' '), kind: 'client', attributes };
+  const nameParts = new Set([operation ?? namespace, name ?? namespace]);
+  return { name: [...nameParts].join(' '), kind: 'client', attributes };
 }

@@ -46,7 +46,7 @@ export interface Operation<Result> {
   /** @internal The key of the document that the operation writes, for errors. */
   readonly documentKey?: string | number | undefined;
   /** Converts the node's raw result to the typed result. */
-  readonly shape: (result: unknown, place: Placed) => Result;
+  readonly shape: (result: unknown, position: Placed) => Result;
 }
 
 /** Results of a list of operations, in order. */
@@ -96,7 +96,7 @@ export const op = {
     });
     return {
       request: deleteCommand(key, options),
-      shape: (result, place) => asDeleted(key, { result, ...place }),
+      shape: (result, position) => asDeleted(key, { result, ...position }),
     };
   },
 
@@ -129,7 +129,7 @@ export const op = {
 
   /** Deletes the keys of a range. If there are too many for one command, the transaction is rejected. */
   deleteRange: deleteRange as {
-    // Two forms keep `ranges.map(op.deleteRange)` compiling, which passes a position second.
+    // The two overloads let `ranges.map(op.deleteRange)` compile, although `map` passes an index as second argument.
     (
       range: KeyRange,
       options: Pick<WriteOptions, 'fence'> | undefined,
@@ -181,9 +181,9 @@ function asDeletedCount(result: unknown): { readonly deleted: number } {
 export function fenceIn(
   options: Pick<WriteOptions, 'fence'> | undefined,
   call: string,
-  given: IArguments,
+  args: IArguments,
 ): Fence | undefined {
-  if (!isOptions(options) || isIterationCallback(given)) return undefined;
+  if (!isOptions(options) || isIterationCallback(args)) return undefined;
   checkOptionNames<object>(options, { call, known: { fence: true } });
   return options.fence;
 }

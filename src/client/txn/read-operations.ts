@@ -10,9 +10,9 @@ import type { Operation } from './operations.ts';
  * @param call - name of the method, such as `do()`
  * @throws StoreError BAD_REQUEST if one of them is no operation
  */
-export function readOperations(call: string, given: readonly unknown[]): readonly Operation<unknown>[] {
-  const [first] = given;
-  const all: readonly unknown[] = given.length === 1 && Array.isArray(first) ? [...first] : given;
+export function readOperations(call: string, args: readonly unknown[]): readonly Operation<unknown>[] {
+  const [first] = args;
+  const all: readonly unknown[] = args.length === 1 && Array.isArray(first) ? [...first] : args;
   for (const each of all) if (!isObject(each) || !('request' in each)) throw notOperation(call, each);
   return all as readonly Operation<unknown>[];
 }

@@ -52,10 +52,10 @@ export function withDerived(
   return paths.reduce((result, path) => {
     const list = listOnPath(result, path);
     if (list !== undefined) throw invalid(`cannot own ${path}, since ${list} is a list`);
-    const place = path.split('.');
-    const value = valueIn(derived, place);
-    const without = withValues(result, [[place, undefined]]);
-    return (value === undefined ? without : patched(without, nested(place, value))) as Fieldset;
+    const documentPath = path.split('.');
+    const value = valueIn(derived, documentPath);
+    const without = withValues(result, [[documentPath, undefined]]);
+    return (value === undefined ? without : patched(without, nested(documentPath, value))) as Fieldset;
   }, document);
 }
 
@@ -73,8 +73,8 @@ function firstUndeclared(derived: Fieldset, paths: readonly string[], prefix: st
 }
 
 /** Finds a nested field that the caller has given, and that an object of `derive` lacks. */
-function firstLost(given: Fieldset, derived: Fieldset, stored: unknown, path: Place): Place | undefined {
-  for (const [name, value] of Object.entries(given)) {
+function firstLost(input: Fieldset, derived: Fieldset, stored: unknown, path: Place): Place | undefined {
+  for (const [name, value] of Object.entries(input)) {
     const replacement = own(derived, name);
     const old = own(stored, name);
     const isDropped = path.length > 0 && value !== undefined && !Object.hasOwn(derived, name);

@@ -36,10 +36,10 @@ const PROBLEMS = {
 export function findGuesses(update: Update): readonly Guess[] {
   const { stored, known, changed, output, result, input, positional, isRewrite } = update;
   const unknown = missingPlaces(stored, known);
-  const isChanged = oncePerPlace(
+  const isChanged = memoizeByPath(
     (path) => firstChange(valueIn(changed, path), valueIn(output, path)) !== undefined,
   );
-  const isAmbiguous = oncePerPlace((list) => hasEqualItems(update, list));
+  const isAmbiguous = memoizeByPath((list) => hasEqualItems(update, list));
   const problemAt = (path: Place): string | undefined => {
     const first = path.findIndex(isPosition);
     const last = path.findLastIndex(isPosition);
@@ -54,9 +54,9 @@ export function findGuesses(update: Update): readonly Guess[] {
     }
     return !isRewrite && first >= 0 && isAmbiguous(list) ? PROBLEMS.equalItems : undefined;
   };
-  const guesses = unknown.flatMap((place) => {
-    const problem = problemAt(place);
-    return problem === undefined ? [] : [{ place, problem }];
+  const guesses = unknown.flatMap((documentPath) => {
+    const problem = problemAt(documentPath);
+    return problem === undefined ? [] : [{ place: documentPath, problem }];
   });
   if (isRewrite) return guesses;
   const fields = new Set(unknown.map((path) => describeField(stored, path)));
@@ -64,7 +64,7 @@ export function findGuesses(update: Update): readonly Guess[] {
     const field = describeField(changed, path);
     return fields.has(field) && describeField(result, path) !== field;
   });
-  return [...guesses, ...moved.map((place) => ({ place, problem: PROBLEMS.moved }))];
+  return [...guesses, ...moved.map((documentPath) => ({ place: documentPath, problem: PROBLEMS.moved }))];
 }
 
 /** Whether a stored item with unknown fields is not passed back, and the items that equal it in the others may be other ones. */
@@ -91,7 +91,7 @@ function hasEqualItems(versions: Versions, list: Place): boolean {
 }
 
 /** Caches a test of a list, which each of its items needs. */
-function oncePerPlace(test: (path: Place) => boolean): (path: Place) => boolean {
+function memoizeByPath(test: (path: Place) => boolean): (path: Place) => boolean {
   const results = new Map<string, boolean>();
   return (path) => getOrInsert(results, JSON.stringify(path), () => test(path));
 }

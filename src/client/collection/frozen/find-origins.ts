@@ -116,9 +116,9 @@ function isConverted(old: readonly Cell[], now: readonly Cell[]): boolean {
   );
 }
 
-function isSubsequence(part: string, whole: string): boolean {
+function isSubsequence(part: string, text: string): boolean {
   let found = 0;
-  for (let at = 0; at < whole.length; at++) if (whole[at] === part[found]) found += 1;
+  for (let at = 0; at < text.length; at++) if (text[at] === part[found]) found += 1;
   return found === part.length;
 }
 
@@ -175,18 +175,19 @@ function matchItems(before: readonly Leaves[], after: readonly Leaves[]): readon
       .reduce((fewest, each) => (each.length < fewest.length ? each : fewest), all);
     if (values.length === 0 || candidates.length > Math.max(1, left)) continue;
     left -= candidates.length;
-    let found = candidates.filter((at) =>
+    let matches = candidates.filter((at) =>
       values.every((leaf) => before[at]?.has(leaf) || !paths[at]?.has(pathOf(leaf))),
     );
-    if (found.length > equals.length)
-      found = found.filter((at) => values.some((leaf) => before[at]?.has(leaf)));
+    if (matches.length > equals.length)
+      matches = matches.filter((at) => values.some((leaf) => before[at]?.has(leaf)));
     // If no item was removed, an input with exactly these values has no other partner.
     const exact = joined(new Set(values));
-    if (found.length > equals.length && before.length === after.length)
-      found = found.filter((at) => remainders[at] === exact);
-    const areDuplicates = found.length > equals.length && new Set(found.map((at) => texts[at])).size === 1;
-    if (found.length === equals.length || areDuplicates)
-      for (const [rank, at] of equals.entries()) origins[at] = found[rank] ?? -1;
+    if (matches.length > equals.length && before.length === after.length)
+      matches = matches.filter((at) => remainders[at] === exact);
+    const areDuplicates =
+      matches.length > equals.length && new Set(matches.map((at) => texts[at])).size === 1;
+    if (matches.length === equals.length || areDuplicates)
+      for (const [rank, at] of equals.entries()) origins[at] = matches[rank] ?? -1;
   }
   // Of several outputs that claim one input, only one that shares the most values with it is its partner.
   for (const [origin, claims] of positionsOf(origins.map((each) => (each < 0 ? [] : [each])))) {
@@ -224,7 +225,7 @@ function hasMoved(before: readonly Leaves[], after: readonly Leaves[]): boolean 
   return after.some((leaves, at) => [...leaves].some((leaf) => gone.has(leaf) && !before[at]?.has(leaf)));
 }
 
-/** Whether the output has every value of the input in its place. This is the common case, and cheap to check. */
+/** Whether the output has every value of the input at the same path. This is the common case, and cheap to check. */
 function contains(output: unknown, input: unknown, depth: number): boolean {
   if (input === output || input === undefined) return true;
   if (!isPlain(input) && !Array.isArray(input)) return isDeepStrictEqual(input, output);

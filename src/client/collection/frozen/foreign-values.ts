@@ -24,7 +24,7 @@ export interface KnownDocument {
   readonly input: unknown;
   readonly known: unknown;
   readonly run: RunSchema;
-  /** Like `run`, for places within list items: the output is aligned if the schema moves those. */
+  /** Like `run`, for paths within list items: the output is aligned if the schema moves those items. */
   readonly runInLists: RunSchema;
 }
 
@@ -32,7 +32,7 @@ export interface KnownDocument {
 interface Foreign {
   /** For the text of each stored value, the text of the schema's output. */
   readonly texts: Map<string, string>;
-  /** A place of this path at which the schema has an output. */
+  /** One of these values' paths, with list positions, at which the schema has an output. */
   place: Place | undefined;
   origin?: Origin;
 }
@@ -53,9 +53,9 @@ export class ForeignValues {
   readonly #stored: unknown;
   readonly #view: KnownDocument;
   readonly #sum: string | undefined;
-  /** The places at which a stored value has replaced the schema's output. */
+  /** The paths at which a stored value has replaced the schema's output. */
   readonly #kept: Place[] = [];
-  /** The places of derived values that the caller has passed along, and whether their sources are unchanged. */
+  /** The paths of derived values that the caller has passed along, and whether their sources are unchanged. */
   readonly #derived: { readonly place: Place; readonly isSame: boolean }[] = [];
 
   /** @param sum - the path of an increment's result, if the schema has transformed that */
@@ -79,15 +79,15 @@ export class ForeignValues {
     if (this.#kept.length === 0 || this.#derived.length === 0) return restored;
     // The schema has seen the kept values transformed twice, so what it derives from them is wrong.
     const effectOn = tryValues(
-      this.#runFor(this.#derived.flatMap(({ place }) => place)),
+      this.#runFor(this.#derived.flatMap(({ place: path }) => path)),
       withoutUnset(changed),
       this.#kept.map((path) => [path, withoutGaps(valueIn(output, path))]),
     );
-    const wrong = this.#derived.filter(({ place }) => effectOn?.(place) === 'changed');
-    this.stale.push(...wrong.filter(({ isSame }) => !isSame).map(({ place }) => place.join('.')));
+    const wrong = this.#derived.filter(({ place: path }) => effectOn?.(path) === 'changed');
+    this.stale.push(...wrong.filter(({ isSame }) => !isSame).map(({ place: path }) => path.join('.')));
     return withValues(
       restored,
-      wrong.map(({ place }) => [place, valueIn(changed, place)]),
+      wrong.map(({ place: path }) => [path, valueIn(changed, path)]),
     );
   }
 
@@ -95,22 +95,22 @@ export class ForeignValues {
     return path.some((name) => typeof name === 'number') ? this.#view.runInLists : this.#view.run;
   }
 
-  #collect(stored: unknown, known: unknown, place: Place): void {
+  #collect(stored: unknown, known: unknown, documentPath: Place): void {
     if (stored === known) return;
     if (Array.isArray(stored))
-      stored.forEach((item, at) => this.#collect(item, own(known, at), [...place, at]));
+      stored.forEach((item, at) => this.#collect(item, own(known, at), [...documentPath, at]));
     else if (isPlain(stored))
-      for (const name in stored) this.#collect(stored[name], own(known, name), [...place, name]);
+      for (const name in stored) this.#collect(stored[name], own(known, name), [...documentPath, name]);
     if (isPlain(stored) ? isPlain(known) : Array.isArray(stored) && stored.length === own(known, 'length'))
       return;
     const text = textOf(stored);
     const knownText = textOf(known);
     if (text === knownText) return;
-    const path = place.reduce(pathOf, '');
+    const path = documentPath.reduce(pathOf, '');
     const foreign = this.#byPath.get(path) ?? { texts: new Map(), place: undefined };
     this.#byPath.set(path, foreign);
     foreign.texts.set(text, knownText);
-    if (known !== undefined) foreign.place ??= place;
+    if (known !== undefined) foreign.place ??= documentPath;
   }
 
   /** Stores the foreign values that the caller has passed along as they are. */
@@ -132,31 +132,31 @@ export class ForeignValues {
     };
   }
 
-  #keeps({ output, changed, patch, stored }: Versions, place: Place): boolean {
-    if (place.join('.') === this.#sum) {
-      this.#kept.push(place);
+  #keeps({ output, changed, patch, stored }: Versions, path: Place): boolean {
+    if (path.join('.') === this.#sum) {
+      this.#kept.push(path);
       return true;
     }
-    const foreign = this.#byPath.get(place.reduce(pathOf, ''));
+    const foreign = this.#byPath.get(path.reduce(pathOf, ''));
     const knownText = foreign?.texts.get(textOf(changed));
     if (foreign === undefined || knownText === undefined) return false;
     if (knownText === '' && output === undefined) return true;
     // A patch can only change a list by repeating the rest of it.
-    const isInList = Array.isArray(changed) || place.some((name) => typeof name === 'number');
+    const isInList = Array.isArray(changed) || path.some((name) => typeof name === 'number');
     const isGiven = patch !== undefined && !(isInList && textOf(changed) === textOf(stored));
     // Nothing is known of a stored item that the schema had filtered out.
-    if (!isGiven && knownText === '' && typeof place.at(-1) === 'number') return true;
+    if (!isGiven && knownText === '' && typeof path.at(-1) === 'number') return true;
     if (isGiven || foreign.place === undefined) return false;
     foreign.origin ??= originOf(this.#runFor(foreign.place), this.#view.input, foreign.place);
     const isSame = textOf(output) === knownText;
     const keeps = foreign.origin === 'input' || (foreign.origin === 'fallback' && isSame);
-    if (keeps) this.#kept.push(place);
-    else this.#derived.push({ place, isSame });
+    if (keeps) this.#kept.push(path);
+    else this.#derived.push({ place: path, isSame });
     return keeps;
   }
 }
 
-/** Omits the stored list items in whose places `input` has other ones. */
+/** Omits the stored list items at whose positions `input` has other items. */
 function withoutReplaced(stored: unknown, input: unknown): unknown {
   if (stored === input) return stored;
   if (Array.isArray(stored))

@@ -10,18 +10,18 @@ import { copyOf, defineAt, type Place, textOf, valueIn, withValues } from '../pl
 export type RunSchema = (document: unknown) => unknown;
 
 /**
- * `input`: the output at a place depends on the input there. `derived`: it does not. `fallback`: the schema accepts
+ * `input`: the output at a path depends on the input there. `derived`: it does not. `fallback`: the schema accepts
  * anything there, so its output may be a substitute for a value that it does not know.
  */
 export type Origin = 'input' | 'derived' | 'fallback';
 
-/** How other input has changed the output at a place. `unknown` if the output is random. */
+/** How other input has changed the output at a path. `unknown` if the output is random. */
 type Effect = 'changed' | 'same' | 'unknown';
 
 /** Numbers from here on are taken for times: September 2001 in ms. */
 const TIMESTAMP_MIN = 1e12;
 
-/** Returns the origin of the schema's output at a place. In doubt it is `input`, which keeps the stored value. */
+/** Returns the origin of the schema's output at a path. If unclear, it is `input`, which keeps the stored value. */
 export function originOf(run: RunSchema, document: unknown, path: Place): Origin {
   if (!isRead(run, document, path)) return isRandom(run, document, path) ? 'input' : 'derived';
   let isTested = false;
@@ -37,7 +37,7 @@ export function originOf(run: RunSchema, document: unknown, path: Place): Origin
     : 'fallback';
 }
 
-/** Runs a schema with other values at some places. Returns their effect on each place; undefined if they do not fit. */
+/** Runs a schema with other values at some paths. Returns their effect on each path; undefined if they do not fit. */
 export function tryValues(
   run: RunSchema,
   document: unknown,

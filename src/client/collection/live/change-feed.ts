@@ -55,7 +55,7 @@ export interface ChangeFeed extends AsyncIterableIterator<ChangeBatch>, AsyncDis
  */
 export function changeFeed(
   channel: ClusterChannel,
-  given: readonly string[],
+  collections: readonly string[],
   options: ChangeFeedOptions,
 ): ChangeFeed {
   refuseUnknownOptions(options, {
@@ -64,12 +64,12 @@ export function changeFeed(
   });
   checkSignal(options.signal);
   checkChoice('progress', options.progress, [true, false]);
-  const names = checkedNames(given);
+  const names = checkedNames(collections);
   const { afterRevision, clusterId: expectedId } = options;
   checkAfterRevision(afterRevision);
   async function* read(signal: AbortSignal): AsyncGenerator<ChangeBatch, void, undefined> {
     const call = { timeoutMs: Infinity, signal };
-    // This checks the names, and makes the cluster's id known.
+    // Describing the collections checks their names, and connects the client, so that the cluster's id is known below.
     await Promise.all(
       Array.from(names.values(), (collection) => sendQuery(channel, { kind: 'describe', collection }, call)),
     );
@@ -83,7 +83,8 @@ export function changeFeed(
       });
     }
     await using merged = new MergedWrites(channel, names, after, signal);
-    // The watch is open while the reader works on the first batch. No variable keeps its documents afterwards.
+    // The watch is already open while the reader processes the first batch. `pop` drops the last reference to that
+    // batch, so that its documents can be garbage-collected.
     if (first.length > 0)
       yield { revision: after, changes: first.pop()?.changes ?? [], clusterId, reset: true };
     for (;;) {

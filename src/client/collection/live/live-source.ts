@@ -75,25 +75,25 @@ export class LiveSource {
   }
 
   /** Reads pages until they have this many documents. Concurrent deletions may leave fewer. */
-  async snapshot(wanted: number): Promise<LiveSnapshot> {
-    const found = new Map<DocumentKey, LiveRow>();
+  async snapshot(count: number): Promise<LiveSnapshot> {
+    const rowsByKey = new Map<DocumentKey, LiveRow>();
     let revision: number | undefined;
-    for (let page = { ...this.#span, limit: Math.min(wanted, PAGE_DOCUMENTS_MAX) }; ;) {
+    for (let page = { ...this.#span, limit: Math.min(count, PAGE_DOCUMENTS_MAX) }; ;) {
       const { documents, last, revision: readRevision } = await this.#channel.page(page, this.#call);
       revision ??= readRevision;
       for (const row of documents.map((json) => this.#rowOf(json)))
-        if (row !== undefined) found.set(row.key, row);
-      const hasMore = last !== undefined && found.size < wanted;
+        if (row !== undefined) rowsByKey.set(row.key, row);
+      const hasMore = last !== undefined && rowsByKey.size < count;
       // Catching up with each page keeps a long read independent of the history's retention.
-      if (readRevision > revision && (!hasMore || wanted === Infinity)) {
+      if (readRevision > revision && (!hasMore || count === Infinity)) {
         const timeoutMs = this.#call.timeoutMs ?? this.#channel.cluster.timeoutMs;
-        revision = await withTimeout(this.#catchUp(found, revision, readRevision), timeoutMs);
+        revision = await withTimeout(this.#catchUp(rowsByKey, revision, readRevision), timeoutMs);
       }
       if (hasMore) {
         page = { ...pageAfter(page, last), limit: Math.min(2 * page.limit, PAGE_DOCUMENTS_MAX) };
         continue;
       }
-      const rows = [...found.values()].filter(
+      const rows = [...rowsByKey.values()].filter(
         ({ position }) => last === undefined || this.compare(position, last) <= 0,
       );
       return { rows: rows.sort((one, other) => this.compare(one.position, other.position)), last, revision };
@@ -150,11 +150,11 @@ export class LiveSource {
    * Applies the changes that happened while the pages were read. A document without such a change was read exactly
    * once, and for any other the last change counts. Returns the revision reached.
    */
-  async #catchUp(found: Map<DocumentKey, LiveRow>, after: number, until: number): Promise<number> {
+  async #catchUp(rowsByKey: Map<DocumentKey, LiveRow>, after: number, until: number): Promise<number> {
     for await (const { revision, writes } of this.revisionsFrom(after, { progress: true })) {
       for (const { key, row } of writes) {
-        if (row === undefined) found.delete(key);
-        else found.set(key, row);
+        if (row === undefined) rowsByKey.delete(key);
+        else rowsByKey.set(key, row);
       }
       if (revision >= until) return revision;
     }

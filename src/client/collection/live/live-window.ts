@@ -14,17 +14,17 @@ export async function* windowBatches(
   source: LiveSource,
   limit: number,
 ): AsyncGenerator<LiveBatch<unknown>, void, undefined> {
-  const wanted = 2 * limit + SPARE_DOCUMENTS;
+  const capacity = 2 * limit + SPARE_DOCUMENTS;
   const isShort = ({ rows, last }: LiveSnapshot): boolean => rows.length < limit && last !== undefined;
-  let shown: readonly LiveRow[] | undefined;
-  /** Returns the batch that leads from the documents that were shown last to these, if they differ. */
-  const show = (
+  let emitted: readonly LiveRow[] | undefined;
+  /** Returns the batch that leads from the documents that were emitted last to these, if they differ. */
+  const emit = (
     { rows, revision }: LiveSnapshot,
     isSame: (one: LiveRow, other: LiveRow) => boolean,
   ): readonly LiveBatch<unknown>[] => {
-    const before = shown;
+    const before = emitted;
     const after = rows.slice(0, limit);
-    shown = after;
+    emitted = after;
     const changes = differences(before ?? [], after, revision, isSame);
     if (before === undefined) changes.push({ kind: 'ready', revision });
     return changes.length === 0
@@ -32,34 +32,34 @@ export async function* windowBatches(
       : [{ revision, changes, documents: after.map(({ document }) => document) }];
   };
   for (;;) {
-    let known = await source.snapshot(wanted);
-    if (isShort(known)) continue;
-    for await (const revision of source.revisionsFrom(known.revision)) {
-      if (revision.revision === known.revision) {
-        yield* show(known, (one, other) => textOf(one.document) === textOf(other.document));
+    let snapshot = await source.snapshot(capacity);
+    if (isShort(snapshot)) continue;
+    for await (const revision of source.revisionsFrom(snapshot.revision)) {
+      if (revision.revision === snapshot.revision) {
+        yield* emit(snapshot, (one, other) => textOf(one.document) === textOf(other.document));
         continue;
       }
-      known = applied(source, known, revision, wanted);
-      if (isShort(known)) break;
-      yield* show(known, (one, other) => one === other);
+      snapshot = applied(source, snapshot, revision, capacity);
+      if (isShort(snapshot)) break;
+      yield* emit(snapshot, (one, other) => one === other);
     }
   }
 }
 
-/** Returns the start of the result after a revision, with at most `wanted` documents. */
+/** Returns the start of the result after a revision, with at most `capacity` documents. */
 function applied(
   source: LiveSource,
   { rows, last }: LiveSnapshot,
   { revision, writes }: LiveRevision,
-  wanted: number,
+  capacity: number,
 ): LiveSnapshot {
   const written = new Map(writes.map(({ key, row }) => [key, row]));
   const next = rows.filter(({ key }) => !written.has(key));
   for (const row of written.values())
     if (row !== undefined && (last === undefined || source.compare(row.position, last) <= 0)) next.push(row);
   next.sort((one, other) => source.compare(one.position, other.position));
-  return next.length > wanted
-    ? { rows: next.slice(0, wanted), last: next[wanted - 1]?.position, revision }
+  return next.length > capacity
+    ? { rows: next.slice(0, capacity), last: next[capacity - 1]?.position, revision }
     : { rows: next, last, revision };
 }
 

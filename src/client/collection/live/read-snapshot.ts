@@ -41,15 +41,16 @@ export async function readSnapshot(
   names: readonly string[],
   add: (part: SnapshotPart) => void | Promise<void>,
   call: CallOptions,
-  held?: HeldSnapshot,
+  heldSnapshot?: HeldSnapshot,
 ): Promise<number> {
   const described = await Promise.all(
     Array.from(names.values(), (collection) => sendQuery(channel, { kind: 'describe', collection }, call)),
   );
   const revisions = described.map(({ revision }) => revision);
   const now = Math.min(...revisions);
-  if (held !== undefined && held.revision > now) throw rolledBackError(held.revision, now, 'not-applied');
-  await using merged = new MergedWrites(channel, names, held?.revision ?? now, call.signal);
+  if (heldSnapshot !== undefined && heldSnapshot.revision > now)
+    throw rolledBackError(heldSnapshot.revision, now, 'not-applied');
+  await using merged = new MergedWrites(channel, names, heldSnapshot?.revision ?? now, call.signal);
   const written = new Map(names.map((name) => [name, new Map<DocumentKey, string | undefined>()]));
   const catchUp = async (until: number): Promise<void> => {
     while (merged.revision < until) {
@@ -62,7 +63,7 @@ export async function readSnapshot(
   };
   await catchUp(Math.max(...revisions));
   for (const { status } of described) {
-    if (status === undefined || held?.names.includes(status.name) === true) continue;
+    if (status === undefined || heldSnapshot?.names.includes(status.name) === true) continue;
     const index = primaryIndex(status.key);
     const span = { collection: status.name, index, from: '', to: endOfIndex(index) };
     const read = (page: PageSpan) => sendQuery(channel, { kind: 'page', ...page }, call);

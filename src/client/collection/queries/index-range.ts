@@ -56,7 +56,7 @@ export function isAnyOf(value: unknown): value is AnyOf<IndexValue> {
 
 /** Returns a range that later changes of its values do not affect. */
 export function copyRange<Range extends AnyIndexRange>(range: Range): Range {
-  // A write refuses any other object.
+  // Any other object is not copied, since the write refuses it anyway.
   if (!isPlain(range)) return range;
   const copy: Record<string, unknown> = {};
   for (const name in range) copy[name] = copyOf(range[name]);
@@ -202,7 +202,7 @@ export function checkWrittenRange(
       `cannot use startsWith on ${indexName}, which ignores case and accents, so that acme/ also matches ACME/`,
       "Use `equal`, a filter, or an index with `collation: 'binary'`.",
     );
-  // A promise, a map or a date has no options, so it would select all documents.
+  // A promise, a map or a date has none of a range's fields, so it would select all documents.
   if (!isPlain(range))
     throw invalid(
       'needs an object literal as its range',
@@ -243,7 +243,7 @@ class QueryValues {
     return prefixes;
   }
 
-  /** Returns the positions that the bounds select, from the field at this place on. */
+  /** Returns the positions that the bounds select, starting at this field of the index. */
   bounds(
     { gt, gte, lt, lte, startsWith }: AnyIndexRange,
     at: number,

@@ -24,11 +24,11 @@ export type UniqueValues<Values> = Values extends readonly [infer Only]
 /** @throws StoreError BAD_REQUEST, KEY_INVALID */
 export function getManyQuery(
   channel: CollectionChannel,
-  given: Iterable<DocumentKey>,
+  requestedKeys: Iterable<DocumentKey>,
 ): CollectionQuery & { readonly kind: 'get-many' } {
   const keys =
-    isObject(given) && Symbol.iterator in given
-      ? Array.from(given, (key) => channel.address(key).key)
+    isObject(requestedKeys) && Symbol.iterator in requestedKeys
+      ? Array.from(requestedKeys, (key) => channel.address(key).key)
       : undefined;
   if (keys === undefined || keys.length > GET_MANY_KEYS_MAX)
     throw new StoreError('BAD_REQUEST', `getMany() needs a list of at most ${GET_MANY_KEYS_MAX} keys`);
@@ -43,9 +43,9 @@ export function getManyQuery(
 export function uniqueQuery(
   defined: DefinedCollection,
   name: string,
-  given: unknown,
+  values: unknown,
 ): { readonly equal: readonly IndexValue[]; readonly limit: number } {
-  const equal = (Array.isArray(given) ? given : [given]) as readonly IndexValue[];
+  const equal = (Array.isArray(values) ? values : [values]) as readonly IndexValue[];
   const { unique, on } = spanOf(defined, name, { equal }).index;
   const isExact = equal.length === on.length && equal.every((value) => value !== null && !isAnyOf(value));
   if (unique && isExact) return { equal, limit: 1 };

@@ -126,9 +126,9 @@ export class Pager {
       throw new StoreError('BAD_REQUEST', `scanLimit must be at least 1, not ${inspect(scanLimit)}`);
     this.#defined = defined;
     this.#index = index;
-    // A copy, since the caller may change `equal` before the cursor is made.
+    // `equal` is copied, since the caller may change it before the cursor is created.
     this.#options = { ...options, reverse, equal: options.equal?.slice() };
-    // A missing URL parameter is null or empty.
+    // Null and the empty string mean no cursor, since a missing URL parameter has one of these values.
     const start = (this.#start = cursor ? this.#readCursor(cursor) : undefined);
     const first = { limit, reverse: start?.isBackward === true ? !reverse : reverse, ...this.#span };
     this.page = start === undefined ? first : pageAfter(first, start.position, start);
@@ -174,7 +174,7 @@ export class Pager {
     const { filter, scanLimit = QUERY_SCAN_DOCUMENTS } = this.#options;
     const { limit } = this.page;
     const select = selector(this.#defined, filter);
-    const found = new Map<DocumentKey, Fieldset>();
+    const matches = new Map<DocumentKey, Fieldset>();
     let scanned = 0;
     let offset = this.#options.offset ?? 0;
     const skip = (count: number, position: string): void => {
@@ -185,7 +185,7 @@ export class Pager {
       // Each further read of a filter is larger, so that a rare match needs few round trips.
       const wanted =
         filter === undefined
-          ? limit - found.size
+          ? limit - matches.size
           : Math.min(Math.max(limit, 2 * scanned), Math.ceil(scanLimit - scanned));
       const { documents, last, revision, skipped } = await read({
         ...rest,
@@ -194,15 +194,15 @@ export class Pager {
       });
       if (skipped !== undefined) skip(skipped.documents, skipped.last);
       const pageUpTo = (position: string | undefined): DocumentPage<Fieldset> =>
-        this.pageOf([...found.values()], position, revision);
+        this.pageOf([...matches.values()], position, revision);
       for (const [at, { key, position, json }] of documents.entries()) {
         if (offset > 0) {
           skip(1, position);
           continue;
         }
         const document = select(json);
-        if (document !== undefined) found.set(key, document);
-        if (found.size === limit) return pageUpTo(at === documents.length - 1 ? last : position);
+        if (document !== undefined) matches.set(key, document);
+        if (matches.size === limit) return pageUpTo(at === documents.length - 1 ? last : position);
       }
       scanned += documents.length;
       if (last === undefined || (filter !== undefined && scanned >= scanLimit)) return pageUpTo(last);
@@ -320,9 +320,9 @@ export function selector(
   if (typeof filter !== 'function') throw new StoreError('BAD_REQUEST', INVALID_FILTER);
   return (json) => {
     const document = shape.read(json);
-    const verdict = filter(document as never);
-    if (verdict instanceof Promise) throw new StoreError('BAD_REQUEST', INVALID_FILTER);
-    return verdict ? document : undefined;
+    const isMatch = filter(document as never);
+    if (isMatch instanceof Promise) throw new StoreError('BAD_REQUEST', INVALID_FILTER);
+    return isMatch ? document : undefined;
   };
 }
 
@@ -339,7 +339,7 @@ export function scanPages<Options extends QueryOptions, Document>(
   };
   return new PagedItems(async () => {
     if (next === undefined) return undefined;
-    // A page with an offset is not limited in bytes, so it only finds the start.
+    // A page with an offset has no byte limit, so it reads only one document. The later pages use its cursor.
     const { documents, cursor } = await query(next.offset === undefined ? next : { ...next, limit: 1 });
     next = cursor === undefined ? undefined : { ...next, cursor, offset: undefined };
     return documents;

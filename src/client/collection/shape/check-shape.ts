@@ -44,8 +44,8 @@ export function checkShape(shape: Shape, json: unknown, stored: unknown, path = 
   if (json === undefined)
     return has(shape, 'absent') ? [] : [{ isError: false, path, message: `the schema requires ${path}` }];
   if (!accepts(shape, json)) {
-    const shown = excerpt(JSON.stringify(json));
-    return [{ isError: true, path, message: `${path} must be ${describeShape(shape)}, not ${shown}` }];
+    const actual = excerpt(JSON.stringify(json));
+    return [{ isError: true, path, message: `${path} must be ${describeShape(shape)}, not ${actual}` }];
   }
   const inner = (name: string | number): string => (path === '' ? String(name) : `${path}.${name}`);
   const fields = fieldsOf(json);
@@ -128,8 +128,8 @@ export function declares(shape: Shape, path: string): boolean {
 export function describeShape(shape: Shape): string {
   const all = [...new Set(shape.flatMap(({ kind, values }) => (kind === 'absent' ? [] : (values ?? kind))))];
   const more = all.length - ALTERNATIVES_SHOWN_MAX;
-  const shown = more > 0 ? [...all.slice(0, ALTERNATIVES_SHOWN_MAX), `${more} more`] : all;
-  return shown.join(' or ') || 'absent';
+  const listed = more > 0 ? [...all.slice(0, ALTERNATIVES_SHOWN_MAX), `${more} more`] : all;
+  return listed.join(' or ') || 'absent';
 }
 
 export function kindOf(json: unknown): ShapeKind {

@@ -22,7 +22,7 @@ export function judgesFieldsAlone(schema: StandardSchema): boolean {
     if (vendor === 'arktype') return isArktypeFieldwise(Reflect.get(schema, 'json'));
     return ('_zod' in schema || vendor === 'valibot') && isFieldwise(schema, new Set(), 0);
   } catch {
-    // Another version of the library has other definitions.
+    // Another version of the schema library may have internal definitions that this code cannot read.
     return false;
   }
 }

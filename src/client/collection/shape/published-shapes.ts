@@ -56,14 +56,14 @@ export class PublishedShapes {
    * @param options - `keepsKinds`: whether to leave out the values of kinds that the shape lacks
    */
   withEnumValues(shape: Shape, { keepsKinds }: { readonly keepsKinds: boolean }): Shape {
-    const widen = (own: Shape, others: Shape): Shape => {
-      if (own.length === 0 || isAny(own)) return own;
+    const widen = (base: Shape, others: Shape): Shape => {
+      if (base.length === 0 || isAny(base)) return base;
       const isEnum = (kind: string): boolean =>
-        own.some((each) => each.kind === kind && each.values !== undefined);
+        base.some((each) => each.kind === kind && each.values !== undefined);
       const added = others.filter(
         ({ kind, values }) => isEnum(kind) || (!keepsKinds && values !== undefined),
       );
-      const variants = own.map(({ fields, items, ...variant }) => {
+      const variants = base.map(({ fields, items, ...variant }) => {
         const inner = Object.entries(fields ?? {}).map(([name, each]) => [
           name,
           widen(each, fieldShape(others, name)),

@@ -35,7 +35,7 @@ export function nextDocument({ name, shape }: DefinedCollection, stored: Fieldse
     return shape.updated(stored, patched(copyOf(stored), patch), named, ...sums);
   }
   const { update } = change;
-  // The function may change its argument, and the dates and bytes in it.
+  // The function gets a deep copy, since it may change its argument, including the dates and bytes in it.
   const result: unknown = typeof update === 'function' ? update(copyOf(stored)) : update;
   if (!isRecord(result) || result instanceof Promise) {
     const problem = 'needs a patch, or a synchronous function that returns the document';

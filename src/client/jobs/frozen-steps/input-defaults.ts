@@ -28,7 +28,7 @@ export function findDefaults(sent: unknown, parsed: unknown): string | undefined
 /** Returns the input with the recorded defaults in place of those that its schema has just generated. */
 export function withDefaults<Input>(input: Input, text: string): Input {
   return (fromTypedJson(text) as Defaults).reduce(
-    (whole, [path, value]) => withValue(whole, path, value) as Input,
+    (root, [path, value]) => withValue(root, path, value) as Input,
     input,
   );
 }
@@ -42,15 +42,15 @@ function* addedPaths(sent: unknown, parsed: unknown, path: Path): Generator<Path
 }
 
 /** Copies the containers on the path, since a schema may have frozen them. */
-function withValue(whole: unknown, [key, ...rest]: Path, value: unknown): unknown {
+function withValue(root: unknown, [key, ...rest]: Path, value: unknown): unknown {
   if (key === undefined) return value;
-  if (!isContainer(whole)) return whole;
-  const part = { [key]: withValue(valueAt(whole, [key]), rest, value) };
-  return Array.isArray(whole) ? Object.assign([...whole], part) : { ...whole, ...part };
+  if (!isContainer(root)) return root;
+  const part = { [key]: withValue(valueAt(root, [key]), rest, value) };
+  return Array.isArray(root) ? Object.assign([...root], part) : { ...root, ...part };
 }
 
-function valueAt(whole: unknown, path: Path): unknown {
-  return path.reduce((part, key) => (isObject(part) ? part[key] : undefined), whole);
+function valueAt(root: unknown, path: Path): unknown {
+  return path.reduce((part, key) => (isObject(part) ? part[key] : undefined), root);
 }
 
 function isContainer(value: unknown): value is object {

@@ -95,7 +95,7 @@ export class Replay {
   /** Recorded steps that the handler has not reached in time. */
   readonly #missed = new Set<string>();
   /** New steps that do not start while the handler may have left the recorded path. */
-  readonly #held: StepRequest[] = [];
+  readonly #deferred: StepRequest[] = [];
   #wait: WaitRequest | undefined;
   /** The wait's command, while it is in flight. */
   #waiting: Promise<void> | undefined;
@@ -104,7 +104,7 @@ export class Replay {
   #lateCalls = 0;
   /** Number of unrecorded steps and waits that may still be skipped, in the search for compensations. */
   #skipsLeft: number;
-  #ended: HandlerEnd | undefined;
+  #handlerEnd: HandlerEnd | undefined;
   #stop: ReplayEnd | undefined;
   #isScheduled = false;
   #timer: NodeJS.Timeout | undefined;
@@ -134,22 +134,22 @@ export class Replay {
   follow(handler: Promise<unknown>): Promise<ReplayEnd> {
     void handler
       .then(
-        (result) => (this.#ended = { result }),
-        (error: unknown) => (this.#ended = { error }),
+        (result) => (this.#handlerEnd = { result }),
+        (error: unknown) => (this.#handlerEnd = { error }),
       )
       .then(() => this.#schedule());
     const unlisten = onAbort(this.#context.signal, () => this.#schedule());
     return new Promise<ReplayEnd>((resolve) => (this.#finish = resolve)).finally(() => {
       this.#finish = undefined;
-      this.#ended ??= { result: undefined };
+      this.#handlerEnd ??= { result: undefined };
       clearTimeout(this.#timer);
       unlisten();
     });
   }
 
   /** See `JobRun.step`. */
-  step(given: string, action: StepCall['action'], options: StepOptions<never>): Promise<unknown> {
-    const name = this.#nameOfCall(given);
+  step(requestedName: string, action: StepCall['action'], options: StepOptions<never>): Promise<unknown> {
+    const name = this.#nameOfCall(requestedName);
     return this.#request(name, (request) => {
       const parents = request.parent?.path ?? [];
       checkName(name, { has: () => this.#steps.has(name) || this.#isNestedElsewhere(name, parents) });
@@ -187,12 +187,12 @@ export class Replay {
   }
 
   /** A handler may call a step again once it has seen its failure. Each further call is recorded under a numbered name. */
-  #nameOfCall(given: string): string {
-    let name = given;
+  #nameOfCall(requestedName: string): string {
+    let name = requestedName;
     for (let call = 2; this.failures.has(name) && this.#steps.has(name) && !this.#pending.has(name); call++) {
       const suffix = ` #${call}`;
       if (this.#context.hasRunRecords)
-        name = given.slice(0, STEP_NAME_LENGTH_MAX - suffix.length).toWellFormed() + suffix;
+        name = requestedName.slice(0, STEP_NAME_LENGTH_MAX - suffix.length).toWellFormed() + suffix;
       else if (this.#log.forgetFailure(name)) this.#steps.delete(name);
       else break;
     }
@@ -229,7 +229,7 @@ export class Replay {
       if (parent?.isAbandoned === true) return;
       try {
         accept({ name, parent, turn: this.#turn, resolve, reject });
-        if (this.#ended === undefined) this.failures.onContinue();
+        if (this.#handlerEnd === undefined) this.failures.onContinue();
       } catch (error) {
         if (giveUp() !== undefined) throw error;
         this.#halt({ kind: 'permanent', error, step: undefined }, parent);
@@ -248,9 +248,9 @@ export class Replay {
     if (giveUp() !== undefined) {
       if (parent !== undefined) this.#refuse(step);
     } else if (parent !== undefined) this.#track(this.#run(step));
-    else if (this.#ended !== undefined || this.#stop?.kind === 'permanent') return;
+    else if (this.#handlerEnd !== undefined || this.#stop?.kind === 'permanent') return;
     else if (closing.aborted || this.#log.isCancelled) this.#halt({ kind: 'handover' }, undefined);
-    else if (this.failures.findSkipped() !== undefined) this.#held.push(step);
+    else if (this.failures.findSkipped() !== undefined) this.#deferred.push(step);
     else this.#track(this.#run(step));
   }
 
@@ -262,7 +262,7 @@ export class Replay {
     const end = await runStep(this.#log, this.#context, {
       call,
       parents: parent?.path ?? [],
-      act: (tx, attempt) => this.#act(step, tx, attempt),
+      act: (tx, attempt) => this.#callAction(step, tx, attempt),
       onError: (error) => this.failures.withdraw(error, name),
     });
     if (end.kind === 'failed') step.thrown = end;
@@ -270,7 +270,7 @@ export class Replay {
     else if (end.kind === 'stopped' && end.error instanceof GiveUp) this.#deliver(step, end);
   }
 
-  #act({ name, call, parent }: StepRequest, tx: Transaction, attempt: number): Promise<unknown> {
+  #callAction({ name, call, parent }: StepRequest, tx: Transaction, attempt: number): Promise<unknown> {
     // After a conflict, the action calls its nested steps again.
     for (const [nested, parents] of this.#steps) if (parents.includes(name)) this.#steps.delete(nested);
     return new StepScope(this, name, parent).call(call, tx, attempt, this.#context.signal);
@@ -280,14 +280,14 @@ export class Replay {
   async #searchWithin(step: StepRequest): Promise<void> {
     const { channel, signal } = this.#context;
     this.#pending.delete(step.name);
-    await this.#act(step, new Transaction(channel, () => ({ signal })), 1).catch(() => undefined);
+    await this.#callAction(step, new Transaction(channel, () => ({ signal })), 1).catch(() => undefined);
     this.#pending.set(step.name, step);
     if (step.parent !== undefined && !isOutcome(this.#log.step(step.name))) this.#refuse(step);
   }
 
-  #track(work: Promise<void>): void {
+  #track(task: Promise<void>): void {
     this.#running++;
-    void work.catch(this.#context.fail).then(() => {
+    void task.catch(this.#context.fail).then(() => {
       this.#running--;
       this.#schedule();
     });
@@ -314,7 +314,7 @@ export class Replay {
     const { signal } = this.#context;
     clearTimeout(this.#timer);
     if (signal.aborted) return this.#abort(signal.reason);
-    for (const step of this.#held.splice(0)) this.#start(step);
+    for (const step of this.#deferred.splice(0)) this.#start(step);
     const { entries } = this.#log;
     const at = entries.findIndex((each) => isOutcome(each) && this.#pending.has(each.name));
     const next = entries[at];
@@ -367,7 +367,7 @@ export class Replay {
 
   #onIdle(): void {
     const wait = this.#wait;
-    const ended = this.#ended;
+    const handlerEnd = this.#handlerEnd;
     const stop = this.#stop;
     const known = wait && this.#log.signal(wait.name);
     const hasGivenUp = this.#context.giveUp() !== undefined;
@@ -375,13 +375,14 @@ export class Replay {
     if (
       stop !== undefined &&
       !hasGivenUp &&
-      (stop.kind === 'permanent' || ended === undefined || 'result' in ended)
+      (stop.kind === 'permanent' || handlerEnd === undefined || 'result' in handlerEnd)
     )
       return this.#finish?.(stop);
     if (wait !== undefined && known !== undefined && known.state !== 'waiting')
       return this.#deliver(wait, { result: valueOf(known) });
     const skipped = this.#log.find('gave-up') === undefined ? this.failures.findSkipped() : undefined;
-    const goesOn = ended === undefined ? this.#pending.size > 0 || wait !== undefined : 'result' in ended;
+    const goesOn =
+      handlerEnd === undefined ? this.#pending.size > 0 || wait !== undefined : 'result' in handlerEnd;
     if (skipped !== undefined && (goesOn || hasGivenUp)) {
       const { failure, next } = skipped;
       if (this.#awaitsHandler([next])) return;
@@ -391,17 +392,17 @@ export class Replay {
       const [request = wait] = this.#pending.values();
       if (
         request !== undefined &&
-        (ended === undefined || (this.#skipsLeft > 0 && this.#unreached().length > 0))
+        (handlerEnd === undefined || (this.#skipsLeft > 0 && this.#unreached().length > 0))
       )
         return this.#refuse(request);
-      if (ended === undefined && stop !== undefined) return this.#finish?.(stop);
+      if (handlerEnd === undefined && stop !== undefined) return this.#finish?.(stop);
       if (
-        ended !== undefined &&
+        handlerEnd !== undefined &&
         this.#awaitsHandler(this.#unreached().filter(({ parents }) => parents === undefined))
       )
         return;
     }
-    if (ended !== undefined) this.#finish?.({ kind: 'ended', ...ended });
+    if (handlerEnd !== undefined) this.#finish?.({ kind: 'ended', ...handlerEnd });
     else if (wait !== undefined) this.#track((this.#waiting = this.#beginWait(wait)));
   }
 
@@ -417,9 +418,9 @@ export class Replay {
   /** Rejects all requests, so that the handler returns. An action that ignores its signal is waited for. */
   #abort(error: unknown): void {
     for (const request of [...this.#pending.values(), ...(this.#wait ? [this.#wait] : [])])
-      if (request.parent !== undefined || (this.#running === 0 && this.#ended === undefined))
+      if (request.parent !== undefined || (this.#running === 0 && this.#handlerEnd === undefined))
         this.#deliver(request, { error });
-    const isFinished = this.#running === 0 && (this.#ended !== undefined || this.#stop !== undefined);
+    const isFinished = this.#running === 0 && (this.#handlerEnd !== undefined || this.#stop !== undefined);
     if (isFinished) this.#finish?.({ kind: 'ended', error });
   }
 }

@@ -56,12 +56,13 @@ export async function runStep(
   run: StepRun,
 ): Promise<StepEnd> {
   const { call, parents } = run;
-  const known = log.step(call.name);
-  if (known === undefined && !log.reserve(call.name)) return { kind: 'permanent', error: stepsFullError() };
+  const recorded = log.step(call.name);
+  if (recorded === undefined && !log.reserve(call.name))
+    return { kind: 'permanent', error: stepsFullError() };
   if (call.attempts !== undefined && !context.hasRunRecords)
     throw new StoreError('VERSION_UNSUPPORTED', 'the `attempts` of a step need release 0.14 on every node');
-  const before = known?.attempts ?? 0;
-  // The count starts again once a dead letter is retried.
+  const before = recorded?.attempts ?? 0;
+  // The modulo restarts the attempt count after a dead letter is retried.
   const attempt = (before % (call.attempts ?? Infinity)) + 1;
   const entry = { name: call.name, ...(parents.length > 0 && { parents }) };
   const done = { ...entry, state: 'done', hasUndo: call.undo !== undefined } as const;
@@ -82,7 +83,7 @@ export async function runStep(
     value: context.errors.encode(error),
     attempts: error instanceof RetryAfter ? before : before + 1,
     tookMs: Math.round(performance.now() - startMs),
-    ...((failure.of !== 'action' || isLate || known?.hasActed === true) && { hasActed: true }),
+    ...((failure.of !== 'action' || isLate || recorded?.hasActed === true) && { hasActed: true }),
   });
   return unrecorded === undefined ? end : { kind: 'permanent', error: unrecorded.error };
 }
