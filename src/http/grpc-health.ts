@@ -18,8 +18,8 @@ export function encodeHealthRequest(service: string): Buffer {
 }
 
 /** Decodes the serving status from a health check response: protobuf field 1, or 0 if that field is omitted. */
-export function decodeHealthStatus(answer: Uint8Array): number {
-  return answer[5] === 0x08 ? (answer[6] ?? 0) : 0;
+export function decodeHealthStatus(response: Uint8Array): number {
+  return response[5] === 0x08 ? (response[6] ?? 0) : 0;
 }
 
 /** The problem that an HTTP/2 health check reports if the server does not respond. */

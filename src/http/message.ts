@@ -102,8 +102,8 @@ export type ExchangeHandler = (head: RequestHead, exchange: ServerExchange) => B
 
 /**
  * One side of an HTTP connection, without I/O. The socket's owner passes all received bytes to `read`. After
- * `output.onChange`, the owner writes the content of `output` to the socket, and checks `isFull` and `isOver`. While the
- * socket's buffer is full, the content stays in `output`, which applies backpressure to senders.
+ * `output.onChange`, the owner writes the content of `output` to the socket, and checks `isFull` and `isFinished`.
+ * While the socket's buffer is full, the content stays in `output`, which applies backpressure to senders.
  */
 export interface HttpConnection {
   readonly output: Output;

@@ -44,12 +44,12 @@ export class Output {
 
   /** Returns all buffered chunks and clears the buffer. */
   take(): readonly (string | Uint8Array)[] {
-    const pieces = this.#chunks;
-    if (this.#text !== '') pieces.push(this.#text);
+    const chunks = this.#chunks;
+    if (this.#text !== '') chunks.push(this.#text);
     this.#text = '';
     this.#chunks = [];
     this.#bytes = 0;
-    return pieces;
+    return chunks;
   }
 }
 

@@ -91,7 +91,7 @@ export class Listener {
   readonly #peers: WebSocketServer;
   readonly #clients: WebSocketServer;
   /** Sockets that have sent no request yet, with the time at which they connected, oldest first. */
-  readonly #silent = new Map<Duplex, number>();
+  readonly #awaitingRequest = new Map<Duplex, number>();
   #address: Address = { host: '', port: 0 };
   #sockets = 0;
   #closing = false;
@@ -133,8 +133,8 @@ export class Listener {
     this.#server.maxHeadersCount = 0;
     this.#server.maxConnections = limits.socketsMax;
     options.tls?.share(this.#server, options, (plain, secured) => {
-      this.#silent.delete(plain);
-      this.#silent.set(secured, performance.now());
+      this.#awaitingRequest.delete(plain);
+      this.#awaitingRequest.set(secured, performance.now());
     });
     this.#server.on('clientError', (error: ClientError, socket) => {
       if (error.rawPacket?.[0] === TLS_FIRST_BYTE && options.tls === undefined)
@@ -145,7 +145,7 @@ export class Listener {
       options.gate.accepted();
       this.#sockets++;
       socket.once('close', () => this.#sockets--);
-      this.#silent.set(socket, performance.now());
+      this.#awaitingRequest.set(socket, performance.now());
       this.#limitSilent();
     });
     this.#server.on('drop', () => {
@@ -191,19 +191,22 @@ export class Listener {
     const { socketsMax, connectionsMax } = this.#options.limits;
     const silentMax = this.#sockets <= connectionsMax ? connectionsMax : (socketsMax - connectionsMax) / 2;
     const beforeMs = performance.now() - SILENT_MS;
-    for (const [oldest, sinceMs] of this.#silent) {
-      if (!oldest.destroyed && (this.#silent.size <= silentMax || sinceMs > beforeMs)) return;
-      this.#silent.delete(oldest);
+    for (const [oldest, sinceMs] of this.#awaitingRequest) {
+      if (!oldest.destroyed && (this.#awaitingRequest.size <= silentMax || sinceMs > beforeMs)) return;
+      this.#awaitingRequest.delete(oldest);
       oldest.destroy();
     }
   }
 
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    this.#silent.delete(request.socket);
+    this.#awaitingRequest.delete(request.socket);
     const refused = this.#options.tls?.refuse(request.socket, { isPeer: false });
     if (refused === undefined) return this.#route(request, response);
-    const answer = refusal(refused.status, refused.code, refused.message);
-    respond(response, refused.code === 'NOT_ENCRYPTED' ? { ...answer, headers: USE_TLS } : answer);
+    const errorResponse = refusal(refused.status, refused.code, refused.message);
+    respond(
+      response,
+      refused.code === 'NOT_ENCRYPTED' ? { ...errorResponse, headers: USE_TLS } : errorResponse,
+    );
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -221,7 +224,7 @@ export class Listener {
   }
 
   #onUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    this.#silent.delete(socket);
+    this.#awaitingRequest.delete(socket);
     const destroy = (): void => void socket.destroy();
     // A caller that gives up while it waits must not hold on to its socket.
     socket.on('error', destroy).once('end', destroy);

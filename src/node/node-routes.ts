@@ -81,12 +81,12 @@ function readiness(reason: string | undefined): NodeHttpResponse {
 
 /** Responds to plain HTTP requests on a WebSocket path with 426 Upgrade Required. */
 function webSocketRoute(path: string): HttpRoute {
-  const answer = refusal(426, 'BAD_REQUEST', `${path} speaks WebSocket`);
+  const response = refusal(426, 'BAD_REQUEST', `${path} speaks WebSocket`);
   const headers = { upgrade: 'websocket', connection: 'upgrade' };
   return {
     path,
     methods: METHODS,
     access: { kind: 'public', reason: 'it only asks for an upgrade' },
-    answer: () => ({ ...answer, headers }),
+    answer: () => ({ ...response, headers }),
   };
 }

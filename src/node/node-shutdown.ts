@@ -111,12 +111,12 @@ export class NodeShutdown {
     const { self, hub, log } = this.#dependencies;
     for (let attempt = 0; attempt < HANDOVERS_MAX; attempt++) {
       if (replica.leader !== self || !this.#hasSuccessor(replica)) return;
-      const answer: { reply?: ReplicaReply } = {};
+      const transfer: { reply?: ReplicaReply } = {};
       void hub.requests
         .ask((caller) => ({ kind: 'transfer', caller, to: undefined, isForced: true }))
-        .then((reply) => (answer.reply = reply));
-      while (answer.reply === undefined && !this.isOver && this.#hasSuccessor(replica)) await pause();
-      const { reply } = answer;
+        .then((reply) => (transfer.reply = reply));
+      while (transfer.reply === undefined && !this.isOver && this.#hasSuccessor(replica)) await pause();
+      const { reply } = transfer;
       if (reply?.kind === 'result') log.info('handed over', { leader: Number(reply.result) });
       else log.warn('not handed over', { reason: reply?.message ?? 'no other voter is available' });
     }
@@ -182,10 +182,10 @@ function stuck(ms: number): StopReason {
   return { kind: 'failed', code: 'DISK_FAILED', message, isStuck: true };
 }
 
-/** Waits for `work`, and returns whether it finished within `limitMs()`. That timeout may change during the wait. */
-async function finishesWithin(work: Promise<unknown>, limitMs: () => number): Promise<boolean> {
+/** Waits for `promise`, and returns whether it resolved within `limitMs()`. That timeout may change meanwhile. */
+async function finishesWithin(promise: Promise<unknown>, limitMs: () => number): Promise<boolean> {
   const sinceMs = performance.now();
-  const ended = work.then(() => true);
+  const ended = promise.then(() => true);
   for (let isFinished = false; !isFinished; isFinished = performance.now() - sinceMs > limitMs()) {
     if (await Promise.race([ended, pause()])) return true;
   }

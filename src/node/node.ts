@@ -51,15 +51,15 @@ const INTERVAL_MS = 1_000;
  * @throws StoreError CONFIG_INVALID, PORT_IN_USE, DIRECTORY_LOCKED, DIRECTORY_MISMATCH, LOG_CORRUPT, STATE_CORRUPT,
  *   AMNESIA, MEMBER_REMOVED, DISK_FULL, DISK_FAILED
  */
-export async function startNode(settings: NodeConfig, parts: NodeOptions = {}): Promise<RunningNode> {
-  const node = await assembleNode(settings, parts);
+export async function startNode(settings: NodeConfig, options: NodeOptions = {}): Promise<RunningNode> {
+  const node = await assembleNode(settings, options);
   if (settings.machines.length === 0 && settings.valuesOnDisk !== true) return node;
   return new ReloadingNode(node, (address) =>
-    assembleNode({ ...settings, rebuild: false, listen: parseAddress('listen', address) }, parts),
+    assembleNode({ ...settings, rebuild: false, listen: parseAddress('listen', address) }, options),
   );
 }
 
-async function assembleNode(settings: NodeConfig, parts: NodeOptions): Promise<RunningNode> {
+async function assembleNode(settings: NodeConfig, options: NodeOptions): Promise<RunningNode> {
   requireNodeJs();
   const system = systemLimits();
   const { memoryBytes = system.memoryBytes } = settings;
@@ -67,7 +67,7 @@ async function assembleNode(settings: NodeConfig, parts: NodeOptions): Promise<R
   const limits = { ...capClientLimits(settings.limits, system), stateBytesMax };
   const config = { ...settings, memoryBytes, limits };
   const metrics = new Metrics();
-  const log = parts.log ?? SILENT_LOG;
+  const log = options.log ?? SILENT_LOG;
   const monitor = metrics.machineFailures.monitor(config.machines, log);
   const machines = [...builtInMachines(config.limits), ...config.machines];
   const root = createTimedRoot(machines, () => createTimeLimit(config, withoutRepeats(log)), monitor);
@@ -81,7 +81,7 @@ async function assembleNode(settings: NodeConfig, parts: NodeOptions): Promise<R
   if (stateBytesMax < settings.limits.stateBytesMax)
     log.warn('limit lowered', { stateBytesMax, message: 'a node cannot address more bytes of records' });
   const tls = config.tls && new NodeTls({ ...config, settings: config.tls, log });
-  const storages = await (parts.openStorages ?? openStorages)(config, metrics);
+  const storages = await (options.openStorages ?? openStorages)(config, metrics);
   try {
     const endLoading = logLoadingProgress(metrics, log);
     const opening = [
@@ -98,7 +98,7 @@ async function assembleNode(settings: NodeConfig, parts: NodeOptions): Promise<R
     reportDamage(contents, state, restored, identity, log);
     await reviewQuarantine(storages, restored, log);
     const node = new AssembledNode(config, root, log, metrics, storages, identity, restored, tls);
-    await node.start(parts.waitsForAddress === true);
+    await node.start(options.waitsForAddress === true);
     void node.stopped.then(() => tls?.close());
     return node;
   } catch (error) {

@@ -11,7 +11,7 @@ import type { RunningNode } from './running-node.ts';
  * @throws StoreError CONFIG_INVALID, PORT_IN_USE, DIRECTORY_LOCKED, DIRECTORY_MISMATCH, LOG_CORRUPT, STATE_CORRUPT,
  *   AMNESIA, MEMBER_REMOVED, DISK_FULL, DISK_FAILED
  */
-export async function startNode(settings: NodeConfig, parts?: NodeOptions): Promise<RunningNode> {
+export async function startNode(settings: NodeConfig, options?: NodeOptions): Promise<RunningNode> {
   const node = await import('./node.ts');
-  return node.startNode(settings, parts);
+  return node.startNode(settings, options);
 }

@@ -32,22 +32,24 @@ export async function gatewayViews(
     .slice(0, QUERIED_GATEWAYS_MAX);
   const views = await Promise.all(
     gateways.map(async (each) => {
-      const place = formatHostPort(each.address, selfReportPort(each, REQUESTS_REPORT) ?? each.port);
-      const url = new URL(`${each.meta['scheme'] === 'https' ? 'https' : 'http'}://${place}${REPORT_PATH}`);
+      const endpoint = formatHostPort(each.address, selfReportPort(each, REQUESTS_REPORT) ?? each.port);
+      const url = new URL(
+        `${each.meta['scheme'] === 'https' ? 'https' : 'http'}://${endpoint}${REPORT_PATH}`,
+      );
       const report = await fetchJson(url, {
         timeoutMs: RESPONSE_TIMEOUT_MS,
         dispatcher: connectionsTo(each),
       }).catch(() => undefined);
       const states: unknown = report?.['states'];
-      return Array.isArray(states) ? states.flatMap((state) => readView(place, service, state)) : [];
+      return Array.isArray(states) ? states.flatMap((state) => readView(endpoint, service, state)) : [];
     }),
   );
   return views.flat();
 }
 
-function readView(gateway: string, wanted: string, state: unknown): readonly GatewayView[] {
+function readView(gateway: string, requestedService: string, state: unknown): readonly GatewayView[] {
   if (!isObject(state)) return [];
   const { service, instance, isUsed, note } = state;
-  if (service !== wanted || typeof instance !== 'string') return [];
+  if (service !== requestedService || typeof instance !== 'string') return [];
   return [{ gateway, instance, isUsed: isUsed === true, note: typeof note === 'string' ? note : '' }];
 }

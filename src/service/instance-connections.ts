@@ -21,7 +21,7 @@ interface CachedPool {
   readonly shared: FetchDispatcher | undefined;
 }
 
-const known = new WeakMap<ServiceInstance, CachedPool>();
+const pools = new WeakMap<ServiceInstance, CachedPool>();
 
 /**
  * Returns a `fetch` connection pool for one instance. The pool is garbage-collected with the instance, whereas the
@@ -35,7 +35,7 @@ export function connectionsTo(
   instance: ServiceInstance,
   secureContext?: SecureContext,
 ): FetchDispatcher | undefined {
-  const last = known.get(instance);
+  const last = pools.get(instance);
   const shared = sharedConnections();
   if (last !== undefined && last.secureContext === secureContext && last.shared === shared)
     return last.connections;
@@ -44,7 +44,7 @@ export function connectionsTo(
     ...(secureContext && { secureContext }),
   });
   if (connections === undefined) return undefined;
-  known.set(instance, { connections, secureContext, shared });
+  pools.set(instance, { connections, secureContext, shared });
   return connections;
 }
 
@@ -66,7 +66,7 @@ export function newConnections(connect: object): FetchDispatcher | undefined {
 
 /** Makes subsequent calls open new connections. Requests on existing connections continue. */
 export function discardConnections(instance: ServiceInstance): void {
-  known.delete(instance);
+  pools.delete(instance);
 }
 
 function sharedConnections(): FetchDispatcher | undefined {

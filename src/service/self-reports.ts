@@ -20,9 +20,9 @@ export const METRICS_REPORT_PATH = '/_kvorum/figures';
 const REPORTS_PORT_FIELD = 'tellsPort';
 
 /** Returns the metadata that advertises these reports. */
-export function selfReportMeta(words: readonly string[], port?: number): Readonly<Record<string, string>> {
+export function selfReportMeta(reports: readonly string[], port?: number): Readonly<Record<string, string>> {
   return {
-    [REPORTS_FIELD]: words.join(' '),
+    [REPORTS_FIELD]: reports.join(' '),
     ...(port !== undefined && { [REPORTS_PORT_FIELD]: String(port) }),
   };
 }

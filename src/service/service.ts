@@ -218,17 +218,17 @@ export class Service implements AsyncDisposable {
 
   async #stop(): Promise<void> {
     clearInterval(this.#ticker);
-    const { work, client, ownsClient, noticeMs } = this.#dependencies;
+    const { work: workload, client, ownsClient, noticeMs } = this.#dependencies;
     // Wait for a running check first, since it may be registering the instance.
     await this.#checking?.catch(() => undefined);
-    if (!this.#registrations.isEmpty && !work.isOver) {
+    if (!this.#registrations.isEmpty && !workload.isOver) {
       await this.#registrations.report('draining');
       await sleep(noticeMs);
     }
     const goodbyes = this.#drainActions.map(async (action) => action());
-    await waitAtMost(Promise.allSettled([work.finish(), ...goodbyes]), DRAIN_TIMEOUT_MS);
+    await waitAtMost(Promise.allSettled([workload.finish(), ...goodbyes]), DRAIN_TIMEOUT_MS);
     await this.#registrations.close();
-    await work.end();
+    await workload.end();
     for (const other of this.#remoteServices.values()) other.close();
     if (ownsClient) await client.close();
     this.#dependencies.onClosed?.();

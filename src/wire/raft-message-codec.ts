@@ -98,7 +98,7 @@ const PLAIN_FIELDS: {
   'snapshot-response': { snapshot: 'position', nextChunk: 'integer', data: 'bytes' },
 };
 
-const OVERRUN_ANSWERS = ['asks', 'applied', 'behind', 'restarted', 'agrees'] as const;
+const OVERRUN_REPLIES = ['asks', 'applied', 'behind', 'restarted', 'agrees'] as const;
 
 export const ENTRY_KINDS: Readonly<Record<EntryKind, number>> = { noop: 0, command: 1, configuration: 2 };
 
@@ -200,8 +200,8 @@ function readMessage(kind: Message['kind'] | undefined, fields: FieldReader): Me
       const index = fields.integer('index', 1);
       const step = fields.text('step', MACHINE_NAME_LENGTH_MAX);
       const hold = fields.integer('hold');
-      const answer = fields.choice('answer', OVERRUN_ANSWERS);
-      return { kind, from, to, term, index, step, hold, answer };
+      const reply = fields.choice('answer', OVERRUN_REPLIES);
+      return { kind, from, to, term, index, step, hold, answer: reply };
     }
     case 'repair-response':
       return { kind, from, to, term, entries: readRepairEntries(fields) };

@@ -99,7 +99,7 @@ export class GatewayRegistration {
       try {
         const address = await this.#address.refresh();
         const text = JSON.stringify([address, meta]);
-        // `place` is undefined until the network is up, which may be after the gateway has started.
+        // `address` is undefined until the network is up, which may be after the gateway has started.
         if (address === undefined || this.#published === text || this.#isClosed) return;
         const description = { service: GATEWAY_NAME, id: this.id, ...address, meta, ttlMs: TTL_MS };
         // This registration replaces the previous one, whose heartbeats stop automatically.

@@ -38,10 +38,10 @@ export function readTarget(url: string): RequestTarget | BadTarget {
   const host = url.startsWith('/') ? undefined : ABSOLUTE.exec(url);
   if (host === null) return bad('the path does not start with a slash');
   const relative = host === undefined ? url : url.slice(host[0].length);
-  const question = relative.indexOf('?');
-  const path = (question < 0 ? relative : relative.slice(0, question)) || '/';
-  const search = question < 0 ? '' : relative.slice(question);
-  const place = { search, host: host?.[1] };
+  const queryStart = relative.indexOf('?');
+  const path = (queryStart < 0 ? relative : relative.slice(0, queryStart)) || '/';
+  const search = queryStart < 0 ? '' : relative.slice(queryStart);
+  const searchAndHost = { search, host: host?.[1] };
   if (!NEEDS_NORMALIZATION.test(path))
     return { kind: 'good', path, hasEncodedSlash: false, search, host: host?.[1] };
   if (/%(?![\dA-Fa-f]{2})/.test(path))
@@ -51,7 +51,14 @@ export function readTarget(url: string): RequestTarget | BadTarget {
   const spelled = resolve(unresolved);
   if (spelled === undefined) return bad('the path is ambiguous');
   const plain = unescape(spelled);
-  return { kind: 'good', path: plain, spelled, unresolved, hasEncodedSlash: /%2F|%5C/.test(plain), ...place };
+  return {
+    kind: 'good',
+    path: plain,
+    spelled,
+    unresolved,
+    hasEncodedSlash: /%2F|%5C/.test(plain),
+    ...searchAndHost,
+  };
 }
 
 /**

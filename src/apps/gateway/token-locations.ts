@@ -80,7 +80,7 @@ export function cookiesWithoutTokens(header: string, locations: readonly TokenLo
 }
 
 function namesOf(locations: readonly TokenLocation[], kind: TokenLocation['kind']): readonly string[] {
-  return locations.filter((place) => place.kind === kind).map(({ name }) => name);
+  return locations.filter((location) => location.kind === kind).map(({ name }) => name);
 }
 
 function parameterIn(part: string): readonly [name: string, value: string] {

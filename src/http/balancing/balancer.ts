@@ -95,13 +95,14 @@ export class Balancer<T extends Instance> {
   choose(request: ChoiceRequest<T>, nowMs: number): Choice<T> | Waiting | Refusal {
     const obstacle = this.#obstacle(request, nowMs);
     if (obstacle === undefined) return this.#chooseNow(request, nowMs);
-    if (request.onChosen === undefined || obstacle === 'too-many-streams') return this.#refuse(obstacle);
-    if (this.#waitQueue.length >= this.#limits.requestsWaitingMax) return this.#refuse('too-busy');
+    if (request.onChosen === undefined || obstacle === 'too-many-streams')
+      return this.#createRefusal(obstacle);
+    if (this.#waitQueue.length >= this.#limits.requestsWaitingMax) return this.#createRefusal('too-busy');
     const leave = this.#waitQueue.join(request);
     return {
       kind: 'waiting',
       untilMs: obstacle === 'no-instance' ? nowMs + this.#limits.instanceWaitMs : Infinity,
-      giveUp: () => (leave() ? this.#refuse(obstacle) : undefined),
+      giveUp: () => (leave() ? this.#createRefusal(obstacle) : undefined),
     };
   }
 
@@ -112,10 +113,10 @@ export class Balancer<T extends Instance> {
   retry(failed: Choice<T>, request: RetryInfo, nowMs: number): Choice<T> | Refusal {
     const rule = retryRule(failed.result, request);
     const obstacle = this.#retryObstacle(failed, rule, nowMs);
-    if (obstacle !== undefined) return this.#refuse(obstacle);
+    if (obstacle !== undefined) return this.#createRefusal(obstacle);
     const { retryPauseMinMs, retryPauseMaxMs } = this.#limits;
     const pauseMs = rule === 'at-once' ? 0 : this.#random.integer(retryPauseMinMs, retryPauseMaxMs);
-    if (pauseMs >= (request.leftMs ?? Infinity)) return this.#refuse('no-time-left');
+    if (pauseMs >= (request.leftMs ?? Infinity)) return this.#createRefusal('no-time-left');
     const repeats = failed.repeats + (rule === 'at-once' ? 0 : 1);
     const choice = this.#begin(this.#chooseForRetry(failed, nowMs), {
       nowMs,
@@ -232,7 +233,7 @@ export class Balancer<T extends Instance> {
     }
   }
 
-  #refuse(reason: RefusalReason): Refusal {
+  #createRefusal(reason: RefusalReason): Refusal {
     return { kind: 'refused', reason, retryAfterMs: this.#limits.retryAfterMs };
   }
 }
@@ -247,9 +248,9 @@ class WaitQueue<T> {
 
   /** Appends an item. Returns a function that removes the item and returns whether it was still queued. */
   join(item: T): () => boolean {
-    const place = { item };
-    this.#waiting.add(place);
-    return () => this.#waiting.delete(place);
+    const entry = { item };
+    this.#waiting.add(entry);
+    return () => this.#waiting.delete(entry);
   }
 
   /** Removes and returns the first item. */

@@ -71,8 +71,8 @@ export class MemberPool<T extends Instance> {
   /** Records the result of a request in the instance's response time and circuit breaker. */
   answered(member: Member<T>, result: Result, durationMs: number, nowMs: number): void {
     const { response, circuitBreaker } = member;
-    const verdict = classifyResult(result);
-    switch (verdict) {
+    const outcome = classifyResult(result);
+    switch (outcome) {
       case 'nothing':
         return response.abandoned(0, nowMs);
       case 'success':
@@ -81,7 +81,7 @@ export class MemberPool<T extends Instance> {
         return response.succeeded(durationMs, nowMs);
       default:
         response.failed(durationMs, this.#mean.valueMs, nowMs);
-        if (verdict === 'failure') circuitBreaker.failed(result);
+        if (outcome === 'failure') circuitBreaker.failed(result);
         if (circuitBreaker.shouldOpen) this.#eject(member, nowMs);
     }
   }
@@ -152,8 +152,8 @@ function markReplaced<T extends Instance>(
     // A critical instance replaces no other, since processes may share a port and the others may still run. Port 0
     // means that the instance does not listen.
     if (status === 'critical' || !replacing.includes(status) || port === 0) continue;
-    const place = formatHostPort(address, port);
-    latest.set(place, Math.max(latest.get(place) ?? 0, registerRevision));
+    const endpoint = formatHostPort(address, port);
+    latest.set(endpoint, Math.max(latest.get(endpoint) ?? 0, registerRevision));
   }
   for (const member of members.values()) {
     const { address, port, registerRevision = 0 } = member.instance;

@@ -51,7 +51,7 @@ export class ResponseTime {
 
   /**
    * Counts a failure as a slow response, so that an instance that fails fast does not look like the fastest. The n-th
-   * consecutive failure counts as `meanMs × 2^n`, capped at `FAILURE_MAX_MS`, or as `tookMs` if that is larger. The
+   * consecutive failure counts as `meanMs × 2^n`, capped at `FAILURE_MAX_MS`, or as `durationMs` if that is larger. The
    * penalty starts small because a single failure may be caused by the request.
    */
   failed(durationMs: number, meanMs: number, nowMs: number): void {

@@ -211,6 +211,6 @@ function readAfterRefusal(socket: Socket, hasBegun: () => boolean): void {
         socket.once('end', () => done(error));
       else done(error);
     };
-  socket._write = (piece, encoding, done) => write.call(socket, piece, encoding, atEnd(done));
-  if (writeMany) socket._writev = (pieces, done) => writeMany.call(socket, pieces, atEnd(done));
+  socket._write = (chunk, encoding, done) => write.call(socket, chunk, encoding, atEnd(done));
+  if (writeMany) socket._writev = (chunks, done) => writeMany.call(socket, chunks, atEnd(done));
 }

@@ -30,7 +30,7 @@ export class InstancePools<T extends Instance> {
   /** All pools that have connections, including those that only finish their requests. */
   readonly #all = new Set<Pool>();
   /** Saves building a key for each request. */
-  #known = new WeakMap<T, Pool>();
+  #poolByInstance = new WeakMap<T, Pool>();
   #secureContext: SecureContext | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -47,18 +47,18 @@ export class InstancePools<T extends Instance> {
     }
     // The WebSocket handshake uses HTTP/1. An instance in HTTP/2 never sees an offer of another protocol.
     if (request.upgrade === 'websocket') return this.#poolOf(instance, false).send(request, handler);
-    let pool = this.#known.get(instance);
+    let pool = this.#poolByInstance.get(instance);
     if (pool === undefined) {
       pool = this.#poolOf(instance, this.#dialer.isHttp2(instance));
-      this.#known.set(instance, pool);
+      this.#poolByInstance.set(instance, pool);
     }
     return pool.send(request, handler);
   }
 
   /** Closes the connections to all other instances, once their requests have completed. */
   retain(instances: readonly T[]): void {
-    const places = instances.map((instance) => this.#dialer.addressOf(instance));
-    const used = new Set(places.flatMap((address) => [keyOf(address, true), keyOf(address, false)]));
+    const addresses = instances.map((instance) => this.#dialer.addressOf(instance));
+    const used = new Set(addresses.flatMap((address) => [keyOf(address, true), keyOf(address, false)]));
     for (const [key, pool] of this.#pools) {
       if (used.has(key)) continue;
       pool.close();
@@ -78,7 +78,7 @@ export class InstancePools<T extends Instance> {
 
   #forget(key: string): void {
     this.#pools.delete(key);
-    this.#known = new WeakMap();
+    this.#poolByInstance = new WeakMap();
   }
 
   #maintain(): void {

@@ -235,10 +235,10 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
   /** Handles a client error: sends an error response, unless a response has already started, and closes the connection. */
   #fail(error: Http1Error, reason: ResetReason = 'malformed'): void {
     const before = this.#exchange;
-    const isAnswerable = before === undefined || before.isUnanswered;
+    const canRespond = before === undefined || before.isUnanswered;
     this.#stop();
     before?.abortByPeer(reason);
-    if (!isAnswerable) return;
+    if (!canRespond) return;
     this.#isFinished = false;
     this.#isLast = true;
     const exchange = new Http1Exchange(this, UNPARSED_REQUEST);

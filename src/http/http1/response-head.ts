@@ -44,7 +44,7 @@ export function parseResponseHead(
   const first = lines[0] ?? '';
   if (!STATUS_LINE.test(first)) throw new Http1Error('the status line is not HTTP/1');
   const status = Number(first.slice(9, 12));
-  const facts: ConnectionHeaders = {
+  const connectionHeaders: ConnectionHeaders = {
     length: undefined,
     coding: undefined,
     connection: '',
@@ -53,28 +53,33 @@ export function parseResponseHead(
     hasBody: status >= 200 && status !== 204,
   };
   const headers: string[] = [];
-  for (let at = 1; at < lines.length; at++) readHeader(lines[at] ?? '', headers, facts);
-  const { connection } = facts;
-  const framing = framingOf(status, request.method === 'HEAD', facts);
+  for (let at = 1; at < lines.length; at++) readHeader(lines[at] ?? '', headers, connectionHeaders);
+  const { connection } = connectionHeaders;
+  const framing = framingOf(status, request.method === 'HEAD', connectionHeaders);
   // A chunked body is accepted in HTTP/1.0, but the connection must then be closed (RFC 9112, section 6.1).
   const isKeptAlive =
     first[7] === '1'
       ? !/(?:^|,)\s*close\s*(?:,|$)/i.test(connection)
-      : /keep-alive/i.test(connection) && facts.coding === undefined;
+      : /keep-alive/i.test(connection) && connectionHeaders.coding === undefined;
   return {
     status,
     reason: first.slice(13),
     fields: withoutConnectionFields(headers, connection),
     framing,
-    length: facts.hasBody && facts.length !== undefined ? Number(facts.length) : undefined,
+    length:
+      connectionHeaders.hasBody && connectionHeaders.length !== undefined
+        ? Number(connectionHeaders.length)
+        : undefined,
     isEnd: framing === 'none',
-    upgrade: status === 101 ? switchedTo(facts.upgrade, request.upgrade) : undefined,
+    upgrade: status === 101 ? switchedTo(connectionHeaders.upgrade, request.upgrade) : undefined,
     keepAliveMs:
-      isKeptAlive && hasReliableEnd(framing, facts) ? keepAliveTimeoutMs(facts.keepAlive) : undefined,
+      isKeptAlive && hasReliableEnd(framing, connectionHeaders)
+        ? keepAliveTimeoutMs(connectionHeaders.keepAlive)
+        : undefined,
   };
 }
 
-function readHeader(line: string, headers: string[], facts: ConnectionHeaders): void {
+function readHeader(line: string, headers: string[], connectionHeaders: ConnectionHeaders): void {
   const colon = line.indexOf(':');
   // A space before the colon must be removed (RFC 9112, section 5.1).
   const raw = line.slice(0, endOfText(line, 0, colon));
@@ -83,20 +88,21 @@ function readHeader(line: string, headers: string[], facts: ConnectionHeaders): 
   if (name === undefined || !isFieldValue(value)) throw new Http1Error('a header is malformed');
   switch (name.kind) {
     case 'content-length': {
-      const { length: before } = facts;
-      facts.length = readLength(value);
-      if (before !== undefined && before !== facts.length)
+      const { length: before } = connectionHeaders;
+      connectionHeaders.length = readLength(value);
+      if (before !== undefined && before !== connectionHeaders.length)
         throw new Http1Error('its Content-Length is invalid or ambiguous');
       return;
     }
     case 'connection':
-      facts.connection += `${facts.connection === '' ? '' : ','}${value}`;
+      connectionHeaders.connection += `${connectionHeaders.connection === '' ? '' : ','}${value}`;
       return;
     case 'keep-alive':
-      facts.keepAlive = value;
+      connectionHeaders.keepAlive = value;
       return;
     case 'transfer-encoding':
-      facts.coding = facts.coding === undefined ? value.toLowerCase() : `${facts.coding},${value}`;
+      connectionHeaders.coding =
+        connectionHeaders.coding === undefined ? value.toLowerCase() : `${connectionHeaders.coding},${value}`;
       return;
     case 'expect':
     case 'host':
@@ -104,7 +110,7 @@ function readHeader(line: string, headers: string[], facts: ConnectionHeaders): 
       headers.push(name.raw, value);
       return;
     case 'upgrade':
-      facts.upgrade = value;
+      connectionHeaders.upgrade = value;
       return;
     case 'hop':
     case 'proxy':

@@ -16,8 +16,8 @@ export interface HeaderBlock {
 export class HeadReader {
   readonly #decoder: HpackDecoder;
   readonly #blockBytesMax: number;
-  #parts: Buffer[] = [];
-  #partsBytes = 0;
+  #fragments: Buffer[] = [];
+  #fragmentsBytes = 0;
   /** Stream of the incomplete header block, and the flags of its first frame. */
   #pending: { readonly stream: number; readonly flags: number } | undefined;
 
@@ -45,15 +45,15 @@ export class HeadReader {
     const isComplete = (flags & FLAG.headEnd) !== 0;
     if (isFirst && isComplete) return this.#decode(stream, flags, code);
     if (isFirst) this.#pending = { stream, flags };
-    this.#partsBytes += code.length;
-    if (this.#partsBytes > this.#blockBytesMax)
+    this.#fragmentsBytes += code.length;
+    if (this.#fragmentsBytes > this.#blockBytesMax)
       throw new Http2Error(HTTP2_ERROR_CODE.calm, 'a header block is too long');
-    this.#parts.push(Buffer.from(code));
+    this.#fragments.push(Buffer.from(code));
     const begun = this.#pending;
     if (!isComplete || begun === undefined) return undefined;
-    const whole = Buffer.concat(this.#parts);
-    this.#parts = [];
-    this.#partsBytes = 0;
+    const whole = Buffer.concat(this.#fragments);
+    this.#fragments = [];
+    this.#fragmentsBytes = 0;
     this.#pending = undefined;
     return this.#decode(begun.stream, begun.flags, whole);
   }

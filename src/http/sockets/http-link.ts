@@ -124,14 +124,14 @@ export class HttpLink {
     else socket.destroySoon();
   }
 
-  #send(pieces: readonly (string | Uint8Array)[]): void {
+  #send(chunks: readonly (string | Uint8Array)[]): void {
     const { socket } = this;
     const onWritten = this.#onWritten;
     if (onWritten.length > 0) this.#onWritten = [];
-    const last = pieces.length - 1;
+    const last = chunks.length - 1;
     if (last > 0) socket.cork();
     for (let at = 0; at <= last; at++) {
-      const chunk = pieces[at] ?? '';
+      const chunk = chunks[at] ?? '';
       const done = at === last && onWritten.length > 0 ? () => callAll(onWritten) : undefined;
       const isWritable =
         typeof chunk === 'string' ? socket.write(chunk, 'latin1', done) : socket.write(chunk, done);

@@ -51,7 +51,7 @@ export class InstanceLink {
   readonly #onClosed: () => void;
   readonly #pool: InstanceLinkPool | undefined;
   /** Requests that wait for the instance's SETTINGS. Undefined if the next request can be sent immediately. */
-  #held: HeldExchange[] | undefined;
+  #pending: HeldExchange[] | undefined;
   #isLimitUnknown: boolean;
   #link: HttpLink | undefined;
   /** Whether TLS negotiation with the instance failed. */
@@ -97,7 +97,7 @@ export class InstanceLink {
 
   /** Whether another request can be sent. */
   get canSendRequest(): boolean {
-    if (this.#held !== undefined && this.#held.length + 1 >= INITIAL_STREAMS_MAX) return false;
+    if (this.#pending !== undefined && this.#pending.length + 1 >= INITIAL_STREAMS_MAX) return false;
     return !this.#socket.destroyed && this.#connection.canSendRequest;
   }
 
@@ -111,12 +111,12 @@ export class InstanceLink {
   }
 
   sendRequest(head: RequestHead, handler: ResponseHandler): Exchange {
-    if (this.#held !== undefined) {
+    if (this.#pending !== undefined) {
       const exchange = new HeldExchange(head, handler);
-      this.#held.push(exchange);
+      this.#pending.push(exchange);
       return exchange;
     }
-    if (this.#isLimitUnknown) this.#held = [];
+    if (this.#isLimitUnknown) this.#pending = [];
     return this.#connection.sendRequest(head, handler);
   }
 
@@ -153,8 +153,8 @@ export class InstanceLink {
   }
 
   #release(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
+    const held = this.#pending ?? [];
+    this.#pending = undefined;
     this.#isLimitUnknown = false;
     for (const exchange of held)
       exchange.release(() => (this.canSendRequest ? this : (this.#pool?.connect() ?? this)));
@@ -177,7 +177,7 @@ export class InstanceLink {
   #closed(): void {
     this.#connecting[Symbol.dispose]();
     this.#connection.closed();
-    for (const exchange of this.#held?.splice(0) ?? []) exchange.onReset('not-sent');
+    for (const exchange of this.#pending?.splice(0) ?? []) exchange.onReset('not-sent');
     this.#onClosed();
   }
 }

@@ -20,18 +20,18 @@ export const UNKNOWN_ADDRESS = 'unknown';
  * then the client's, or `UNKNOWN_ADDRESS`. Call this function after `acceptTls`, so that the header is read before the TLS handshake.
  */
 export function acceptProxyProtocol(server: Server, options: ProxyProtocolOptions): void {
-  const emit = server.emit.bind(server) as (event: string | symbol, ...facts: unknown[]) => boolean;
+  const emit = server.emit.bind(server) as (event: string | symbol, ...args: unknown[]) => boolean;
   /** Connections whose header has not arrived yet. */
   const opening = new Set<Socket>();
-  server.emit = (event: string | symbol, ...facts: unknown[]): boolean => {
-    if (event !== 'connection') return emit(event, ...facts);
-    const socket = facts[0] as Socket;
+  server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    if (event !== 'connection') return emit(event, ...args);
+    const socket = args[0] as Socket;
     // A connection that was reset before it was accepted, as by a TCP health check, has no address but may have data.
     if (socket.remoteAddress === undefined) {
       socket.destroy();
       return true;
     }
-    if (!options.isSender(socket.remoteAddress)) return emit(event, ...facts);
+    if (!options.isSender(socket.remoteAddress)) return emit(event, ...args);
     opening.add(socket);
     socket.once('close', () => opening.delete(socket));
     awaitHeader(socket, options, () => {

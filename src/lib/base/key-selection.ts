@@ -19,9 +19,9 @@ export interface WatchTarget extends KeySelection {
 }
 
 /** Whether the selection contains a key. */
-export function selectsKey({ key, prefix, to }: KeySelection, found: string): boolean {
-  if (to !== undefined) return found >= key && (to === '' || found < to);
-  return prefix ? found.startsWith(key) : found === key;
+export function selectsKey({ key, prefix, to }: KeySelection, candidate: string): boolean {
+  if (to !== undefined) return candidate >= key && (to === '' || candidate < to);
+  return prefix ? candidate.startsWith(key) : candidate === key;
 }
 
 /** Longest prefix that all keys of a range share. */

@@ -53,7 +53,7 @@ const WEEK_DAYS = 7;
 export function readCron(text: string): CronFields {
   const plain = text.trim().toLowerCase();
   const words = (MACROS[plain] ?? plain).split(/\s+/);
-  if (words.length !== 5) refuse(text, wrongLength(words.length));
+  if (words.length !== 5) throwInvalid(text, wrongLength(words.length));
   const [minute = '', hour = '', day = '', month = '', weekday = ''] = words;
   const days = readDays(text, day);
   const months = readField(text, month, MONTH);
@@ -69,7 +69,7 @@ export function readCron(text: string): CronFields {
   };
   let comes = false;
   for (let each = 0; each < DAYS_SEARCHED && !comes; each++) comes = isOn(each);
-  if (!comes) refuse(text, 'this date never occurs');
+  if (!comes) throwInvalid(text, 'this date never occurs');
   const minutes = readField(text, minute, MINUTE);
   const hours = readField(text, hour, HOUR);
   return { minutes, hours, isHourly: hours.length === HOUR.max + 1, isOn };
@@ -94,7 +94,8 @@ function readWeekdays(text: string, field: string): readonly DayTest[] {
     }
     const weekday = readNumber(text, word, WEEKDAY) % WEEK_DAYS;
     if (nth === undefined) return (date) => date.getUTCDay() === weekday && isInLastDays(date, WEEK_DAYS);
-    if (!/^[1-5]$/.test(nth)) refuse(text, `the week in ${JSON.stringify(part)} is not between 1 and 5`);
+    if (!/^[1-5]$/.test(nth))
+      throwInvalid(text, `the week in ${JSON.stringify(part)} is not between 1 and 5`);
     return (date) => date.getUTCDay() === weekday && Math.ceil(date.getUTCDate() / WEEK_DAYS) === Number(nth);
   });
 }
@@ -107,13 +108,13 @@ function isInLastDays(date: Date, count: number): boolean {
 /** Returns the values that a field matches, in ascending order. */
 function readField(text: string, field: string, range: FieldRange): readonly number[] {
   const { min, max, size = max - min + 1 } = range;
-  const found = field.split(',').flatMap((part) => {
+  const values = field.split(',').flatMap((part) => {
     const match = /^(?:[*?]|(?<from>\w+)(?:-(?<to>\w+))?)(?:\/(?<step>\d+))?$/.exec(part);
     if (match === null)
-      return refuse(text, `the ${range.name} ${JSON.stringify(part)} is not valid crontab syntax`);
+      return throwInvalid(text, `the ${range.name} ${JSON.stringify(part)} is not valid crontab syntax`);
     const { from, to, step } = match.groups ?? {};
     const every = step === undefined ? 1 : Number(step);
-    if (every === 0) refuse(text, `the step of the ${range.name} is 0`);
+    if (every === 0) throwInvalid(text, `the step of the ${range.name} is 0`);
     const first = from === undefined ? min : readNumber(text, from, range);
     const last =
       to === undefined
@@ -128,7 +129,7 @@ function readField(text: string, field: string, range: FieldRange): readonly num
       (_, at) => min + ((first - min + at * every) % size),
     );
   });
-  return [...new Set(found)].sort((one, other) => one - other);
+  return [...new Set(values)].sort((one, other) => one - other);
 }
 
 function readNumber(text: string, word: string, { name, min, max, words = [] }: FieldRange): number {
@@ -136,7 +137,7 @@ function readNumber(text: string, word: string, { name, min, max, words = [] }: 
   const number = named === -1 ? Number(word) : named + min;
   if ((/^\d+$/.test(word) || named !== -1) && number >= min && number <= max) return number;
   const orName = words[0] === undefined ? '' : `, nor a name such as ${words[0].slice(0, 3)}`;
-  return refuse(text, `the ${name} ${JSON.stringify(word)} is not between ${min} and ${max}${orName}`);
+  return throwInvalid(text, `the ${name} ${JSON.stringify(word)} is not between ${min} and ${max}${orName}`);
 }
 
 function wrongLength(length: number): string {
@@ -145,7 +146,7 @@ function wrongLength(length: number): string {
   return `it has ${plural(length, 'field')}, and needs ${fields}${seconds}`;
 }
 
-function refuse(text: string, reason: string): never {
+function throwInvalid(text: string, reason: string): never {
   throw new StoreError('BAD_REQUEST', `the cron expression ${JSON.stringify(text)} is invalid: ${reason}`, {
     advice: 'Write it like `30 6 * * mon-fri`, which is 6:30 from Monday to Friday.',
   });

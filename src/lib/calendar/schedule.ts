@@ -32,11 +32,12 @@ const EVERY = /^every (?<ms>\d+) ms$/;
 
 /** @throws StoreError BAD_REQUEST */
 export function makeSchedule({ cron, timeZone, everyMs }: ScheduleOptions): Schedule {
-  if (cron !== undefined && everyMs !== undefined) refuse('`cron` and `everyMs` are mutually exclusive');
+  if (cron !== undefined && everyMs !== undefined)
+    throwInvalid('`cron` and `everyMs` are mutually exclusive');
   if (cron !== undefined) return new CronSchedule(cron, timeZone ?? 'UTC');
-  if (timeZone !== undefined) refuse('`timeZone` requires `cron`');
+  if (timeZone !== undefined) throwInvalid('`timeZone` requires `cron`');
   if (everyMs === undefined || !Number.isSafeInteger(everyMs) || everyMs < 1)
-    return refuse(`\`everyMs\` must be a positive integer, not ${everyMs}`);
+    return throwInvalid(`\`everyMs\` must be a positive integer, not ${everyMs}`);
   const last = (nowMs: number): number => nowMs - (nowMs % everyMs);
   return { text: `every ${everyMs} ms`, last, next: (afterMs) => last(afterMs) + everyMs };
 }
@@ -49,7 +50,7 @@ export function readSchedule(text: string): Schedule {
   return makeSchedule({ cron: words.slice(0, -1).join(' '), timeZone: words.at(-1) });
 }
 
-function refuse(message: string): never {
+function throwInvalid(message: string): never {
   throw new StoreError('BAD_REQUEST', `the schedule is invalid: ${message}`);
 }
 
@@ -63,7 +64,7 @@ class CronSchedule implements Schedule {
   readonly #fields: CronFields;
   readonly #zone: TimeZone;
   /** Cached times of the most recently requested days. */
-  readonly #known = new Map<DayNumber, readonly number[]>();
+  readonly #timesByDay = new Map<DayNumber, readonly number[]>();
 
   constructor(cron: string, timeZone: string) {
     this.#fields = readCron(cron);
@@ -92,8 +93,8 @@ class CronSchedule implements Schedule {
   #timesOf(day: DayNumber): readonly number[] {
     if (!this.#fields.isOn(day)) return [];
     const times =
-      this.#known.get(day) ?? (this.#fields.isHourly ? this.#realTimes(day) : this.#namedTimes(day));
-    setWithEviction(this.#known, day, times, CACHED_DAYS_MAX);
+      this.#timesByDay.get(day) ?? (this.#fields.isHourly ? this.#realTimes(day) : this.#namedTimes(day));
+    setWithEviction(this.#timesByDay, day, times, CACHED_DAYS_MAX);
     return times;
   }
 
@@ -110,9 +111,9 @@ class CronSchedule implements Schedule {
     const times: number[] = [];
     const endMs = this.#zone.timeOf(day + 1, 0);
     for (let quarterMs = this.#zone.timeOf(day, 0); quarterMs < endMs; quarterMs += QUARTER_MS) {
-      const shown = Math.floor(this.#zone.wallClockMs(quarterMs) / MINUTE_MS);
+      const wallClockMinute = Math.floor(this.#zone.wallClockMs(quarterMs) / MINUTE_MS);
       for (let minute = 0; minute < QUARTER_MS / MINUTE_MS; minute++)
-        if (this.#fields.minutes.includes((shown + minute) % HOUR_MINUTES))
+        if (this.#fields.minutes.includes((wallClockMinute + minute) % HOUR_MINUTES))
           times.push(quarterMs + minute * MINUTE_MS);
     }
     return times;
@@ -123,6 +124,6 @@ function findZone(name: string): TimeZone {
   try {
     return new TimeZone(name);
   } catch {
-    return refuse(`there is no time zone ${JSON.stringify(name)}. Names are like "Europe/Berlin"`);
+    return throwInvalid(`there is no time zone ${JSON.stringify(name)}. Names are like "Europe/Berlin"`);
   }
 }

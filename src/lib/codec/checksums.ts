@@ -16,15 +16,15 @@ export interface BytesAtOffset {
 
 /** Returns the CRC-32 of a log entry's immutable data, and caches the checksums of the large values in the data. */
 export function entryChecksum(data: Uint8Array): number {
-  return cachedChecksum(data) ?? cacheChecksum(data, aroundValues(data, checksumOf));
+  return cachedChecksum(data) ?? cacheChecksum(data, checksumWithValues(data, checksumOf));
 }
 
 /** Like `entryChecksum`, for data that has just arrived: reads every byte, even if a checksum is cached. */
 export function readEntryChecksum(data: Uint8Array): number {
-  return cacheChecksum(data, aroundValues(data, readChecksum));
+  return cacheChecksum(data, checksumWithValues(data, readChecksum));
 }
 
-function aroundValues(data: Uint8Array, checksum: (value: Uint8Array) => number): number {
+function checksumWithValues(data: Uint8Array, checksum: (value: Uint8Array) => number): number {
   return checksumAround(data, partsOf(data, valuesIn(data)), checksum);
 }
 
@@ -49,10 +49,10 @@ export function checksumAround(
   return continuedCrc(crc, bytes.subarray(from));
 }
 
-/** Returns those arrays in `some` that share the buffer of `whole`, with their offsets in `whole`, sorted by offset. */
-export function partsOf(whole: Uint8Array, some: readonly Uint8Array[]): readonly BytesAtOffset[] {
-  const shared = some.filter(({ buffer }) => buffer === whole.buffer);
-  const parts = shared.map((bytes) => ({ at: bytes.byteOffset - whole.byteOffset, bytes }));
+/** Returns the arrays in `some` that share the buffer of `container`, with their offsets in it, sorted by offset. */
+export function partsOf(container: Uint8Array, some: readonly Uint8Array[]): readonly BytesAtOffset[] {
+  const shared = some.filter(({ buffer }) => buffer === container.buffer);
+  const parts = shared.map((bytes) => ({ at: bytes.byteOffset - container.byteOffset, bytes }));
   // Sorting is needed because objects list numeric keys first, which may differ from the order in the encoding.
   return parts.toSorted((one, other) => one.at - other.at);
 }
@@ -68,14 +68,14 @@ function valuesIn(data: Uint8Array): readonly Uint8Array[] {
   return large.filter(({ length }) => length >= LARGE_BYTES_MIN);
 }
 
-/** Adds the large byte arrays in the value to `found`, and returns `found`. */
-export function largeBytesIn(value: unknown, found: Uint8Array[]): readonly Uint8Array[] {
-  if (typeof value !== 'object' || value === null) return found;
+/** Adds the large byte arrays in the value to `arrays`, and returns `arrays`. */
+export function largeBytesIn(value: unknown, arrays: Uint8Array[]): readonly Uint8Array[] {
+  if (typeof value !== 'object' || value === null) return arrays;
   if (value instanceof Uint8Array) {
-    if (value.length >= LARGE_BYTES_MIN) found.push(value);
-    return found;
+    if (value.length >= LARGE_BYTES_MIN) arrays.push(value);
+    return arrays;
   }
   const items: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
-  if (items.length <= ITEMS_MAX) for (const item of items) largeBytesIn(item, found);
-  return found;
+  if (items.length <= ITEMS_MAX) for (const item of items) largeBytesIn(item, arrays);
+  return arrays;
 }

@@ -58,16 +58,16 @@ export function markLarge(value: unknown, bytesMin: number, large: (Uint8Array |
 
 /** Removes the placeholders, and returns a newly allocated encoding of the original value without its large byte arrays. */
 export function cutMarks(encoded: Uint8Array, large: readonly (Uint8Array | EncodedValue)[]): CutBytes {
-  const whole = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
+  const source = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
   const growth = LONG_PREFIX_BYTES - MARK_PREFIX_BYTES - MARK.length;
   const rest = Buffer.alloc(encoded.length + large.length * Math.max(growth, 0));
   const parts: CutPart[] = [];
   let from = 0;
   let to = 0;
   for (const each of large) {
-    const mark = whole.indexOf(MARK, from);
+    const mark = source.indexOf(MARK, from);
     assert(mark >= 0, 'each mark is found');
-    to += whole.copy(rest, to, from, mark - MARK_PREFIX_BYTES);
+    to += source.copy(rest, to, from, mark - MARK_PREFIX_BYTES);
     from = mark + MARK.length;
     if (each instanceof EncodedValue) {
       parts.push({ at: to, bytes: each.bytes, hasMargin: each.hasMargin });
@@ -78,7 +78,7 @@ export function cutMarks(encoded: Uint8Array, large: readonly (Uint8Array | Enco
     to += LONG_PREFIX_BYTES;
     parts.push({ at: to, bytes: each });
   }
-  to += whole.copy(rest, to, from);
+  to += source.copy(rest, to, from);
   return { rest: rest.subarray(0, to), parts };
 }
 
@@ -88,8 +88,8 @@ export function joinParts(
   headerBytes: number,
   allocate: BufferAllocator,
 ): Uint8Array<ArrayBuffer> {
-  const around = joinAround({ rest, parts }, headerBytes);
-  if (around !== undefined) return around;
+  const joinedInPlace = joinInPlace({ rest, parts }, headerBytes);
+  if (joinedInPlace !== undefined) return joinedInPlace;
   const length = parts.reduce((sum, { bytes }) => sum + bytes.length, headerBytes + rest.length);
   const whole = new Uint8Array(allocate(length), 0, length);
   let from = 0;
@@ -108,7 +108,7 @@ export function joinParts(
  * Builds the encoding in place around its only large part, to avoid copying the part. Returns undefined unless there is
  * exactly one part and the memory around it is free.
  */
-function joinAround({ rest, parts }: CutBytes, headerBytes: number): Uint8Array<ArrayBuffer> | undefined {
+function joinInPlace({ rest, parts }: CutBytes, headerBytes: number): Uint8Array<ArrayBuffer> | undefined {
   const [part] = parts;
   if (part?.hasMargin !== true || parts.length > 1) return undefined;
   const { at, bytes } = part;

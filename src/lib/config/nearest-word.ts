@@ -1,8 +1,8 @@
 /** Returns the known word that was probably meant, for "did you mean" hints: at most a third of its letters differ. */
-export function nearestWord(word: string, known: Iterable<string>): string | undefined {
+export function nearestWord(word: string, candidates: Iterable<string>): string | undefined {
   let nearest: string | undefined;
   let least = Infinity;
-  for (const each of known) {
+  for (const each of candidates) {
     const steps = editDistance(word.toLowerCase(), each.toLowerCase());
     if (steps > Math.max(1, Math.floor(each.length / 3)) || steps >= least) continue;
     nearest = each;

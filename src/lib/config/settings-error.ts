@@ -30,8 +30,10 @@ export class SettingsError extends StoreError {
 
 /** Formats a validation error as `routes[2].to, line 14: there is no service …`. */
 export function describeSettingsIssue({ path, line, detail }: SettingsIssue): string {
-  const places = [nameOfField(path), line === undefined ? '' : `line ${line}`].filter((each) => each !== '');
-  return places.length === 0 ? detail : `${places.join(', ')}: ${detail}`;
+  const locations = [nameOfField(path), line === undefined ? '' : `line ${line}`].filter(
+    (each) => each !== '',
+  );
+  return locations.length === 0 ? detail : `${locations.join(', ')}: ${detail}`;
 }
 
 function nameOfField(path: FieldPath): string {

@@ -64,19 +64,24 @@ export async function findUnmounted(
   path: string,
   tables: MountTables = MOUNT_TABLES,
 ): Promise<string | undefined> {
-  const [wanted, mounted] = await Promise.all([mountPointsIn(tables.wanted), mountPointsIn(tables.mounted)]);
+  const [configured, mounted] = await Promise.all([
+    mountPointsIn(tables.wanted),
+    mountPointsIn(tables.mounted),
+  ]);
   // Other operating systems have no such tables, so no mount is known to be missing.
   if (mounted.length === 0) return undefined;
-  return wanted.find((place) => isWithin(resolve(path), place) && !mounted.includes(place));
+  return configured.find(
+    (mountPoint) => isWithin(resolve(path), mountPoint) && !mounted.includes(mountPoint),
+  );
 }
 
 /** Returns the mount points (second column) of an fstab(5) table, skipping comments and swap. */
 async function mountPointsIn(file: string): Promise<readonly string[]> {
   const text = await readFile(file, 'utf8').catch(() => '');
   return text.split('\n').flatMap((line) => {
-    const [device = '', place = ''] = line.trim().split(/\s+/);
-    if (device.startsWith('#') || !place.startsWith(sep)) return [];
-    const plain = place.replaceAll(/\\([0-7]{3})/g, (_, code: string) =>
+    const [device = '', mountPoint = ''] = line.trim().split(/\s+/);
+    if (device.startsWith('#') || !mountPoint.startsWith(sep)) return [];
+    const plain = mountPoint.replaceAll(/\\([0-7]{3})/g, (_, code: string) =>
       String.fromCharCode(Number.parseInt(code, 8)),
     );
     return [plain.replace(/(?<=.)\/+$/, '')];

@@ -85,7 +85,7 @@ export class MetricsHistory {
   /** Returns the metrics of the last hour: all completed sampling intervals, and the unfinished one. */
   report(now: SampleTime, samples: readonly MetricsRowSample[]): RecentMetrics {
     const spans = Math.min(this.#count, SPANS_MAX);
-    const places = Array.from({ length: spans }, (_, at) => (this.#count - spans + at) % SPANS_MAX).filter(
+    const positions = Array.from({ length: spans }, (_, at) => (this.#count - spans + at) % SPANS_MAX).filter(
       (position) => now.atMs - (this.#ends[position] ?? 0) < HOUR_MS,
     );
     const lengthMs = now.awakeMs - this.#last.awakeMs;
@@ -94,18 +94,18 @@ export class MetricsHistory {
     const rows = Array.from(this.#rows, ([key, row]) => {
       const sample = running.get(key);
       running.delete(key);
-      return reportOf(row, places, hasOpenSpan ? valuesOf(sample, row.before) : undefined);
+      return reportOf(row, positions, hasOpenSpan ? valuesOf(sample, row.before) : undefined);
     });
     // A service, route or instance that first appeared in the unfinished interval has no row yet.
     for (const sample of [...running.values()].slice(0, ROWS_MAX))
-      rows.push(reportOf(emptyRow(sample), places, valuesOf(sample, undefined)));
+      rows.push(reportOf(emptyRow(sample), positions, valuesOf(sample, undefined)));
     return {
       agesMs: [
-        ...places.map((position) => Math.max(0, Math.round(now.atMs - (this.#ends[position] ?? 0)))),
+        ...positions.map((position) => Math.max(0, Math.round(now.atMs - (this.#ends[position] ?? 0)))),
         ...(hasOpenSpan ? [0] : []),
       ],
       lengthsMs: [
-        ...places.map((position) => Math.round(this.#lengths[position] ?? 0)),
+        ...positions.map((position) => Math.round(this.#lengths[position] ?? 0)),
         ...(hasOpenSpan ? [Math.round(lengthMs)] : []),
       ],
       rows,
@@ -186,14 +186,14 @@ function noteTimes(values: Map<MetricName, number>, times: LatencyBuckets): void
 /** Builds the report of one row. Omits series that are all zero or unknown, since most rows are idle. */
 function reportOf(
   { sample, lines }: Row,
-  places: readonly number[],
+  positions: readonly number[],
   running: Values | undefined,
 ): MetricsRow {
   const names = new Set([...lines.keys(), ...(running?.keys() ?? [])]);
   const reported = Array.from(names).flatMap((name): readonly (readonly [MetricName, Series])[] => {
     const nothing = isCounter(name) ? 0 : null;
     const line = lines.get(name);
-    const values = places.map((position) => known(line?.[position], nothing));
+    const values = positions.map((position) => known(line?.[position], nothing));
     const all = running === undefined ? values : [...values, known(running.get(name), nothing)];
     return all.every((value) => value === nothing) ? [] : [[name, all]];
   });

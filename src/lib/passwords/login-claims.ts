@@ -22,9 +22,14 @@ export function encodeClaims({ user, endsWallMs, since, renewalMs }: LoginClaims
 /** Returns what a token claims, without verifying it; undefined if it is no login token. */
 export function readClaims(token: string): LoginClaims | undefined {
   if (!token.startsWith(LOGIN_TOKEN)) return undefined;
-  const [said = ''] = token.slice(LOGIN_TOKEN.length).split('.', 1);
+  const [payload = ''] = token.slice(LOGIN_TOKEN.length).split('.', 1);
   try {
-    const claims = JSON.parse(Buffer.from(said, 'base64url').toString()) as [string, number, number, number?];
+    const claims = JSON.parse(Buffer.from(payload, 'base64url').toString()) as [
+      string,
+      number,
+      number,
+      number?,
+    ];
     const [user, endsWallMs, since, renewalMs] = claims;
     return [endsWallMs, renewalMs ?? 0].every(Number.isFinite)
       ? { user, endsWallMs, since, renewalMs }

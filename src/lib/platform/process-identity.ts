@@ -16,7 +16,7 @@ export interface ProcessIdentity {
   readonly startedUtc?: string;
   /** The PID namespace in which `pid` is valid. A container has its own. Absent before release 0.16. */
   readonly namespace?: string;
-  /** Path of the life file, which takes the place of the start time on Windows. */
+  /** Path of the liveness file, which replaces the start time on Windows. */
   readonly lifeFile?: string;
 }
 
@@ -34,8 +34,9 @@ export const STATE_POLL_INTERVAL_MS: number = ['linux', 'win32'].includes(proces
 const UTC_FORMAT = { TZ: 'UTC0', LC_ALL: 'C' };
 
 /** Identifies the process that currently has this pid; undefined if there is none. */
-export function identify(pid: number, life?: LifeFile): ProcessIdentity | undefined {
-  if (life !== undefined) return { pid, startedAt: '', namespace: ownNamespace(), lifeFile: life.path };
+export function identify(pid: number, livenessFile?: LifeFile): ProcessIdentity | undefined {
+  if (livenessFile !== undefined)
+    return { pid, startedAt: '', namespace: ownNamespace(), lifeFile: livenessFile.path };
   const observed = observe(pid);
   if (observed === undefined) return undefined;
   const inUtc = process.platform === 'linux' ? undefined : observe(pid, UTC_FORMAT);

@@ -23,12 +23,12 @@ const imitatedSignals = new WeakMap<ChildProcess, NodeJS.Signals>();
 /**
  * Returns the path of an executable, searching the PATH; undefined if there is none.
  *
- * @param moreFolders - directories to search after those in the PATH
+ * @param moreDirectories - directories to search after those in the PATH
  */
-export function findProgram(name: string, moreFolders: readonly string[] = []): string | undefined {
+export function findProgram(name: string, moreDirectories: readonly string[] = []): string | undefined {
   const { PATH = '/usr/bin:/bin' } = process.env;
-  const folders = [...PATH.split(delimiter), ...moreFolders];
-  const paths = basename(name) === name ? folders.map((directory) => join(directory, name)) : [name];
+  const directories = [...PATH.split(delimiter), ...moreDirectories];
+  const paths = basename(name) === name ? directories.map((directory) => join(directory, name)) : [name];
   const isComplete = process.platform !== 'win32' || WINDOWS_EXTENSIONS.includes(extname(name).toLowerCase());
   const extensions = isComplete ? [''] : WINDOWS_EXTENSIONS;
   return paths.flatMap((path) => extensions.map((extension) => path + extension)).find(isExecutable);

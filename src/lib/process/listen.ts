@@ -40,18 +40,20 @@ const ADDRESS_UNAVAILABLE_CODES: readonly (string | undefined)[] = [
  */
 export async function listen(server: Server, options: ListenOptions): Promise<void> {
   const { host, port, onWait, signal } = options;
-  const place = formatHostPort(host, port);
+  const address = formatHostPort(host, port);
   for (let attempt = 0; ; attempt++) {
     const error = await tryToListen(server, host, port);
     if (error === undefined) return void server.on('error', () => undefined);
     if (error.code === 'EADDRINUSE')
-      throw new StoreError('PORT_IN_USE', `${place} is in use`, { cause: error });
+      throw new StoreError('PORT_IN_USE', `${address} is in use`, { cause: error });
     if (onWait === undefined || !ADDRESS_UNAVAILABLE_CODES.includes(error.code)) {
-      throw new StoreError('CONFIG_INVALID', `cannot listen at ${place}: ${error.message}`, { cause: error });
+      throw new StoreError('CONFIG_INVALID', `cannot listen at ${address}: ${error.message}`, {
+        cause: error,
+      });
     }
     if (attempt % ATTEMPTS_PER_MESSAGE === 0) onWait(waitMessage(host, error));
     await sleep(RETRY_MS, { signal });
-    if (signal?.aborted === true) throw new StoreError('ABORTED', `stopped while waiting for ${place}`);
+    if (signal?.aborted === true) throw new StoreError('ABORTED', `stopped while waiting for ${address}`);
   }
 }
 

@@ -24,10 +24,10 @@ export function onAbort(signal: AbortSignal, action: () => void): () => void {
 }
 
 /** Waits for work that may ignore the signal. Rejects with the signal's reason if it aborts during the wait. */
-export function untilAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
+export function untilAborted<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
   return new Promise((resolve, reject) => {
     const unlisten = onAbort(signal, () => reject(signal.reason));
-    void work.then(resolve, reject).then(unlisten);
+    void promise.then(resolve, reject).then(unlisten);
   });
 }
 

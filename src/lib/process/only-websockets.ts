@@ -18,8 +18,8 @@ class PlainMessage extends IncomingMessage {
     return wantsUpgrade === true && this.method !== 'CONNECT' ? asksForWebSocket(this) : wantsUpgrade;
   }
 
-  set upgrade(wanted: boolean | null) {
-    this.wantsUpgrade = wanted;
+  set upgrade(isRequested: boolean | null) {
+    this.wantsUpgrade = isRequested;
   }
 }
 

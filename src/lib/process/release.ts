@@ -11,9 +11,9 @@ const RELEASE_FILE_PATHS = [
 
 /** Returns the release of this build and its commit, such as `0.7.0+7bd9c861a`. */
 export function readRelease(): string {
-  for (const place of RELEASE_FILE_PATHS) {
+  for (const path of RELEASE_FILE_PATHS) {
     try {
-      const text = readFileSync(new URL(place, import.meta.url), 'utf8');
+      const text = readFileSync(new URL(path, import.meta.url), 'utf8');
       return (JSON.parse(text) as { readonly version: string }).version;
     } catch {
       // Try the next path.

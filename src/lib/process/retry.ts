@@ -57,12 +57,12 @@ export function sleep(delayMs: number, options?: SleepOptions): Promise<void> {
 
 /** Waits for the work, but resolves to undefined after `timeoutMs`. The work itself continues. */
 export async function waitAtMost<T>(
-  work: Promise<T>,
+  promise: Promise<T>,
   timeoutMs: number,
   { ref = true }: Pick<SleepOptions, 'ref'> = {},
 ): Promise<T | undefined> {
   using scope = new AbortScope();
-  return await Promise.race([work, pause(timeoutMs, undefined, { signal: scope.signal, ref })]);
+  return await Promise.race([promise, pause(timeoutMs, undefined, { signal: scope.signal, ref })]);
 }
 
 /** Retry backoff: exponential backoff with jitter, so that many clients do not retry at the same moment. */

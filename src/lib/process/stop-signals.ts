@@ -47,7 +47,10 @@ class ProcessSignals {
     if (this.#hasNpm) this.#watchAncestors(above);
   }
 
-  listen(signals: readonly StopSignal[], act: (signal: StopSignal, isAgain: boolean) => void): () => void {
+  listen(
+    signals: readonly StopSignal[],
+    handler: (signal: StopSignal, isAgain: boolean) => void,
+  ): () => void {
     this.prepare();
     const heard = signals.filter((signal) => signal !== 'SIGHUP' || this.#hasTerminal);
     let firstMs: number | undefined;
@@ -59,7 +62,7 @@ class ProcessSignals {
       // Ignore duplicate signals. Like npm, a closing terminal may deliver its SIGHUP twice.
       if (isAgain && (signal === 'SIGHUP' || (this.#hasNpm && nowMs - firstMs < DUPLICATE_SIGNAL_MS))) return;
       this.#isStopRequested = true;
-      act(signal, isAgain);
+      handler(signal, isAgain);
     };
     for (const signal of heard) {
       // Listens first, since the application's `once` handler is no longer visible after it has run.
@@ -135,16 +138,16 @@ export function prepareSignals(): void {
 }
 
 /**
- * Calls `act` for each signal with which a user or a service manager stops this process. SIGHUP is skipped if the
+ * Calls `handler` for each signal with which a user or a service manager stops this process. SIGHUP is skipped if the
  * application handles it itself. Returns a function that unsubscribes.
  *
- * @param act - receives the signal, and whether an earlier signal has already arrived
+ * @param handler - receives the signal, and whether an earlier signal has already arrived
  */
 export function onStopSignal(
-  act: (signal: StopSignal, isAgain: boolean) => void,
+  handler: (signal: StopSignal, isAgain: boolean) => void,
   signals: readonly StopSignal[] = ALL,
 ): () => void {
-  return processSignals.listen(signals, act);
+  return processSignals.listen(signals, handler);
 }
 
 /** Number of services that are shutting down. */

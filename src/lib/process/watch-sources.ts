@@ -5,7 +5,7 @@
 
 import { syncBuiltinESMExports } from 'node:module';
 
-type Source = (this: unknown, ...given: unknown[]) => unknown;
+type Source = (this: unknown, ...args: unknown[]) => unknown;
 
 const CRYPTO_SOURCES = [
   'randomBytes',
@@ -56,9 +56,9 @@ function intercept(owner: object, ownerName: string, names: readonly string[]): 
     const original = Reflect.get(owner, name) as Source | undefined;
     if (original === undefined || replacements.has(original)) continue;
     const source = `${ownerName}.${name}()`;
-    const replacement: Source = function (...given) {
+    const replacement: Source = function (...args) {
       watch.handler?.(source);
-      return original.apply(this, given);
+      return original.apply(this, args);
     };
     replacements.add(Object.assign(replacement, original));
     // This does nothing if the process has frozen its globals.
@@ -75,9 +75,9 @@ function interceptDate(): void {
       watch.handler?.('Date()');
       return original();
     },
-    construct: (_, given, target) => {
-      if (given.length === 0) watch.handler?.('new Date()');
-      return Reflect.construct(original, given, target === replacement ? original : target) as Date;
+    construct: (_, args, target) => {
+      if (args.length === 0) watch.handler?.('new Date()');
+      return Reflect.construct(original, args, target === replacement ? original : target) as Date;
     },
   });
   replacements.add(replacement);

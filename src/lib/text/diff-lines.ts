@@ -29,14 +29,14 @@ function allLines(before: readonly string[], after: readonly string[]): readonly
   const old = before.slice(start, before.length - same);
   const current = after.slice(start, after.length - same);
   return [
-    ...marked(' ', before.slice(0, start)),
+    ...withPrefix(' ', before.slice(0, start)),
     ...changedLines(old, current),
-    ...marked(' ', before.slice(before.length - same)),
+    ...withPrefix(' ', before.slice(before.length - same)),
   ];
 }
 
 function changedLines(old: readonly string[], current: readonly string[]): readonly string[] {
-  if (old.length * current.length > PAIRS_MAX) return [...marked('-', old), ...marked('+', current)];
+  if (old.length * current.length > PAIRS_MAX) return [...withPrefix('-', old), ...withPrefix('+', current)];
   const width = current.length + 1;
   // Length of the longest common subsequence of each pair of suffixes.
   const common = new Uint32Array((old.length + 1) * width);
@@ -69,6 +69,6 @@ function changedLines(old: readonly string[], current: readonly string[]): reado
   return lines;
 }
 
-function marked(mark: string, lines: readonly string[]): readonly string[] {
-  return lines.map((line) => `${mark} ${line}`);
+function withPrefix(prefix: string, lines: readonly string[]): readonly string[] {
+  return lines.map((line) => `${prefix} ${line}`);
 }

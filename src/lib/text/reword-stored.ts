@@ -27,5 +27,5 @@ export const STORED_PHRASES: readonly (readonly [stored: string, shown: string])
 
 /** Returns a text that may come from the replicated state, worded for people. Not for output that scripts read. */
 export function rewordStored(text: string): string {
-  return STORED_PHRASES.reduce((result, [stored, shown]) => result.replaceAll(stored, shown), text);
+  return STORED_PHRASES.reduce((result, [stored, displayed]) => result.replaceAll(stored, displayed), text);
 }

@@ -1,4 +1,4 @@
 /** Whether a destination is an address such as `s3://bucket/prefix`, and not a path. */
-export function isS3Address(place: string): boolean {
-  return /^s3:\/\//i.test(place);
+export function isS3Address(destination: string): boolean {
+  return /^s3:\/\//i.test(destination);
 }

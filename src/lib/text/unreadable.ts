@@ -12,9 +12,9 @@ export interface UnreadableFile {
 
 /** Creates the error for a file that cannot be read. See {@link withoutSecret}. */
 export function unreadable(path: string, cause: unknown, { what, advice }: UnreadableFile): StoreError {
-  const shown = withoutSecret(path, cause);
-  if (shown instanceof StoreError) return shown;
-  const reason = errorMessage(shown);
+  const redacted = withoutSecret(path, cause);
+  if (redacted instanceof StoreError) return redacted;
+  const reason = errorMessage(redacted);
   const options = { cause, ...(advice !== undefined && { advice }) };
   return new StoreError('CONFIG_INVALID', `${what} cannot be read: ${reason}`, options);
 }

@@ -50,7 +50,7 @@ export class HostCertificates {
   #default: LoadedTls | undefined;
   #hasBegun = true;
 
-  /** @param onFault - called with a sentence for each new error in the files */
+  /** @param onError - called with a sentence for each new error in the files */
   constructor(onError: (message: string) => void = () => undefined) {
     this.#onError = onError;
     this.#retry = setInterval(() => this.#openMissing(), RETRY_MS).unref();
@@ -184,8 +184,8 @@ export class HostCertificates {
         each.tls = new ReloadingTls(each.files, { onFault: this.#onError });
         each.problem = undefined;
         each.tls.onChange(() => this.#rebuildIndex());
-        const doubt = warningFor(each.tls.certificate, each.files);
-        if (doubt !== undefined) this.#onError(doubt);
+        const warning = warningFor(each.tls.certificate, each.files);
+        if (warning !== undefined) this.#onError(warning);
       } catch (error) {
         const problem = errorMessage(error);
         if (problem !== each.problem && this.#hasBegun) this.#onError(problem);

@@ -33,8 +33,8 @@ export function readJoinToken(text: string, name: string): JoinToken {
     throw new StoreError('CONFIG_INVALID', `${name} contains more than a join token`, {
       advice: `Keep only the token itself, which starts with ${TOKEN_PREFIX}.`,
     });
-  const fault = token.startsWith(TOKEN_PREFIX) ? 'a truncated or modified token' : 'no join token';
-  throw new StoreError('CONFIG_INVALID', `${name} contains ${fault}`, {
+  const problem = token.startsWith(TOKEN_PREFIX) ? 'a truncated or modified token' : 'no join token';
+  throw new StoreError('CONFIG_INVALID', `${name} contains ${problem}`, {
     advice: '`npx kvorum member invite` prints a new one. Copy all of it.',
   });
 }

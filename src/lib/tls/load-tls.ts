@@ -57,9 +57,9 @@ export function loadTls({ ca, cert, key }: TlsPem, names: TlsNames = {}): Loaded
 }
 
 /** Moves the leaf certificate to the front. TLS requires it before its CAs, but some files list it after them. */
-function leafFirst(given: readonly X509Certificate[], key: KeyObject): readonly X509Certificate[] {
-  const own = given.find((each) => !each.ca && each.checkPrivateKey(key));
-  return own === undefined ? given : [own, ...given.filter((each) => each !== own)];
+function leafFirst(chain: readonly X509Certificate[], key: KeyObject): readonly X509Certificate[] {
+  const leaf = chain.find((each) => !each.ca && each.checkPrivateKey(key));
+  return leaf === undefined ? chain : [leaf, ...chain.filter((each) => each !== leaf)];
 }
 
 function checkPair(

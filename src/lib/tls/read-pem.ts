@@ -30,9 +30,9 @@ const KINDS: readonly (readonly [RegExp, string])[] = [
  * @throws StoreError CONFIG_INVALID
  */
 export function readCertificates(pem: Pem, name: string): readonly X509Certificate[] {
-  const parts = pemBlocksOf(pem, name);
-  const found = parts.filter(({ label }) => label.endsWith('CERTIFICATE'));
-  if (found.length === 0) throw otherKind(parts, name, 'no certificate');
+  const blocks = pemBlocksOf(pem, name);
+  const found = blocks.filter(({ label }) => label.endsWith('CERTIFICATE'));
+  if (found.length === 0) throw otherKind(blocks, name, 'no certificate');
   return found.map(({ text }) => {
     try {
       return new X509Certificate(text);
@@ -48,9 +48,9 @@ export function readCertificates(pem: Pem, name: string): readonly X509Certifica
  * @throws StoreError CONFIG_INVALID
  */
 export function readKey(pem: Pem, name: string): KeyObject {
-  const parts = pemBlocksOf(pem, name);
-  const [found, other] = parts.filter(({ label }) => label.endsWith('PRIVATE KEY'));
-  if (found === undefined) throw otherKind(parts, name, 'no private key');
+  const blocks = pemBlocksOf(pem, name);
+  const [found, other] = blocks.filter(({ label }) => label.endsWith('PRIVATE KEY'));
+  if (found === undefined) throw otherKind(blocks, name, 'no private key');
   if (other !== undefined) throw invalid(`${name} contains several private keys`);
   if (found.label.startsWith('ENCRYPTED') || found.text.includes('ENCRYPTED\n')) {
     throw invalid(`The key in ${name} is protected by a passphrase, which a server cannot prompt for`, {
@@ -67,11 +67,11 @@ export function readKey(pem: Pem, name: string): KeyObject {
 
 function pemBlocksOf(pem: Pem, name: string): readonly PemBlock[] {
   const text = typeof pem === 'string' ? pem : decodeText(pem);
-  const parts = Array.from((text ?? '').matchAll(PART), ({ 1: label = '', 2: body = '' }) => {
+  const blocks = Array.from((text ?? '').matchAll(PART), ({ 1: label = '', 2: body = '' }) => {
     const text = `-----BEGIN ${label}-----\n${bodyText(body)}\n-----END ${label}-----\n`;
     return { label, text };
   });
-  if (parts.length > 0) return parts;
+  if (blocks.length > 0) return blocks;
   if (!pem || pem.length === 0) throw invalid(`${name} is empty`);
   if (typeof pem !== 'string' && pem[0] === 0x30) {
     throw invalid(`${name} is in a binary format, not in PEM`, {
@@ -89,8 +89,8 @@ function bodyText(body: string): string {
   return lines.join('').replaceAll(/\s/g, '').replaceAll(WHOLE_LINE, '$&\n').trim();
 }
 
-function otherKind(parts: readonly PemBlock[], name: string, missing: string): StoreError {
-  const label = parts[0]?.label ?? '';
+function otherKind(blocks: readonly PemBlock[], name: string, missing: string): StoreError {
+  const label = blocks[0]?.label ?? '';
   const kind = KINDS.find(([pattern]) => pattern.test(label))?.[1] ?? label;
   return invalid(`${name} contains ${missing}, but ${kind}`);
 }

@@ -55,7 +55,7 @@ export function acceptTls(
 ): void {
   /** Number of open connections on all ports of the server. */
   let open = 0;
-  const emit = server.emit.bind(server) as (event: string | symbol, ...facts: unknown[]) => boolean;
+  const emit = server.emit.bind(server) as (event: string | symbol, ...args: unknown[]) => boolean;
   /** Connections that have not reached HTTP yet, oldest first. */
   const opening = new Set<Socket>();
   /** Client addresses, saved here because Node discards a client's address when its handshake fails. */
@@ -109,9 +109,9 @@ export function acceptTls(
       emit('connection', socket);
     });
   };
-  server.emit = (event: string | symbol, ...facts: unknown[]): boolean => {
-    if (event !== 'connection') return emit(event, ...facts);
-    const socket = facts[0] as Socket;
+  server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    if (event !== 'connection') return emit(event, ...args);
+    const socket = args[0] as Socket;
     open++;
     socket.once('close', () => open--);
     if (certificates.default === undefined) return emit(event, socket);

@@ -54,14 +54,14 @@ export function auditLine({
     for (const [eventKind, key] of part) {
       if (named++ >= KEYS_MAX) more++;
       else
-        changes += `${changes && ','}{"machine":${quoted(name)},"kind":${quoted(eventKind)},"key":${quoted(shown(key))}}`;
+        changes += `${changes && ','}{"machine":${quoted(name)},"kind":${quoted(eventKind)},"key":${quoted(displayKey(key))}}`;
     }
   }
   const command = kind === undefined ? machine : `${machine} ${kind}`;
   const behalf = actor === undefined ? '' : `"actor":${quoted(actor)},`;
   const who = `"user":${quoted(by.user)},${behalf}"address":${quoted(by.address)},"command":${quoted(command)}`;
-  const place = `${more > 0 ? `"more":${more},` : ''}"revision":${revision},"index":${index}`;
-  return `{"time":"${isoTime(wallMs)}",${who},"changes":[${changes}],${place}}`;
+  const position = `${more > 0 ? `"more":${more},` : ''}"revision":${revision},"index":${index}`;
+  return `{"time":"${isoTime(wallMs)}",${who},"changes":[${changes}],${position}}`;
 }
 
 /** Quotes a string as JSON, with a fast path for strings that need no escapes. */
@@ -82,7 +82,7 @@ function isoTime(wallMs: number): string {
 }
 
 /** Decodes a key for display. Keys are binary strings with one byte per character, but most are text. */
-function shown(key: string): string {
+function displayKey(key: string): string {
   const text = /[\u0080-\u00ff]/.test(key) ? Buffer.from(key, 'latin1').toString('utf8') : key;
   return text.length > KEY_LENGTH_MAX ? `${text.slice(0, KEY_LENGTH_MAX)}…` : text;
 }

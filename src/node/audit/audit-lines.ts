@@ -100,15 +100,15 @@ const TILDE = 0x7e;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
-function sharesPrefix(known: LinePrefix, change: AppliedChange, [eventKind]: EventRecord): boolean {
+function sharesPrefix(prefix: LinePrefix, change: AppliedChange, [eventKind]: EventRecord): boolean {
   const { by } = change;
   return (
-    known.wallMs === change.wallMs &&
-    known.kind === change.kind &&
-    known.machine === change.machine &&
-    known.eventKind === eventKind &&
-    known.eventMachine === change.record?.[0] &&
-    (known.by === by || (known.by.user === by.user && known.by.address === by.address))
+    prefix.wallMs === change.wallMs &&
+    prefix.kind === change.kind &&
+    prefix.machine === change.machine &&
+    prefix.eventKind === eventKind &&
+    prefix.eventMachine === change.record?.[0] &&
+    (prefix.by === by || (prefix.by.user === by.user && prefix.by.address === by.address))
   );
 }
 

@@ -6,11 +6,11 @@ import type { AdminFrame } from '../../wire/admin-frames.ts';
 export function memberChange(
   frame: AdminFrame,
   by: Principal,
-  place: Pick<AppliedChange, 'index' | 'revision'>,
+  position: Pick<AppliedChange, 'index' | 'revision'>,
 ): AppliedChange {
   const events = changesIn(frame).map(([kind, key]) => [kind, key, null] as const);
   return {
-    ...place,
+    ...position,
     by,
     wallMs: Date.now(),
     machine: 'cluster',

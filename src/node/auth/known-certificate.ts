@@ -13,9 +13,9 @@ export function knownCertificate(
   checked: CheckedCertificate,
   records: () => RecordTree | undefined,
 ): CheckedCertificate {
-  const { shown } = checked;
-  if (shown === undefined) return checked;
-  const { madeMs, subjectHash } = shown;
+  const { shown: presented } = checked;
+  if (presented === undefined) return checked;
+  const { madeMs, subjectHash } = presented;
   const { identity } = checked;
   const statusNow = (): CertificateStatus => {
     const space = records()?.space(AUTH);

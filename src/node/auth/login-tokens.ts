@@ -7,14 +7,14 @@ export const OPERATOR_TOKEN = 'kvo_';
 export const OPERATOR_FILE = 'operator-token';
 
 export function loginToken(secret: Uint8Array, claims: LoginClaims): string {
-  const said = encodeClaims(claims);
-  return `${LOGIN_TOKEN}${said}.${signatureOf(secret, said)}`;
+  const payload = encodeClaims(claims);
+  return `${LOGIN_TOKEN}${payload}.${signatureOf(secret, payload)}`;
 }
 
 /** Verifies and parses a login token; undefined if no node of this cluster has issued it. */
 export function readLogin(secret: Uint8Array, token: string): LoginClaims | undefined {
-  const [said = '', signature = ''] = token.slice(LOGIN_TOKEN.length).split('.', 2);
-  if (!isEqualInConstantTime(signature, signatureOf(secret, said))) return undefined;
+  const [payload = '', signature = ''] = token.slice(LOGIN_TOKEN.length).split('.', 2);
+  if (!isEqualInConstantTime(signature, signatureOf(secret, payload))) return undefined;
   return readClaims(token);
 }
 

@@ -48,9 +48,9 @@ export class NodeAuth {
 
   /** Checks the state after each batch of inputs. Returns whether any user or permission has changed. */
   follow(tree: RecordTree): boolean {
-    const rights = readAuth(tree.space(AUTH));
-    if (rights === this.#authState) return false;
-    this.#authState = rights;
+    const authState = readAuth(tree.space(AUTH));
+    if (authState === this.#authState) return false;
+    this.#authState = authState;
     this.authenticator.follow(tree);
     this.#file.follow(tree).catch((error: unknown) => {
       this.#log.warn('operator token not stored', { message: String(error) });
@@ -71,7 +71,7 @@ export class NodeAuth {
     const { authorization } = headers;
     const authentication = this.authenticator.admit({ ...caller, authorization });
     if (authorization === undefined) return authentication;
-    const logged = (found: AuthenticationResult): AuthenticationResult => this.#logRejection(found, caller);
+    const logged = (result: AuthenticationResult): AuthenticationResult => this.#logRejection(result, caller);
     return authentication instanceof Promise ? authentication.then(logged) : logged(authentication);
   }
 
@@ -108,8 +108,8 @@ export class NodeAuth {
       : await this.admitIfCurrent(request, caller);
     if ('refusal' in authentication) {
       const { status, code, message } = refusalBy(authentication);
-      const answer = refusal(status, code, message);
-      return status === 401 ? { ...answer, headers: { 'www-authenticate': 'Bearer' } } : answer;
+      const response = refusal(status, code, message);
+      return status === 401 ? { ...response, headers: { 'www-authenticate': 'Bearer' } } : response;
     }
     const message = this.authenticator.refuse(authentication.principal, may, part);
     return message === undefined ? undefined : refusal(403, 'DENIED', message);

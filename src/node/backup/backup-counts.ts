@@ -9,7 +9,7 @@ import { TRUST_STORE_KEYS } from '../../lib/base/gateway-store-keys.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { BackupRecord } from './backup-file.ts';
 
-const TRUSTS: ReadonlySet<string> = new Set(TRUST_STORE_KEYS.map((place) => `kv/${place}`));
+const TRUSTS: ReadonlySet<string> = new Set(TRUST_STORE_KEYS.map((key) => `kv/${key}`));
 const COLLECTION_RECORDS = `${COLLECTIONS}/${COLLECTION_PREFIX}`;
 const USAGE_RECORDS = `${COLLECTIONS}/${USAGE_PREFIX}`;
 

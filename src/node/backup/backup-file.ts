@@ -83,9 +83,9 @@ const PART_BYTES_MAX = 1024 * 1024 * 1024;
 export async function* encodeBackup(begin: () => BackupState): AsyncGenerator<Uint8Array, void, undefined> {
   const { header, view } = begin();
   const hash = createHash('sha256');
-  const withHash = (...pieces: readonly Uint8Array[]): readonly Uint8Array[] => {
-    for (const chunk of pieces) hash.update(chunk);
-    return [...pieces, hash.copy().digest()];
+  const withHash = (...chunks: readonly Uint8Array[]): readonly Uint8Array[] => {
+    for (const chunk of chunks) hash.update(chunk);
+    return [...chunks, hash.copy().digest()];
   };
   try {
     yield* withHash(Buffer.from(`${MAGIC}${JSON.stringify(header)}\n`));
@@ -239,15 +239,15 @@ class ByteSource {
   }
 
   async #cut(length: number): Promise<Buffer> {
-    const pieces = [this.#rest];
+    const chunks = [this.#rest];
     let held = this.#rest.length;
     while (held < length) {
       const chunk = await this.#next();
       if (chunk === undefined) throw damaged('it is truncated');
-      pieces.push(chunk);
+      chunks.push(chunk);
       held += chunk.length;
     }
-    const bytes = pieces.length === 1 ? this.#rest : Buffer.concat(pieces);
+    const bytes = chunks.length === 1 ? this.#rest : Buffer.concat(chunks);
     this.#rest = bytes.subarray(length);
     this.#fileHash.update(bytes.subarray(0, length));
     this.#consumed += length;

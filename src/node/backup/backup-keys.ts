@@ -52,9 +52,9 @@ export async function* allKeysOf(
   }
 }
 
-function toKey({ key: place, encoded }: BackupRecord, timeMs: number): BackedUpKey {
-  const { value, life } = fromKvRow(msgpackCodec.decode(encoded) as KvRow);
-  const key = Buffer.from(place.slice(SPACE.length), 'latin1');
-  if (typeof life === 'string') return { key, value, isLeased: true };
-  return life === undefined ? { key, value } : { key, value, ttlMs: Math.max(1, life - timeMs) };
+function toKey({ key: recordKey, encoded }: BackupRecord, timeMs: number): BackedUpKey {
+  const { value, life: expiry } = fromKvRow(msgpackCodec.decode(encoded) as KvRow);
+  const key = Buffer.from(recordKey.slice(SPACE.length), 'latin1');
+  if (typeof expiry === 'string') return { key, value, isLeased: true };
+  return expiry === undefined ? { key, value } : { key, value, ttlMs: Math.max(1, expiry - timeMs) };
 }

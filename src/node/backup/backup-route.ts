@@ -39,7 +39,7 @@ export function backupRoute({
       underWay--;
     }
   }
-  const answer = (request: IncomingMessage): NodeHttpResponse => {
+  const handle = (request: IncomingMessage): NodeHttpResponse => {
     if (request.headers.origin !== undefined) {
       return refusal(403, 'DENIED', 'backups are not sent to web pages');
     }
@@ -58,7 +58,7 @@ export function backupRoute({
     path: '/backup',
     methods: ['POST'],
     access: { kind: 'permission', may: 'read', part: 'backup' },
-    answer,
+    answer: handle,
   };
 }
 

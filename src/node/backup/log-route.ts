@@ -29,7 +29,7 @@ const CHUNK_MAX = { entries: 16_384, bytes: 2 * 1024 * 1024 } as const;
  * chunk is empty, and only names the last applied index. The node keeps nothing for the caller, and never waits for it.
  */
 export function logRoute(source: LogSource): HttpRoute {
-  const answer = (request: IncomingMessage): NodeHttpResponse => {
+  const handle = (request: IncomingMessage): NodeHttpResponse => {
     if (request.headers.origin !== undefined)
       return refusal(403, 'DENIED', 'backups are not sent to web pages');
     const replica = source.replica();
@@ -49,7 +49,7 @@ export function logRoute(source: LogSource): HttpRoute {
     path: '/backup/log',
     methods: ['POST'],
     access: { kind: 'permission', may: 'read', part: 'backup' },
-    answer,
+    answer: handle,
   };
 }
 

@@ -16,7 +16,7 @@ import { generateIncarnation, type Identity } from '../storage/identity.ts';
 import type { BackupHeader, BackupRecord } from './backup-file.ts';
 
 const TRUSTS: ReadonlySet<string> = new Set([
-  ...TRUST_STORE_KEYS.map((place) => `kv/${place}`),
+  ...TRUST_STORE_KEYS.map((key) => `kv/${key}`),
   'kvorum-auth/earlier-secrets',
 ]);
 

@@ -30,9 +30,9 @@ export interface ItemVersion {
 export function readKeyVersion(state: ReadSpaces, key: string): ItemVersion | undefined {
   const record = getKv(state.space(KV), key);
   if (record === undefined) return undefined;
-  const { value, modRevision: revision, life } = record;
+  const { value, modRevision: revision, life: expiry } = record;
   const version = { value: Uint8Array.from(value), revision };
-  return typeof life === 'string' ? { ...version, isLeased: true } : { ...version, expiresMs: life };
+  return typeof expiry === 'string' ? { ...version, isLeased: true } : { ...version, expiresMs: expiry };
 }
 
 export function readDocumentVersion(

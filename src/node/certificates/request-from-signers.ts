@@ -33,15 +33,15 @@ const FINAL_ERROR_CODES: readonly ErrorCode[] = [
  *   error from the node with the key
  */
 export async function requestFromSigners(request: SignersRequest): Promise<unknown> {
-  const faults: string[] = [];
+  const failures: string[] = [];
   for (const node of request.nodes) {
-    const answer = await ask(node, request);
-    if (!(answer instanceof StoreError)) return answer;
-    if (FINAL_ERROR_CODES.includes(answer.code)) throw answer;
-    if (answer.reason !== 'no-signer') faults.push(`node ${node.id}: ${answer.message}`);
+    const result = await ask(node, request);
+    if (!(result instanceof StoreError)) return result;
+    if (FINAL_ERROR_CODES.includes(result.code)) throw result;
+    if (result.reason !== 'no-signer') failures.push(`node ${node.id}: ${result.message}`);
   }
-  if (faults.length === 0) throw noSigner();
-  throw new StoreError('UNREACHABLE', `no node can sign certificates now; ${faults.join('; ')}`);
+  if (failures.length === 0) throw noSigner();
+  throw new StoreError('UNREACHABLE', `no node can sign certificates now; ${failures.join('; ')}`);
 }
 
 /** Returns the error for a node that has no CA key. */
@@ -61,11 +61,11 @@ async function ask(
       body: request === undefined ? '' : JSON.stringify(request),
       path: `${CERTIFICATE_PATH}?${FROM_NODE}`,
     });
-    const answer = JSON.parse(text) as {
+    const parsed = JSON.parse(text) as {
       readonly error?: { readonly code: string; readonly message: string };
     };
-    if (status === 200) return answer;
-    const { code = '', message = `it responds with status ${status}` } = answer.error ?? {};
+    if (status === 200) return parsed;
+    const { code = '', message = `it responds with status ${status}` } = parsed.error ?? {};
     return new StoreError(Object.hasOwn(ERROR_FACTS, code) ? (code as ErrorCode) : 'UNREACHABLE', message);
   } catch (cause) {
     return new StoreError('UNREACHABLE', errorMessage(cause), { cause });

@@ -102,13 +102,13 @@ export class AdminHandler {
 
   async #change({ kind, request, changes }: MemberChangeFrame | MemberCheckFrame): Promise<ServerFrame> {
     const wrong = changes.map(wrongAddress).find((message) => message !== undefined);
-    if (wrong !== undefined) return this.#refuse(request, 'BAD_REQUEST', wrong);
+    if (wrong !== undefined) return this.#createErrorFrame(request, 'BAD_REQUEST', wrong);
     const { nextId } = this.#options.cluster().active;
     const added = changes.flatMap((change) => ('member' in change ? [change.member.id] : []));
     // Reject a gap in the node ids: ids only increase, so a skipped id could never be assigned later.
     const hole = added.find((id, at) => id > nextId + at);
     if (hole !== undefined) {
-      return this.#refuse(request, 'CHANGE_INVALID', `the next id is ${nextId}, not ${hole}`);
+      return this.#createErrorFrame(request, 'CHANGE_INVALID', `the next id is ${nextId}, not ${hole}`);
     }
     return this.#respond(request, await this.#proposeChanges(changes, { isDryRun: kind === 'member-check' }));
   }
@@ -127,7 +127,7 @@ export class AdminHandler {
     const message =
       `the cluster version is ${clusterVersion}, and this node supports only up to ${protocol}: install the ` +
       'release of the other nodes';
-    return this.#refuse(request, 'VERSION_UNSUPPORTED', message);
+    return this.#createErrorFrame(request, 'VERSION_UNSUPPORTED', message);
   }
 
   async #join(
@@ -136,25 +136,27 @@ export class AdminHandler {
   ): Promise<ServerFrame> {
     const { request } = join;
     const wrong = addressError(join.address);
-    if (wrong !== undefined) return this.#refuse(request, 'BAD_REQUEST', wrong);
+    if (wrong !== undefined) return this.#createErrorFrame(request, 'BAD_REQUEST', wrong);
     const { self, ask } = this.#options;
     const refused =
       invitation &&
       (await redeemJoinToken(invitation, join.incarnation, { self, address: join.address, ask }));
-    if (refused !== undefined) return this.#refuse(request, refused.code, refused.message);
+    if (refused !== undefined) return this.#createErrorFrame(request, refused.code, refused.message);
     const placed = this.#joinResponse(join);
     if (placed !== undefined) return placed;
     const { status, active, members } = this.#options.cluster();
-    if (status.role !== 'leader') return this.#refuse(request, 'NOT_LEADER', 'this node is not the leader');
+    if (status.role !== 'leader')
+      return this.#createErrorFrame(request, 'NOT_LEADER', 'this node is not the leader');
     if (joinedMemberId(active, join) !== undefined) {
       // An earlier join request, perhaps to another leader, is still uncommitted. Adding the node again would fail,
       // because its address is taken.
-      return this.#refuse(request, 'TOO_BUSY', 'the membership of this node is not committed yet');
+      return this.#createErrorFrame(request, 'TOO_BUSY', 'the membership of this node is not committed yet');
     }
     const reply = await this.#proposeChanges(joinChanges(active, join, members));
     if (reply.kind === 'error') return this.#respond(request, reply);
     return (
-      this.#joinResponse(join) ?? this.#refuse(request, 'TOO_BUSY', 'the membership changed in the meantime')
+      this.#joinResponse(join) ??
+      this.#createErrorFrame(request, 'TOO_BUSY', 'the membership changed in the meantime')
     );
   }
 
@@ -196,12 +198,12 @@ export class AdminHandler {
   }
 
   #respond(request: RequestId, reply: ReplicaReply): ServerFrame {
-    if (reply.kind === 'error') return this.#refuse(request, reply.code, reply.message);
+    if (reply.kind === 'error') return this.#createErrorFrame(request, reply.code, reply.message);
     const { result, revision, index } = reply;
     return { kind: 'result', request, result, revision, index };
   }
 
-  #refuse(request: RequestId, code: ErrorCode, message: string): ServerFrame {
+  #createErrorFrame(request: RequestId, code: ErrorCode, message: string): ServerFrame {
     const { leader } = this.#options.cluster().status;
     return errorFrame(request, 'command', code, message, leader);
   }

@@ -27,10 +27,14 @@ const USUAL_BLOCK_BYTES = 4_096;
 export function freeSpaceReader(
   status: (path: string) => Promise<FileSystemStatus> = statfs,
 ): (directory: string) => Promise<FreeSpace> {
-  let asked: Promise<number | undefined> | undefined;
+  let cachedBlockBytes: Promise<number | undefined> | undefined;
   return async (directory) => {
     const { bavail, bsize, frsize, files, ffree } = await status(directory);
-    if (frsize === undefined && bsize > USUAL_BLOCK_BYTES) asked ??= fundamentalBlockBytes(directory);
-    return { bytes: bavail * (frsize ?? (await asked) ?? bsize), files: files > 0 ? ffree : Infinity };
+    if (frsize === undefined && bsize > USUAL_BLOCK_BYTES)
+      cachedBlockBytes ??= fundamentalBlockBytes(directory);
+    return {
+      bytes: bavail * (frsize ?? (await cachedBlockBytes) ?? bsize),
+      files: files > 0 ? ffree : Infinity,
+    };
   };
 }

@@ -56,11 +56,11 @@ export async function recoverDirectory(
   directory: string,
   agree: (survivor: Survivor) => boolean | Promise<boolean>,
 ): Promise<NewClusterIdentity | undefined> {
-  const isFolder = await stat(directory).then(
+  const isDirectory = await stat(directory).then(
     (found) => found.isDirectory(),
     () => false,
   );
-  if (!isFolder || (await readIdentity(directory)) === undefined) throw noNode(directory);
+  if (!isDirectory || (await readIdentity(directory)) === undefined) throw noNode(directory);
   const lock = await acquireDirectoryLock(directory);
   try {
     const identity = await readIdentity(directory);

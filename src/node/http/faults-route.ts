@@ -20,11 +20,11 @@ export function faultsRoute(setCut: ((cut: Cut) => void) | undefined): HttpRoute
     path: '/faults',
     methods: ['POST'],
     access: { kind: 'permission', may: 'write', part: 'faults' },
-    answer: (request) => faults(request, setCut),
+    answer: (request) => injectFaults(request, setCut),
   };
 }
 
-async function faults(
+async function injectFaults(
   request: IncomingMessage,
   setCut: ((cut: Cut) => void) | undefined,
 ): Promise<NodeHttpResponse> {

@@ -61,7 +61,7 @@ export async function handleHttp(
   guard: HttpGuard,
 ): Promise<void> {
   try {
-    respond(response, await answer(request, routes, guard));
+    respond(response, await routeRequest(request, routes, guard));
   } catch (error) {
     respond(response, refusal(400, 'BAD_REQUEST', error instanceof Error ? error.message : 'a bad request'));
   }
@@ -125,7 +125,7 @@ export function findRoute(
   return routes.find((route) => route.path === path);
 }
 
-async function answer(
+async function routeRequest(
   request: IncomingMessage,
   routes: readonly HttpRoute[],
   guard: HttpGuard,
@@ -134,8 +134,8 @@ async function answer(
   const route = findRoute(request, routes);
   if (route === undefined) return refusal(404, 'BAD_REQUEST', UNKNOWN_PATH);
   if (!route.methods.includes(request.method ?? '')) {
-    const answer = refusal(405, 'BAD_REQUEST', `${route.path} accepts ${route.methods.join(', ')}`);
-    return { ...answer, headers: { allow: route.methods.join(', ') } };
+    const response = refusal(405, 'BAD_REQUEST', `${route.path} accepts ${route.methods.join(', ')}`);
+    return { ...response, headers: { allow: route.methods.join(', ') } };
   }
   const refused = await guard(request, route);
   return refused === undefined ? route.answer(request) : (route.brief?.() ?? refused);

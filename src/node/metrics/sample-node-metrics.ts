@@ -26,14 +26,14 @@ export function sampleNodeMetrics({
   const failed = requests.sumFailed((code) => code !== 'NOT_LEADER');
   const times: number[] = [];
   for (const { durations } of requests.all) durations.addTo(times);
-  const answered = times.reduce((sum, count) => sum + count, 0);
+  const responded = times.reduce((sum, count) => sum + count, 0);
   // A follower that knows no leader cannot know how far behind it is.
   const isFollowing = replica?.leader !== undefined;
   return [
     {
       kind: 'process',
       labels: {},
-      counters: { requests: answered + failed, errors },
+      counters: { requests: responded + failed, errors },
       times,
       gauges: {
         lagEntries: isFollowing ? replica.commitIndex - replica.appliedIndex : undefined,

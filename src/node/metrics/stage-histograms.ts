@@ -63,12 +63,12 @@ export class StageHistograms implements StageClock {
 class StageHistogram {
   readonly #histogram: RecordableHistogram = createHistogram({ figures: 2 });
   readonly #durations: DurationHistogram = new DurationHistogram();
-  readonly #notesMs: Float64Array = new Float64Array(BATCH_SIZE);
-  #notes = 0;
+  readonly #batchMs: Float64Array = new Float64Array(BATCH_SIZE);
+  #batchLength = 0;
 
   note(ms: number): void {
-    this.#notesMs[this.#notes++] = ms;
-    if (this.#notes === BATCH_SIZE) this.#count();
+    this.#batchMs[this.#batchLength++] = ms;
+    if (this.#batchLength === BATCH_SIZE) this.#count();
   }
 
   report(): Omit<StageReport, 'stage'> {
@@ -85,11 +85,11 @@ class StageHistogram {
   }
 
   #count(): void {
-    for (const ms of this.#notesMs.subarray(0, this.#notes)) {
+    for (const ms of this.#batchMs.subarray(0, this.#batchLength)) {
       this.#durations.observe(ms);
       // `record` throws above 2^53 ns, or 104 days, for which a process may have been paused.
       this.#histogram.record(Math.min(Math.max(1, Math.round(ms * 1e6)), Number.MAX_SAFE_INTEGER));
     }
-    this.#notes = 0;
+    this.#batchLength = 0;
   }
 }

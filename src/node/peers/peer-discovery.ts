@@ -54,21 +54,24 @@ export class PeerDiscovery {
     if (roster.peers.every(({ id }) => reached.includes(id))) return;
     const { candidateAddresses } = roster;
     const first = (this.#round++ * ADDRESSES_PER_ROUND) % Math.max(1, candidateAddresses.length);
-    const asked = [...candidateAddresses.slice(first), ...candidateAddresses.slice(0, first)].slice(
+    const addresses = [...candidateAddresses.slice(first), ...candidateAddresses.slice(0, first)].slice(
       0,
       ADDRESSES_PER_ROUND,
     );
-    const results = await Promise.all(asked.map((place) => this.#query(place, timeoutMs)));
+    const results = await Promise.all(addresses.map((address) => this.#query(address, timeoutMs)));
     if (this.#timer !== undefined && results.includes(true)) onAddressFound();
   }
 
   /** Queries one address. Returns whether the response contained a new address. */
-  async #query(place: string, timeoutMs: number): Promise<boolean> {
+  async #query(address: string, timeoutMs: number): Promise<boolean> {
     const { clusterId, roster, up, security, authorization } = this.#options;
-    const answer = await fetchWelcomeFrame(place, timeoutMs, { security, authorization: authorization?.() });
-    if (answer === undefined || answer.clusterId !== clusterId) return false;
+    const welcome = await fetchWelcomeFrame(address, timeoutMs, {
+      security,
+      authorization: authorization?.(),
+    });
+    if (welcome === undefined || welcome.clusterId !== clusterId) return false;
     const reached = up();
-    const reported = [...answer.members, { id: answer.nodeId, address: place }];
+    const reported = [...welcome.members, { id: welcome.nodeId, address: address }];
     return reported
       .filter(({ id }) => !reached.includes(id))
       .map(({ id, address }) => roster.recordReportedAddress(id, address))

@@ -27,7 +27,7 @@ export class PeerMonitor {
   readonly #options: PeerMonitorOptions;
   #configuration: Configuration | undefined;
   /** For each unreachable member, the number of polls since it was last reached. */
-  #silent: ReadonlyMap<NodeId, number> = new Map();
+  #unreachablePolls: ReadonlyMap<NodeId, number> = new Map();
   #slowPolls = 0;
   #faster: { readonly node: NodeId; readonly majorityMs: number } | undefined;
   #roundTripMs: number | undefined;
@@ -52,8 +52,10 @@ export class PeerMonitor {
   poll(configuration: Configuration, links: ReadonlyMap<NodeId, PeerLinkLatencies>): void {
     const { self, leaderSlowMs } = this.#options;
     this.#configuration = configuration;
-    const silent = [...configuration.members.keys()].filter((id) => id !== self && !links.has(id));
-    this.#silent = new Map(silent.map((id) => [id, (this.#silent.get(id) ?? 0) + 1]));
+    const unreachable = [...configuration.members.keys()].filter((id) => id !== self && !links.has(id));
+    this.#unreachablePolls = new Map(
+      unreachable.map((id) => [id, (this.#unreachablePolls.get(id) ?? 0) + 1]),
+    );
     this.#roundTripMs = majorityTime(self, configuration.voters, links);
     this.#faster = fastest(configuration.voters, links);
     const isSlow = (this.majorityMs ?? 0) - (this.#faster?.majorityMs ?? Infinity) >= leaderSlowMs;
@@ -63,12 +65,12 @@ export class PeerMonitor {
   /**
    * Returns the alarms to report while this node is the leader.
    *
-   * @param held - members in maintenance mode, which raise no alarms
+   * @param inMaintenance - members in maintenance mode, which raise no alarms
    */
-  alarmsWithout(held: ReadonlySet<NodeId>): readonly Alarm[] {
+  alarmsWithout(inMaintenance: ReadonlySet<NodeId>): readonly Alarm[] {
     const { memberSilentMs } = this.#options;
-    const gone = [...this.#silent].filter(
-      ([id, polls]) => !held.has(id) && polls * POLL_INTERVAL_MS >= memberSilentMs,
+    const gone = [...this.#unreachablePolls].filter(
+      ([id, polls]) => !inMaintenance.has(id) && polls * POLL_INTERVAL_MS >= memberSilentMs,
     );
     const alarms = gone.map(([id, polls]) => this.#goneAlarm(id, polls));
     return this.#slowPolls < SLOW_POLLS ? alarms : [...alarms, this.#slowAlarm()];
@@ -77,12 +79,12 @@ export class PeerMonitor {
   #goneAlarm(id: NodeId, polls: number): Alarm {
     const isLearner = this.#configuration?.learners.includes(id) === true;
     const address = this.#configuration?.members.get(id)?.address ?? '';
-    const place = address === '' ? '' : ` at ${address}`;
+    const atAddress = address === '' ? '' : ` at ${address}`;
     const minutes = Math.floor((polls * POLL_INTERVAL_MS) / 60_000);
     const command = isLearner
       ? `remove it with \`npx kvorum member remove ${id}\``
       : `start a new node with \`npx kvorum node --join ${this.#options.address} --replace ${id}\``;
-    const message = `node ${id}${place} has not responded for ${minutes} min: start it, or if it is lost, ${command}`;
+    const message = `node ${id}${atAddress} has not responded for ${minutes} min: start it, or if it is lost, ${command}`;
     return { code: 'UNREACHABLE', kind: 'node-unreachable', subject: id, message };
   }
 

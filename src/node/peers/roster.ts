@@ -29,7 +29,7 @@ export type MembershipStatus =
 export class Roster {
   readonly #self: MemberAddress;
   /** Addresses from the operator, which are tried first. */
-  readonly #given: ReadonlyMap<NodeId, string>;
+  readonly #configured: ReadonlyMap<NodeId, string>;
   /** Initial addresses of the members, used until the log defines the membership. */
   readonly #first: ReadonlyMap<NodeId, string>;
   /** Incarnation (data directory id) of each member, from its hello while the cluster formed, or from the join response. */
@@ -49,19 +49,20 @@ export class Roster {
   #applied: Configuration | undefined;
 
   /**
-   * @param given - the founding members; once the cluster is formed, addresses to try first
+   * @param configured - the founding members; once the cluster is formed, addresses to try first
    * @param learned - the value of `learned` before the last restart
    */
   constructor(
     identity: Identity,
     address: string,
-    given: readonly MemberAddress[],
+    configured: readonly MemberAddress[],
     learned: KnownAddresses = new Map(),
   ) {
     const { nodeId, peers, joined } = identity;
     this.#self = { id: nodeId, address };
-    this.#given = addressesOf(given);
-    this.#first = joined === undefined ? founders(nodeId, peers, this.#given) : addressesOf(joined.members);
+    this.#configured = addressesOf(configured);
+    this.#first =
+      joined === undefined ? founders(nodeId, peers, this.#configured) : addressesOf(joined.members);
     this.#met = peers ?? new Map();
     this.#isFormed = peers !== undefined;
     this.#learned = learned;
@@ -175,7 +176,7 @@ export class Roster {
 
   /** Returns the address that the operator configured for a node. */
   given(id: NodeId): string | undefined {
-    return this.#given.get(id);
+    return this.#configured.get(id);
   }
 
   /** Forgets the address of a disconnected caller, unless the log knows that node. Returns whether it was forgotten. */
@@ -206,11 +207,11 @@ export class Roster {
    * used, so that a caller cannot impersonate a founding member by giving another address.
    */
   #addressesOf(id: NodeId): readonly string[] {
-    const given = this.#given.get(id);
-    if (given !== undefined && !this.#isFormed) return [given];
+    const configured = this.#configured.get(id);
+    if (configured !== undefined && !this.#isFormed) return [configured];
     const all = [
       this.#reached.get(id),
-      given,
+      configured,
       this.#callerAddresses.get(id),
       ...(this.#learned.get(id) ?? []),
       this.#memberOf(id)?.address,
@@ -232,11 +233,11 @@ const LEARNED_MAX = 8;
 function founders(
   self: NodeId,
   peers: ReadonlyMap<NodeId, string> | undefined,
-  given: ReadonlyMap<NodeId, string>,
+  configured: ReadonlyMap<NodeId, string>,
 ): ReadonlyMap<NodeId, string> {
-  if (peers === undefined) return given;
+  if (peers === undefined) return configured;
   const ids = [self, ...peers.keys()].toSorted((one, other) => one - other);
-  return new Map(ids.map((id) => [id, given.get(id) ?? '']));
+  return new Map(ids.map((id) => [id, configured.get(id) ?? '']));
 }
 
 function addressesOf(members: readonly MemberAddress[]): ReadonlyMap<NodeId, string> {

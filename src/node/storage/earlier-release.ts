@@ -21,7 +21,7 @@ const CLAIM = /^lock-(\d+)-([0-9a-z.]+)-[0-9a-f]{16}$/;
  */
 const OWN_CLAIM = 'lock-1-unknown-6b766f72756d0002';
 /** Temporary directory that `isLocked` uses to test whether another database is locked. */
-const TRIAL_FOLDER = 'lock-trial';
+const TRIAL_DIRECTORY = 'lock-trial';
 const ATTEMPTS_MAX = 5;
 const RETRY_DELAY_MS = 50;
 /** Time in ms that a node of the earlier release needs between creating its lock file and locking its state database. */
@@ -122,7 +122,7 @@ async function isStateLocked(directory: string): Promise<boolean> {
 
 /** Tests a database's lock without opening the database, which would change its files. */
 async function isLocked(directory: string, lockFile: string): Promise<boolean> {
-  const trial = join(await realpath(directory), TRIAL_FOLDER);
+  const trial = join(await realpath(directory), TRIAL_DIRECTORY);
   await rm(trial, { recursive: true, force: true });
   await mkdir(trial, { mode: 0o700 });
   await symlink(lockFile, join(trial, 'LOCK'));

@@ -154,11 +154,12 @@ export async function writeIdentity(directory: string, identity: Identity): Prom
  *
  * @throws StoreError DIRECTORY_MISMATCH if it belongs to another cluster or node
  */
-export function checkIdentity(directory: string, found: Identity, clusterId: string, nodeId: NodeId): void {
-  if (found.clusterId !== clusterId) {
-    throw mismatch(directory, `it belongs to cluster ${found.clusterId}, not ${clusterId}`);
+export function checkIdentity(directory: string, stored: Identity, clusterId: string, nodeId: NodeId): void {
+  if (stored.clusterId !== clusterId) {
+    throw mismatch(directory, `it belongs to cluster ${stored.clusterId}, not ${clusterId}`);
   }
-  if (found.nodeId !== nodeId) throw mismatch(directory, `it belongs to node ${found.nodeId}, not ${nodeId}`);
+  if (stored.nodeId !== nodeId)
+    throw mismatch(directory, `it belongs to node ${stored.nodeId}, not ${nodeId}`);
 }
 
 function parseIdentity(path: string, text: string): Identity {
@@ -194,8 +195,8 @@ function parseIdentity(path: string, text: string): Identity {
   };
 }
 
-function mismatch(place: string, what: string, cause?: unknown): StoreError {
-  return new StoreError('DIRECTORY_MISMATCH', `${place}: ${what}`, { cause });
+function mismatch(path: string, what: string, cause?: unknown): StoreError {
+  return new StoreError('DIRECTORY_MISMATCH', `${path}: ${what}`, { cause });
 }
 
 /** Exists while a backup is being restored into a data directory, which has no identity until then. */

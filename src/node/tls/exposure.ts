@@ -19,17 +19,17 @@ export function isOpenToNodes({ listen, tls }: Omit<ExposureInfo, 'rights'>): bo
 }
 
 /** Returns an alarm if processes on other hosts can eavesdrop on this node or have unrestricted access to it. */
-export function exposureAlarm({ listen, tls, rights }: ExposureInfo): Alarm | undefined {
+export function exposureAlarm({ listen, tls, rights: authMode }: ExposureInfo): Alarm | undefined {
   if (isLocalOnly(listen.host)) return undefined;
-  const faults = [
+  const problems = [
     ...(tls === undefined ? ['it has no TLS (`--tls-cert`)'] : []),
     ...(tls === 'accept'
       ? ['it also accepts plaintext connections (prevent that with `--tls require`)']
       : []),
-    ...(rights === 'on' ? [] : ['permissions are not enforced (`npx kvorum auth enable`)']),
+    ...(authMode === 'on' ? [] : ['permissions are not enforced (`npx kvorum auth enable`)']),
   ];
-  if (faults.length === 0) return undefined;
-  const message = `other hosts can reach this node at ${formatHostPort(listen.host, listen.port)}, and ${faults.join(', and ')}`;
+  if (problems.length === 0) return undefined;
+  const message = `other hosts can reach this node at ${formatHostPort(listen.host, listen.port)}, and ${problems.join(', and ')}`;
   return { code: 'UNPROTECTED', kind: 'unprotected', message };
 }
 

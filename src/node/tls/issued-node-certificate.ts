@@ -27,10 +27,10 @@ export function storedTlsSettings(directory: string): Omit<TlsSettings, 'mode'> 
 }
 
 /** Stores a node's first certificate in its data directory. */
-export async function storeNodeCertificate(directory: string, own: IssuedNodeCertificate): Promise<void> {
+export async function storeNodeCertificate(directory: string, issued: IssuedNodeCertificate): Promise<void> {
   makeFolder(directory, 0o700);
-  await replaceFile(join(directory, CA_FILE), own.ca);
-  await replaceNodeCertificate(join(directory, NODE_FILE), own);
+  await replaceFile(join(directory, CA_FILE), issued.ca);
+  await replaceNodeCertificate(join(directory, NODE_FILE), issued);
 }
 
 /** Replaces certificate and key in the file that holds both. */

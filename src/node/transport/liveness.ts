@@ -12,7 +12,7 @@ export class Liveness {
   /**
    * Calls `onInterval` at every interval, and `onSilence` after `missedMax` intervals without any received data.
    *
-   * @param wire - the WebSocket's underlying socket
+   * @param tcpSocket - the WebSocket's underlying socket
    */
   constructor(
     tcpSocket: Socket,

@@ -27,7 +27,7 @@ export class MessageWriter {
   readonly #maskBytes: number;
 
   /**
-   * @param wire - the WebSocket's underlying socket
+   * @param tcpSocket - the WebSocket's underlying socket
    * @param side - a client must mask its frames; it uses the all-zero mask, which leaves the bytes unchanged
    */
   constructor(socket: WebSocket, tcpSocket: Socket, side: 'client' | 'server') {

@@ -17,7 +17,7 @@ type Handler = Partial<Record<'onError' | 'onResponseError', (...values: unknown
 export class VerifyingDispatcher implements Dispatching {
   readonly #shared: Dispatching;
   readonly #options: { readonly connect: object };
-  #own: Promise<Dispatching> | undefined;
+  #pool: Promise<Dispatching> | undefined;
 
   constructor(shared: Dispatching, options: { readonly connect: object }) {
     this.#shared = shared;
@@ -32,12 +32,12 @@ export class VerifyingDispatcher implements Dispatching {
   dispatch(options: object, handler: Handler): boolean {
     const method = handler.onResponseError === undefined ? 'onError' : 'onResponseError';
     const sendAgain = (): boolean => {
-      (this.#own ??= this.#createPool())
+      (this.#pool ??= this.#createPool())
         .then((own) => own.dispatch(options, handler))
         .catch((error: unknown) => handler[method]?.(...(method === 'onError' ? [] : [undefined]), error));
       return true;
     };
-    if (this.#own !== undefined && !this.isMockActive) return sendAgain();
+    if (this.#pool !== undefined && !this.isMockActive) return sendAgain();
     const watching = Object.create(handler) as Handler;
     watching[method] = (...values) => {
       const error = values.at(-1);
@@ -49,7 +49,7 @@ export class VerifyingDispatcher implements Dispatching {
   }
 
   async close(): Promise<void> {
-    await (await this.#own)?.close();
+    await (await this.#pool)?.close();
   }
 
   async #createPool(): Promise<Dispatching> {

@@ -50,20 +50,20 @@ export class AvailabilitySampler {
 
   /** Merges the availability counters into each instance's request metrics. */
   addTo(requests: readonly MetricsRowSample[]): readonly MetricsRowSample[] {
-    const known = new Map(
+    const samples = new Map(
       requests.map((sample) => [`${sample.labels.service}\n${sample.labels.instance}`, sample]),
     );
     for (const [key, { service, instance, looks, up }] of this.#counts) {
-      const { counters = {}, times } = known.get(key) ?? {};
+      const { counters = {}, times } = samples.get(key) ?? {};
       const labels = { service, instance };
-      known.set(key, {
+      samples.set(key, {
         kind: 'instance',
         labels,
         counters: { ...counters, looks, up },
         ...(times && { times }),
       });
     }
-    return [...known.values()];
+    return [...samples.values()];
   }
 
   close(): void {

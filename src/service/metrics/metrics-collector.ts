@@ -118,13 +118,13 @@ export class MetricsCollector {
         this.#client.metricsHistory(address, AbortSignal.timeout(timeoutMs), status.nodeId);
       return [{ source, ask }];
     });
-    const asked = await this.#queryAll(queries);
-    return { told: asked.told, silent: [...unresponsive, ...asked.silent] };
+    const results = await this.#queryAll(queries);
+    return { told: results.told, silent: [...unresponsive, ...results.silent] };
   }
 
   /** Returns the queries for instances that advertise metrics: gateways first, then round-robin across the services. */
   #instanceQueries(): readonly MetricsQuery[] {
-    const found = new Map<string, { readonly instance: ServiceInstance; readonly services: string[] }>();
+    const processes = new Map<string, { readonly instance: ServiceInstance; readonly services: string[] }>();
     const turns = new Map<string, number>();
     const order = new Map<string, number>();
     for (const instance of this.#instances) {
@@ -132,24 +132,24 @@ export class MetricsCollector {
       if (status === 'critical' || selfReportPort(instance, METRICS_REPORT) === undefined) continue;
       // An instance that belongs to several services has one registry entry per service, but is queried only once.
       const key = `${id} ${hostPortOf(instance)}`;
-      const known = found.get(key);
-      if (known !== undefined) {
-        known.services.push(service);
+      const existing = processes.get(key);
+      if (existing !== undefined) {
+        existing.services.push(service);
         continue;
       }
       const turn = turns.get(service) ?? 0;
       turns.set(service, turn + 1);
       order.set(key, service === GATEWAY_NAME ? -1 : turn);
-      found.set(key, { instance, services: [service] });
+      processes.set(key, { instance, services: [service] });
     }
-    return [...found]
+    return [...processes]
       .toSorted(([one], [other]) => (order.get(one) ?? 0) - (order.get(other) ?? 0))
       .slice(0, INSTANCES_MAX)
       .map(([, { instance, services }]) => instanceMetricsQuery(instance, services, hostPortOf(instance)));
   }
 
   async #queryAll(queries: readonly MetricsQuery[]): Promise<Omit<CollectedMetrics, 'addresses'>> {
-    const told: ReportedMetrics[] = [];
+    const reported: ReportedMetrics[] = [];
     const silent: UnresponsiveSource[] = [];
     const endMs = performance.now() + ROUND_MS;
     const waiting = queries.values();
@@ -162,7 +162,7 @@ export class MetricsCollector {
         }
         const startMs = performance.now();
         try {
-          told.push({ ...source, figures: await ask(RESPONSE_TIMEOUT_MS) });
+          reported.push({ ...source, figures: await ask(RESPONSE_TIMEOUT_MS) });
         } catch (error) {
           const reason = noResponseReason(error);
           const nowMs = performance.now();
@@ -173,7 +173,7 @@ export class MetricsCollector {
       }
     };
     await Promise.all(Array.from({ length: CONCURRENT_QUERIES_MAX }, queryNext));
-    return { told, silent };
+    return { told: reported, silent };
   }
 
   /** Returns why a process is skipped, or undefined if it should be queried. */
@@ -196,17 +196,20 @@ function instanceMetricsQuery(
   address: string,
 ): MetricsQuery {
   const kind = instance.service === GATEWAY_NAME ? 'gateway' : 'instance';
-  const place = formatHostPort(instance.address, selfReportPort(instance, METRICS_REPORT) ?? instance.port);
+  const endpoint = formatHostPort(
+    instance.address,
+    selfReportPort(instance, METRICS_REPORT) ?? instance.port,
+  );
   return {
     source: { kind, services, name: instance.id, address },
     ask: async (timeoutMs) => {
       try {
-        return await fetchMetrics(instance, `http://${place}${METRICS_REPORT_PATH}`, timeoutMs);
+        return await fetchMetrics(instance, `http://${endpoint}${METRICS_REPORT_PATH}`, timeoutMs);
       } catch (error) {
         // Tries HTTP before HTTPS, because HTTP needs no trusted certificate and service kit servers accept both.
         // `fetch` throws a TypeError if it gets no HTTP response.
         if (instance.meta['scheme'] !== 'https' || !(error instanceof TypeError)) throw error;
-        return fetchMetrics(instance, `https://${place}${METRICS_REPORT_PATH}`, timeoutMs);
+        return fetchMetrics(instance, `https://${endpoint}${METRICS_REPORT_PATH}`, timeoutMs);
       }
     },
   };
@@ -218,8 +221,8 @@ async function fetchMetrics(
   timeoutMs: number,
 ): Promise<RecentMetrics> {
   const dispatcher = connectionsTo(instance);
-  const answer = await fetchJson(new URL(url), { timeoutMs, bytesMax: BYTES_MAX, dispatcher });
-  const metrics = parseRecentMetrics(answer);
+  const body = await fetchJson(new URL(url), { timeoutMs, bytesMax: BYTES_MAX, dispatcher });
+  const metrics = parseRecentMetrics(body);
   if (metrics === undefined) throw new Error('its response contains no metrics');
   return metrics;
 }

@@ -41,25 +41,30 @@ interface TrafficRowDraft<Row extends TrafficRow> {
  *
  * @param only - the service to report, with its routes and instances; empty for all
  */
-export function reportTraffic({ told, silent, addresses }: CollectedMetrics, only = ''): TrafficReport {
-  const subjects = new RowsBySubject(told);
+export function reportTraffic(
+  { told: reported, silent, addresses }: CollectedMetrics,
+  only = '',
+): TrafficReport {
+  const subjects = new RowsBySubject(reported);
   const services = serviceDrafts(subjects);
-  const performances = services.flatMap(({ figures }) => figures.performance ?? []);
+  const performances = services.flatMap(({ figures: summary }) => summary.performance ?? []);
   const sum = performances.reduce((all, each) => all + each, 0);
   const ofKind = (kind: MetricsSource['kind']): readonly ReportedMetrics[] =>
-    told.filter((source) => source.kind === kind);
+    reported.filter((source) => source.kind === kind);
   const meant = subjects.all('route').filter(({ labels }) => matchesService(labels.service, only));
   return {
     performance: performances.length === 0 ? null : sum / performances.length,
     nodes: tableOf(ofKind('node').map(nodeDraft)),
-    services: tableOf(services.filter(({ figures }) => matchesService(figures.name, only))),
+    services: tableOf(services.filter(({ figures: summary }) => matchesService(summary.name, only))),
     gateways: tableOf(ofKind('gateway').map(gatewayDraft)),
     routes: tableOf(meant.map(routeDraft)),
     instances: tableOf(
-      instanceDrafts(subjects, addresses).filter(({ figures }) => matchesService(figures.service, only)),
+      instanceDrafts(subjects, addresses).filter(({ figures: summary }) =>
+        matchesService(summary.service, only),
+      ),
     ),
     silent: { rows: silent.slice(0, SILENT_MAX), total: silent.length },
-    leftOut: told.reduce((all, { figures }) => all + figures.leftOut, 0),
+    leftOut: reported.reduce((all, { figures: metrics }) => all + metrics.leftOut, 0),
   };
 }
 
@@ -79,20 +84,20 @@ function serviceDrafts(subjects: RowsBySubject): readonly TrafficRowDraft<Servic
       ([service, instances]) => [service, availabilityOf(instances.map((each) => allRows(each)))] as const,
     ),
   );
-  const told = new Map(subjects.all('service').map((each) => [each.labels.service ?? '', each]));
-  const names = new Set([...told.keys(), ...looks.keys()]);
+  const byService = new Map(subjects.all('service').map((each) => [each.labels.service ?? '', each]));
+  const names = new Set([...byService.keys(), ...looks.keys()]);
   return [...names]
     .filter((name) => !isGroup(name, names))
     .map((name) => {
-      const one = told.get(name);
+      const one = byService.get(name);
       const rows = one === undefined ? [] : moreCompleteRows(one);
-      const figures = {
+      const summary = {
         ...summarizeTraffic({ name, rows, availability: availabilities.get(name) }),
         requestAvailability: availabilityThrough(name, availabilities, subjects.calls) ?? null,
         retries: sumInHour(rows, 'retries'),
         ejections: sumInHour(rows, 'ejections'),
       };
-      return { figures, rows };
+      return { figures: summary, rows };
     });
 }
 
@@ -145,18 +150,18 @@ function nodeDraft(source: ReportedMetrics): TrafficRowDraft<NodeTraffic> {
   const rows = processRows(source);
   const latest = (name: GaugeName): number | null =>
     rows.map(({ row, slots }) => slots.valueNow(row.lines[name]))[0] ?? null;
-  const figures = {
+  const summary = {
     ...summarizeTraffic({ name: source.name, rows }),
     lagEntries: latest('lagEntries'),
     diskFreeBytes: latest('diskFreeBytes'),
     memoryBytes: latest('memoryBytes'),
   };
-  return { figures, rows };
+  return { figures: summary, rows };
 }
 
-function processRows({ figures }: ReportedMetrics): readonly ReportedRow[] {
-  const slots = new HourSlots(figures);
-  return figures.rows.filter(({ kind }) => kind === 'process').map((row) => ({ row, slots }));
+function processRows({ figures: metrics }: ReportedMetrics): readonly ReportedRow[] {
+  const slots = new HourSlots(metrics);
+  return metrics.rows.filter(({ kind }) => kind === 'process').map((row) => ({ row, slots }));
 }
 
 function allRows({ byGateways, byInstances }: SubjectRows): readonly ReportedRow[] {
@@ -168,7 +173,10 @@ function tableOf<Row extends TrafficRow>(drafts: readonly TrafficRowDraft<Row>[]
   const sorted = drafts.toSorted(({ figures: one }, { figures: other }) => rank(one, other));
   const rows = sorted
     .slice(0, ROWS_MAX)
-    .map(({ figures, rows: reported }) => ({ ...figures, lines: trafficSeries(reported) }) as unknown as Row);
+    .map(
+      ({ figures: summary, rows: reported }) =>
+        ({ ...summary, lines: trafficSeries(reported) }) as unknown as Row,
+    );
   return { rows, total: drafts.length };
 }
 

@@ -46,11 +46,11 @@ export function slowestSeries(rows: readonly ReportedRow[]): HourSeries {
 
 type Values = readonly (number | null)[];
 
-/** Combines several time series into one, by applying `work` to their values in each time slot. */
-function combine(lines: readonly HourSeries[], work: (values: Values) => number | null): HourSeries {
+/** Combines several time series into one, by applying `aggregate` to their values in each time slot. */
+function combine(lines: readonly HourSeries[], aggregate: (values: Values) => number | null): HourSeries {
   const [first = []] = lines;
   if (lines.length === 1) return first;
-  return first.map((_, slot) => work(lines.map((line) => line[slot] ?? null)));
+  return first.map((_, slot) => aggregate(lines.map((line) => line[slot] ?? null)));
 }
 
 function sum(values: Values): number | null {

@@ -23,9 +23,9 @@ export interface RequestIds {
 }
 
 /** Classifies a request by its response status and latency. */
-export function stateOf(status: number, answeredMs: number): RequestState {
+export function stateOf(status: number, latencyMs: number): RequestState {
   if (status >= 500) return 'failed';
-  if (answeredMs >= SLOW_MS) return 'slow';
+  if (latencyMs >= SLOW_MS) return 'slow';
   return status >= 400 ? 'refused' : 'good';
 }
 

@@ -14,12 +14,12 @@ export class ServiceRequests {
   readonly #recent = new RecentRequests<OpenRequest>((request) => request.describe());
   readonly #onStoreCall = (call: unknown): void => this.#recordStoreCall(call as StoreCallEvent);
 
-  constructor(place: Pick<HandlingInstance, 'service' | 'instance'>) {
+  constructor(handler: Pick<HandlingInstance, 'service' | 'instance'>) {
     const spans = new SpanIds();
     const tracer = Tracer.ofEnvironment((message) =>
       process.emitWarning(message, { code: 'KVORUM_NO_SPANS' }),
     );
-    this.#owner = { ...place, nextSpan: () => spans.next(), tracer };
+    this.#owner = { ...handler, nextSpan: () => spans.next(), tracer };
     subscribe(STORE_CALL_CHANNEL, this.#onStoreCall);
   }
 

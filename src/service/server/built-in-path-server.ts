@@ -15,16 +15,16 @@ const SILENCE_MS = 60_000;
  * Prometheus and `kvorum top` use only HTTP/1.1.
  */
 export class BuiltInPathServer {
-  readonly #notes: StreamRecorder;
+  readonly #recorder: StreamRecorder;
   /** The HTTP/1.1 server. It does not listen on a port itself. */
   readonly #server: ReturnType<typeof createServer>;
   /** Connections whose protocol is not known yet, each with a callback that sets the protocol. */
   readonly #opening = new Map<Socket, (isHttp2: boolean) => void>();
   #isLeaving = false;
 
-  /** @param notes - records all HTTP/2 requests */
-  constructor(routes: BuiltInRoutes, notes: StreamRecorder, targets: TargetGuard) {
-    this.#notes = notes;
+  /** @param recorder - records all HTTP/2 requests */
+  constructor(routes: BuiltInRoutes, recorder: StreamRecorder, targets: TargetGuard) {
+    this.#recorder = recorder;
     this.#server = createServer((request, response) => {
       // A keep-alive connection would delay the service's shutdown.
       response.shouldKeepAlive = false;
@@ -45,7 +45,7 @@ export class BuiltInPathServer {
       const isHandled = emit(event, ...args);
       const [stream, headers] = args as [ServerHttp2Stream, IncomingHttpHeaders];
       if (event === 'stream')
-        PROCESS_BOUNDARY.run(stream, () => this.#notes.beginIfUnrecorded(stream, headers));
+        PROCESS_BOUNDARY.run(stream, () => this.#recorder.beginIfUnrecorded(stream, headers));
       return isHandled;
     };
   }

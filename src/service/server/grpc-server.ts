@@ -12,7 +12,7 @@ const NOT_SERVING = Buffer.from([8, 2]);
 const POLL_INTERVAL_MS = 20;
 
 /** Handles one unary call. */
-export type GrpcHandler = (call: GrpcCall, answer: (error: null, value: Buffer) => void) => void;
+export type GrpcHandler = (call: GrpcCall, callback: (error: null, value: Buffer) => void) => void;
 
 /** The subset of a `@grpc/grpc-js` server that `join` uses. */
 export interface GrpcServer {
@@ -61,22 +61,22 @@ export class GrpcDispatcher implements Workload {
 
   /**
    * @param onArrival - called with each call, before its handler
-   * @param own - serves the kit's built-in paths. Undefined for a server with TLS
+   * @param builtInPaths - serves the kit's built-in paths. Undefined for a server with TLS
    */
   constructor(
     server: GrpcServer,
     isReady: () => boolean,
     onArrival: (call: GrpcCall) => void,
-    own?: PortGuard,
+    builtInPaths?: PortGuard,
   ) {
     this.#server = server;
-    this.#builtInPaths = own;
-    for (const port of portsOf(server)) own?.guard(port);
+    this.#builtInPaths = builtInPaths;
+    for (const port of portsOf(server)) builtInPaths?.guard(port);
     const after =
       (handler: GrpcHandler): GrpcHandler =>
-      (call, answer) => {
+      (call, callback) => {
         onArrival(call);
-        handler(call, answer);
+        handler(call, callback);
       };
     for (const handler of (server as WithHandlers).handlers?.values() ?? [])
       handler.func = after(handler.func);
@@ -112,7 +112,7 @@ export class GrpcDispatcher implements Workload {
 
 /** Adds a method that ignores its request. */
 export function serveUnary(server: GrpcServer, path: string, respond: () => Buffer): void {
-  server.register(path, (_, answer) => answer(null, respond()), identity, identity, 'unary');
+  server.register(path, (_, callback) => callback(null, respond()), identity, identity, 'unary');
 }
 
 function identity(bytes: Buffer): Buffer {

@@ -35,21 +35,21 @@ export class Http2Interceptor implements Workload {
 
   /**
    * @param onArrival - called with each request, before any other handler
-   * @param own - serves the kit's built-in paths and records the requests. Undefined for a server with TLS
+   * @param reporting - serves the kit's built-in paths and records the requests. Undefined for a server with TLS
    * @param confirm - returns the response at `CONFIRMATION_PATH`
    */
   constructor(
     server: Http2Server | Http2SecureServer,
     onArrival: (request: IncomingMessage) => void,
     eventStreams: EventStreams,
-    own?: Http2Reporting,
+    reporting?: Http2Reporting,
     confirm?: () => string,
   ) {
     this.#server = server;
     this.#eventStreams = eventStreams;
     this.#emit = server.emit;
-    this.#builtInPaths = own?.paths;
-    own?.paths.guard(server);
+    this.#builtInPaths = reporting?.paths;
+    reporting?.paths.guard(server);
     const emit = server.emit.bind(server) as (event: string | symbol, ...args: unknown[]) => boolean;
     server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
       const handle = (): boolean => emit(event, ...args);
@@ -73,7 +73,12 @@ export class Http2Interceptor implements Workload {
       return PROCESS_BOUNDARY.intercept(request.socket, handle, (pass) => {
         onArrival(request);
         const { stream } = request as unknown as Http2ServerRequest;
-        return withContext(request, response, pass, own && ((id) => own.notes.begin(request, stream, id)));
+        return withContext(
+          request,
+          response,
+          pass,
+          reporting && ((id) => reporting.notes.begin(request, stream, id)),
+        );
       });
     };
   }

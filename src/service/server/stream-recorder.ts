@@ -23,9 +23,9 @@ export class StreamRecorder {
   begin(request: IncomingMessage, stream: ServerHttp2Stream, id: string): OpenRequest {
     this.#recorded.add(stream);
     if (isGrpc(request.headers)) nameRoute(request, request.url ?? '');
-    const answer = new StreamResponse(stream);
-    this.#metrics?.requests.begin(request, answer);
-    return this.#requests.begin(request, answer, id);
+    const response = new StreamResponse(stream);
+    this.#metrics?.requests.begin(request, response);
+    return this.#requests.begin(request, response, id);
   }
 
   /**

@@ -30,14 +30,14 @@ const PRINTABLE = /^[ -~]+$/;
 /** Refuses the requests that are meant for a service which had the server's address earlier, before any handler. */
 export class TargetGuard {
   readonly #joins: Set<JoinedServices>;
-  readonly #own: JoinedServices;
+  readonly #joined: JoinedServices;
   /** The last target that named these services. Nearly every request repeats it. */
   #accepted: string | undefined;
   #hasWarned = false;
 
-  constructor(server: object, own: JoinedServices) {
-    this.#joins = getOrInsert(JOINS, server, () => new Set<JoinedServices>()).add(own);
-    this.#own = own;
+  constructor(server: object, joined: JoinedServices) {
+    this.#joins = getOrInsert(JOINS, server, () => new Set<JoinedServices>()).add(joined);
+    this.#joined = joined;
   }
 
   /** Intercepts the requests of an HTTP/1 or HTTP/2 server, or of an HTTP/2 session. */
@@ -52,7 +52,7 @@ export class TargetGuard {
 
   /** Withdraws the names of a `join` that has failed. */
   remove(): void {
-    this.#joins.delete(this.#own);
+    this.#joins.delete(this.#joined);
     this.#accepted = undefined;
   }
 

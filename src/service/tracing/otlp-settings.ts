@@ -36,9 +36,9 @@ export function otlpSettings(
   const forTraces = (name: string): string | undefined =>
     of(`OTEL_EXPORTER_OTLP_TRACES_${name}`) ?? of(`OTEL_EXPORTER_OTLP_${name}`);
   const isOff = of('OTEL_SDK_DISABLED')?.toLowerCase() === 'true' || of('OTEL_TRACES_EXPORTER') === 'none';
-  const own = of('OTEL_EXPORTER_OTLP_TRACES_ENDPOINT');
+  const tracesEndpoint = of('OTEL_EXPORTER_OTLP_TRACES_ENDPOINT');
   const shared = of('OTEL_EXPORTER_OTLP_ENDPOINT');
-  const given = own ?? shared;
+  const given = tracesEndpoint ?? shared;
   if (isOff || given === undefined) return undefined;
   if (forTraces('PROTOCOL') === 'grpc') {
     onError('spans are sent by HTTP only, so none are sent with OTEL_EXPORTER_OTLP_PROTOCOL=grpc');
@@ -52,7 +52,7 @@ export function otlpSettings(
   }
   const { url, headers } = address;
   // `OTEL_EXPORTER_OTLP_ENDPOINT` is only a base URL, whereas `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` is the full URL.
-  if (own === undefined) url.pathname = `${url.pathname.replace(/\/$/, '')}/v1/traces`;
+  if (tracesEndpoint === undefined) url.pathname = `${url.pathname.replace(/\/$/, '')}/v1/traces`;
   const { 'service.name': named, ...attributes } = pairsIn(of('OTEL_RESOURCE_ATTRIBUTES'));
   const time = (name: string, value: string | undefined, usual: number): number => {
     if (value === undefined) return usual;

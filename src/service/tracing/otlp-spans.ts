@@ -26,8 +26,8 @@ const ERROR = { code: 2 };
 
 /** Encodes requests, and all calls made on their behalf, as OTLP spans. */
 export function otlpSpans(requests: readonly TracedRequest[], source: SpanSource): object {
-  const byPlace = groupBy(requests, ({ request }) => `${request.service}\n${request.instance}`);
-  const resourceSpans = Array.from(byPlace.values(), (group) => {
+  const byInstance = groupBy(requests, ({ request }) => `${request.service}\n${request.instance}`);
+  const resourceSpans = Array.from(byInstance.values(), (group) => {
     const { service, instance } = group[0].request;
     const resource = {
       'service.name': source.service ?? service,
@@ -54,7 +54,7 @@ function spansOf({ request, context }: TracedRequest): readonly object[] {
     ? request.route.slice(method.length + 1)
     : request.route;
   const route = named === 'other' || named === 'none' || named === '' ? undefined : named;
-  const own = {
+  const requestSpan = {
     traceId,
     spanId,
     ...(parentId !== undefined && { parentSpanId: parentId }),
@@ -71,7 +71,7 @@ function spansOf({ request, context }: TracedRequest): readonly object[] {
     }),
     ...(status >= 500 && { status: error === undefined ? ERROR : { ...ERROR, message: error } }),
   };
-  return [own, ...parts.map((part) => partSpan(part, startMs, context))];
+  return [requestSpan, ...parts.map((part) => partSpan(part, startMs, context))];
 }
 
 function partSpan(part: RequestPart, requestMs: number, { traceId, spanId }: TraceContext): object {
@@ -79,7 +79,7 @@ function partSpan(part: RequestPart, requestMs: number, { traceId, spanId }: Tra
   const status = /^\d{3}$/.test(outcome) ? Number(outcome) : undefined;
   const hasFailed = status === undefined ? outcome !== 'ok' : status >= 400;
   const [machine, operation] = name.split(' ', 2);
-  const facts: Attributes =
+  const attributes: Attributes =
     kind === 'wait'
       ? {}
       : kind === 'store'
@@ -96,7 +96,7 @@ function partSpan(part: RequestPart, requestMs: number, { traceId, spanId }: Tra
     name,
     kind: kind === 'wait' ? INTERNAL : CLIENT,
     ...timesOf(requestMs + startMs, tookMs),
-    attributes: attributesOf({ ...facts, 'error.type': hasFailed ? outcome : undefined }),
+    attributes: attributesOf({ ...attributes, 'error.type': hasFailed ? outcome : undefined }),
     ...(hasFailed && { status: ERROR }),
   };
 }

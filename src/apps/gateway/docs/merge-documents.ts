@@ -60,8 +60,8 @@ export function mergeDocuments(
             described.add(service);
             continue;
           }
-          const asked = version === undefined ? operation : withVersion(operation, version);
-          const description = unlessTooDeep(() => copyOf(asked, route, service, document, components));
+          const versioned = version === undefined ? operation : withVersion(operation, version);
+          const description = unlessTooDeep(() => copyOf(versioned, route, service, document, components));
           if (description === undefined) continue;
           known.set(method, description);
           paths.set(outside, known);
@@ -83,11 +83,11 @@ function leadsTo({ targets }: GatewayRoute, service: string): boolean {
 /** Finds the route of an operation, for callers that select a version by header or send none. */
 function findRoute(
   table: RouteTable,
-  place: { readonly method: string; readonly host: string; readonly path: string },
+  request: { readonly method: string; readonly host: string; readonly path: string },
   version: string | undefined,
 ): GatewayRoute | undefined {
   const headers = version === undefined ? {} : { [VERSION_HEADER]: version };
-  return table.find({ ...place, query: new URLSearchParams(), headers });
+  return table.find({ ...request, query: new URLSearchParams(), headers });
 }
 
 /** Adds the `api-version` header to an operation's required parameters, because callers need it to reach the operation. */

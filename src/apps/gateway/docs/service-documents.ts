@@ -21,7 +21,7 @@ export interface ServiceDocument {
 export class ServiceDocuments {
   readonly #client: Client;
   /** Last known documents, used for services that are unavailable. */
-  readonly #known = new Map<string, ServiceDocument>();
+  readonly #documents = new Map<string, ServiceDocument>();
   readonly #problems = new Map<string, string>();
 
   constructor(client: Client) {
@@ -36,12 +36,13 @@ export class ServiceDocuments {
   /** Returns the documents of the services that have one. */
   async read(services: readonly string[]): Promise<readonly ServiceDocument[]> {
     this.#problems.clear();
-    for (const service of this.#known.keys()) if (!services.includes(service)) this.#known.delete(service);
+    for (const service of this.#documents.keys())
+      if (!services.includes(service)) this.#documents.delete(service);
     for (let start = 0; start < services.length; start += CONCURRENCY_MAX)
       await Promise.all(
         services.slice(start, start + CONCURRENCY_MAX).map((service) => this.#readOne(service)),
       );
-    return services.flatMap((service) => this.#known.get(service) ?? []);
+    return services.flatMap((service) => this.#documents.get(service) ?? []);
   }
 
   async #readOne(service: string): Promise<void> {
@@ -52,13 +53,13 @@ export class ServiceDocuments {
     if (instances === undefined) return;
     const described = instances.filter(({ meta }) => meta['openapi'] !== undefined);
     // The service's current instances no longer offer a document.
-    if (described.length === 0 && instances.length > 0) this.#known.delete(service);
+    if (described.length === 0 && instances.length > 0) this.#documents.delete(service);
     for (const instance of described.slice(0, ATTEMPTS_MAX)) {
       try {
         const document = await fetchJson(addressOf(instance));
         if (!String(document['openapi']).startsWith('3.'))
           throw new ResponseError(service, 'is not in OpenAPI 3 format');
-        this.#known.set(service, { service, document });
+        this.#documents.set(service, { service, document });
         this.#problems.delete(service);
         return;
       } catch (error) {

@@ -15,7 +15,7 @@ const RESYNC_INTERVAL_MS = 10_000;
 export class FollowedInstances implements Disposable {
   readonly #feeds: readonly InstanceFeed[];
   /** Last known instances of each feed. */
-  readonly #known = new Map<string | undefined, readonly ServiceInstance[]>();
+  readonly #instancesByFeed = new Map<string | undefined, readonly ServiceInstance[]>();
   #isChanged = false;
   #wake = new AbortController();
 
@@ -25,12 +25,12 @@ export class FollowedInstances implements Disposable {
    */
   constructor(registry: RegistryClient, services: readonly string[], first: readonly ServiceInstance[]) {
     this.#feeds = (services.length === 0 ? [undefined] : services).map((name) => {
-      this.#known.set(
+      this.#instancesByFeed.set(
         name,
         first.filter(({ service }) => name === undefined || service === name),
       );
       return new InstanceFeed(registry, name, (instances) => {
-        this.#known.set(name, instances);
+        this.#instancesByFeed.set(name, instances);
         this.#isChanged = true;
         this.#wake.abort();
       });
@@ -45,7 +45,7 @@ export class FollowedInstances implements Disposable {
     if (!this.#isChanged) await sleep(RESYNC_INTERVAL_MS, { signal: either });
     await sleep(DEBOUNCE_MS, { signal });
     this.#isChanged = false;
-    return signal.aborted ? undefined : [...this.#known.values()].flat();
+    return signal.aborted ? undefined : [...this.#instancesByFeed.values()].flat();
   }
 
   [Symbol.dispose](): void {

@@ -5,10 +5,10 @@ export class AddressList {
   readonly #list = new BlockList();
   readonly #isEmpty: boolean;
 
-  constructor(places: readonly string[]) {
-    this.#isEmpty = places.length === 0;
-    for (const place of places) {
-      const [address = '', bits] = place.split('/');
+  constructor(networks: readonly string[]) {
+    this.#isEmpty = networks.length === 0;
+    for (const network of networks) {
+      const [address = '', bits] = network.split('/');
       const family = isIP(address) === 6 ? 'ipv6' : 'ipv4';
       if (bits === undefined) this.#list.addAddress(address, family);
       else this.#list.addSubnet(address, Number(bits), family);

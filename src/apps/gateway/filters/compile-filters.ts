@@ -47,9 +47,11 @@ function forwardAuthOf(
 }
 
 /** Merges the global error pages with a route's. The route's `5xx` also overrides a global page for 503. */
-function joinPages(all: ErrorPages = {}, own: ErrorPages): ErrorPages {
-  const others = Object.entries(all).filter(([status]) => own[`${status.charAt(0)}xx`] === undefined);
-  return { ...Object.fromEntries(others), ...own };
+function joinPages(globalPages: ErrorPages = {}, routePages: ErrorPages): ErrorPages {
+  const others = Object.entries(globalPages).filter(
+    ([status]) => routePages[`${status.charAt(0)}xx`] === undefined,
+  );
+  return { ...Object.fromEntries(others), ...routePages };
 }
 
 function mirrorsOf(mirror: FilterSettings['mirror'] = {}): readonly RouteTarget[] {

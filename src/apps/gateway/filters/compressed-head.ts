@@ -15,13 +15,16 @@ const REPLACED = /^(?:content-length|content-encoding|accept-ranges)$/;
 const DIGEST = /^(?:content-md5|digest|content-digest|repr-digest)$/;
 
 /** Negotiates the content coding; undefined if the client accepts none of the supported ones. */
-export function codingFor(acceptEncoding: string | undefined, known: readonly Coding[]): Coding | undefined {
+export function codingFor(
+  acceptEncoding: string | undefined,
+  supported: readonly Coding[],
+): Coding | undefined {
   if (acceptEncoding === undefined) return undefined;
   const qualities = qualitiesIn(acceptEncoding);
   const plain = qualities.get('identity') ?? 0;
   let best: Coding | undefined;
   let most = 0;
-  for (const coding of known) {
+  for (const coding of supported) {
     const quality = qualities.get(coding) ?? 0;
     if (quality <= most || quality < plain) continue;
     best = coding;

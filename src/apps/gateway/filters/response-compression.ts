@@ -45,7 +45,7 @@ interface HeadToSend {
 /** Limits how many responses are compressed concurrently. Further responses are sent uncompressed. */
 export class CompressionBudget {
   readonly #max: number;
-  #taken = 0;
+  #inUse = 0;
 
   constructor(max: number) {
     this.#max = max;
@@ -53,9 +53,9 @@ export class CompressionBudget {
 
   /** Acquires a slot until the response closes. Returns false if none is free. */
   take(call: Pick<ServerCall, 'onClose'>): boolean {
-    if (this.#taken >= this.#max) return false;
-    this.#taken++;
-    call.onClose(() => this.#taken--);
+    if (this.#inUse >= this.#max) return false;
+    this.#inUse++;
+    call.onClose(() => this.#inUse--);
     return true;
   }
 }
@@ -105,8 +105,8 @@ export class CompressedResponse implements BodySink {
     const { status, reason, fields, isEnd } = this.#head;
     this.#head = undefined;
     const isAllowed = !isEmpty && !/\bno-transform\b/i.test(call.headers['cache-control'] ?? '');
-    const asked = isAllowed ? codingFor(call.headers['accept-encoding'], CODINGS) : undefined;
-    const wanted = compressHead(status, fields, asked, call.headers['if-none-match']);
+    const acceptedCoding = isAllowed ? codingFor(call.headers['accept-encoding'], CODINGS) : undefined;
+    const wanted = compressHead(status, fields, acceptedCoding, call.headers['if-none-match']);
     const isPossible = wanted.coding === undefined || this.#budget.take(call);
     const { headers, coding } = isPossible ? wanted : compressHead(status, fields, undefined);
     this.#coding = coding;

@@ -116,10 +116,10 @@ export class AccessTokens {
     const { rolesClaim = 'roles' } = this.#settings;
     const roles = textsOf(claimAt(payload, rolesClaim));
     const scopes = [...textsOf(payload['scope']), ...textsOf(payload['scp'])];
-    const proof = { identity: { kind: 'token', id, roles, issuer: this.#name }, scopes } as const;
+    const caller = { identity: { kind: 'token', id, roles, issuer: this.#name }, scopes } as const;
     const endMs = Math.min(((payload.exp ?? 0) + TOLERANCE_S) * 1_000, Date.now() + CACHE_TTL_MS);
-    setWithEviction(this.#cache, token, { proof, endMs }, CACHE_SIZE_MAX);
-    return proof;
+    setWithEviction(this.#cache, token, { proof: caller, endMs }, CACHE_SIZE_MAX);
+    return caller;
   }
 }
 

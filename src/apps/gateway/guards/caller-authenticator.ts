@@ -63,13 +63,13 @@ export class CallerAuthenticator {
       for (const problem of this.#consumers.problems) this.#onProblem(problem);
     }
     if (settings.issuers === issuers) return;
-    const known = this.#issuers;
+    const previous = this.#issuers;
     this.#issuers = new Map(
       Object.entries(settings.issuers ?? {}).map(([name, issuer]) => {
         const isSame = JSON.stringify(issuers?.[name]) === JSON.stringify(issuer);
         return [
           name,
-          (isSame ? known.get(name) : undefined) ?? new AccessTokens(name, issuer, this.#onProblem),
+          (isSame ? previous.get(name) : undefined) ?? new AccessTokens(name, issuer, this.#onProblem),
         ];
       }),
     );
@@ -79,7 +79,7 @@ export class CallerAuthenticator {
    * Authenticates a request.
    *
    * @param methods - authentication methods, of which one must succeed
-   * @param placed - token from a query parameter or cookie, used if the headers have none
+   * @param fallback - token from a query parameter or cookie, used if the headers have none
    * @throws Problem `login-needed`, `token-needed` or `certificate-needed` if no method succeeds, or `unavailable` if
    *   the credentials cannot be checked now
    */
@@ -87,32 +87,35 @@ export class CallerAuthenticator {
     request: HttpRequest,
     methods: readonly string[],
     call: CallOptions,
-    placed: FallbackToken = {},
+    fallback: FallbackToken = {},
   ): Promise<AuthenticatedCaller> {
-    const shown = methods.includes('certificate') ? checkCertificate(request) : undefined;
-    if (typeof shown === 'object') return shown;
-    let failure = shown?.endsWith(UNCHECKED) === true ? new Problem('unavailable', shown) : undefined;
-    if (shown !== undefined && methods.length === 1)
-      throw failure ?? new Problem('certificate-needed', shown);
+    const certificateResult = methods.includes('certificate') ? checkCertificate(request) : undefined;
+    if (typeof certificateResult === 'object') return certificateResult;
+    let failure =
+      certificateResult?.endsWith(UNCHECKED) === true
+        ? new Problem('unavailable', certificateResult)
+        : undefined;
+    if (certificateResult !== undefined && methods.length === 1)
+      throw failure ?? new Problem('certificate-needed', certificateResult);
     const inHeaders = credentialsOf(request);
     const hasNone = inHeaders.token === undefined && inHeaders.apiKey === undefined;
-    const credentials = hasNone ? { token: placed.token, apiKey: undefined } : inHeaders;
-    const needed = methods.includes('session') ? 'login-needed' : 'token-needed';
-    if (hasNone && placed.token === undefined)
-      throw failure ?? new Problem(needed, placed.problem ?? 'the request has no token');
+    const credentials = hasNone ? { token: fallback.token, apiKey: undefined } : inHeaders;
+    const problemCode = methods.includes('session') ? 'login-needed' : 'token-needed';
+    if (hasNone && fallback.token === undefined)
+      throw failure ?? new Problem(problemCode, fallback.problem ?? 'the request has no token');
     let reason: string | undefined;
     for (const method of methods) {
       try {
-        const found = await this.#check(method, credentials, call);
-        if (typeof found === 'object') return found;
-        reason = found ?? reason;
+        const result = await this.#check(method, credentials, call);
+        if (typeof result === 'object') return result;
+        reason = result ?? reason;
       } catch (error) {
         // Another method may still succeed.
         failure = sanitizedProblem(error);
       }
     }
     const headers = { 'www-authenticate': 'Bearer error="invalid_token"' };
-    throw failure ?? new Problem(needed, reason ?? this.#reasonFor(credentials, methods), { headers });
+    throw failure ?? new Problem(problemCode, reason ?? this.#reasonFor(credentials, methods), { headers });
   }
 
   /** Whether the API key with this digest is known to be valid. */
@@ -157,9 +160,9 @@ export class CallerAuthenticator {
 
   async #findUser(token: string, call: CallOptions): Promise<AuthenticatedCaller | undefined> {
     const checkedMs = performance.now();
-    const known = SESSION_TOKEN.test(token) ? await this.#sessions.find(token, call) : undefined;
-    if (known === undefined) return undefined;
-    const { user, session } = known;
+    const login = SESSION_TOKEN.test(token) ? await this.#sessions.find(token, call) : undefined;
+    if (login === undefined) return undefined;
+    const { user, session } = login;
     // Admins have all the permissions of staff.
     const roles = user.role === 'admin' ? ['admin', 'staff'] : [user.role ?? 'customer'];
     const { sessionId, expiresWallMs } = session;

@@ -50,9 +50,9 @@ export class ConsumerKeys {
     return found.find((known) => timingSafeEqual(known.digest, digest))?.proof;
   }
 
-  #add(known: KnownKey): void {
-    const start = known.digest.readUInt16BE();
-    this.#keys.set(start, [...(this.#keys.get(start) ?? []), known]);
+  #add(key: KnownKey): void {
+    const start = key.digest.readUInt16BE();
+    this.#keys.set(start, [...(this.#keys.get(start) ?? []), key]);
   }
 }
 

@@ -102,8 +102,8 @@ class RouteGuard implements GatewayGuard {
 
   /** Names the keys in use, for `gateway rotate-keys`. */
   get metadata(): Headers {
-    const { private: own, shared = own } = this.#keys.signing;
-    return { signingKeys: `${own.id},${shared.id}` };
+    const { private: privateKey, shared = privateKey } = this.#keys.signing;
+    return { signingKeys: `${privateKey.id},${shared.id}` };
   }
 
   get problems(): readonly string[] {
@@ -140,15 +140,15 @@ class RouteGuard implements GatewayGuard {
     { hasVersions }: { readonly hasVersions: boolean },
   ): Promise<GuardDecision> {
     const startMs = performance.now();
-    const findings: CheckResults = { headers: {}, proof: undefined };
-    const ended = (status: number): void => {
+    const results: CheckResults = { headers: {}, proof: undefined };
+    const onStatus = (status: number): void => {
       if (route.api !== undefined)
-        this.#usage.note(route.api, findings.proof?.identity, status, performance.now() - startMs);
+        this.#usage.note(route.api, results.proof?.identity, status, performance.now() - startMs);
     };
     try {
       const { headers, preflight } = corsHeadersFor(request, route.guards.origins);
       if (preflight !== undefined) return { kind: 'answered', status: 204, headers: preflight };
-      findings.headers = {
+      results.headers = {
         ...headers,
         ...(route.api !== undefined && lifecycleHeaders(route.api)),
         // Without this header, a cache would serve one version's response to callers of another.
@@ -156,13 +156,13 @@ class RouteGuard implements GatewayGuard {
           vary: headers['vary'] === undefined ? VERSION_HEADER : `${headers['vary']}, ${VERSION_HEADER}`,
         }),
       };
-      const left = await this.#check(request, route, address, findings);
-      const { identity, credential } = findings.proof ?? {};
+      const limitHeaders = await this.#check(request, route, address, results);
+      const { identity, credential } = results.proof ?? {};
       if (identity !== undefined) await this.#keys.started;
       return {
         kind: 'admitted',
-        headers: { ...findings.headers, ...left },
-        ended,
+        headers: { ...results.headers, ...limitHeaders },
+        ended: onStatus,
         ...(identity !== undefined && { identity, callerHeaders: this.#sign(identity) }),
         ...(credential !== undefined && {
           watch: (onRevoked: () => void) => this.#revocations.watch(credential, onRevoked),
@@ -171,8 +171,8 @@ class RouteGuard implements GatewayGuard {
       };
     } catch (error) {
       const { status, headers, code, message: detail } = problemOf(error, { changes: false });
-      ended(status);
-      const all = { ...findings.headers, ...headers };
+      onStatus(status);
+      const all = { ...results.headers, ...headers };
       return { kind: 'answered', status, headers: all, problem: { code, detail } };
     }
   }
@@ -190,28 +190,28 @@ class RouteGuard implements GatewayGuard {
     request: HttpRequest,
     route: GatewayRoute,
     address: string,
-    findings: CheckResults,
+    results: CheckResults,
   ): Promise<Headers> {
     const { guards, api } = route;
-    const isFinished = api !== undefined && isPastSunset(api);
+    const isRetired = api !== undefined && isPastSunset(api);
     let caller: AuthenticatedCaller | undefined;
     try {
-      if (guards.auth.length > 0) caller = await this.#find(request, route);
+      if (guards.auth.length > 0) caller = await this.#authenticate(request, route);
     } catch (error) {
       // After the sunset date, ignore authentication errors: the caller is identified only for the metrics.
-      if (!isFinished) {
-        const isWrong = error instanceof Problem && error.status === 401;
-        if (isWrong) await this.#limits.takeRefused(route, address);
+      if (!isRetired) {
+        const isUnauthenticated = error instanceof Problem && error.status === 401;
+        if (isUnauthenticated) await this.#limits.takeRefused(route, address);
         throw error;
       }
     }
-    findings.proof = caller;
-    if (isFinished) throw new Problem('api-ended', `${nameOfApi(api)} is past its sunset date`);
+    results.proof = caller;
+    if (isRetired) throw new Problem('api-ended', `${nameOfApi(api)} is past its sunset date`);
     checkPermissions(caller, guards);
     return this.#limits.take(route, caller?.identity, address);
   }
 
-  #find(request: HttpRequest, route: GatewayRoute): Promise<AuthenticatedCaller> {
+  #authenticate(request: HttpRequest, route: GatewayRoute): Promise<AuthenticatedCaller> {
     this.#callers.use(this.#settings.table);
     const call = { timeoutMs: Math.min(route.timeoutMs, SERVER_LIMITS.storeMs) };
     return this.#callers.find(request, route.guards.auth, call, findFallbackToken(request, route));
@@ -220,10 +220,10 @@ class RouteGuard implements GatewayGuard {
   #sign(identity: GatewayCaller): (method: string, url: string) => Headers {
     // Also send the certificate's name unsigned, for services that cannot verify the signature.
     // Clients cannot forge this header, because they cannot send headers that start with `x-kvorum`.
-    const named = identity.kind === 'certificate' && { [NAME_HEADER]: encodeURIComponent(identity.id) };
+    const nameHeader = identity.kind === 'certificate' && { [NAME_HEADER]: encodeURIComponent(identity.id) };
     return (method, url) => ({
       ...signCallerHeaders(this.#keys.signing, identity, { method, url }),
-      ...named,
+      ...nameHeader,
     });
   }
 }
@@ -249,9 +249,9 @@ function checkPermissions(
     throw new Problem('not-allowed', `this route requires one of the roles ${roles.join(', ')}`);
   const missing = granted === undefined ? [] : scopes.filter((scope) => !granted.includes(scope));
   if (missing.length === 0) return;
-  const wanted = `Bearer error="insufficient_scope", scope="${scopes.join(' ')}"`;
+  const challenge = `Bearer error="insufficient_scope", scope="${scopes.join(' ')}"`;
   throw new Problem('not-allowed', `the token lacks the scope ${missing.join(' ')}`, {
-    headers: { 'www-authenticate': wanted },
+    headers: { 'www-authenticate': challenge },
   });
 }
 
@@ -288,8 +288,8 @@ export class ApiUsage {
   /** Finds or creates the histogram for these labels; undefined if creating it would exceed `max` histograms. */
   #row(labels: Readonly<Record<string, string>>, max: number = this.#max): DurationSample | undefined {
     const key = Object.values(labels).join('\n');
-    const known = this.#rows.get(key);
-    if (known !== undefined || this.#rows.size >= max) return known;
+    const existing = this.#rows.get(key);
+    if (existing !== undefined || this.#rows.size >= max) return existing;
     const row = { labels, durations: new DurationHistogram() };
     this.#rows.set(key, row);
     return row;

@@ -55,7 +55,7 @@ export class CredentialRevocations implements SessionListener {
   }
 
   #check(): void {
-    const doubtful: SessionCredential[] = [];
+    const unverified: SessionCredential[] = [];
     for (const request of this.#requests) {
       const { credential } = request;
       request.isRevoked ||=
@@ -64,11 +64,11 @@ export class CredentialRevocations implements SessionListener {
           : this.#revoked.has(credential.sessionId);
       if (request.isRevoked) request.onRevoked();
       else if (credential.kind === 'session' && credential.checkedMs <= this.#missedMs)
-        doubtful.push(credential);
+        unverified.push(credential);
     }
     const oldestMs = performance.now() - REMEMBERED_MS;
     for (const [id, revokedMs] of this.#revoked) if (revokedMs < oldestMs) this.#revoked.delete(id);
-    if (!this.#isLookingUp) void this.#lookUp(doubtful);
+    if (!this.#isLookingUp) void this.#lookUp(unverified);
   }
 
   /** After an outage, the next check continues. A gateway that may not read sessions cannot vouch for any. */

@@ -109,14 +109,14 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
   }
 
   requestFor(instance: GatewayInstance): OutgoingRequest {
-    const { call, facts } = this.#context;
+    const { call, facts: clientInfo } = this.#context;
     const { service } = this.upstream;
     const { authority, method } = call.head;
     // Authentication services decide by host and address. So they get the host by which the request was routed and the
     // verified address, even if a trusted proxy has passed on a client's own `X-Forwarded-Host` or `X-Forwarded-For`.
     const forwardedHost = `${normalizeHost(authority)}${/:\d+$/.exec(authority)?.[0] ?? ''}`;
-    const forwardedFor = facts.isKnown ? facts.address : UNKNOWN_ADDRESS;
-    const verified = { ...facts, forwardedHost, forwardedFor, forwardedPrefix: '' };
+    const forwardedFor = clientInfo.isKnown ? clientInfo.address : UNKNOWN_ADDRESS;
+    const verified = { ...clientInfo, forwardedHost, forwardedFor, forwardedPrefix: '' };
     const own = serviceHeaders(
       keepFields(call.head.fields, (name) => !this.#isWithheld(name)),
       verified,
@@ -131,7 +131,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
       path: urlAt(instance.basePath, this.#auth.path),
       fields,
       // A connection that NTLM has authenticated must not serve other clients.
-      client: { socket: call.socket, address: facts.address },
+      client: { socket: call.socket, address: clientInfo.address },
       isLogin: isLogin(fields),
     };
   }

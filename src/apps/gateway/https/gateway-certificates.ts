@@ -43,8 +43,8 @@ export class GatewayCertificates {
     const { client, settings, certificate, onCertificateFault: onFault = () => undefined } = options;
     this.#settings = settings;
     this.hosts = new HostCertificates(onFault);
-    const own = certificate === undefined ? [] : [certificate];
-    this.hosts.begin(own);
+    const local = certificate === undefined ? [] : [certificate];
+    this.hosts.begin(local);
     const { keepRevocations: file } = options;
     const onList = async (list: readonly Revocation[]): Promise<void> => {
       if (file === undefined) return;
@@ -56,7 +56,7 @@ export class GatewayCertificates {
     this.#restored = this.#restoreRevocations(file);
     const follow = (): void => {
       const { certificates = [], clientCa } = settings.table.https ?? {};
-      this.hosts.follow([...own, ...certificates], clientCa);
+      this.hosts.follow([...local, ...certificates], clientCa);
       if (clientCa !== undefined) this.#revocations?.start();
     };
     follow();

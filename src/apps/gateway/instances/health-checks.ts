@@ -62,19 +62,19 @@ export class HealthChecks {
   }
 
   #problemOf(id: string): string | undefined {
-    const { count, fault } = this.#failures.get(id) ?? { count: 0, fault: '' };
-    return count >= FAILURES_MAX ? fault : undefined;
+    const { count, fault: error } = this.#failures.get(id) ?? { count: 0, fault: '' };
+    return count >= FAILURES_MAX ? error : undefined;
   }
 
   async #check(instance: GatewayInstance): Promise<void> {
     const { id } = instance;
     const before = this.#problemOf(id);
     this.#inFlight.add(id);
-    const fault = await this.#probe(instance);
+    const error = await this.#probe(instance);
     this.#inFlight.delete(id);
     if (!this.#instances.has(id)) return;
-    if (fault === undefined) this.#failures.delete(id);
-    else this.#failures.set(id, { count: (this.#failures.get(id)?.count ?? 0) + 1, fault });
+    if (error === undefined) this.#failures.delete(id);
+    else this.#failures.set(id, { count: (this.#failures.get(id)?.count ?? 0) + 1, fault: error });
     if (this.#problemOf(id) !== before) this.#changes.note();
   }
 }

@@ -14,19 +14,19 @@ const REDIRECTS_MAX = 5;
 export async function checkHttp1Health(url: URL, options: SendOptions): Promise<string | undefined> {
   const late = new AbortController();
   using _timer = new RunningTimer(HEALTH_CHECK_TIMEOUT_MS, () => late.abort());
-  let place = url;
+  let target = url;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const {
       status,
       location,
       problem = 'no response',
-    } = await sendHealthRequest(place, options, late.signal);
+    } = await sendHealthRequest(target, options, late.signal);
     if (status === 0) return problem;
     if (status >= 200 && status < 300) return undefined;
     const isRedirect = status >= 300 && status < 400 && location !== undefined;
-    if (!isRedirect || !URL.canParse(location, place.href)) return `status ${status}`;
-    place = new URL(location, place);
-    if (place.origin !== url.origin) return `redirected to ${place.origin}, which is not the instance`;
+    if (!isRedirect || !URL.canParse(location, target.href)) return `status ${status}`;
+    target = new URL(location, target);
+    if (target.origin !== url.origin) return `redirected to ${target.origin}, which is not the instance`;
   }
   return `redirected more than ${REDIRECTS_MAX} times`;
 }

@@ -58,7 +58,7 @@ export function explainAddress(
     const reason = `the path is another spelling of the protected route ${bypassed.name}`;
     return { kind: 'refused', reason, advice: 'Spell it as that route does.' };
   }
-  const found = {
+  const explanation = {
     kind: 'route',
     route,
     table,
@@ -67,8 +67,8 @@ export function explainAddress(
     isEndless: isRedirectLoop(table, route, request),
   } as const;
   const target = readTarget(Buffer.from(address).toString('latin1'));
-  if (route.rewrites === undefined || target.kind === 'bad') return found;
+  if (route.rewrites === undefined || target.kind === 'bad') return explanation;
   const forwarded = serviceTargetOf(route, target);
   if (typeof forwarded === 'string') return { kind: 'refused', reason: forwarded, advice: '' };
-  return { ...found, rewritten: Buffer.from(urlAt(undefined, forwarded.url), 'latin1').toString() };
+  return { ...explanation, rewritten: Buffer.from(urlAt(undefined, forwarded.url), 'latin1').toString() };
 }

@@ -11,14 +11,14 @@ const REDIRECTS_MAX = 20;
  */
 export function isRedirectLoop(table: RouteTable, route: GatewayRoute, request: RoutedRequest): boolean {
   let present = route;
-  let asked = request;
+  let current = request;
   for (let count = 0; count < REDIRECTS_MAX; count++) {
     if (present.redirect === undefined) return false;
-    const search = asked.query.size === 0 ? '' : `?${asked.query.toString()}`;
-    const next = sampleRequest(asked.method, redirectAddress(present, { path: asked.path, search }));
-    if (typeof next === 'string' || (next.host !== '' && next.host !== asked.host)) return false;
-    asked = { ...next, host: asked.host, headers: asked.headers };
-    const found = table.find(asked);
+    const search = current.query.size === 0 ? '' : `?${current.query.toString()}`;
+    const next = sampleRequest(current.method, redirectAddress(present, { path: current.path, search }));
+    if (typeof next === 'string' || (next.host !== '' && next.host !== current.host)) return false;
+    current = { ...next, host: current.host, headers: current.headers };
+    const found = table.find(current);
     if (found === undefined) return false;
     present = found;
   }

@@ -105,8 +105,8 @@ export class Delivery implements Forwarder<GatewayInstance> {
   onRetry(result: Result, reason: string | undefined): void {
     const { record } = this.#context;
     const { instance, span, triedMs } = record;
-    const tookMs = performance.now() - record.startMs - triedMs;
-    record.earlier = [...record.earlier, { instance, span, triedMs, tookMs, result }];
+    const durationMs = performance.now() - record.startMs - triedMs;
+    record.earlier = [...record.earlier, { instance, span, triedMs, tookMs: durationMs, result }];
     record.error = reason ?? record.error;
   }
 

@@ -40,13 +40,13 @@ export function withPublicPaths(fields: Fields, forwarded: ForwardedPath): Field
 }
 
 function publicLocation(location: string, forwarded: ForwardedPath): string {
-  const { visit, route, service, instance } = forwarded;
+  const { visit: context, route, service, instance } = forwarded;
   const [, origin = '', host, path = '', rest = ''] = LOCATION.exec(location) ?? [];
   const withoutPort = (text: string): string =>
     text.toLowerCase().replace(/^https/i.test(origin) ? /:443$/ : /:80$/, '');
   const namesAny = (...hosts: readonly (string | undefined)[]): boolean =>
     hosts.some((each) => each !== undefined && host !== undefined && withoutPort(each) === withoutPort(host));
-  const isPublicHost = namesAny(visit.call.head.authority, visit.facts.forwardedHost);
+  const isPublicHost = namesAny(context.call.head.authority, context.facts.forwardedHost);
   const address = formatHostPort(instance.address, instance.port);
   const isMapped =
     host === undefined
@@ -63,13 +63,13 @@ function publicLocation(location: string, forwarded: ForwardedPath): string {
 }
 
 /** Whether the client reaches another route than this one or `/*` if it follows the redirect unchanged. */
-function isForOtherRoute(url: string, { visit, table, route }: ForwardedPath): boolean {
+function isForOtherRoute(url: string, { visit: context, table, route }: ForwardedPath): boolean {
   if (route.mapsLocation === true) return false;
-  const outerPrefix = visit.facts.forwardedPrefix.replace(/\/$/, '');
+  const outerPrefix = context.facts.forwardedPrefix.replace(/\/$/, '');
   const [own = ''] = (url.startsWith(`${outerPrefix}/`) ? url.slice(outerPrefix.length) : url).split('#', 1);
   const target = readTarget(own);
   if (target.kind === 'bad') return false;
-  const { host, path, query, headers } = new RequestToRoute(visit.call, target);
+  const { host, path, query, headers } = new RequestToRoute(context.call, target);
   const found = table.find({ method: 'GET', host, path, query, headers });
   return found !== undefined && found.name !== route.name && found.isCatchAll !== true;
 }
@@ -87,9 +87,12 @@ function publicCookie(cookie: string, forwarded: ForwardedPath): string {
 }
 
 /** Returns the client's path for a path of the service; undefined if it is neither below the base path nor public. */
-function publicPath(path: string, { visit, route, instance, target }: ForwardedPath): string | undefined {
+function publicPath(
+  path: string,
+  { visit: context, route, instance, target }: ForwardedPath,
+): string | undefined {
   const inner = `${instance.basePath ?? ''}${target.inner}`;
-  const outerPrefix = visit.facts.forwardedPrefix.replace(/\/$/, '');
+  const outerPrefix = context.facts.forwardedPrefix.replace(/\/$/, '');
   const isInner = isBelow(path, inner);
   // If a path is below both a public prefix and the service's, the longer one decides.
   const isPublic = (prefix: string): boolean =>

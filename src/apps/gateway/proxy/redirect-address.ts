@@ -23,10 +23,15 @@ export function redirectAddress(
     search,
   }: Pick<RequestTarget, 'path' | 'spelled' | 'search'>,
 ): string {
-  const [, origin = '', place = '', query = '', fragment = ''] = PARTS.exec(redirect) ?? [];
+  const [, origin = '', redirectPath = '', query = '', fragment = ''] = PARTS.exec(redirect) ?? [];
   // Strip leading slashes: a location that starts with `//` would name another host (open redirect).
   const rest = withoutSegments(path, segmentCount(strip)).replace(/^\/+/, '');
-  const targetPath = place === '' ? path : place.endsWith('/*') ? `${place.slice(0, -1)}${rest}` : place;
-  const asked = query !== '' || !keepsQuery ? '' : escapedSearch(search);
-  return `${origin}${targetPath}${query}${asked}${fragment}`;
+  const targetPath =
+    redirectPath === ''
+      ? path
+      : redirectPath.endsWith('/*')
+        ? `${redirectPath.slice(0, -1)}${rest}`
+        : redirectPath;
+  const requestQuery = query !== '' || !keepsQuery ? '' : escapedSearch(search);
+  return `${origin}${targetPath}${query}${requestQuery}${fragment}`;
 }

@@ -65,9 +65,9 @@ export const NO_SERVICE = 'none';
 
 /** Starts the record of a newly arrived request, which has no route yet. */
 export function beginRecord(
-  facts: Pick<RequestRecord, 'id' | 'method' | 'path' | 'client' | 'trace' | 'context' | 'revision'>,
+  fields: Pick<RequestRecord, 'id' | 'method' | 'path' | 'client' | 'trace' | 'context' | 'revision'>,
 ): RequestRecord {
-  const { id, method, path, client, trace, context, revision } = facts;
+  const { id, method, path, client, trace, context, revision } = fields;
   return {
     id,
     startMs: performance.now(),

@@ -29,12 +29,12 @@ export function requestFor(
   route: GatewayRoute,
   { callerHeaders, hidden }: Pick<Admitted, 'callerHeaders' | 'hidden'>,
 ): OutgoingRequest {
-  const { call, record, facts } = context;
+  const { call, record, facts: clientInfo } = context;
   const { tokenLocations, filters } = route;
   const { method, authority } = call.head;
   const rules = requestRulesOf(service, context, route);
   const url = urlAt(instance.basePath, target.url);
-  const fields = serviceHeaders(call.head.fields, facts, {
+  const fields = serviceHeaders(call.head.fields, clientInfo, {
     // Services prepend this prefix to their own paths, which is wrong if another one has replaced it.
     strip: target.inner === '' ? target.outer : '',
     more: callerHeaders?.(method, url),
@@ -46,7 +46,7 @@ export function requestFor(
     authority: route.hostHeader ?? authorityFor(service, instance, authority),
     path: url,
     fields,
-    client: { socket: call.socket, address: facts.address },
+    client: { socket: call.socket, address: clientInfo.address },
     isLogin: isLogin(fields),
   };
 }
@@ -110,8 +110,8 @@ export function hideCredentials(
     if (name === 'cookie') return cookiesWithoutTokens(value, locations) || undefined;
     if (name !== 'referer') return value;
     // Remove tokens from `Referer` too, because the referring page may have been opened with a token in its URL.
-    const question = value.indexOf('?');
-    if (question < 0) return value;
-    return `${value.slice(0, question)}${searchWithoutTokens(value.slice(question), locations)}`;
+    const queryStart = value.indexOf('?');
+    if (queryStart < 0) return value;
+    return `${value.slice(0, queryStart)}${searchWithoutTokens(value.slice(queryStart), locations)}`;
   };
 }

@@ -10,9 +10,9 @@ export interface ClientAddress {
 export class TrustedProxies {
   readonly #list: AddressList;
 
-  /** @param places - addresses and networks, such as `10.0.0.0/8` */
-  constructor(places: readonly string[]) {
-    this.#list = new AddressList(places);
+  /** @param networks - addresses and networks, such as `10.0.0.0/8` */
+  constructor(networks: readonly string[]) {
+    this.#list = new AddressList(networks);
   }
 
   has(address: string): boolean {

@@ -69,8 +69,8 @@ export function compileRoute(
 export function nameOf({ name, method, host, path = '/*' }: RouteSettings): string {
   if (name !== undefined) return name;
   const methods = listOf(method).map((each) => each.toUpperCase());
-  const place = `${listOf(host).join(',')}${path}`;
-  return methods.length === 0 ? place : `${methods.join(',')} ${place}`;
+  const hostsAndPath = `${listOf(host).join(',')}${path}`;
+  return methods.length === 0 ? hostsAndPath : `${methods.join(',')} ${hostsAndPath}`;
 }
 
 /** Normalizes the shares so that they add up to 1. Services with a share of 0 are omitted. */

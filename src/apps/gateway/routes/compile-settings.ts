@@ -58,7 +58,7 @@ export function* compileSteps(
   const { policies, services: own, errorPages, maintenance } = settings;
   const context = JSON.stringify([policies, own, errorPages, maintenance]);
   const last = before && compiled.get(before);
-  const known = last?.context === context ? last.routes : new Map<string, IndexedRoute>();
+  const cached = last?.context === context ? last.routes : new Map<string, IndexedRoute>();
   const services = new Map(
     Object.entries(own ?? {}).map(([name, service]) => [name, compileService(name, service)]),
   );
@@ -70,7 +70,7 @@ export function* compileSteps(
     const name = unusedName(nameOf(route), names);
     names.add(name);
     const text = JSON.stringify([name, route]);
-    const indexed = known.get(text) ?? compileOne(route, name, settings, serviceOf);
+    const indexed = cached.get(text) ?? compileOne(route, name, settings, serviceOf);
     routes.set(text, indexed);
     index.add(indexed);
     yield;
@@ -108,7 +108,7 @@ function authHeadersByService(
   routes: Iterable<IndexedRoute>,
   serviceOf: (name: string) => GatewayService,
 ): ReadonlyMap<string, ReadonlySet<string>> {
-  const found = new Map<string, Set<string>>();
+  const headersByService = new Map<string, Set<string>>();
   for (const { route } of routes) {
     const { forwardAuth, requestHeaders, mirrors = [] } = route.filters ?? {};
     if (forwardAuth === undefined) continue;
@@ -118,10 +118,11 @@ function authHeadersByService(
         .filter(([read]) => isListed(forwardAuth.headers, canonicalName(read)))
         .map(([, written]) => canonicalName(written));
       for (const name of [...forwardAuth.headers, ...derived, ...PATH_OVERRIDES])
-        if (!isCredential(name)) found.set(service, (found.get(service) ?? new Set<string>()).add(name));
+        if (!isCredential(name))
+          headersByService.set(service, (headersByService.get(service) ?? new Set<string>()).add(name));
     }
   }
-  return found;
+  return headersByService;
 }
 
 function compileOne(

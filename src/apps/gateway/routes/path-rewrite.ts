@@ -41,11 +41,11 @@ interface PathMatch {
 export function compileRewrite({ path = '/*', rewrite = [] }: RouteSettings): readonly RewriteRule[] {
   const rules = typeof rewrite === 'string' ? [{ from: path, to: rewrite }] : rewrite;
   return rules.map(({ from, to }) => {
-    const question = to.includes('?') ? to.indexOf('?') : to.length;
+    const queryStart = to.includes('?') ? to.indexOf('?') : to.length;
     return {
       from: normalPattern(from),
-      to: normalPattern(to.slice(0, question)),
-      query: to.slice(question + 1),
+      to: normalPattern(to.slice(0, queryStart)),
+      query: to.slice(queryStart + 1),
     };
   });
 }
@@ -110,12 +110,13 @@ function restOf({ keepsSlashes }: GatewayRoute, target: RequestTarget, prefix: s
 
 function matchPath(pattern: string, path: string, spelledPath: string = path): PathMatch | undefined {
   const isPrefix = pattern.endsWith('/*');
-  const wanted = withoutWildcard(pattern).split('/');
-  const segments = path.split('/', wanted.length + 1);
-  if (segments.length < wanted.length || (!isPrefix && segments.length > wanted.length)) return undefined;
+  const patternSegments = withoutWildcard(pattern).split('/');
+  const segments = path.split('/', patternSegments.length + 1);
+  if (segments.length < patternSegments.length || (!isPrefix && segments.length > patternSegments.length))
+    return undefined;
   const captures = new Map<string, string>();
   const spelled = new Map<string, string>();
-  for (const [at, each] of wanted.entries()) {
+  for (const [at, each] of patternSegments.entries()) {
     const segment = segments[at] ?? '';
     const [before = '', name, after = ''] = each.split(PLACEHOLDER);
     if (name === undefined) {
@@ -130,7 +131,7 @@ function matchPath(pattern: string, path: string, spelledPath: string = path): P
     const bytes = bytesOf(spelledPath.split('/', at + 1)[at] ?? '');
     spelled.set(name, bytes.slice(bytesOf(before).length, bytes.length - bytesOf(after).length).join(''));
   }
-  return { captures, spelled, prefix: segments.slice(0, wanted.length).join('/') };
+  return { captures, spelled, prefix: segments.slice(0, patternSegments.length).join('/') };
 }
 
 /** Splits a segment into its characters and percent-escapes, which correspond in all spellings of it. */
@@ -151,8 +152,8 @@ function fillQuery(query: string, { captures }: PathMatch): string {
 }
 
 /** Appends the client's parameters, except those that would override the rule's. */
-function joinQueries(own: string, search: string): string {
-  const names = new URLSearchParams(own);
+function joinQueries(ruleQuery: string, search: string): string {
+  const names = new URLSearchParams(ruleQuery);
   // Some services split parameters at `;` too, and PHP and Express read `user[]` as `user`.
   const overrides = (pair: string): boolean =>
     [...new URLSearchParams(pair.replaceAll(';', '&')).keys()].some(
@@ -162,7 +163,7 @@ function joinQueries(own: string, search: string): string {
     .slice(1)
     .split('&')
     .filter((pair) => pair !== '' && !overrides(pair));
-  return `?${[own, ...kept].join('&')}`;
+  return `?${[ruleQuery, ...kept].join('&')}`;
 }
 
 function withoutWildcard(pattern: string): string {

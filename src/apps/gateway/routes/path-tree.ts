@@ -154,9 +154,11 @@ function isRequestedVersion(
   request: RoutedRequest,
 ): boolean {
   if (versions === undefined) return true;
-  const asked = request.headers[VERSION_HEADER];
+  const requestedVersion = request.headers[VERSION_HEADER];
   const version = versionOf(indexed);
-  if (version === asked) return true;
-  if (version !== undefined && asked !== undefined) return false;
-  return !versions.some((other) => versionOf(other) === asked && matchesRequest(other.match, request));
+  if (version === requestedVersion) return true;
+  if (version !== undefined && requestedVersion !== undefined) return false;
+  return !versions.some(
+    (other) => versionOf(other) === requestedVersion && matchesRequest(other.match, request),
+  );
 }

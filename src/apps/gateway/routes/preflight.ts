@@ -22,8 +22,12 @@ export interface Preflight {
 export function preflightOf(request: RoutedRequest): Preflight | undefined {
   if (request.method !== 'OPTIONS') return undefined;
   const { headers } = request;
-  const { origin, 'access-control-request-method': asked, 'access-control-request-headers': names } = headers;
-  if (typeof origin !== 'string' || asked === undefined) return undefined;
+  const {
+    origin,
+    'access-control-request-method': requestedMethod,
+    'access-control-request-headers': names,
+  } = headers;
+  if (typeof origin !== 'string' || requestedMethod === undefined) return undefined;
   const announced = String(names ?? '')
     .toLowerCase()
     .split(/[\s,]+/);

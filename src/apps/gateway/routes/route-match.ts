@@ -69,8 +69,8 @@ function hasAll(cookies: RouteMatch['cookies'], request: RoutedRequest): boolean
 function matchesMethod(methods: readonly string[], request: RoutedRequest): boolean {
   const { method } = request;
   if (methods.length === 0 || includesMethod(methods, method)) return true;
-  const asked = method === 'OPTIONS' ? request.headers['access-control-request-method'] : undefined;
-  return typeof asked === 'string' && includesMethod(methods, asked);
+  const requestedMethod = method === 'OPTIONS' ? request.headers['access-control-request-method'] : undefined;
+  return typeof requestedMethod === 'string' && includesMethod(methods, requestedMethod);
 }
 
 /** Whether a method is in the list. GET also covers HEAD. */

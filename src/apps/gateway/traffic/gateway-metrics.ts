@@ -15,7 +15,7 @@ export interface GatewayStatus {
 export function gatewayMetrics(
   traffic: Traffic,
   upstreams: Upstreams,
-  facts: GatewayStatus,
+  gatewayStatus: GatewayStatus,
 ): readonly Metric[] {
   const instances = upstreams.all.flatMap(({ service: { name: service }, instances }) => {
     const used = instances.filter(({ isUsed }) => isUsed).length;
@@ -24,7 +24,7 @@ export function gatewayMetrics(
       { labels: { service, state: 'out' }, value: instances.length - used },
     ];
   });
-  const { revision, isRefused, isStoreUnavailable, inFlight, linesDropped, copiesDropped } = facts;
+  const { revision, isRefused, isStoreUnavailable, inFlight, linesDropped, copiesDropped } = gatewayStatus;
   return [
     {
       // Labels: route, service, status.

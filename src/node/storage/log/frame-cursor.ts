@@ -71,7 +71,7 @@ export function fitsIn({ before, at, endsAt }: FrameCursor, write: LogWrite, bod
 }
 
 /**
- * Returns the write position after a frame that was written at `place`.
+ * Returns the write position after a frame that was written at the given position.
  *
  * @param frameBytes - length of that frame
  * @param entries - number of entries in that frame, which must all have the log's last term

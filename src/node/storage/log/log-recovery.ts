@@ -76,21 +76,24 @@ function checkNewest(
   if (sealed > last.sequence) throw corrupt(last.path, 0, `the later segment ${sealed} is missing`);
 }
 
-function contentsOf({ tail, held, flaws }: LogReader, directory: string): LogContents {
+function contentsOf(
+  { tail, held: recovered, flaws: corruptions }: LogReader,
+  directory: string,
+): LogContents {
   const { hardState, compacted: base, last: anchor } = tail;
-  const { entries, beyond } = held.split();
-  assert(held.lastIndex === tail.lastIndex, 'entries reach the end of the log');
+  const { entries, beyond } = recovered.split();
+  assert(recovered.lastIndex === tail.lastIndex, 'entries reach the end of the log');
   // Report the corruption that caused the first remaining gap. A later write may have repaired other gaps.
-  const flaw = flaws.findLast(({ first }) => first === held.firstGap) ?? {
+  const corruption = corruptions.findLast(({ first }) => first === recovered.firstGap) ?? {
     path: directory,
     offset: 0,
     what: 'a segment is missing',
   };
   if (base.term === UNKNOWN_TERM || (beyond !== undefined && !tail.isKnown)) {
     throw corrupt(
-      flaw.path,
-      flaw.offset,
-      `${flaw.what}; the log around it is not known well enough to repair it`,
+      corruption.path,
+      corruption.offset,
+      `${corruption.what}; the log around it is not known well enough to repair it`,
     );
   }
   if (beyond === undefined) return { hardState, base, entries };
@@ -100,7 +103,7 @@ function contentsOf({ tail, held, flaws }: LogReader, directory: string): LogCon
     hardState,
     base,
     entries,
-    damage: { first, anchor, beyond, terms, what: describeCorruption(flaw) },
+    damage: { first, anchor, beyond, terms, what: describeCorruption(corruption) },
   };
 }
 

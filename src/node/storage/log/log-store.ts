@@ -191,10 +191,10 @@ export class LogStore implements LogStorage {
    */
   #submit(id: number, write: LogWrite): void {
     this.#handOver();
-    const room = this.#sender.allocate(recordsBytes(write));
-    if (room !== undefined) {
-      fillRecords(write, room);
-      return this.#sender.send(id, room, recordsChecksum(room, write.entries));
+    const buffer = this.#sender.allocate(recordsBytes(write));
+    if (buffer !== undefined) {
+      fillRecords(write, buffer);
+      return this.#sender.send(id, buffer, recordsChecksum(buffer, write.entries));
     }
     const body = encodeRecords(write, this.#pool.take);
     const crc = recordsChecksum(body, write.entries);

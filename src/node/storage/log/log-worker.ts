@@ -58,17 +58,17 @@ class LogWorker {
   run(): void {
     for (;;) {
       const { requestCount } = this.#receiver;
-      this.#work();
+      this.#processRequests();
       if (this.#phase === 'closed') return;
       // New requests have priority. Background maintenance runs next, one short step at a time.
       if (requestCount !== this.#receiver.requestCount || this.#maintain()) continue;
-      const wasAsked = this.#receiver.wait(requestCount, this.#idleTimeoutMs());
-      if (!wasAsked) this.#log.tryAgain();
+      const hasRequest = this.#receiver.wait(requestCount, this.#idleTimeoutMs());
+      if (!hasRequest) this.#log.tryAgain();
     }
   }
 
   /** Processes all pending requests. Combines pending writes into as few frames as possible (group commit). */
-  #work(): void {
+  #processRequests(): void {
     this.#receive();
     while (this.#waiting.length > 0) {
       try {
@@ -187,10 +187,10 @@ class LogWorker {
   }
 
   #reportDiskLevel(): void {
-    const room = this.#isStuck ? 'full' : this.#log.diskLevel;
-    if (room === this.#diskLevel) return;
-    this.#diskLevel = room;
-    this.#post({ kind: 'room', room });
+    const diskLevel = this.#isStuck ? 'full' : this.#log.diskLevel;
+    if (diskLevel === this.#diskLevel) return;
+    this.#diskLevel = diskLevel;
+    this.#post({ kind: 'room', room: diskLevel });
   }
 
   #setPreallocation(spares: PreallocatedFiles): void {

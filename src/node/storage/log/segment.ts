@@ -77,7 +77,7 @@ export function openSegment(fileSystem: FileSystem, path: string, sequence: numb
   const file = fileSystem.open(path);
   try {
     const bytes = file.size();
-    const reads = headerOffsets(bytes).map((place) => ({ place, read: readHeader(file, place) }));
+    const reads = headerOffsets(bytes).map((offset) => ({ place: offset, read: readHeader(file, offset) }));
     for (const { read } of reads) {
       if (read.kind !== 'newer-version') continue;
       throw new StoreError('DIRECTORY_MISMATCH', `${path}: format ${read.version} is from another release`);
@@ -92,7 +92,7 @@ export function openSegment(fileSystem: FileSystem, path: string, sequence: numb
     }
     const damagedHeaders = reads
       .filter(({ read }) => read.kind !== 'header' || read.header.sequence !== sequence)
-      .map(({ place }) => place);
+      .map(({ place: offset }) => offset);
     return { path, header, file, bytes, damagedHeaders };
   } catch (error) {
     file.close();

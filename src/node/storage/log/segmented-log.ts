@@ -307,7 +307,7 @@ export class SegmentedLog {
     frameBytes: number,
   ): Uint8Array {
     const before = this.#tail.summary;
-    const frame = frameAround(bodies, frameBytes) ?? this.#scratch.take(frameBytes);
+    const frame = frameInPlace(bodies, frameBytes) ?? this.#scratch.take(frameBytes);
     let at = FRAME_HEADER_BYTES;
     let bodyCrc = 0;
     for (const [index, body] of bodies.entries()) {
@@ -402,7 +402,7 @@ export class SegmentedLog {
  * Builds the frame in place around a single body, without copying. Undefined if the body's buffer lacks the space, as
  * shared memory always does.
  */
-function frameAround([body, ...others]: readonly Uint8Array[], frameBytes: number): Uint8Array | undefined {
+function frameInPlace([body, ...others]: readonly Uint8Array[], frameBytes: number): Uint8Array | undefined {
   if (body === undefined || others.length > 0 || body.byteOffset !== FRAME_HEADER_BYTES) return undefined;
   if (!(body.buffer instanceof ArrayBuffer)) return undefined;
   return body.buffer.byteLength < frameBytes ? undefined : new Uint8Array(body.buffer, 0, frameBytes);

@@ -188,7 +188,7 @@ export class WriteSender {
 export class WriteReceiver {
   readonly #memory: SharedArrayBuffer;
   readonly #views: Views;
-  #taken = 0;
+  #receivedCount = 0;
 
   constructor(memory: SharedArrayBuffer) {
     this.#memory = memory;
@@ -208,11 +208,11 @@ export class WriteReceiver {
   /** Returns the write with this number; undefined if it is not in the shared memory. */
   take(id: number): SharedWrite | undefined {
     const { words } = this.#views;
-    if (this.#taken === Atomics.load(words, SHARED)) return undefined;
-    const slot = slotAt(this.#taken);
+    if (this.#receivedCount === Atomics.load(words, SHARED)) return undefined;
+    const slot = slotAt(this.#receivedCount);
     const word = (field: number): number => words[slot + field] ?? 0;
     if (word(SLOT.id) !== (id | 0)) return undefined;
-    this.#taken = (this.#taken + 1) | 0;
+    this.#receivedCount = (this.#receivedCount + 1) | 0;
     const body = new Uint8Array(this.#memory, BODIES_AT + word(SLOT.at), word(SLOT.bytes));
     return { id, body, crc: word(SLOT.hasCrc) === 0 ? undefined : word(SLOT.crc) >>> 0 };
   }

@@ -49,10 +49,13 @@ export async function rewriteDatabase(rewrite: Rewrite): Promise<NextDatabase> {
   try {
     database = await create(generation);
     const empty = { ...EMPTY_MARK, ages: old.ages.map(() => FIRST_BLOCK) };
-    const mark = await database.write(observed, old.applied, empty);
-    assert(mark.count === old.count && mark.sum === old.sum, 'a rewritten state has the same records');
-    await database.sync(mark);
-    return { generation, database, mark };
+    const checkpoint = await database.write(observed, old.applied, empty);
+    assert(
+      checkpoint.count === old.count && checkpoint.sum === old.sum,
+      'a rewritten state has the same records',
+    );
+    await database.sync(checkpoint);
+    return { generation, database, mark: checkpoint };
   } catch (error) {
     await database?.close().catch(() => undefined);
     await remove(generation);

@@ -74,10 +74,10 @@ export function openSplit(key: string, stored: Uint8Array): SplitValue | undefin
 /**
  * Reassembles a record's whole encoding from `rest` and its large byte arrays.
  *
- * @param found - the large byte arrays, in order
+ * @param contents - the large byte arrays, in order
  */
-export function joinSplitValue({ rest, parts }: SplitValue, found: readonly Uint8Array[]): Uint8Array {
-  const value = new Uint8Array(rest.length + found.reduce((sum, part) => sum + part.length, 0));
+export function joinSplitValue({ rest, parts }: SplitValue, contents: readonly Uint8Array[]): Uint8Array {
+  const value = new Uint8Array(rest.length + contents.reduce((sum, part) => sum + part.length, 0));
   let from = 0;
   let to = 0;
   const add = (some: Uint8Array): void => {
@@ -86,7 +86,7 @@ export function joinSplitValue({ rest, parts }: SplitValue, found: readonly Uint
   };
   for (const [index, { at }] of parts.entries()) {
     add(rest.subarray(from, at));
-    add(found[index] ?? new Uint8Array());
+    add(contents[index] ?? new Uint8Array());
     from = at;
   }
   add(rest.subarray(from));

@@ -40,7 +40,10 @@ export function blockRecord({ key, bytes, stamp }: RecordMetadata, value: Uint8A
 
 type RecordMetadata = Pick<RecordChange, 'key' | 'bytes' | 'stamp'>;
 
-/** Records of one key space, from a block with a valid checksum. Missing blocks are detected separately, by `checkMark`. */
+/**
+ * Records of one key space, from a block with a valid checksum. Missing blocks are detected separately, by
+ * `verifyCheckpoint`.
+ */
 export interface StateBlock {
   readonly space: string;
   readonly count: number;

@@ -39,12 +39,12 @@ export function addToTally(tally: Tally, { stamp, stampBefore }: StampChange): v
   tally.sum = (tally.sum + stamp - stampBefore) >>> 0;
 }
 
-/** Encodes a `StateMark` in the current format. */
+/** Encodes a `StateCheckpoint` in the current format. */
 export function encodeMark(codec: Codec, { applied, count, sum, ages }: StateMark): Uint8Array {
   return codec.encode([FORMAT, applied.index, applied.term, count, sum, ...ages]);
 }
 
-/** Decodes a `StateMark`, including the formats of earlier releases. @throws StoreError DIRECTORY_MISMATCH */
+/** Decodes a `StateCheckpoint`, including the formats of earlier releases. @throws StoreError DIRECTORY_MISMATCH */
 export function decodeMark(codec: Codec, bytes: Uint8Array): StateMark {
   const fields = codec.decode(bytes) as number[];
   // The oldest format has one row per record, and no blocks.

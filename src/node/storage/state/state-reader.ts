@@ -78,7 +78,7 @@ export async function readState(
   }
 }
 
-/** Reads the `StateMark`: the summary of all records as of the last batch. @throws DamagedStateError */
+/** Reads the `StateCheckpoint`: the summary of all records as of the last batch. @throws DamagedStateError */
 export async function readMark(level: Level<string, Uint8Array>, codec: Codec): Promise<StateMark> {
   const stored = await level.get(MARK_KEY, READ_OPTIONS);
   if (stored === undefined) throw new DamagedStateError('the marker of the last batch is missing');
@@ -87,12 +87,12 @@ export async function readMark(level: Level<string, Uint8Array>, codec: Codec): 
   return decodeMark(codec, opened.value);
 }
 
-/** Whether the loaded records match the record count and the sum of version stamps in the stored `StateMark`. */
+/** Whether the loaded records match the record count and the sum of version stamps in the stored `StateCheckpoint`. */
 export function matchesMark(checkpoint: StateMark, { count, sum }: Tally): boolean {
   return checkpoint.count === count && checkpoint.sum === sum;
 }
 
-/** Verifies that the loaded records match the stored summary (`StateMark`). @throws DamagedStateError if they do not */
+/** Verifies that the loaded records match the stored `StateCheckpoint`. @throws DamagedStateError if they do not */
 export function checkMark(checkpoint: StateMark, tally: Tally): void {
   if (matchesMark(checkpoint, tally)) return;
   throw new DamagedStateError(

@@ -30,7 +30,7 @@ export function blockNumber(key: string): number {
 
 /**
  * A value as stored in LevelDB. Records are stored under `r` plus their key, blocks under `b` plus their number, and
- * the summary of all records (`StateMark`) under `m`.
+ * the summary of all records (`StateCheckpoint`) under `m`.
  *
  * LevelDB does not verify what it reads, so each value has a checksum. The layout on disk is `stamp` (four bytes),
  * `bytes` (four bytes), the value, and a four-byte checksum over the key and all preceding fields. For a record with

@@ -98,20 +98,20 @@ export class DailyQuotas {
     const { kv } = this.#client;
     const call = { timeoutMs: STORE_TIMEOUT_MS };
     const name = `${PREFIX}${allowance.day}/${createHash('sha256').update(key).digest('base64url')}`;
-    let known = await kv.get(name, call);
+    let entry = await kv.get(name, call);
     for (;;) {
-      const taken = Math.min(requests, countOf(known));
+      const taken = Math.min(requests, countOf(entry));
       const block = Math.min(requests - taken, BLOCK_MAX, Math.max(1, Math.floor(requests * BLOCK_SHARE)));
       allowance.taken = taken;
       if (block === 0) return;
-      const expected = { modRevision: known?.modRevision ?? 0 };
+      const expected = { modRevision: entry?.modRevision ?? 0 };
       const put = await kv.compareAndSet(name, expected, String(taken + block), call);
       if (put.kind === 'put') {
         allowance.taken = taken + block;
         allowance.left += block;
         return;
       }
-      known = put.current;
+      entry = put.current;
     }
   }
 
@@ -141,7 +141,7 @@ function dayOf(timeMs: number): string {
 }
 
 /** Parses a count. A malformed value counts as 0. */
-function countOf(known: KeyValue | undefined): number {
-  const text = known?.text() ?? '';
+function countOf(entry: KeyValue | undefined): number {
+  const text = entry?.text() ?? '';
   return /^\d{1,15}$/.test(text) ? Number(text) : 0;
 }

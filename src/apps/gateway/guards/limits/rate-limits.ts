@@ -97,8 +97,11 @@ export class RateLimits {
       .map(({ limit, key, size }) => ({ name: limit.name, ...this.#buckets.level(key, size, nowMs) }))
       .toSorted((one, other) => other.waitMs - one.waitMs);
     if (longest !== undefined && longest.waitMs > 0) throw refusal(longest, limits);
-    const taken = steady.map((each) => ({ ...each, level: this.#buckets.take(each.key, each.size, nowMs) }));
-    const levels: Level[] = taken.map(({ limit, level }) => ({ name: limit.name, ...level }));
+    const charged = steady.map((each) => ({
+      ...each,
+      level: this.#buckets.take(each.key, each.size, nowMs),
+    }));
+    const levels: Level[] = charged.map(({ limit, level }) => ({ name: limit.name, ...level }));
     const quotas: string[] = [];
     for (const { limit, key } of daily) {
       const { isAllowed, isCounted, ...level } = await this.#quotas.take(key, limit.requests);
@@ -112,7 +115,7 @@ export class RateLimits {
       if (isCounted) quotas.push(key);
       levels.push(found);
     }
-    for (const { limit, key, size, level } of taken)
+    for (const { limit, key, size, level } of charged)
       if (limit.per !== undefined) this.#shared.note(key, size, level, nowMs);
     return headersOf(limits, levels);
   }

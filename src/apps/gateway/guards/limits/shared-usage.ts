@@ -35,7 +35,7 @@ export class SharedUsage {
     this.#buckets = buckets;
     this.#messages = new UsageMessages(client, {
       add: (use) => this.#add(use),
-      known: (max) => this.#known(max),
+      known: (max) => this.#recentUsage(max),
       learn: (use) => this.#learn(use),
     });
   }
@@ -67,7 +67,7 @@ export class SharedUsage {
   }
 
   /** Lists the usage of the most recently tracked callers. All gateways have the same counts for them. */
-  #known(max: number): readonly CallerUsage[] {
+  #recentUsage(max: number): readonly CallerUsage[] {
     const nowMs = performance.now();
     return [...this.#watched]
       .slice(-max)

@@ -53,7 +53,7 @@ export class UsageMessages {
   readonly #waiting = new Map<string, CallerUsage>();
   #isSending = false;
   /** Whether the startup `asks` message was sent. It is sent only once, because every gateway responds to it. */
-  #hasAsked = false;
+  #hasRequestedUsage = false;
 
   constructor(client: Client, counts: UsageCounts) {
     this.#client = client;
@@ -94,8 +94,8 @@ export class UsageMessages {
     const { signal } = this.#stop;
     // The watch starts first, so that no response is missed.
     const events = this.#client.watch({ key: USAGE_KEY, signal });
-    if (!this.#hasAsked) void watchWithRetry(signal, () => this.#put({ asks: true }));
-    this.#hasAsked = true;
+    if (!this.#hasRequestedUsage) void watchWithRetry(signal, () => this.#put({ asks: true }));
+    this.#hasRequestedUsage = true;
     for await (const { entry } of events) this.#handle(readMessage(entry?.text() ?? ''));
   }
 
@@ -104,8 +104,8 @@ export class UsageMessages {
     for (const use of usesIn(uses)) this.#counts.add(use);
     if (to === this.#id) for (const use of usesIn(known)) this.#counts.learn(use);
     if (asks !== true) return;
-    const answer = this.#counts.known(CALLERS_MAX);
-    if (answer.length > 0) void this.#put({ to: from, known: answer }).catch(() => undefined);
+    const usage = this.#counts.known(CALLERS_MAX);
+    if (usage.length > 0) void this.#put({ to: from, known: usage }).catch(() => undefined);
   }
 }
 

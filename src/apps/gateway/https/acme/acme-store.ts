@@ -96,8 +96,8 @@ export class AcmeStore {
   }
 
   /** Publishes a challenge response, so that any gateway can serve it to the CA. */
-  async publish(token: string, answer: string, call: CallOptions): Promise<void> {
-    await this.#client.kv.put(`${CHALLENGES_PREFIX}${token}`, answer, { ...call, ttlMs: CHALLENGE_TTL_MS });
+  async publish(token: string, response: string, call: CallOptions): Promise<void> {
+    await this.#client.kv.put(`${CHALLENGES_PREFIX}${token}`, response, { ...call, ttlMs: CHALLENGE_TTL_MS });
   }
 
   /** Returns all challenge responses by token. */

@@ -33,7 +33,7 @@ export class Ambiguities {
   readonly #issues: readonly SettingsIssue[];
   readonly #settings: object;
 
-  /** @param faults - schema errors in the configuration */
+  /** @param issues - schema errors in the configuration */
   constructor(issues: readonly SettingsIssue[], settings: object) {
     this.#issues = issues;
     this.#settings = settings;

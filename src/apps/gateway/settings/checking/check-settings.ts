@@ -24,10 +24,13 @@ function* validationSteps(value: unknown, options: CheckOptions): Slices<readonl
   const issues = settings === undefined ? schemaErrors(value) : [];
   settings ??= asSettings(withoutInvalidFields(withoutInvalidFields(value)));
   if (settings === undefined) return issues;
-  const doubts = new Ambiguities(issues, value as object);
-  const unknownNames = nameErrors(settings, value as object, { registered: options.services, doubts });
+  const ambiguities = new Ambiguities(issues, value as object);
+  const unknownNames = nameErrors(settings, value as object, {
+    registered: options.services,
+    doubts: ambiguities,
+  });
   yield;
-  return [...issues, ...unknownNames, ...(yield* routeErrors(settings, doubts))];
+  return [...issues, ...unknownNames, ...(yield* routeErrors(settings, ambiguities))];
 }
 
 /**

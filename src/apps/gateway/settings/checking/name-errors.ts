@@ -22,12 +22,15 @@ export interface KnownNames {
 export function nameErrors(
   settings: GatewaySettings,
   definitions: Definitions,
-  { registered, doubts }: KnownNames,
+  { registered, doubts: ambiguities }: KnownNames,
 ): readonly SettingsIssue[] {
   const { routes = [], policies = {} } = settings;
   const policyNames = Object.keys(definitions.policies ?? {});
   const authMethods = [...BUILT_IN_AUTH_METHODS, ...Object.keys(definitions.issuers ?? {})];
-  const isClear = { policy: !doubts.affectsNames('policies'), issuer: !doubts.affectsNames('issuers') };
+  const isClear = {
+    policy: !ambiguities.affectsNames('policies'),
+    issuer: !ambiguities.affectsNames('issuers'),
+  };
   return [
     ...routes.flatMap((route, position) =>
       isClear.policy ? unknownNames(['routes', position, 'use'], route.use, policyNames, 'policy') : [],
@@ -47,7 +50,7 @@ export function nameErrors(
         : []),
     ]),
     ...issuerErrors(settings),
-    ...(registered === undefined || doubts.affectsNames('services')
+    ...(registered === undefined || ambiguities.affectsNames('services')
       ? []
       : mistypedServices(settings, [
           ...registered,
@@ -86,9 +89,9 @@ function namesIn(field: RouteSettings['to'] = {}): readonly string[] {
  */
 function mistypedServices(
   { routes = [], policies = {} }: GatewaySettings,
-  known: readonly string[],
+  knownNames: readonly string[],
 ): readonly SettingsIssue[] {
-  const names = new Set(known);
+  const names = new Set(knownNames);
   const inAuth = [
     ...routes.map((route, position) => [['routes', position], route] as const),
     ...Object.entries(policies).map(([name, policy]) => [['policies', name], policy] as const),
@@ -116,8 +119,8 @@ function mistypedServices(
 }
 
 /** Returns the error text if a known service has a similar name. */
-function mistyped(name: string, known: ReadonlySet<string>): string | undefined {
-  const alike = [...known].filter((each) => !isNumberedLike(name, each));
+function mistyped(name: string, knownNames: ReadonlySet<string>): string | undefined {
+  const alike = [...knownNames].filter((each) => !isNumberedLike(name, each));
   if (name.length < SHORT_NAME || nearestWord(name, alike) === undefined) return undefined;
   return `${missing('service', name, alike)} If it starts later, add it to \`services\``;
 }
@@ -135,24 +138,24 @@ function isNumberedLike(one: string, other: string): boolean {
 function unknownNames(
   path: FieldPath,
   field: string | readonly string[] | undefined,
-  known: readonly string[],
+  knownNames: readonly string[],
   kind: string,
 ): readonly SettingsIssue[] {
   return listOf(field).flatMap((name, position) =>
-    known.includes(name)
+    knownNames.includes(name)
       ? []
       : [
           {
             path: typeof field === 'string' ? path : [...path, position],
-            detail: missing(kind, name, known),
+            detail: missing(kind, name, knownNames),
           },
         ],
   );
 }
 
-function missing(kind: string, name: string, known: Iterable<string>): string {
-  const nearest = nearestWord(name, known);
-  const names = [...known];
+function missing(kind: string, name: string, knownNames: Iterable<string>): string {
+  const nearest = nearestWord(name, knownNames);
+  const names = [...knownNames];
   const others =
     names.length === 0 ? 'define it first' : `known names are ${names.slice(0, NAMES_MAX).join(', ')}`;
   const help = nearest === undefined ? others : `did you mean \`${nearest}\`?`;

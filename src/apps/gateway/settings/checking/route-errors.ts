@@ -10,7 +10,7 @@ import type { Ambiguities } from './ambiguities.ts';
 /**
  * Returns the errors within routes, and an error for each route that matches the same requests as an earlier one.
  *
- * @param doubts - identifies the routes to skip because schema errors make them ambiguous
+ * @param ambiguities - identifies the routes to skip because schema errors make them ambiguous
  */
 export function* routeErrors(
   settings: GatewaySettings,
@@ -132,16 +132,16 @@ function* conflictingRoutes(
 ): Slices<readonly SettingsIssue[]> {
   const known = new Map<string, PositionedMatch[]>();
   const issues: SettingsIssue[] = [];
-  for (const [place, route] of routes.entries()) {
-    if (ambiguities.affectsRoute(place)) continue;
-    const placed = { place, match: routeMatch(route), version: route.version };
-    const key = matchKey(placed.match);
+  for (const [index, route] of routes.entries()) {
+    if (ambiguities.affectsRoute(index)) continue;
+    const indexed = { place: index, match: routeMatch(route), version: route.version };
+    const key = matchKey(indexed.match);
     const others = known.get(key) ?? [];
     known.set(key, others);
-    const equal = others.find((other) => isEqual(placed, other));
-    others.push(placed);
+    const equal = others.find((other) => isEqual(indexed, other));
+    others.push(indexed);
     if (equal !== undefined)
-      issues.push({ path: ['routes', place], detail: `matches the same requests as routes[${equal.place}]` });
+      issues.push({ path: ['routes', index], detail: `matches the same requests as routes[${equal.place}]` });
     yield;
   }
   return issues;

@@ -151,16 +151,19 @@ function unknownFields(
 }
 
 /** Returns a hint on where a field belongs, or which one was probably meant. */
-function hintFor(name: string, known: readonly string[], path: FieldPath): string {
+function hintFor(name: string, validFields: readonly string[], path: FieldPath): string {
   const field = /^(\w+):/.exec(name)?.[1];
-  if (field !== undefined && known.includes(field)) return `; write a space after \`${field}:\``;
+  if (field !== undefined && validFields.includes(field)) return `; write a space after \`${field}:\``;
   const group = groupOf(name);
   if (group === 'policies' && path[0] === 'routes')
     return ' here; it belongs in one of the `policies`, which the route selects with `use`';
   if (group !== undefined && group !== path[0]) return ` here; it belongs in \`${group}\``;
   const synonym = SYNONYMS[name.toLowerCase()];
-  const nearest = synonym !== undefined && known.includes(synonym) ? synonym : nearestWord(name, known);
-  return nearest === undefined ? `; valid fields are ${known.join(', ')}` : `; did you mean \`${nearest}\`?`;
+  const nearest =
+    synonym !== undefined && validFields.includes(synonym) ? synonym : nearestWord(name, validFields);
+  return nearest === undefined
+    ? `; valid fields are ${validFields.join(', ')}`
+    : `; did you mean \`${nearest}\`?`;
 }
 
 function isList(path: FieldPath, value: unknown): boolean {

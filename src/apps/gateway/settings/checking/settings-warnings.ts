@@ -143,7 +143,7 @@ function braced(names: readonly string[]): string {
 function emptyVariables(table: RouteTable): readonly string[] {
   const hasSource = new Map<string, boolean>();
   const note = (
-    place: string,
+    location: string,
     rules: HeaderRules | undefined,
     route: GatewayRoute,
     service?: GatewayService,
@@ -152,7 +152,7 @@ function emptyVariables(table: RouteTable): readonly string[] {
       const meant = isReserved(canonicalName(read)) ? variableFor(read) : undefined;
       const advice =
         meant === undefined ? `list ${read} in the \`headers\` of \`forwardAuth\`` : `write {{${meant}}}`;
-      const warning = `always empty: {{header.${read}}} in ${written} of ${place}, since clients may not set it; ${advice}`;
+      const warning = `always empty: {{header.${read}}} in ${written} of ${location}, since clients may not set it; ${advice}`;
       hasSource.set(
         warning,
         hasSource.get(warning) === true || headerSource(read, written, route, service) !== undefined,

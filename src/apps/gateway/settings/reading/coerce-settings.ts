@@ -11,12 +11,13 @@ export function coerceSettings(value: unknown): unknown {
   for (const { finding } of schemaFindings(value)) {
     if (finding.keyword !== 'type') continue;
     const isChoice = /\/anyOf\/\d+$/.test(finding.schemaPath);
-    replaceAt(meant, finding.instancePath, (found) => {
-      if (typeof found !== 'string') return found;
+    replaceAt(meant, finding.instancePath, (original) => {
+      if (typeof original !== 'string') return original;
       const type = String(finding.params.type);
-      if (type === 'boolean') return readYesNo(found) ?? found;
-      if (type === 'number') return /^\d+(\.\d+)? ?%?$/.test(found) ? Number.parseFloat(found) : found;
-      return type === 'array' && !isChoice ? [found] : found;
+      if (type === 'boolean') return readYesNo(original) ?? original;
+      if (type === 'number')
+        return /^\d+(\.\d+)? ?%?$/.test(original) ? Number.parseFloat(original) : original;
+      return type === 'array' && !isChoice ? [original] : original;
     });
   }
   return meant;

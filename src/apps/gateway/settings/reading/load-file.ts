@@ -38,7 +38,7 @@ export async function loadInWorker(file: string): Promise<GatewaySettings> {
   const program = builtModule(import.meta.url, './settings-worker.ts');
   // Load in this thread if the worker's file is gone, as when a deployment has deleted this process's release.
   if (!existsSync(program)) return loadSettings(file);
-  leaveDeletedFolder(file);
+  leaveDeletedDirectory(file);
   const worker = new Worker(program, { workerData: file });
   try {
     const ended = once(worker, 'exit').then(() => [{ faults: [EXITED_ERROR] }]);
@@ -54,7 +54,7 @@ export async function loadInWorker(file: string): Promise<GatewaySettings> {
 /**
  * Changes to the configuration's directory if the working directory was deleted, because a worker cannot start without one.
  */
-function leaveDeletedFolder(file: string): void {
+function leaveDeletedDirectory(file: string): void {
   try {
     realpathSync.native('.');
   } catch {
