@@ -65,23 +65,25 @@ export class BenchRun implements Bench {
     return target;
   }
 
-  async once(target: Servers, what: string, act: () => Promise<unknown>): Promise<void> {
+  async once(target: Servers, what: string, action: () => Promise<unknown>): Promise<void> {
     const done = this.#done.get(target) ?? new Set();
     this.#done.set(target, done);
     if (done.has(what)) return;
-    await act();
+    await action();
     done.add(what);
   }
 
   async warmUp(target: Servers, { kind, operation, inFlight, again = false }: WarmUpLoad): Promise<void> {
     if (this.isQuick) return;
-    const act = async (): Promise<void> => {
+    const action = async (): Promise<void> => {
       const rates = await warmUp(operation, inFlight);
-      const shown = rates.map((rate) => Math.round(rate).toLocaleString('en')).join(', ');
-      this.note(`  warm-up    ${target.name.padEnd(16)}${kind}s per second, ${inFlight} in flight: ${shown}`);
+      const formatted = rates.map((rate) => Math.round(rate).toLocaleString('en')).join(', ');
+      this.note(
+        `  warm-up    ${target.name.padEnd(16)}${kind}s per second, ${inFlight} in flight: ${formatted}`,
+      );
     };
-    if (again) await act();
-    else await this.once(target, `${kind} at ${inFlight} until warm`, act);
+    if (again) await action();
+    else await this.once(target, `${kind} at ${inFlight} until warm`, action);
   }
 
   nextPort(): number {

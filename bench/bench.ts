@@ -52,7 +52,7 @@ const flags = scriptFlags('bench', {
 });
 
 const rttMs = parseRtt(flags.rtt);
-const asked = selectBenchmarks(await benchmarksFor(flags.against));
+const benchmarks = selectBenchmarks(await benchmarksFor(flags.against));
 const bench = new BenchRun({
   durationMs: flags.quick ? QUICK_MS : Number(flags.seconds) * 1000,
   isQuick: flags.quick,
@@ -64,10 +64,10 @@ onInterrupt(() => bench.stopAll());
 const machine = describeHost();
 note(machine);
 try {
-  const answers: BenchmarkResult[] = [];
-  for (const question of asked) answers.push(await runBenchmark(question));
-  await report(answers);
-  if (flags.against !== undefined && !meetsThresholds(answers)) process.exitCode = 1;
+  const results: BenchmarkResult[] = [];
+  for (const benchmark of benchmarks) results.push(await runBenchmark(benchmark));
+  await report(results);
+  if (flags.against !== undefined && !meetsThresholds(results)) process.exitCode = 1;
 } finally {
   await bench.stopAll();
 }
@@ -81,7 +81,7 @@ async function benchmarksFor(commit: string | undefined): Promise<readonly Bench
   note(`building ${commit}, unless it is already built`);
   const built = await builtCommit(commit).catch((error: Error) => refuse(error.message));
   const other = { name: commit, ...built };
-  // These do not compare CPU time, so they run only on request.
+  // These two benchmarks do not compare CPU time, so they run only if `--only` names them.
   const requested = [reconnectBenchmark(other), overloadAgainst(other)].filter(({ name }) =>
     flags.only?.includes(name),
   );
@@ -104,20 +104,20 @@ function refuse(why: string): never {
   process.exit(2);
 }
 
-async function runBenchmark(question: Benchmark): Promise<BenchmarkResult> {
-  note(`${question.name}: ${question.asks}`);
-  const count = Number(flags.rounds ?? (flags.quick ? 1 : (question.rounds ?? ROUNDS)));
+async function runBenchmark(benchmark: Benchmark): Promise<BenchmarkResult> {
+  note(`${benchmark.name}: ${benchmark.asks}`);
+  const count = Number(flags.rounds ?? (flags.quick ? 1 : (benchmark.rounds ?? ROUNDS)));
   const rounds: Record<string, Measurements>[] = [];
   try {
-    const subjects = await question.begin(bench);
+    const subjects = await benchmark.begin(bench);
     const width = Math.max(16, ...subjects.map(({ name }) => name.length + 2));
     for (let round = 1; round <= count; round++) {
       const onMeasured = (name: string, measurements: Measurements): void =>
         note(`  ${round}/${count}  ${name.padEnd(width)}${formatMeasurements(measurements)}`);
-      rounds.push(await measureInTurns(subjects, { round, turns: question.turns ?? 1, onMeasured }));
+      rounds.push(await measureInTurns(subjects, { round, turns: benchmark.turns ?? 1, onMeasured }));
     }
     return evaluateBenchmark(
-      question,
+      benchmark,
       subjects.map(({ name }) => name),
       rounds,
     );
@@ -132,15 +132,18 @@ function formatMeasurements(measurements: Measurements): string {
     .join('  ');
 }
 
-async function report(answers: readonly BenchmarkResult[]): Promise<void> {
-  const stores = storeTable(answers, [{ name: 'kvorum', version: readRelease() }, ...bench.peers]);
+async function report(results: readonly BenchmarkResult[]): Promise<void> {
+  const stores = storeTable(results, [{ name: 'kvorum', version: readRelease() }, ...bench.peers]);
   const summary = stores === undefined ? '' : `${stores}\n\n`;
   await mkdir(flags.out, { recursive: true });
-  await writeFile(join(flags.out, 'bench.json'), `${JSON.stringify({ machine, answers }, null, 2)}\n`);
-  await writeFile(join(flags.out, 'bench.md'), `${machine}\n\n${summary}${markdown(answers)}\n`);
-  for (const [name, svg] of charts(answers)) await writeFile(join(flags.out, name), svg);
-  console.log(flags.json ? JSON.stringify({ machine, answers }) : summary + table(answers));
-  const warning = noisyHostWarning(answers);
+  await writeFile(
+    join(flags.out, 'bench.json'),
+    `${JSON.stringify({ machine, answers: results }, null, 2)}\n`,
+  );
+  await writeFile(join(flags.out, 'bench.md'), `${machine}\n\n${summary}${markdown(results)}\n`);
+  for (const [name, svg] of charts(results)) await writeFile(join(flags.out, name), svg);
+  console.log(flags.json ? JSON.stringify({ machine, answers: results }) : summary + table(results));
+  const warning = noisyHostWarning(results);
   if (warning !== undefined) note(warning);
   note(`results, tables and charts: ${flags.out}`);
 }
@@ -148,9 +151,9 @@ async function report(answers: readonly BenchmarkResult[]): Promise<void> {
 function describeHost(): string {
   const processors = cpus();
   const peers = bench.peers.map(({ name, version }) => `${name} ${version}`);
-  const own = [`${processors.length} × ${processors[0]?.model ?? 'unknown'}`, `Node ${process.version}`];
-  if (rttMs > 0) own.push(`${rttMs} ms of round trip between nodes`);
-  return [...own, ...(peers.length === 0 ? ['no peer'] : peers)].join(', ');
+  const details = [`${processors.length} × ${processors[0]?.model ?? 'unknown'}`, `Node ${process.version}`];
+  if (rttMs > 0) details.push(`${rttMs} ms of round trip between nodes`);
+  return [...details, ...(peers.length === 0 ? ['no peer'] : peers)].join(', ');
 }
 
 function note(text: string): void {

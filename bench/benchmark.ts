@@ -74,8 +74,8 @@ export interface Bench {
   stores(peers: readonly 'etcd'[]): Promise<readonly [StoreTarget, ...StoreTarget[]]>;
   /** Starts a target that only one benchmark needs. It is stopped when that benchmark has finished or failed. */
   start<T extends Servers>(target: T): Promise<T>;
-  /** Runs `act`, unless it has already run for this target under the name `what`. */
-  once(target: Servers, what: string, act: () => Promise<unknown>): Promise<void>;
+  /** Runs `action`, unless it has already run for this target under the name `what`. */
+  once(target: Servers, what: string, action: () => Promise<unknown>): Promise<void>;
   /** Loads a target until it reaches its steady rate, once for each kind of load. A quick run skips this. */
   warmUp(target: Servers, load: WarmUpLoad): Promise<void>;
   /** Returns the port from which a new target searches for free ports. */

@@ -62,10 +62,10 @@ async function measure(): Promise<void> {
   }
 }
 
-/** Runs `act`, and returns the longest gap without an acknowledged write during it, in ms. */
-async function gapIn(load: SteadyLoad, act: () => Promise<void>): Promise<number> {
+/** Runs `action`, and returns the longest gap without an acknowledged write during it, in ms. */
+async function gapIn(load: SteadyLoad, action: () => Promise<void>): Promise<number> {
   const fromMs = performance.now();
-  await act();
+  await action();
   return load.statistics(fromMs).gapsMs[0] ?? 0;
 }
 
@@ -94,9 +94,9 @@ async function isReady(address: string): Promise<true | undefined> {
   }
 }
 
-async function repeat(times: number, act: () => Promise<number>): Promise<readonly number[]> {
+async function repeat(times: number, action: () => Promise<number>): Promise<readonly number[]> {
   const results: number[] = [];
-  for (let turn = 0; turn < times; turn++) results.push(await act());
+  for (let round = 0; round < times; round++) results.push(await action());
   return results;
 }
 

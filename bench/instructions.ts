@@ -67,7 +67,7 @@ async function count(program: string, name: string, { steps, perStep }: Operatio
   const node = [process.execPath, ...HEAP_FLAGS, ...PREDICTABLE_FLAGS, program, name];
   const env = { PATH: process.env['PATH'], GLIBC_TUNABLES };
   const profile = `${program}.${name}`;
-  // The first dump ends where the counted steps begin.
+  // Callgrind numbers its dumps. The first ends where the counted steps begin, so the second contains them.
   const counted = `${profile}.2`;
   rmSync(counted, { force: true });
   await promisify(execFile)('valgrind', [...VALGRIND_FLAGS, `--callgrind-out-file=${profile}`, ...node], {

@@ -17,8 +17,8 @@ export function scriptFlags<const T extends Options>(script: string, options: T)
   const flags = script.includes(' -- ') ? '[FLAGS]' : '[-- FLAGS]';
   const help = `npm run ${script} ${flags}\n\n${Object.entries(options).map(line).join('\n')}`;
   try {
-    const asked = parseArgs({ options: { ...options, help: { type: 'boolean', short: 'h' } } });
-    const { help: isHelp, ...values } = asked.values as Values<T> & { help?: boolean };
+    const parsed = parseArgs({ options: { ...options, help: { type: 'boolean', short: 'h' } } });
+    const { help: isHelp, ...values } = parsed.values as Values<T> & { help?: boolean };
     if (isHelp !== true) return values as unknown as Values<T>;
     console.info(help);
     process.exit(0);

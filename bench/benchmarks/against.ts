@@ -282,14 +282,14 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
       if (load.needs === undefined || load.needs in build.exported)
         builds.push({ name: other.name, ...(await load.start(bench, build)) });
       else bench.note(`${other.name} has no ${load.needs}, so ${load.name} are not compared`);
-      const turn = bench.isQuick ? { ...load, count: Math.ceil(load.count / QUICK_DIVISOR) } : load;
+      const turnLoad = bench.isQuick ? { ...load, count: Math.ceil(load.count / QUICK_DIVISOR) } : load;
       for (let left = bench.isQuick ? 0 : load.warmUpTurns; left > 0; left--)
         for (const { operation, prepare } of builds) {
           await prepare?.();
           await runAll(operation, load);
         }
       return Promise.all(
-        builds.map(async ({ name, ...loaded }) => ({ name, measure: await meter(loaded, turn) })),
+        builds.map(async ({ name, ...loaded }) => ({ name, measure: await meter(loaded, turnLoad) })),
       );
     },
   }));
@@ -355,21 +355,21 @@ async function startDeletions(
   const { kv, leases } = target.client;
   const count = DELETED_KEYS / (bench.isQuick ? QUICK_DIVISOR : 1);
   const value = new Uint8Array(64);
-  let turn = 0;
+  let iteration = 0;
   let lease: bigint | undefined;
   return {
     target,
     prepare: async () => {
-      turn++;
+      iteration++;
       if (hasLease) lease = (await leases.grant({ ttlMs: HOUR_MS })).id;
       const options = lease === undefined ? {} : { lease };
-      await runAll(async (at) => void (await kv.put(`${turn}/${at}`, value, options)), {
+      await runAll(async (at) => void (await kv.put(`${iteration}/${at}`, value, options)), {
         count,
         inFlight: 256,
       });
     },
     operation: async () =>
-      void (await (lease === undefined ? kv.deletePrefix(`${turn}/`) : leases.revoke(lease))),
+      void (await (lease === undefined ? kv.deletePrefix(`${iteration}/`) : leases.revoke(lease))),
   };
 }
 
@@ -461,7 +461,7 @@ async function startCounter(bench: Bench, build: Build): Promise<Loaded> {
 }
 
 async function startGateway(bench: Bench, { program }: Build): Promise<Loaded> {
-  // The second port stays free.
+  // The second port must stay free: the gateway gets it as the endpoint of a store that does not exist.
   const [port = 0] = await freePorts(bench.nextPort(), 2);
   const target = await bench.start(new ProxyTarget('kvorum', port, await startService(), { program }));
   const { origin, pathname } = new URL(target.url);

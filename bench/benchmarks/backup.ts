@@ -90,10 +90,18 @@ async function whileShipping(
   { directory, cluster, client }: KvorumTarget,
   work: () => Promise<Measurements>,
 ): Promise<Measurements> {
-  const folder = join(directory, 'backups');
-  await mkdir(folder, { recursive: true });
-  const words = ['backup', 'run', '--continuous', '--to', folder, '--endpoints', cluster.endpoints.join(',')];
-  const child = spawn(process.execPath, [programPath(), ...words], { stdio: 'ignore' });
+  const backupDirectory = join(directory, 'backups');
+  await mkdir(backupDirectory, { recursive: true });
+  const args = [
+    'backup',
+    'run',
+    '--continuous',
+    '--to',
+    backupDirectory,
+    '--endpoints',
+    cluster.endpoints.join(','),
+  ];
+  const child = spawn(process.execPath, [programPath(), ...args], { stdio: 'ignore' });
   const exited = once(child, 'exit');
   let gaps = 0;
   const shipped = async (): Promise<void> => {
@@ -135,12 +143,12 @@ async function measureDuring(
 }
 
 async function save({ directory, cluster }: KvorumTarget): Promise<void> {
-  const words = [
+  const args = [
     'backup',
     'save',
     join(directory, 'bench.backup'),
     '--endpoints',
     cluster.endpoints.join(','),
   ];
-  await run(process.execPath, [programPath(), ...words]);
+  await run(process.execPath, [programPath(), ...args]);
 }

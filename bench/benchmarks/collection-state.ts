@@ -23,7 +23,7 @@ export const COLLECTION_STATE_BENCHMARK: Benchmark = {
     const store = await startKvorum(bench);
     const { servers } = store;
     const count = bench.isQuick ? TICKETS_QUICK : TICKETS;
-    // Without this, the default size of the history would not hold the events of all documents.
+    // At its default size limit, the history would not hold the events of all documents.
     await servers.client.past.keep({ bytesMax: 1024 * TICKETS });
     await load(store, count, bench);
     const bytesWithHistory = (await settledStateBytes(servers)) / count;

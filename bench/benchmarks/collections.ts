@@ -185,29 +185,29 @@ async function deleteAll(store: TicketStore, count: number): Promise<void> {
 }
 
 async function measureBulk(store: TicketStore, count: number, index: string): Promise<Measurements> {
-  const acts = {
+  const actions = {
     load: async () => void (await store.load(count)),
     index: () => store.addIndex(index),
     deletion: () => deleteAll(store, count),
   };
-  const figures: Record<string, number> = {};
-  for (const [name, act] of Object.entries(acts)) {
-    const { othersP99Ms = 0, [`${name}Seconds`]: seconds = 0 } = await besideOthers(store, name, act);
-    figures[`${name}Seconds`] = seconds;
-    figures[`${name}OthersP99Ms`] = othersP99Ms;
+  const measurements: Record<string, number> = {};
+  for (const [name, action] of Object.entries(actions)) {
+    const { othersP99Ms = 0, [`${name}Seconds`]: seconds = 0 } = await besideOthers(store, name, action);
+    measurements[`${name}Seconds`] = seconds;
+    measurements[`${name}OthersP99Ms`] = othersP99Ms;
   }
-  return figures;
+  return measurements;
 }
 
-/** Measures how long `act` takes, and the latency of another client meanwhile. */
+/** Measures how long `action` takes, and the latency of another client meanwhile. */
 async function besideOthers(
   store: TicketStore,
   name: string,
-  act: () => Promise<void>,
+  action: () => Promise<void>,
 ): Promise<Measurements> {
   let seconds = 0;
   const others = await besidePacedPuts(store.endpoints, OTHERS_PER_SECOND, async () => {
-    seconds = await secondsOf(act);
+    seconds = await secondsOf(action);
   });
   return {
     [`${name}Seconds`]: seconds,
@@ -217,8 +217,8 @@ async function besideOthers(
   };
 }
 
-async function secondsOf(act: () => Promise<void>): Promise<number> {
+async function secondsOf(action: () => Promise<void>): Promise<number> {
   const startMs = performance.now();
-  await act();
+  await action();
   return (performance.now() - startMs) / 1000;
 }

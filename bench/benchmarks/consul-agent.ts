@@ -86,17 +86,20 @@ async function measureBlockingQueries(
     returned++;
     latencies.record(performance.now() - changedMs);
   };
-  const places = Array.from({ length: BLOCKING_QUERIES }, (_, at) => services[at % services.length] ?? '');
-  for (const service of places)
+  const watchedServices = Array.from(
+    { length: BLOCKING_QUERIES },
+    (_, at) => services[at % services.length] ?? '',
+  );
+  for (const service of watchedServices)
     void wait(service, await ask(`/v1/health/service/${service}`)).catch(() => undefined);
   await sleep(QUIET_MS);
-  const each = places.filter((service) => service === services[0]).length;
+  const queriesPerService = watchedServices.filter((service) => service === services[0]).length;
   returned = 0;
   for (const [at, service] of services.slice(0, changes).entries()) {
     changedMs = performance.now();
     await register(target, service, 0, at + Math.random());
     await waitUntil({ what: 'blocking queries', timeoutMs: 60_000 }, () =>
-      returned >= (at + 1) * each ? true : undefined,
+      returned >= (at + 1) * queriesPerService ? true : undefined,
     );
   }
   await sleep(QUIET_MS);
@@ -104,7 +107,7 @@ async function measureBlockingQueries(
   return {
     wakeMs: latencies.percentiles.p50Ms,
     wakeP99Ms: latencies.percentiles.p99Ms,
-    wokenOthers: returned - changes * each,
+    wokenOthers: returned - changes * queriesPerService,
   };
 }
 
@@ -115,22 +118,22 @@ async function measureDns(
   durationMs: number,
 ): Promise<number> {
   const socket = createSocket('udp4');
-  const questions = services.map((service) => dnsQuery(`${service}.service.consul`));
-  let answers = 0;
-  const send = (): void => socket.send(questions[answers % questions.length] ?? '', dnsPort, '127.0.0.1');
+  const queries = services.map((service) => dnsQuery(`${service}.service.consul`));
+  let responseCount = 0;
+  const send = (): void => socket.send(queries[responseCount % queries.length] ?? '', dnsPort, '127.0.0.1');
   socket.on('message', () => {
-    answers++;
+    responseCount++;
     send();
   });
   for (let at = 0; at < QUERIES_IN_FLIGHT; at++) send();
   await sleep(QUIET_MS);
   const before = usageOf(pids)?.cpuSeconds ?? Number.NaN;
-  const begun = answers;
+  const countBefore = responseCount;
   await sleep(durationMs);
   const after = usageOf(pids)?.cpuSeconds ?? Number.NaN;
-  const done = answers;
+  const countAfter = responseCount;
   socket.close();
-  return (done - begun) / (after - before);
+  return (countAfter - countBefore) / (after - before);
 }
 
 /** Builds a DNS query for addresses, as clients with EDNS send it. */

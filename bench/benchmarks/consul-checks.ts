@@ -46,7 +46,7 @@ async function registerAll({ url }: ConsulTarget, port: number, count: number): 
 
 async function measure({ pids }: ConsulTarget, { isQuick }: Bench): Promise<Measurements> {
   const intervals = isQuick ? 0.1 : 3;
-  // All checks have run once by then.
+  // Wait for one interval, so that every check has run once before the measurement starts.
   await sleep(isQuick ? 0 : INTERVAL_MS);
   const before = usageOf(pids)?.cpuSeconds ?? Number.NaN;
   await sleep(intervals * INTERVAL_MS);

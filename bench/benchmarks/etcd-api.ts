@@ -158,7 +158,7 @@ async function subjects(
     measure: async (): Promise<Measurements> => {
       const { pids } = side;
       const url = await side.leaderEndpoint();
-      // Cold code and cold caches would cost more than the calls.
+      // Without a warm-up, compiling code and filling caches would cost more CPU time than the measured calls.
       const warmUp = { url, inFlight, durationMs: bench.isQuick ? 100 : WARM_UP_MS };
       await bench.once(own, side.name, () => measure(side, warmUp));
       const usedSeconds = exactCpuSeconds(pids);

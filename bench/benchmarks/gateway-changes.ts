@@ -22,8 +22,8 @@ export const GATEWAY_CHANGES_BENCHMARK: Benchmark = {
   rounds: 5,
   begin: async (bench) => {
     const service = await startService();
-    const words = ['gateway', 'start', '--port', '0', '--log', 'errors'];
-    const target = await bench.start(await HttpFront.create({ firstPort: bench.nextPort() }, words));
+    const args = ['gateway', 'start', '--port', '0', '--log', 'errors'];
+    const target = await bench.start(await HttpFront.create({ firstPort: bench.nextPort() }, args));
     const { gateway } = target.store.client;
     let revision = 0;
     const change = async (): Promise<void> => {
@@ -31,8 +31,9 @@ export const GATEWAY_CHANGES_BENCHMARK: Benchmark = {
       if (result.kind === 'refused') throw new Error(`the configuration was rejected: ${result.reason}`);
       ({ revision } = result);
     };
-    // The nodes share the CPUs with the gateway, so give them the same work in both cases.
-    const store = async (): Promise<void> => {
+    // The baseline writes the same configuration to a plain key. The nodes share the CPUs with the gateway, so they
+    // must have the same work with and without configuration changes.
+    const putPlainKey = async (): Promise<void> => {
       await target.store.client.kv.put('settings', JSON.stringify(settingsOf(service, revision)));
     };
     await change();
@@ -40,26 +41,27 @@ export const GATEWAY_CHANGES_BENCHMARK: Benchmark = {
     const send = async (sequence: number): Promise<void> =>
       void (await caller.post(`/service-${sequence % ROUTES}/1`, {}));
     await untilServed(send);
-    if (!bench.isQuick) await measure(send, store, bench);
-    const measureWith = (act: () => Promise<void>) => (): Promise<Measurements> => measure(send, act, bench);
+    if (!bench.isQuick) await measure(send, putPlainKey, bench);
+    const measureWith = (action: () => Promise<void>) => (): Promise<Measurements> =>
+      measure(send, action, bench);
     return [
       { name: 'kvorum', measure: measureWith(change) },
-      { name: 'without', measure: measureWith(store) },
+      { name: 'without', measure: measureWith(putPlainKey) },
     ];
   },
 };
 
-/** Sends requests at a fixed rate, and calls `act` every second. */
+/** Sends requests at a fixed rate, and calls `action` every second. */
 async function measure(
   send: (sequence: number) => Promise<void>,
-  act: () => Promise<void>,
+  action: () => Promise<void>,
   { isQuick }: Bench,
 ): Promise<Measurements> {
   const endMs = performance.now() + (isQuick ? CHANGE_MS : ROUND_MS);
-  const isOver = (): boolean => performance.now() >= endMs;
-  const requests = runPaced(send, REQUESTS_PER_SECOND, isOver);
-  while (!isOver()) {
-    await act();
+  const isFinished = (): boolean => performance.now() >= endMs;
+  const requests = runPaced(send, REQUESTS_PER_SECOND, isFinished);
+  while (!isFinished()) {
+    await action();
     await sleep(CHANGE_MS);
   }
   const { operations: _, ...measurements } = await requests;

@@ -66,7 +66,7 @@ async function begin(bench: Bench, task: ProxyTask): Promise<readonly Subject[]>
       bench.note(`${name} is not on the PATH, so the gateway is not compared with it`);
       continue;
     }
-    // The second port stays free.
+    // The second port must stay free: the gateway gets it as the endpoint of a store that does not exist.
     const [port = 0] = await freePorts(bench.nextPort(), 2);
     const proxy = await bench.start(new ProxyTarget(name, port, service, { task }));
     if (!bench.isQuick) await load(proxy, WARM_UP_MS);
@@ -123,16 +123,16 @@ async function load(
   const streams = [`--clients=${CONNECTIONS / STREAMS}`, `--max-concurrent-streams=${STREAMS}`];
   const body = join(directory, 'message');
   if (task === 'grpc') await writeFile(body, MESSAGE);
-  const words = {
+  const argsByTask = {
     http1: ['--h1', `--clients=${CONNECTIONS}`],
     http2: streams,
     grpc: [...streams, `--data=${body}`, '--header=content-type: application/grpc', '--header=te: trailers'],
   };
-  const { stdout } = await run('h2load', [...words[task], time, url], {
+  const { stdout } = await run('h2load', [...argsByTask[task], time, url], {
     timeout: Math.ceil(durationMs) + EXIT_MS,
   });
-  const answered = readH2load(stdout);
-  if (answered === undefined || answered.failed > 0)
+  const result = readH2load(stdout);
+  if (result === undefined || result.failed > 0)
     throw new Error(`h2load: requests through ${name} have failed\n${stdout}`);
-  return answered;
+  return result;
 }

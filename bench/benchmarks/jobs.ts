@@ -93,12 +93,12 @@ export async function startJobs(
   concurrency: number,
 ): Promise<{ readonly operation: (id: number) => Promise<void>; readonly close: () => Promise<void> }> {
   const waiting = new Map<number, () => void>();
-  const work = await target.work(concurrency, ({ id }) => waiting.get(id)?.());
+  const worker = await target.work(concurrency, ({ id }) => waiting.get(id)?.());
   const operation = async (id: number): Promise<void> => {
     const done = new Promise<void>((resolve) => waiting.set(id, resolve));
-    await Promise.all([work.send({ id, to: 'ann@example.com' }), done]);
+    await Promise.all([worker.send({ id, to: 'ann@example.com' }), done]);
   };
-  return { operation, close: () => work.close() };
+  return { operation, close: () => worker.close() };
 }
 
 async function measureTenants(client: Client, bench: Bench): Promise<Measurements> {

@@ -16,7 +16,7 @@ const TXNS = 5;
 const OTHERS_PER_SECOND = 200;
 /** Time allowed after a load for the nodes to finish their writes, in ms. */
 const REST_MS = 500;
-const WARM_UP_TURNS = 10;
+const WARM_UP_ITERATIONS = 10;
 
 /**
  * Compares the cost of a put in a large transaction with that of a standalone put, and measures the latency of other
@@ -34,7 +34,7 @@ export const LARGE_TXN_BENCHMARK: Benchmark = {
   begin: async (bench) => {
     const start = async (): Promise<KvorumTarget> => {
       const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
-      for (let turn = 0; turn < (bench.isQuick ? 0 : WARM_UP_TURNS); turn++) {
+      for (let iteration = 0; iteration < (bench.isQuick ? 0 : WARM_UP_ITERATIONS); iteration++) {
         await fill(target, { keys: PUTS, inFlight: IN_FLIGHT });
         await putTogether(target);
       }
@@ -59,7 +59,7 @@ async function measure(target: KvorumTarget, shared: KvorumTarget): Promise<Meas
   await runTxns(target);
   isFinished = true;
   const { p99Ms } = await others;
-  // This cluster has been idle, unlike the other one before its latency was measured.
+  // Warm up `shared`, which has been idle: `target` had also just run transactions when its latency was measured.
   await runTxns(shared);
   await pause(REST_MS);
   const separate = await besidePacedPuts(shared.cluster.endpoints, OTHERS_PER_SECOND, () => runTxns(shared));

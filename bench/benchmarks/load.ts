@@ -52,7 +52,7 @@ async function begin(bench: Bench, load: Load): Promise<readonly Subject[]> {
   const targets: readonly Target[] = [...stores, generator];
   const { operation: kind, inFlight } = load;
   for (const target of targets) {
-    // The target has run a different load since it was last warmed up for this load.
+    // Warm up again, because the target has run a different load since it was last warmed up for this load.
     await bench.warmUp(target, {
       kind,
       operation: operationOn(target, load, bench),

@@ -88,8 +88,8 @@ export const NEIGHBOURS_BENCHMARK: Benchmark = {
   rounds: 1,
   async begin(bench) {
     const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
-    const own = await bench.start(connectHeavyKvorum(target));
-    const clients = [own];
+    const kvorumClient = await bench.start(connectHeavyKvorum(target));
+    const clients = [kvorumClient];
     if (bench.hasPeer('etcd'))
       clients.push(
         await bench.start(
@@ -112,7 +112,7 @@ export const NEIGHBOURS_BENCHMARK: Benchmark = {
     const documents = async (): Promise<Measurements> => {
       await tickets.load(5_000 * scale);
       await tickets.deleteAll();
-      const measured = await measureBeside(own, () => tickets.load(100_000 * scale));
+      const measured = await measureBeside(kvorumClient, () => tickets.load(100_000 * scale));
       await tickets.deleteAll();
       return measured;
     };

@@ -62,10 +62,10 @@ async function fill(shop: MachineClient, orders: number): Promise<readonly numbe
   return userIds;
 }
 
-async function all(count: number, act: (at: number) => Promise<void>): Promise<void> {
+async function all(count: number, action: (at: number) => Promise<void>): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {
-    while (next < count) await act(next++);
+    while (next < count) await action(next++);
   };
   await Promise.all(Array.from({ length: IN_FLIGHT }, worker));
 }

@@ -80,10 +80,10 @@ type Put = (sequence: number) => Promise<void>;
 
 async function subjectOf(store: Target, bench: Bench, factors: readonly OverloadFactor[]): Promise<Subject> {
   const put: Put = (sequence) => store.put(keyOf(sequence, KEYS), VALUE);
-  // The store has handled smaller values since it was last warmed up.
+  // Warm up again, because the store has handled smaller values since it was last warmed up.
   await bench.warmUp(store, { kind: 'put', operation: put, inFlight: IN_FLIGHT, again: true });
-  const unansweredMax = store instanceof KvorumTarget ? Infinity : PEER_PENDING_MAX;
-  return { name: store.name, measure: () => measure(put, bench, factors, unansweredMax) };
+  const pendingMax = store instanceof KvorumTarget ? Infinity : PEER_PENDING_MAX;
+  return { name: store.name, measure: () => measure(put, bench, factors, pendingMax) };
 }
 
 /** Measures the store's capacity, then offers it each multiple of that. */
@@ -91,7 +91,7 @@ async function measure(
   put: Put,
   { warmUpMs, durationMs, rttMs, isQuick }: Bench,
   factors: readonly OverloadFactor[],
-  unansweredMax: number,
+  pendingMax: number,
 ): Promise<Measurements> {
   const longMs = LONG_LOADS * durationMs;
   const inFlight = rttMs > 0 ? DISTANT_IN_FLIGHT : IN_FLIGHT;
@@ -99,7 +99,11 @@ async function measure(
   const measurements: Record<string, number> = { taken };
   for (const factor of factors) {
     const loadMs = factor > 1 && !isQuick ? Math.max(longMs, OVERLOAD_MS_MIN) : longMs;
-    const found = await offer(put, { perSecond: factor * taken, durationMs: loadMs, unansweredMax });
+    const found = await offer(put, {
+      perSecond: factor * taken,
+      durationMs: loadMs,
+      unansweredMax: pendingMax,
+    });
     for (const [name, value] of Object.entries(found)) measurements[`${name}${factor}x`] = value;
   }
   const best = Math.max(taken, ...factors.map((factor) => measurements[acknowledgedAt(factor)] ?? 0));

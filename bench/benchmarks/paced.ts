@@ -35,7 +35,7 @@ export const PACED_BENCHMARK: Benchmark = {
 
 async function measure(put: Put, perSecond: number, durationMs: number): Promise<Measurements> {
   const endMs = performance.now() + durationMs;
-  const isOver = (): boolean => performance.now() >= endMs;
-  const { operations: _, ...measurements } = await runPaced(put, perSecond, isOver);
+  const isFinished = (): boolean => performance.now() >= endMs;
+  const { operations: _, ...measurements } = await runPaced(put, perSecond, isFinished);
   return { perSecond, ...measurements };
 }

@@ -87,17 +87,18 @@ async function measure(
     await sleep(standbyMs);
     const idle = await measureFollower(cluster, admin, { leader, idleMs });
     bench.note(`key exchange: ${(await reportOf(fleet, '')).keyExchange}`);
-    const recover = async (name: string, act: () => Promise<void>): Promise<Measurements> => {
+    const recover = async (name: string, action: () => Promise<void>): Promise<Measurements> => {
       const before = await reportOf(fleet, name);
       const startMs = performance.now();
-      await act();
+      await action();
       await admin.kv.put(KEY, name);
       await waitUntil(
         { what: 'all clients are back', timeoutMs: TIMEOUT_MS },
         async () => (await reportOf(fleet, name)).current === clients || undefined,
       );
       const durationMs = performance.now() - startMs;
-      // Instances turn critical, and relays are replaced, only later.
+      // Wait before counting handshakes: instances turn critical, and relays are replaced, only after the clients
+      // have reconnected.
       await sleep(settleMs);
       const handshakes = (await reportOf(fleet, name)).handshakes - before.handshakes;
       return { [`${name}Ms`]: durationMs, [`${name}Handshakes`]: handshakes / clients };

@@ -52,12 +52,12 @@ async function open({
 }
 
 async function measure(
-  act: Operation,
+  operation: Operation,
   inFlight: number,
   { warmUpMs, durationMs }: Bench,
 ): Promise<Measurements> {
   const load = { inFlight, warmUpMs, durationMs };
-  const { perSecond, p50Ms, p99Ms } = await runLoad(async () => void (await act()), load);
+  const { perSecond, p50Ms, p99Ms } = await runLoad(async () => void (await operation()), load);
   return { perSecond, p50Ms, p99Ms };
 }
 

@@ -62,7 +62,7 @@ export const MILLION_KEYS_BENCHMARK: Benchmark = {
     const load = { kind: 'put', operation: putOn(many, keys), inFlight: IN_FLIGHT, again: true } as const;
     const restart = async (): Promise<number> => {
       const restartMs = await many.restartFollower();
-      // The restarted node is cold, while the others are warm.
+      // The restarted node has lost its compiled code, so it needs a new warm-up to be as fast as the others.
       await bench.warmUp(many, load);
       return restartMs;
     };

@@ -50,7 +50,7 @@ function subjectOf(
   create: (port: number, rttMs: number) => Promise<Store>,
 ): Subject {
   const measure = async (): Promise<Measurements> => {
-    const figures: Record<string, number> = {};
+    const measurements: Record<string, number> = {};
     for (const [cause, fault] of Object.entries(FAULTS)) {
       if (fault === slowDisk && findProgram('strace') === undefined) {
         bench.note('  the slow disk is left out, since it needs strace');
@@ -58,10 +58,10 @@ function subjectOf(
       }
       const store = await bench.start(await create(bench.nextPort(), fault === slowLink ? PROXY_RTT_MS : 0));
       bench.note(`       ${name.padEnd(16)}slow ${cause}`);
-      for (const [figure, value] of Object.entries(await measureFault(bench, store, fault)))
-        figures[cause + figure] = value;
+      for (const [metric, value] of Object.entries(await measureFault(bench, store, fault)))
+        measurements[cause + metric] = value;
     }
-    return figures;
+    return measurements;
   };
   return { name, measure };
 }

@@ -129,7 +129,7 @@ async function postgresSubjects(
     const statementMs = performance.now() - startMs;
     if (!isDeepStrictEqual(rows, kvorumRows() ?? rows))
       throw new Error('Kvorum and PostgreSQL return different rows');
-    // The CPU time of parallel workers is lost when they exit.
+    // Measure the CPU time in a second run without parallel workers, whose CPU time is lost when they exit.
     const before = exactCpuSeconds(postgres.pids);
     await postgres.rows({ text: `SET LOCAL max_parallel_workers_per_gather = 0; ${STATEMENT}` });
     return {

@@ -17,7 +17,7 @@ type Concurrency = Pick<KeyLoad, 'connections' | 'inFlight'>;
 /** Runs a load, and returns its operations per second. */
 type RunLoad = (load: KeyLoad) => Promise<number>;
 
-interface Figure {
+interface Metric {
   readonly kind: KeyLoad['kind'];
   readonly concurrencies: readonly Concurrency[];
   /** The ratio to the fastest peer that Kvorum should reach. */
@@ -31,7 +31,7 @@ const CONCURRENT: readonly Concurrency[] = [
   { connections: 1, inFlight: 1024 },
   { connections: CONNECTIONS_MAX, inFlight: 4096 },
 ];
-const FIGURES: Readonly<Record<string, Figure>> = {
+const METRICS: Readonly<Record<string, Metric>> = {
   puts: { kind: 'put', concurrencies: CONCURRENT, bar: 2 },
   batchedPuts: { kind: 'multi', concurrencies: CONCURRENT, bar: 1 },
   gets: { kind: 'get', concurrencies: CONCURRENT, bar: 1 },
@@ -51,7 +51,7 @@ export const STORES_BENCHMARK: Benchmark = {
   name: 'stores',
   asks: 'operations per second and memory, against etcd under h2load and ZooKeeper with its Java client',
   bars: [
-    ...Object.entries(FIGURES).map(([figure, { bar }]): Threshold => ({
+    ...Object.entries(METRICS).map(([figure, { bar }]): Threshold => ({
       figure,
       over: PEER_NAMES,
       wants: 'at least',
@@ -129,14 +129,14 @@ async function runOnKvorum(
   const isPut = kind === 'put';
   const options = { consistency: kind === 'get' ? 'linearizable' : 'stale' } as const;
   let operations = 0;
-  const work = async ({ kv }: Client): Promise<void> => {
+  const runWorker = async ({ kv }: Client): Promise<void> => {
     while (Date.now() < endMs) {
       const key = keys[operations++ % keys.length] ?? '';
       await (isPut ? kv.put(key, VALUE) : kv.get(key, options));
     }
   };
   const workers = (client: Client): Promise<void>[] =>
-    Array.from({ length: inFlight / connections }, () => work(client));
+    Array.from({ length: inFlight / connections }, () => runWorker(client));
   await Promise.all(clients.slice(0, connections).flatMap(workers));
   return operations;
 }
@@ -145,10 +145,10 @@ async function warmedUp(bench: Bench, store: Servers, idleMib: number, run: RunL
   const loads = new Map<string, KeyLoad>();
   // Kvorum's client batches automatically, so one measurement serves both rows of concurrent puts.
   const batchesItself = store instanceof KvorumTarget;
-  for (const [name, figure] of Object.entries(FIGURES)) {
-    if (batchesItself && figure.kind === 'multi') continue;
+  for (const [name, metric] of Object.entries(METRICS)) {
+    if (batchesItself && metric.kind === 'multi') continue;
     const window = async (): Promise<number> => {
-      const { load, rate } = await fastestLoad(run, figure, bench.isQuick ? bench.warmUpMs : WINDOW_MS);
+      const { load, rate } = await fastestLoad(run, metric, bench.isQuick ? bench.warmUpMs : WINDOW_MS);
       loads.set(name, load);
       return Math.round(rate);
     };
@@ -173,7 +173,7 @@ async function warmedUp(bench: Bench, store: Servers, idleMib: number, run: RunL
 
 async function fastestLoad(
   run: RunLoad,
-  { kind, concurrencies }: Figure,
+  { kind, concurrencies }: Metric,
   totalMs: number,
 ): Promise<{ readonly load: KeyLoad; readonly rate: number }> {
   const tried = [];

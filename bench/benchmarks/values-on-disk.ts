@@ -55,7 +55,7 @@ async function measure(bench: Bench, nodeFlags: readonly string[]): Promise<Meas
   const insertMicros = await microsEach(count, () => insertOrders(target, count, NOTE_LENGTH));
   const orders = await target.client.collections.open('orders');
   const writtenBytes = numberIn(readFileSync(`/proc/${pid()}/io`, 'utf8'), 'write_bytes') / count;
-  // The history holds a copy of the latest documents, with or without the option.
+  // Compact the history: it holds a copy of the latest documents, with or without `--values-on-disk`.
   await target.client.past.compact((await target.client.kv.put('mark', '')).revision);
   await sleep(bench.isQuick ? 0 : 5_000);
   await target.cluster.stop([NODE]);

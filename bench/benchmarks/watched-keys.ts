@@ -57,8 +57,8 @@ async function measure(writer: Client, durationMs: number): Promise<Measurements
     await Promise.all(Array.from({ length: KEYS }, (_, sequence) => put(sequence)));
     await arrived(KEYS);
     const endMs = performance.now() + durationMs;
-    const isOver = (): boolean => performance.now() >= endMs;
-    const { operations } = await runPaced((sequence) => put(sequence + KEYS), PUTS_PER_SECOND, isOver);
+    const isFinished = (): boolean => performance.now() >= endMs;
+    const { operations } = await runPaced((sequence) => put(sequence + KEYS), PUTS_PER_SECOND, isFinished);
     await arrived(operations + KEYS);
     return { events, heapMiB: process.memoryUsage().heapUsed / 2 ** 20, ...latencies.percentiles };
   } finally {

@@ -49,18 +49,18 @@ export function durationUs(profile: Profiler.Profile): number {
  * descending self time.
  */
 export function weigh(tree: Frame, nameOf: (frame: Frame) => string): readonly Weight[] {
-  const own = new Map<string, number>();
+  const selfTimesUs = new Map<string, number>();
   const total = new Map<string, number>();
-  const visit = (frame: Frame, above: ReadonlySet<string>): void => {
+  const visit = (frame: Frame, ancestors: ReadonlySet<string>): void => {
     const name = nameOf(frame);
-    own.set(name, (own.get(name) ?? 0) + frame.selfUs);
+    selfTimesUs.set(name, (selfTimesUs.get(name) ?? 0) + frame.selfUs);
     // A recursive function is on the stack more than once, but its time counts only once.
-    if (!above.has(name)) total.set(name, (total.get(name) ?? 0) + frame.totalUs);
-    const below = above.has(name) ? above : new Set([...above, name]);
+    if (!ancestors.has(name)) total.set(name, (total.get(name) ?? 0) + frame.totalUs);
+    const below = ancestors.has(name) ? ancestors : new Set([...ancestors, name]);
     for (const child of frame.children) visit(child, below);
   };
   for (const child of tree.children) visit(child, new Set());
-  return [...own]
+  return [...selfTimesUs]
     .map(([name, selfUs]) => ({ name, selfUs, totalUs: total.get(name) ?? 0 }))
     .toSorted((one, other) => other.selfUs - one.selfUs);
 }
@@ -108,8 +108,8 @@ export function sourceLocationOf(
   if (library !== undefined) return { name, place: `npm ${library}`, folder: `npm ${library}` };
   const file = /\/dist\/(.+)\.js$/.exec(url)?.[1];
   if (file === undefined) return { name, place: url, folder: 'elsewhere' };
-  const [folder = file] = /^(?:src\/(?:core\/|lib\/)?)?[^/]+/.exec(file) ?? [];
-  return { name, place: `${file}.ts:${line + 1}`, folder };
+  const [directory = file] = /^(?:src\/(?:core\/|lib\/)?)?[^/]+/.exec(file) ?? [];
+  return { name, place: `${file}.ts:${line + 1}`, folder: directory };
 }
 
 function sum(values: readonly number[]): number {

@@ -39,7 +39,7 @@ export function flameGraph(title: string, tree: Frame): string {
   const depth = Math.max(0, ...boxes.map((box) => box.depth)) + 1;
   const height = HEAD + depth * ROW + MARGIN;
   const colours = coloursOf(boxes);
-  const parts = [
+  const elements = [
     `<text x="${MARGIN}" y="22" font-size="15" font-weight="bold">${escaped(title)}</text>`,
     ...legend([...colours]),
     ...boxes.map((box) => draw(box, tree, colours.get(box.frame.folder) ?? OTHERS)),
@@ -47,7 +47,7 @@ export function flameGraph(title: string, tree: Frame): string {
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" font-family="ui-monospace, Menlo, monospace" font-size="10.5">
 <style>g:hover > rect { stroke: black }</style>
 <rect width="100%" height="100%" fill="white"/>
-${parts.join('\n')}
+${elements.join('\n')}
 </svg>
 `;
 }
@@ -56,18 +56,18 @@ ${parts.join('\n')}
 function layOut(tree: Frame): readonly Box[] {
   const scale = (WIDTH - 2 * MARGIN) / Math.max(1, tree.totalUs);
   const boxes: Box[] = [];
-  const place = (frames: readonly Frame[], start: number, depth: number): void => {
+  const addBoxes = (frames: readonly Frame[], start: number, depth: number): void => {
     let x = start;
     for (const frame of frames) {
       const width = frame.totalUs * scale;
       if (width >= PIXELS_MIN) {
         boxes.push({ frame, x, width, depth });
-        place(frame.children, x, depth + 1);
+        addBoxes(frame.children, x, depth + 1);
       }
       x += width;
     }
   };
-  place(tree.children, MARGIN, 0);
+  addBoxes(tree.children, MARGIN, 0);
   return boxes;
 }
 
@@ -75,10 +75,12 @@ function layOut(tree: Frame): readonly Box[] {
 function coloursOf(boxes: readonly Box[]): ReadonlyMap<string, string> {
   const weights = new Map<string, number>();
   for (const { frame } of boxes) weights.set(frame.folder, (weights.get(frame.folder) ?? 0) + frame.selfUs);
-  const folders = [...weights].toSorted(([, one], [, other]) => other - one).map(([directory]) => directory);
-  const own = folders.filter((directory) => /^(src|npm)\b/.test(directory)).slice(0, COLOURS.length);
+  const directories = [...weights]
+    .toSorted(([, one], [, other]) => other - one)
+    .map(([directory]) => directory);
+  const coloured = directories.filter((directory) => /^(src|npm)\b/.test(directory)).slice(0, COLOURS.length);
   return new Map([
-    ...own.map((directory, at) => [directory, COLOURS[at] ?? OTHERS] as const),
+    ...coloured.map((directory, at) => [directory, COLOURS[at] ?? OTHERS] as const),
     ['node, V8', OTHERS] as const,
   ]);
 }

@@ -49,11 +49,11 @@ export class NodeProfiler {
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
       const onMessage = (data: Buffer): void => {
-        const answer = JSON.parse(data.toString()) as { id?: number; result?: unknown; error?: object };
-        if (answer.id !== id) return;
+        const response = JSON.parse(data.toString()) as { id?: number; result?: unknown; error?: object };
+        if (response.id !== id) return;
         this.#socket.off('message', onMessage);
-        if (answer.error === undefined) resolve(answer.result);
-        else reject(new Error(`${method}: ${JSON.stringify(answer.error)}`));
+        if (response.error === undefined) resolve(response.result);
+        else reject(new Error(`${method}: ${JSON.stringify(response.error)}`));
       };
       this.#socket.on('message', onMessage);
       this.#socket.send(JSON.stringify({ id, method, params }));

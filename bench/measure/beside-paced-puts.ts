@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { PacedResult } from './paced-load.ts';
 
-/** Runs `act` while a client in another process puts keys at a fixed rate. Returns that client's latency. */
+/** Runs `action` while a client in another process puts keys at a fixed rate. Returns that client's latency. */
 export async function besidePacedPuts(
   endpoints: readonly string[],
   perSecond: number,
-  act: () => Promise<void>,
+  action: () => Promise<void>,
 ): Promise<PacedResult> {
-  const result = await besidePacedCalls(endpoints, { perSecond, getEvery: Infinity }, act);
+  const result = await besidePacedCalls(endpoints, { perSecond, getEvery: Infinity }, action);
   if (result.failures > 0) throw new Error(`${result.failures} puts of the other client failed`);
   return result;
 }
@@ -18,7 +18,7 @@ export async function besidePacedPuts(
 export async function besidePacedCalls(
   endpoints: readonly string[],
   { perSecond, getEvery }: { readonly perSecond: number; readonly getEvery: number },
-  act: () => Promise<void>,
+  action: () => Promise<void>,
 ): Promise<PacedResult> {
   const program = fileURLToPath(new URL('paced-writer.js', import.meta.url));
   const child = fork(program, [String(perSecond), String(getEvery), ...endpoints]);
@@ -27,7 +27,7 @@ export async function besidePacedCalls(
   const reply = async (): Promise<unknown> => (await once(child, 'message', { signal: exited.signal }))[0];
   try {
     await reply();
-    await act();
+    await action();
     child.send('stop');
     return (await reply()) as PacedResult;
   } finally {

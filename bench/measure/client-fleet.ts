@@ -56,7 +56,7 @@ function noteKeyExchange(this: tls.TLSSocket): void {
 
 async function startClient(at: number): Promise<void> {
   const user = users[at % users.length] ?? '';
-  // One endpoint shortens the start. The client learns the others from it.
+  // A client with a single endpoint starts faster. It learns the other endpoints from that node.
   const client = exported.connect(endpoints.slice(0, 1), {
     tls: { ca },
     user,

@@ -91,9 +91,9 @@ async function callMany({
       ...(method === undefined ? grpc : json),
       `${url}${path}`,
     ]);
-    const answered = readH2load(stdout);
-    if (answered === undefined || answered.failed > 0) throw new Error(`h2load: ${stdout}`);
-    return { ...answered, output: stdout };
+    const result = readH2load(stdout);
+    if (result === undefined || result.failed > 0) throw new Error(`h2load: ${stdout}`);
+    return { ...result, output: stdout };
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

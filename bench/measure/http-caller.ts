@@ -36,16 +36,16 @@ export class HttpCaller {
   ): Promise<string> {
     return new Promise((resolve, reject) => {
       const sent = request(`${this.#url}${path}`, { agent: this.#agent, method, headers }, (response) => {
-        let answer = '';
+        let responseBody = '';
         response.setEncoding('utf8');
         response.on('data', (part: string) => {
-          answer += part;
+          responseBody += part;
         });
         response.on('error', reject);
         response.on('end', () => {
           const { statusCode = 0 } = response;
-          if (statusCode < 300) resolve(answer);
-          else reject(new Error(`${method} ${path} got status ${statusCode}: ${answer}`));
+          if (statusCode < 300) resolve(responseBody);
+          else reject(new Error(`${method} ${path} got status ${statusCode}: ${responseBody}`));
         });
       });
       sent.on('error', reject);

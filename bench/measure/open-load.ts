@@ -29,7 +29,7 @@ export interface OpenLoadResult {
  */
 export async function runOpenLoad(
   operation: (sequence: number) => Promise<void>,
-  { perSecond, durationMs, unansweredMax, onError }: OpenLoadOptions,
+  { perSecond, durationMs, unansweredMax: pendingMax, onError }: OpenLoadOptions,
   clock: Clock = SYSTEM_CLOCK,
 ): Promise<OpenLoadResult> {
   const latencies = new Latencies();
@@ -52,7 +52,7 @@ export async function runOpenLoad(
     }
   };
   const start = (sequence: number, dueMs: number): void => {
-    if (calls.unanswered < unansweredMax) void call(sequence, dueMs);
+    if (calls.unanswered < pendingMax) void call(sequence, dueMs);
     else calls.failed++;
   };
   await startAtRate(start, { perSecond, isOver: (sequence) => sequence === offered }, clock);

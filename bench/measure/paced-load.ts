@@ -7,13 +7,14 @@ export interface PacedResult extends LatencyPercentiles {
 }
 
 /**
- * Starts operations at a fixed rate until `isOver` returns true, whether or not earlier ones have completed. Latency is
- * measured from the time at which an operation was due, so a store that stalls does not look fast (no coordinated omission).
+ * Starts operations at a fixed rate until `isFinished` returns true, whether or not earlier ones have completed.
+ * Latency is measured from the time at which an operation was due, so a store that stalls does not look fast (no
+ * coordinated omission).
  */
 export async function runPaced(
   operation: (sequence: number) => Promise<void>,
   perSecond: number,
-  isOver: () => boolean,
+  isFinished: () => boolean,
 ): Promise<PacedResult> {
   const latencies = new Latencies();
   const pending = new Set<Promise<void>>();
@@ -29,7 +30,7 @@ export async function runPaced(
       });
     pending.add(ended);
   };
-  await startAtRate(start, { perSecond, isOver });
+  await startAtRate(start, { perSecond, isOver: isFinished });
   await Promise.all(pending);
   return { operations, failures, ...latencies.percentiles };
 }

@@ -15,12 +15,12 @@ const call =
   scheme === 'postgres' ? await postgresWriter() : scheme === 'http' ? await etcdCaller() : kvorumCaller();
 const operation = async (at: number): Promise<void> =>
   void (await call(`others/${at % 100}`, (at + 1) % Number(getEvery) === 0 ? 'get' : 'put'));
-let isOver = false;
-process.once('message', () => (isOver = true));
+let isFinished = false;
+process.once('message', () => (isFinished = true));
 process.once('disconnect', () => process.exit());
 await runAll(operation, { inFlight: 1, count: WARM_UP_PUTS });
 process.send?.('started');
-process.send?.(await runPaced(operation, Number(perSecond), () => isOver));
+process.send?.(await runPaced(operation, Number(perSecond), () => isFinished));
 
 function kvorumCaller(): Call {
   const { kv } = connect(endpoints);

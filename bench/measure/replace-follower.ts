@@ -29,8 +29,13 @@ export async function replaceFollower<Result>(
   const { cluster } = target;
   const { leader, follower: lost } = await target.roles();
   await cluster.stop([lost]);
-  const place = await target.allocateAddress();
-  const fresh = await joinNode(cluster, { wantsVote: true, replaces: lost, place, timeoutMs: JOIN_MS });
+  const nodeAddress = await target.allocateAddress();
+  const fresh = await joinNode(cluster, {
+    wantsVote: true,
+    replaces: lost,
+    place: nodeAddress,
+    timeoutMs: JOIN_MS,
+  });
   const result = await whileCatchingUp(() => hasCaughtUp(target, leader, fresh));
   const log = readFileSync(cluster.directory.logPath(fresh), 'utf8');
   const installed = log.includes('snapshot installed');

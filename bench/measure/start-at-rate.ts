@@ -15,16 +15,16 @@ export interface Rate {
  */
 export async function startAtRate(
   start: (sequence: number, dueMs: number) => void,
-  { perSecond, isOver }: Rate,
+  { perSecond, isOver: isFinished }: Rate,
   clock: Clock = SYSTEM_CLOCK,
 ): Promise<void> {
   const startMs = clock.nowMs();
   const dueMs = (sequence: number): number => startMs + (sequence * 1000) / perSecond;
   let sequence = 0;
-  while (!isOver(sequence)) {
+  while (!isFinished(sequence)) {
     const untilMs = clock.nowMs() + EARLY_MS;
     do start(sequence, dueMs(sequence));
-    while (dueMs(++sequence) <= untilMs && !isOver(sequence));
+    while (dueMs(++sequence) <= untilMs && !isFinished(sequence));
     await clock.sleep(Math.max(0, dueMs(sequence) - clock.nowMs()));
   }
 }

@@ -53,9 +53,9 @@ export class SteadyLoad {
   }
 
   async #write(client: Client, at: number, pauseMs: number): Promise<void> {
-    for (let turn = 0; !this.#stopped; turn++) {
+    for (let sequence = 0; !this.#stopped; sequence++) {
       try {
-        await client.kv.put(`load ${at}`, String(turn));
+        await client.kv.put(`load ${at}`, String(sequence));
         this.#timesMs.push(performance.now());
       } catch (error) {
         this.#failures.push(error);

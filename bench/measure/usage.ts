@@ -57,7 +57,8 @@ function threadNanos(schedstatPath: string): number | undefined {
 /** Returns the CPU seconds that the host has used since it booted; undefined if they are unavailable. */
 export function hostCpuSeconds(): number | undefined {
   try {
-    // user, nice, system, idle, iowait, irq, softirq, steal. Later fields are part of the first two.
+    // The fields are user, nice, system, idle, iowait, irq, softirq and steal. The later fields (guest times) are
+    // already included in user and nice.
     const [, ...fields] = readFileSync('/proc/stat', 'utf8').split('\n', 1)[0]?.split(/\s+/) ?? [];
     const [user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0, steal = 0] = fields.map(Number);
     return (user + nice + system + irq + softirq + steal) / TICKS_PER_SECOND;
@@ -73,7 +74,7 @@ export function exitedChildrenCpuSeconds(): number {
 }
 
 function usageOfOne(pid: number): Usage {
-  // The process name, in parentheses, can contain any character.
+  // The process name, in parentheses, can contain spaces and any other character, so split only the text after it.
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   return {

@@ -58,13 +58,21 @@ export function evaluateBenchmark(
   const each = <T>(summary: (values: readonly number[]) => T): Record<string, Record<string, T>> =>
     Object.fromEntries(subjects.map((subject) => [subject, summaries(rounds, subject, summary)]));
   const medians = each(median);
-  const verdicts = bars.map((bar) => evaluateThreshold(withBestPeer(bar, medians), rounds));
-  return { name, asks, rounds, medians, spreads: each(spread), verdicts, ceiling: ceilingOf(medians) };
+  const thresholdResults = bars.map((bar) => evaluateThreshold(withBestPeer(bar, medians), rounds));
+  return {
+    name,
+    asks,
+    rounds,
+    medians,
+    spreads: each(spread),
+    verdicts: thresholdResults,
+    ceiling: ceilingOf(medians),
+  };
 }
 
 /** Whether every threshold was measured and met. */
-export function meetsThresholds(answers: readonly BenchmarkResult[]): boolean {
-  return answers.every(({ verdicts }) => verdicts.every(({ met }) => met === 'yes'));
+export function meetsThresholds(results: readonly BenchmarkResult[]): boolean {
+  return results.every(({ verdicts }) => verdicts.every(({ met }) => met === 'yes'));
 }
 
 /** Applies `summary` to the values of each of a subject's measurements over all rounds. */

@@ -21,7 +21,10 @@ export interface ChartFrame {
 }
 
 /** Draws a chart as SVG: its title, then its parts, and a legend at the bottom. */
-export function chartFrame({ title, width, height, legend }: ChartFrame, parts: readonly string[]): string {
+export function chartFrame(
+  { title, width, height, legend }: ChartFrame,
+  elements: readonly string[],
+): string {
   const starts = legend.map((_, at) => LEFT + legendWidth(legend.slice(0, at)));
   const entries = legend.map(({ name, colour }, at) => {
     const x = starts[at] ?? LEFT;
@@ -32,7 +35,7 @@ export function chartFrame({ title, width, height, legend }: ChartFrame, parts: 
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" ${style}>
 <rect width="100%" height="100%" fill="white"/>
 <text x="${LEFT}" y="24" font-size="16" font-weight="bold">${title}</text>
-${[...parts, ...entries].join('\n')}
+${[...elements, ...entries].join('\n')}
 </svg>
 `;
 }

@@ -3,13 +3,13 @@ import type { BenchmarkResult } from './benchmark-result.ts';
 import { overloadChart } from './overload-chart.ts';
 
 /** Draws the charts of a report, keyed by file name. A chart without data is omitted. */
-export function charts(answers: readonly BenchmarkResult[]): ReadonlyMap<string, string> {
-  const rates = answers.flatMap((result) => group(result, ['perSecond']));
-  const times = answers
+export function charts(results: readonly BenchmarkResult[]): ReadonlyMap<string, string> {
+  const rates = results.flatMap((result) => group(result, ['perSecond']));
+  const times = results
     .filter(({ medians }) => medians['kvorum']?.['p99Ms'] !== undefined)
     .flatMap((result) => group(result, ['p50Ms', 'p99Ms']));
   const titles = { rates: 'Per second', times: 'p50, and p99 in a paler shade' };
-  const overload = overloadChart(answers);
+  const overload = overloadChart(results);
   return new Map([
     ...(rates.length === 0 ? [] : [['per-second.svg', barChart(titles.rates, '/s', rates)] as const]),
     ...(times.length === 0 ? [] : [['latency.svg', barChart(titles.times, 'ms', times)] as const]),
@@ -23,8 +23,8 @@ function group(
   measurementNames: readonly string[],
 ): readonly ChartGroup[] {
   const bars = Object.entries(medians).flatMap(([target, each]) =>
-    measurementNames.flatMap((figure, at) => {
-      const value = each[figure];
+    measurementNames.flatMap((metric, at) => {
+      const value = each[metric];
       return value === undefined ? [] : [{ target, value, pale: at > 0 }];
     }),
   );

@@ -24,11 +24,11 @@ export function lineChart(title: string, x: ChartAxis, y: ChartAxis, lines: read
   const middleX = (LEFT + RIGHT) / 2;
   const middleY = (TOP + BOTTOM) / 2;
   return chartFrame({ title, width: WIDTH, height: HEIGHT, legend: lines }, [
-    ...y.marks.map((mark) => gridLine([LEFT, up(mark)], [RIGHT, up(mark)])),
-    ...y.marks.map((mark) => `<text x="${LEFT - 8}" y="${up(mark) + 4}" text-anchor="end">${mark}</text>`),
-    ...x.marks.map((mark) => gridLine([across(mark), TOP], [across(mark), BOTTOM])),
+    ...y.marks.map((tick) => gridLine([LEFT, up(tick)], [RIGHT, up(tick)])),
+    ...y.marks.map((tick) => `<text x="${LEFT - 8}" y="${up(tick) + 4}" text-anchor="end">${tick}</text>`),
+    ...x.marks.map((tick) => gridLine([across(tick), TOP], [across(tick), BOTTOM])),
     ...x.marks.map(
-      (mark) => `<text x="${across(mark)}" y="${BOTTOM + 18}" text-anchor="middle">${mark}</text>`,
+      (tick) => `<text x="${across(tick)}" y="${BOTTOM + 18}" text-anchor="middle">${tick}</text>`,
     ),
     `<text x="${middleX}" y="${BOTTOM + 42}" text-anchor="middle">${x.title}</text>`,
     `<text x="34" y="${middleY}" text-anchor="middle" transform="rotate(-90 34 ${middleY})">${y.title}</text>`,

@@ -20,27 +20,27 @@ difference as a share of the median.
 - \`generator\`: Kvorum's client with a server that responds at once and stores nothing.`;
 
 /** Formats the whole report: the threshold results, then every measurement of every benchmark. */
-export function markdown(answers: readonly BenchmarkResult[]): string {
-  const [head = [], ...rows] = thresholdRows(answers);
+export function markdown(results: readonly BenchmarkResult[]): string {
+  const [head = [], ...rows] = thresholdRows(results);
   const bars = markdownTable([head.map((title) => title.toLowerCase()), ...rows]);
-  const warning = noisyHostWarning(answers);
-  return [...(warning === undefined ? [] : [warning]), bars, GLOSSARY, ...answers.map(section)].join('\n\n');
+  const warning = noisyHostWarning(results);
+  return [...(warning === undefined ? [] : [warning]), bars, GLOSSARY, ...results.map(section)].join('\n\n');
 }
 
 function section({ name, asks, medians, spreads, rounds, ceiling }: BenchmarkResult): string {
   const subjects = Object.keys(medians);
   const measurementNames = [...new Set(Object.values(medians).flatMap((each) => Object.keys(each)))];
-  const rows = measurementNames.map((figure) => [
-    figure,
-    ...subjects.map((subject) => cell(medians[subject]?.[figure], spreads[subject]?.[figure])),
+  const rows = measurementNames.map((metric) => [
+    metric,
+    ...subjects.map((subject) => cell(medians[subject]?.[metric], spreads[subject]?.[metric])),
   ]);
-  const parts = [
+  const blocks = [
     `## ${name}`,
     `${asks}; rounds: ${rounds.length}`,
     markdownTable([['', ...subjects], ...rows]),
     ...(ceiling === undefined ? [] : [ceilingText(ceiling)]),
   ];
-  return parts.join('\n\n');
+  return blocks.join('\n\n');
 }
 
 function cell(median: number | undefined, spread: Spread | undefined): string {
@@ -52,12 +52,12 @@ function cell(median: number | undefined, spread: Spread | undefined): string {
 
 /** Describes whether the load generator or the store is the bottleneck. */
 function ceilingText({ perSecond, reached, clientBusy, bounds }: Ceiling): string {
-  const parts = Object.entries(reached).map(([name, part]) => `${name} ${Math.round(part * 100)} %`);
-  const verdict = bounds
+  const shares = Object.entries(reached).map(([name, share]) => `${name} ${Math.round(share * 100)} %`);
+  const conclusion = bounds
     ? 'The load generator limits this result of Kvorum: the store could handle more than one Node process sends.'
     : 'The load generator does not limit this result of Kvorum.';
   const busy = `Kvorum's client kept a CPU core busy for ${Math.round(clientBusy * 100)} % of the time.`;
-  return `Ceiling of the ${GENERATOR}: ${formatNumber(perSecond)}/s; reached: ${parts.join(', ')}. ${busy} ${verdict}`;
+  return `Ceiling of the ${GENERATOR}: ${formatNumber(perSecond)}/s; reached: ${shares.join(', ')}. ${busy} ${conclusion}`;
 }
 
 /** Formats rows, of which the first has the headings. */

@@ -5,8 +5,8 @@ import { formatNumber } from './format-number.ts';
 const CORES_MAX = 0.2;
 
 /** Returns a warning if other processes kept the host busy; undefined if they did not, or if that is unknown. */
-export function noisyHostWarning(answers: readonly BenchmarkResult[]): string | undefined {
-  const cores = answers.flatMap(({ medians }) =>
+export function noisyHostWarning(results: readonly BenchmarkResult[]): string | undefined {
+  const cores = results.flatMap(({ medians }) =>
     Object.values(medians).flatMap((measurements) => measurements['othersCores'] ?? []),
   );
   const most = Math.max(0, ...cores);

@@ -4,19 +4,21 @@ import { formatNumber } from './format-number.ts';
 const HEAD = ['BENCHMARK', 'METRIC', 'KVORUM', 'OTHER', 'REACHED', 'LOW..HIGH', 'TARGET', 'MET'];
 
 /** Returns a row of headings, then one row for each threshold. */
-export function thresholdRows(answers: readonly BenchmarkResult[]): readonly (readonly string[])[] {
-  const rows = answers.flatMap(({ name, medians, verdicts }) =>
+export function thresholdRows(results: readonly BenchmarkResult[]): readonly (readonly string[])[] {
+  const rows = results.flatMap(({ name, medians, verdicts }) =>
     verdicts.map((each) => {
       const { figure, over, unit = '×', wants, bar, reached, met } = each;
       const sign = wants === 'at least' ? '≥' : '≤';
-      const own = medians['kvorum']?.[figure];
-      const other = over === undefined ? undefined : medians[over]?.[figure];
+      const value = medians['kvorum']?.[figure];
+      const peerValue = over === undefined ? undefined : medians[over]?.[figure];
       return [
         name,
         figure,
-        own === undefined ? '' : formatNumber(own),
-        other === undefined ? '' : `${over} ${formatNumber(other)}`,
-        reached === undefined ? '' : `${formatNumber(reached)} ${unit}${ratioNote(reached, own, other)}`,
+        value === undefined ? '' : formatNumber(value),
+        peerValue === undefined ? '' : `${over} ${formatNumber(peerValue)}`,
+        reached === undefined
+          ? ''
+          : `${formatNumber(reached)} ${unit}${ratioNote(reached, value, peerValue)}`,
         each.spread === undefined
           ? ''
           : `${formatNumber(each.spread.low)}..${formatNumber(each.spread.high)}`,
@@ -29,14 +31,14 @@ export function thresholdRows(answers: readonly BenchmarkResult[]): readonly (re
 }
 
 /** Labels a ratio that differs from the quotient of the two medians in its row. */
-function ratioNote(ratio: number, own: number | undefined, other: number | undefined): string {
-  if (own === undefined || other === undefined) return '';
-  return formatNumber(own / other) === formatNumber(ratio) ? '' : ' (median of per-round ratios)';
+function ratioNote(ratio: number, value: number | undefined, peerValue: number | undefined): string {
+  if (value === undefined || peerValue === undefined) return '';
+  return formatNumber(value / peerValue) === formatNumber(ratio) ? '' : ' (median of per-round ratios)';
 }
 
 /** Formats the threshold results as a table for a terminal. */
-export function table(answers: readonly BenchmarkResult[]): string {
-  return aligned(thresholdRows(answers), (cells) => cells.join('  ').trimEnd());
+export function table(results: readonly BenchmarkResult[]): string {
+  return aligned(thresholdRows(results), (cells) => cells.join('  ').trimEnd());
 }
 
 /** Pads every column to the width of its widest cell, and joins the cells of each row with `join`. */

@@ -66,7 +66,7 @@ async function build(root: string, name: string, directory: string): Promise<voi
     await git('-C', root, 'archive', '--output', archive, name);
     await run('tar', ['-xf', archive, '-C', source]);
     if (!(await buildWithoutInstall(root, source))) await run('npm', ['run', 'setup'], { cwd: source });
-    // Another process may have built it meanwhile.
+    // Another process may have built the same commit meanwhile.
     if (!existsSync(directory)) renameSync(source, directory);
   } finally {
     process.off('exit', remove);
@@ -87,10 +87,10 @@ async function buildWithoutInstall(root: string, source: string): Promise<boolea
   const bundler = ['cluster/build/bundle.mjs', 'cluster/bundle.mjs'].find((path) =>
     existsSync(join(source, path)),
   );
-  const words = bundler === undefined ? compilerCommand(root, source) : [bundler];
-  const { stdout, stderr } = await run(process.execPath, words, { cwd: source });
+  const args = bundler === undefined ? compilerCommand(root, source) : [bundler];
+  const { stdout, stderr } = await run(process.execPath, args, { cwd: source });
   chmodSync(join(source, manifestOf(source).bin.kvorum), 0o755);
-  // The bundler only warns of a development dependency that this clone no longer has.
+  // If the commit imports a development dependency that this clone lacks, the bundler warns but does not fail.
   return !`${stdout}${stderr}`.includes('UNRESOLVED_IMPORT');
 }
 
@@ -120,6 +120,6 @@ function lockedPackages(directory: string): LockedPackages {
   return (JSON.parse(text) as { readonly packages: LockedPackages }).packages;
 }
 
-async function git(...words: readonly string[]): Promise<string> {
-  return (await run('git', words, { cwd: import.meta.dirname })).stdout.trim();
+async function git(...args: readonly string[]): Promise<string> {
+  return (await run('git', args, { cwd: import.meta.dirname })).stdout.trim();
 }

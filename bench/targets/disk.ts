@@ -19,8 +19,8 @@ export async function measureDisk(bytes: number, durationMs: number): Promise<Me
   try {
     const each = await Promise.all(
       [1, 2, 3].map(async (file): Promise<Measurements> => {
-        const words = [WRITER, join(directory, String(file)), String(bytes), String(durationMs)];
-        const { stdout } = await run(process.execPath, words);
+        const args = [WRITER, join(directory, String(file)), String(bytes), String(durationMs)];
+        const { stdout } = await run(process.execPath, args);
         return JSON.parse(stdout) as Measurements;
       }),
     );

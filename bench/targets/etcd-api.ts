@@ -26,10 +26,10 @@ export class EtcdApiTarget extends ApiTarget {
     const { cluster } = this.store;
     await cluster.etcd.start(cluster);
     await waitUntil({ what: 'the etcd API servers', timeoutMs: API_READY_MS }, async () => {
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         this.urls.map((url) => fetch(`${url}/health`).catch(() => undefined)),
       );
-      return answers.every((answer) => answer?.ok === true) ? true : undefined;
+      return responses.every((response) => response?.ok === true) ? true : undefined;
     });
   }
 

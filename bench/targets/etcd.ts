@@ -137,8 +137,8 @@ export class EtcdTarget
   async grantLease(ttlSeconds: number): Promise<() => Promise<void>> {
     const ID = await this.#client.lease(ttlSeconds, { autoKeepAlive: false }).grant();
     const stream = await this.#client.leaseClient.leaseKeepAlive();
-    const waiting: ((answer: { readonly TTL: string }) => void)[] = [];
-    stream.on('data', (answer) => waiting.shift()?.(answer));
+    const waiting: ((response: { readonly TTL: string }) => void)[] = [];
+    stream.on('data', (response) => waiting.shift()?.(response));
     return () =>
       new Promise((resolve, reject) => {
         waiting.push(({ TTL }) => {
@@ -176,7 +176,7 @@ export class EtcdTarget
     const pid = this.#processes[at]?.pid;
     const member = this.#members[at];
     if (pid === undefined || member === undefined) throw new Error('etcd has no leader');
-    // A member sends its own URL in the header X-PeerURLs.
+    // A member sends its own URL in the header X-PeerURLs, by which the proxy recognises the leader's connections.
     const links = { serverPort: Number(new URL(member.peer).port), callerMark: member.advertised };
     return {
       pid,

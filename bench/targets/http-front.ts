@@ -49,21 +49,21 @@ export class HttpFront implements Target {
 
   async start(): Promise<void> {
     await this.store.start();
-    const words = [...this.#command, '--json', '--endpoints', this.store.cluster.endpoints.join(',')];
-    const server = spawn(process.execPath, [programPath(), ...words], {
+    const args = [...this.#command, '--json', '--endpoints', this.store.cluster.endpoints.join(',')];
+    const server = spawn(process.execPath, [programPath(), ...args], {
       env: { ...process.env, ...this.#environment },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
-    let said = '';
+    let output = '';
     server.stderr.setEncoding('utf8').on('data', (text: string) => {
-      said = text;
+      output = text;
     });
     this.#server = server;
     for await (const line of createInterface({ input: server.stdout })) {
       this.#url = (JSON.parse(line) as { readonly url: string }).url;
       return;
     }
-    throw new Error(`kvorum ${this.#command.join(' ')} exited before it was ready: ${said}`);
+    throw new Error(`kvorum ${this.#command.join(' ')} exited before it was ready: ${output}`);
   }
 
   put(key: string, value: Uint8Array): Promise<void> {

@@ -94,8 +94,8 @@ export class KvorumTarget
     const path = await mkdtemp(join(tmpdir(), 'kvorum-bench-'));
     const nodes = { path, size, firstPort, nodeFlags, environment: () => environment };
     const proxy = rttMs > 0 ? new DelayingProxy(rttMs) : undefined;
-    const places = proxy && (await proxiedNodes(proxy, firstPort, size));
-    const cluster = await LocalCluster.create({ ...nodes, ...(places && { places }) });
+    const addresses = proxy && (await proxiedNodes(proxy, firstPort, size));
+    const cluster = await LocalCluster.create({ ...nodes, ...(addresses && { places: addresses }) });
     cluster.program = program;
     return new KvorumTarget(cluster, proxy, options);
   }

@@ -35,8 +35,8 @@ export class ObservedKvorum implements Target {
   async start(): Promise<void> {
     await this.#kvorum.start();
     const endpoints = `--endpoints=${this.#kvorum.cluster.endpoints.join(',')}`;
-    const run = (...words: readonly string[]): ServerProcess =>
-      new ServerProcess(process.execPath, [programPath(), ...words, endpoints]);
+    const run = (...args: readonly string[]): ServerProcess =>
+      new ServerProcess(process.execPath, [programPath(), ...args, endpoints]);
     this.#watchers = [run('alert', 'run'), run('dashboard', `--port=${this.#port}`)];
     await waitUntil({ what: 'the dashboard', timeoutMs: READY_MS }, () => this.#openPage());
   }

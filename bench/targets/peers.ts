@@ -22,11 +22,11 @@ export function installedPeers(names: readonly PeerName[]): readonly Peer[] {
 /** Returns the version that a program prints; undefined if it is not installed. */
 function versionOf(program: string): string | undefined {
   try {
-    const said = execFileSync(program, ['--version'], {
+    const output = execFileSync(program, ['--version'], {
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'ignore'],
     });
-    return /\d+\.\d+\.\d+/.exec(said)?.[0];
+    return /\d+\.\d+\.\d+/.exec(output)?.[0];
   } catch {
     return undefined;
   }

@@ -24,9 +24,9 @@ export class PostgresDirectory {
   /** Starts a server on 127.0.0.1. Its output is discarded. */
   serve(port: number, settings: Readonly<Record<string, string>>, data: string = 'data'): ChildProcess {
     const flags = Object.entries(settings).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
-    const words = ['-D', data, '-h', '127.0.0.1', '-p', String(port), '-k', '', ...flags];
+    const args = ['-D', data, '-h', '127.0.0.1', '-p', String(port), '-k', '', ...flags];
     const options = { ...this.#owner, cwd: this.path, stdio: 'ignore' } as const;
-    return spawn(join(this.#programs, 'postgres'), words, options);
+    return spawn(join(this.#programs, 'postgres'), args, options);
   }
 
   /** Copies the database of the server on this port to the directory `data`, for a standby of it. */

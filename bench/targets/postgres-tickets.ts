@@ -164,7 +164,7 @@ export class PostgresTickets implements Servers, TicketStore {
 
 async function connectTo(port: number): Promise<Client> {
   const client = new Client({ host: '127.0.0.1', port, user: USER, database: 'postgres', pipeline: true });
-  client.on('error', () => undefined); // its queries fail too
+  client.on('error', () => undefined); // the client's queries fail too, and report the error
   await client.connect();
   return client;
 }

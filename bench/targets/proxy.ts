@@ -32,10 +32,10 @@ interface ProxyConfigInput {
 /** The command that starts a proxy, and its configuration. */
 interface ProxyLauncher {
   readonly program: string;
-  /** @param own - path of `kvorum.js` */
-  readonly words: (file: string, own: string) => readonly string[];
+  /** @param kvorumPath - path of `kvorum.js` */
+  readonly words: (file: string, kvorumPath: string) => readonly string[];
   readonly extension: string;
-  readonly settings: (place: ProxyConfigInput) => string;
+  readonly settings: (input: ProxyConfigInput) => string;
 }
 
 /** A proxy with one route, to a service on this host. */
@@ -82,18 +82,18 @@ export class ProxyTarget implements Target {
   }
 
   async start(): Promise<void> {
-    const { program, words, extension, settings } = PROXY_LAUNCHERS[this.name];
+    const { program, words: args, extension, settings } = PROXY_LAUNCHERS[this.name];
     const directory = await mkdtemp(join(tmpdir(), 'kvorum-bench-proxy-'));
     this.#directory = directory;
     const file = join(directory, `settings.${extension}`);
     if (this.task === 'http2') await writeCertificate(directory);
-    const place = { port: this.#port, service: this.#service, directory, task: this.task };
-    await writeFile(file, settings(place));
+    const input = { port: this.#port, service: this.#service, directory, task: this.task };
+    await writeFile(file, settings(input));
     // The route has a static address, so no store is needed. Nothing listens at this endpoint.
     const environment = { KVORUM_ENDPOINTS: `127.0.0.1:${this.#port + 1}` };
     this.#process = new ServerProcess(
       program,
-      [...words(file, this.#program), ...this.#flags(directory)],
+      [...args(file, this.#program), ...this.#flags(directory)],
       environment,
     );
     await waitUntil({ what: `a response through ${this.name}`, timeoutMs: START_TIMEOUT_MS }, () =>

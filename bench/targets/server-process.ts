@@ -5,8 +5,8 @@ import { once } from 'node:events';
 export class ServerProcess {
   readonly #child: ChildProcess;
 
-  constructor(program: string, words: readonly string[], environment: Readonly<Record<string, string>> = {}) {
-    this.#child = spawn(program, words, { stdio: 'ignore', env: { ...process.env, ...environment } });
+  constructor(program: string, args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
+    this.#child = spawn(program, args, { stdio: 'ignore', env: { ...process.env, ...environment } });
     this.#child.on('error', () => undefined); // the caller notices that the server does not respond
   }
 

@@ -23,9 +23,9 @@ function serve(socket: WebSocket): void {
   let revision = 0;
   socket.on('error', () => socket.terminate());
   socket.on('message', (message: Buffer) => {
-    const answers = decodeClientFrames(message).flatMap((frame) => respond(frame, ++revision) ?? []);
-    for (let from = 0; from < answers.length; from += RESPONSES_PER_MESSAGE)
-      socket.send(encodeServerFrames(answers.slice(from, from + RESPONSES_PER_MESSAGE)));
+    const responses = decodeClientFrames(message).flatMap((frame) => respond(frame, ++revision) ?? []);
+    for (let from = 0; from < responses.length; from += RESPONSES_PER_MESSAGE)
+      socket.send(encodeServerFrames(responses.slice(from, from + RESPONSES_PER_MESSAGE)));
   });
 }
 

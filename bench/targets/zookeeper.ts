@@ -159,8 +159,8 @@ export class ZooKeeperTarget implements FailoverTarget {
   }
 
   #startDriver(): void {
-    const words = [...this.#javaFlags, '-Dzookeeper.sasl.client=false', DRIVER, String(VALUE_BYTES)];
-    const driver = spawn('java', words, { stdio: ['pipe', 'pipe', 'inherit'] });
+    const args = [...this.#javaFlags, '-Dzookeeper.sasl.client=false', DRIVER, String(VALUE_BYTES)];
+    const driver = spawn('java', args, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#driver = driver;
     driver.stdin.on('error', () => undefined); // the write's callback reports it
     driver.on('close', () => this.#pending.forEach((respond) => respond('its process has exited')));
@@ -170,11 +170,11 @@ export class ZooKeeperTarget implements FailoverTarget {
     });
   }
 
-  async #request(...words: readonly (string | number)[]): Promise<number> {
+  async #request(...args: readonly (string | number)[]): Promise<number> {
     const id = String(this.#requests++);
     const response = await new Promise<string>((respond) => {
       this.#pending.set(id, respond);
-      this.#driver?.stdin?.write(`${id} ${words.join(' ')}\n`, (error) => error && respond(error.message));
+      this.#driver?.stdin?.write(`${id} ${args.join(' ')}\n`, (error) => error && respond(error.message));
     });
     this.#pending.delete(id);
     if (!/^\d+$/.test(response)) throw new Error(`ZooKeeper's client failed: ${response}`);
