@@ -104,6 +104,6 @@ function codeCachePath(file: string): string {
   const directory = process.env['XDG_CACHE_HOME'] ? 'kvorum' : join('.cache', 'kvorum');
   // The package can be installed once per project, and V8 rejects code that was compiled under other flags.
   const key = JSON.stringify([file, process.execArgv]);
-  const place = createHash('sha256').update(key).digest('hex').slice(0, 12);
-  return join(cacheRoot(), directory, `${process.version}-${process.arch}-${place}.code`);
+  const keyHash = createHash('sha256').update(key).digest('hex').slice(0, 12);
+  return join(cacheRoot(), directory, `${process.version}-${process.arch}-${keyHash}.code`);
 }

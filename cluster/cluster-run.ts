@@ -58,12 +58,12 @@ export class ClusterRun {
     throw new ClusterError('node-failed', `another command has stopped the cluster; \`${start}\` starts it`);
   }
 
-  /** Runs `act` with a signal that the end of the run aborts. It then fails like {@link ClusterRun.requireActive}. */
-  async whileActive<T>(act: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  /** Runs `action` with a signal that the end of the run aborts. It then fails like {@link ClusterRun.requireActive}. */
+  async whileActive<T>(action: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const ended = new AbortController();
     const timer = setInterval(() => this.end() !== undefined && ended.abort(), STATE_POLL_INTERVAL_MS);
     try {
-      return await act(ended.signal);
+      return await action(ended.signal);
     } finally {
       clearInterval(timer);
       this.requireActive();

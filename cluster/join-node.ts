@@ -28,15 +28,15 @@ export interface JoinOptions {
  */
 export async function joinNode(cluster: LocalCluster, options: JoinOptions): Promise<NodeId> {
   const { wantsVote, replaces, timeoutMs, signal, incarnation = generateIncarnation() } = options;
-  const place = options.place ?? { address: `127.0.0.1:${await cluster.freePort()}` };
-  const { address } = place;
+  const nodeAddress = options.place ?? { address: `127.0.0.1:${await cluster.freePort()}` };
+  const { address } = nodeAddress;
   await using client = connectLocal(cluster, timeoutMs);
   const granted = await client.members.join({ address, incarnation, replaces }, signal && { signal });
   const { id } = granted;
   await options.prepare?.(id);
   const identity = identityOfJoinedNode(granted, { address, incarnation, wantsVote, replaces });
   await writeIdentity(cluster.directory.dataPath(id), identity);
-  cluster.adopt({ id, ...place });
+  cluster.adopt({ id, ...nodeAddress });
   await cluster.startUnderLock([id]);
   return id;
 }

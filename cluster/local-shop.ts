@@ -116,15 +116,15 @@ export class LocalShop {
     const own = kindOf(name) === 'gateway' ? ['--log=errors', `--keep=${keep}`] : [];
     const port = await choosePort(cluster, this.#portOf(name));
     if (port !== this.#portOf(name))
-      this.processEntries = this.processEntries.map((place) =>
-        place.name === name ? { name, port } : place,
+      this.processEntries = this.processEntries.map((entry) =>
+        entry.name === name ? { name, port } : entry,
       );
     const flags = [...own, `--port=${port}`, `--host=${HOST}`, `--notice=${NOTICE}`];
     return { flags, environment: { KVORUM_SHOP_KEY: this.directory.key() } };
   }
 
   #portOf(name: string): number {
-    return this.processEntries.find((place) => place.name === name)?.port ?? 0;
+    return this.processEntries.find((entry) => entry.name === name)?.port ?? 0;
   }
 }
 

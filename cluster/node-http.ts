@@ -47,8 +47,8 @@ function authHeaderCandidates(token: string | undefined): readonly Readonly<Reco
   return token === undefined ? [{}] : [{ authorization: `Bearer ${token}` }, {}];
 }
 
-function isStatus(found: unknown): found is NodeStatus {
-  return isObject(found) && 'role' in found && 'term' in found;
+function isStatus(value: unknown): value is NodeStatus {
+  return isObject(value) && 'role' in value && 'term' in value;
 }
 
 /** Injects a network partition: makes a node close its connections to and from the nodes in `cut`, until the next call. */

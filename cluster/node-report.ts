@@ -33,10 +33,10 @@ export function evaluateLocalCluster(
     .map(({ id, address, member }) => {
       return { id, address, role: member === 'learner' ? 'learner' : 'voter' } as const;
     });
-  const away = new StoreError('UNREACHABLE', 'the node does not respond');
+  const unreachable = new StoreError('UNREACHABLE', 'the node does not respond');
   return evaluateCluster({
     reports: reports.map(({ address: endpoint, status }) =>
-      status === undefined ? { endpoint, error: away } : { endpoint, status },
+      status === undefined ? { endpoint, error: unreachable } : { endpoint, status },
     ),
     members,
     isLocal,

@@ -21,8 +21,8 @@ export async function waitUntil<T>(
   let deadlineMs = performance.now() + options.timeoutMs;
   let progress = options.progress?.();
   return poll<T>({ delayMs: POLL_MS }, async () => {
-    const answer = await probe();
-    if (answer !== undefined) return answer;
+    const result = await probe();
+    if (result !== undefined) return result;
     if (options.signal?.aborted === true) {
       throw new ClusterError('interrupted', `interrupted while waiting for: ${options.what}`);
     }

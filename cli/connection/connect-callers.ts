@@ -13,11 +13,11 @@ import type { DataFlags } from './data-command.ts';
  */
 export async function connectCallers(
   flags: DataFlags,
-  given: Pick<ClientOptions, 'name' | 'operator'>,
+  identity: Pick<ClientOptions, 'name' | 'operator'>,
 ): Promise<(access: AccessOptions) => Client> {
   const { tls } = accessOf(flags);
   const options = {
-    ...given,
+    ...identity,
     timeoutMs: flags.timeout,
     queueTimeoutMs: flags.queueTimeout,
     ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),

@@ -97,10 +97,10 @@ interface ClientFlags extends DataFlags {
   readonly server?: Pick<ClientOptions, 'name' | 'operator' | 'onConnection'>;
 }
 
-/** Connects, runs `act`, and closes the client. A failure gets the advice that fits this command. */
+/** Connects, runs `action`, and closes the client. A failure gets the advice that fits this command. */
 export async function withClient<Result>(
   flags: ClientFlags,
-  act: (cli: CliContext) => Promise<Result>,
+  action: (cli: CliContext) => Promise<Result>,
   onConnection: (event: ConnectionEvent) => void = () => undefined,
 ): Promise<Result> {
   const { server, timeout: timeoutMs } = flags;
@@ -129,7 +129,7 @@ export async function withClient<Result>(
     if (flags.json !== true) noteSkipped(flags.endpoints, client);
     else if (server !== undefined || flags.follow === true)
       client.ready({ timeoutMs: Infinity }).then(releaseWarnings, () => undefined);
-    return await act({ client, signal, call: { timeoutMs, signal } });
+    return await action({ client, signal, call: { timeoutMs, signal } });
   } catch (error) {
     throw error instanceof StoreError ? await explain(error, flags) : error;
   } finally {
@@ -138,15 +138,15 @@ export async function withClient<Result>(
   }
 }
 
-/** Sets a command's action, which runs with a client. `act` receives the client context, then the arguments and flags. */
+/** Sets a command's action, which runs with a client. `action` receives the client context, then the arguments and flags. */
 export function onCluster<Typed extends readonly unknown[]>(
   command: Command,
-  act: (cli: CliContext, ...typed: Typed) => Promise<void>,
+  action: (cli: CliContext, ...typed: Typed) => Promise<void>,
 ): void {
   command.action((...typed: Typed) =>
     withClient(command.opts<DataFlags>(), async (cli) => {
       await resolveFromFlag(command, cli);
-      await act(cli, ...typed);
+      await action(cli, ...typed);
     }),
   );
 }

@@ -61,10 +61,10 @@ function parseFrom(text: string): string | number {
 }
 
 /** Resolves the address given in `--from` to a node id. */
-export async function resolveFromFlag(command: Command, work: MemberLookupContext): Promise<void> {
+export async function resolveFromFlag(command: Command, lookupContext: MemberLookupContext): Promise<void> {
   const from: unknown = command.getOptionValue('from');
   if (typeof from !== 'string' || NODE_CHOICES.includes(from)) return;
   // Use a stale read, so that the lookup also works without a leader.
-  const call = { ...work.call, consistency: 'stale' } as const;
-  command.setOptionValue('from', await findMember(from, { ...work, call }));
+  const call = { ...lookupContext.call, consistency: 'stale' } as const;
+  command.setOptionValue('from', await findMember(from, { ...lookupContext, call }));
 }

@@ -35,17 +35,20 @@ export async function runChange<Result>(
  * With `--dry-run`, runs `change` with a client whose writes the cluster only checks, and returns or throws what `change` does. If the
  * cluster cannot check them, or the user may not ask, it warns instead. Without the flag, it does nothing.
  */
-export async function checkDryRun<Work extends Connected, Result>(
-  work: Work,
+export async function checkDryRun<Context extends Connected, Result>(
+  connected: Context,
   { dryRun = false }: ConfirmFlags,
-  change: (work: Work) => Promise<Result>,
+  change: (connected: Context) => Promise<Result>,
 ): Promise<Result | undefined> {
-  return dryRun ? warnIfUnchecked(change(withDryRunClient(work))) : undefined;
+  return dryRun ? warnIfUnchecked(change(withDryRunClient(connected))) : undefined;
 }
 
 /** Returns the context with a client that changes nothing: see `DryRunChannel`. */
-export function withDryRunClient<Work extends Connected>(work: Work): Work {
-  return { ...work, client: new Client({}, new DryRunChannel(work.client.channel, work.call)) };
+export function withDryRunClient<Context extends Connected>(connected: Context): Context {
+  return {
+    ...connected,
+    client: new Client({}, new DryRunChannel(connected.client.channel, connected.call)),
+  };
 }
 
 /** Awaits the writes of such a client. Returns undefined, with a warning, if they could not be checked. */

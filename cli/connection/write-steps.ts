@@ -25,7 +25,7 @@ export async function writeSteps<Step>(
   const unknown: Step[] = [];
   const errors: unknown[] = [];
   const waiting = steps.values();
-  const work = async (): Promise<void> => {
+  const runWorker = async (): Promise<void> => {
     while (errors.length === 0) {
       const { done, value: step } = waiting.next();
       if (done === true) return;
@@ -39,7 +39,7 @@ export async function writeSteps<Step>(
       }
     }
   };
-  await Promise.all(Array.from({ length: inFlightMax }, work));
+  await Promise.all(Array.from({ length: inFlightMax }, runWorker));
   return { written, unknown, ...(errors.length > 0 && { error: errors[0] }) };
 }
 

@@ -95,12 +95,12 @@ export async function askYes(question: string, subjects: readonly string[] = [])
   for (const line of subjects) output.write(`  ${printable(line)}\n`);
   const terminal = createInterface({ input: context().stdin, output });
   terminal.on('SIGINT', () => context().exit(EXIT.interrupted));
-  const answer = await promptUser(terminal, `${printable(question)} [y/N] `);
+  const reply = await promptUser(terminal, `${printable(question)} [y/N] `);
   terminal.close();
   // At end of input the cursor is still on the prompt's line.
-  if (answer === undefined) output.write('\n');
+  if (reply === undefined) output.write('\n');
   own?.destroy();
-  return /^\s*(?:y(?:es)?|ja?)\s*$/i.test(answer ?? '');
+  return /^\s*(?:y(?:es)?|ja?)\s*$/i.test(reply ?? '');
 }
 
 /** Opens the controlling terminal for writing; undefined if the process has none. */

@@ -46,8 +46,8 @@ export function nodesNamed<Found extends NameableNode>(
   const wanted = readHostPort(name);
   if (named.length > 0 || wanted === undefined) return named;
   return nodes.filter(({ address }) => {
-    const place = readHostPort(address);
-    const isSameHost = place?.host.toLowerCase() === wanted.host.toLowerCase();
-    return isSameHost && (wanted.port === undefined || place?.port === wanted.port);
+    const hostPort = readHostPort(address);
+    const isSameHost = hostPort?.host.toLowerCase() === wanted.host.toLowerCase();
+    return isSameHost && (wanted.port === undefined || hostPort?.port === wanted.port);
   });
 }

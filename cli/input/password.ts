@@ -41,8 +41,8 @@ export async function readPassword(
 }
 
 /** Returns the error message for an empty password. If a script supplied none, the message explains how to supply one. */
-function emptyPassword(given: string | undefined): string {
-  return given !== undefined || context().stdin.isTTY
+function emptyPassword(passwordSource: string | undefined): string {
+  return passwordSource !== undefined || context().stdin.isTTY
     ? 'the password is empty'
     : 'there is no password: give its file with --password-file, or set KVORUM_PASSWORD';
 }
@@ -103,8 +103,8 @@ export async function askName(prompt: string): Promise<string> {
 /** Prompts without echoing the input. */
 async function ask(prompt: string): Promise<string> {
   context().stderr.write(prompt);
-  const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const terminal = createInterface({ input: context().stdin, output: silent, terminal: true });
+  const mutedOutput = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const terminal = createInterface({ input: context().stdin, output: mutedOutput, terminal: true });
   // The terminal is in raw mode, so Ctrl-C arrives as a key and not as a signal.
   terminal.on('SIGINT', () => context().exit(130));
   try {

@@ -68,14 +68,14 @@ export function fitTables(
 }
 
 /** Divides the available lines evenly. Lines that one table does not need go to the others. */
-function sharesOf(wanted: readonly number[], availableLines: number): readonly number[] {
-  const shares = wanted.map(() => 0);
-  const smallestFirst = wanted
+function sharesOf(rowCounts: readonly number[], availableLines: number): readonly number[] {
+  const shares = rowCounts.map(() => 0);
+  const smallestFirst = rowCounts
     .map((count, at) => ({ count, at }))
     .toSorted((one, other) => one.count - other.count);
   let left = availableLines;
   for (const [done, { count, at }] of smallestFirst.entries()) {
-    const share = Math.min(count, Math.floor(left / (wanted.length - done)));
+    const share = Math.min(count, Math.floor(left / (rowCounts.length - done)));
     shares[at] = share;
     left -= share;
   }

@@ -25,12 +25,12 @@ export function addExamples(command: Command, lines: readonly string[], more = '
  * Adds examples to commands that have none. A command group gets the first example of each subcommand. A command
  * without required arguments gets its own name as the example.
  */
-export function completeExamples(command: Command, words = 'npx kvorum'): void {
-  for (const each of command.commands) completeExamples(each, `${words} ${each.name()}`);
+export function completeExamples(command: Command, commandLine = 'npx kvorum'): void {
+  for (const each of command.commands) completeExamples(each, `${commandLine} ${each.name()}`);
   if (command.parent === null || examples.has(command)) return;
   const inner = new Help().visibleCommands(command).flatMap((each) => examples.get(each)?.[0] ?? []);
   if (inner.length > 0) addExamples(command, inner.slice(0, GROUP_EXAMPLES_MAX));
-  else if (!command.registeredArguments.some(({ required }) => required)) addExamples(command, [words]);
+  else if (!command.registeredArguments.some(({ required }) => required)) addExamples(command, [commandLine]);
 }
 
 /** Layout of all help pages. */

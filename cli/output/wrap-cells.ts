@@ -47,8 +47,12 @@ export function wrapRows(
 }
 
 /** Repeatedly narrows the widest column by one character, until the table fits or all columns are at their minimum width. */
-function shrink(wanted: readonly number[], least: readonly number[], available: number): readonly number[] {
-  const widths = [...wanted];
+function shrink(
+  preferred: readonly number[],
+  least: readonly number[],
+  available: number,
+): readonly number[] {
+  const widths = [...preferred];
   for (let over = sumOf(widths) - available; over > 0; over--) {
     const spare = widths.map((width, column) => (width > Math.max(1, least[column] ?? 1) ? width : 0));
     const widest = Math.max(...spare);

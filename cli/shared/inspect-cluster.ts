@@ -22,8 +22,8 @@ export async function inspectCluster({
 }
 
 /** @throws StoreError if no node reports its status, and at least one rejects the request */
-export function requireAccess({ answering, fault }: ClusterState): void {
-  if (answering === 0 && fault !== undefined && fault.code !== 'UNREACHABLE') throw fault;
+export function requireAccess({ answering: respondingCount, fault }: ClusterState): void {
+  if (respondingCount === 0 && fault !== undefined && fault.code !== 'UNREACHABLE') throw fault;
 }
 
 /** Finds a node by `n2`, `2`, its address or its host. Returns undefined if there is no match, or more than one. */

@@ -32,8 +32,8 @@ function componentOf({ name, version, license, purl }) {
 
 function licenceText({ path, name, version }) {
   // The packages of the AWS SDK share one licence, whose file some of them lack.
-  const folder = name.startsWith('@aws-sdk/') ? join(path, '..', 'core') : path;
-  const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
+  const directory = name.startsWith('@aws-sdk/') ? join(path, '..', 'core') : path;
+  const file = readdirSync(directory).find((each) => /^licen[cs]e/i.test(each));
   if (file === undefined) throw new Error(`${name} has no licence file`);
-  return `${name} ${version}\n\n${readFileSync(join(folder, file), 'utf8').trim()}\n`;
+  return `${name} ${version}\n\n${readFileSync(join(directory, file), 'utf8').trim()}\n`;
 }

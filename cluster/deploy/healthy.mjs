@@ -7,16 +7,16 @@ import { get as getPlainly } from 'node:http';
 import { get as getSecurely } from 'node:https';
 
 const [given] = process.argv.slice(2);
-const place = given === undefined ? `${readNodeAddress()}/health` : `127.0.0.1:${given}`;
+const address = given === undefined ? `${readNodeAddress()}/health` : `127.0.0.1:${given}`;
 const RESPONSE_TIMEOUT_MS = 4_000;
 
 process.exitCode = (await isHealthy()) ? 0 : 1;
 
 async function isHealthy() {
-  const status = await fetchStatusCode(getPlainly, `http://${place}`);
+  const status = await fetchStatusCode(getPlainly, `http://${address}`);
   // A process with TLS redirects callers from HTTP to HTTPS.
   const isElsewhere = status === 426 || (status >= 300 && status < 400);
-  return isSuccess(isElsewhere ? await fetchStatusCode(getSecurely, `https://${place}`) : status);
+  return isSuccess(isElsewhere ? await fetchStatusCode(getSecurely, `https://${address}`) : status);
 }
 
 /** Returns where the node listens, or the default if it could not record that. */
@@ -42,9 +42,9 @@ function fetchStatusCode(get, url) {
     const request = get(
       url,
       { timeout: RESPONSE_TIMEOUT_MS, agent: false, rejectUnauthorized: false },
-      (answer) => {
-        answer.resume();
-        resolve(answer.statusCode);
+      (response) => {
+        response.resume();
+        resolve(response.statusCode);
       },
     );
     request.on('timeout', () => request.destroy());

@@ -55,7 +55,7 @@ export class ProgramHealth {
   }
 
   async check(): Promise<boolean> {
-    const problem = await this.#fault();
+    const problem = await this.#findProblem();
     this.fault = problem;
     this.#consecutiveFailures = problem === undefined ? 0 : this.#consecutiveFailures + 1;
     if (problem !== undefined && this.#consecutiveFailures === FAILURES_BEFORE_WARNING)
@@ -63,7 +63,7 @@ export class ProgramHealth {
     return problem === undefined;
   }
 
-  async #fault(): Promise<string | undefined> {
+  async #findProblem(): Promise<string | undefined> {
     const { port, path, protocol } = this.#options;
     if (port === undefined) return undefined;
     if (!(await this.isOpen())) return `nothing is listening on ${formatHostPort(this.#host, port)}`;

@@ -27,11 +27,11 @@ export function findProgramConflicts(programs: readonly PlannedProgram[]): reado
     const path = kind === 'service' ? ['services', name] : [kind === 'node' ? 'hosts' : name];
     if (programs.findIndex((each) => each.name === name) < at)
       issues.push({ path, detail: 'has the same name as another process in this file; rename it' });
-    for (const place of listenAddressesOf(program)) {
-      const other = taken.find((each) => each.port === place.port && isSameHost(each.host, place.host));
+    for (const address of listenAddressesOf(program)) {
+      const other = taken.find((each) => each.port === address.port && isSameHost(each.host, address.host));
       if (other !== undefined)
-        issues.push({ path, detail: `needs port ${place.port}, which ${other.name} already uses` });
-      taken.push({ ...place, name });
+        issues.push({ path, detail: `needs port ${address.port}, which ${other.name} already uses` });
+      taken.push({ ...address, name });
     }
   }
   return issues;
@@ -46,7 +46,7 @@ function listenAddressesOf({ kind, settings }: PlannedProgram): readonly ListenA
     kind === 'node'
       ? []
       : PORT_FIELDS.map((field) => ({ host: textOf('host') || LOOPBACK, port: textOf(field) }));
-  const whole = (ADDRESS_FIELDS[kind] ?? []).flatMap((field) => {
+  const fullAddresses = (ADDRESS_FIELDS[kind] ?? []).flatMap((field) => {
     const [, host = LOOPBACK, port = ''] = /^(?:(.*):)?(\d+)$/.exec(textOf(field)) ?? [];
     return port === '' ? [] : [{ host: host.replaceAll(/[[\]]/g, ''), port }];
   });
@@ -57,9 +57,9 @@ function listenAddressesOf({ kind, settings }: PlannedProgram): readonly ListenA
     port: first?.port ? String(Number(first.port) + at + 1) : '',
   }));
   // A node listens on only one address, whatever address it advertises.
-  const places = [...alone, ...more, ...(kind === 'node' ? whole.slice(0, 1) : whole)];
+  const addresses = [...alone, ...more, ...(kind === 'node' ? fullAddresses.slice(0, 1) : fullAddresses)];
   // Port 0 means any free port, so it cannot conflict.
-  return places.filter(({ port }) => /^[1-9]\d*$/.test(port));
+  return addresses.filter(({ port }) => /^[1-9]\d*$/.test(port));
 }
 
 /** Returns the maximum number of instances that a service may have on this host. */

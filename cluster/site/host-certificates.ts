@@ -61,19 +61,19 @@ export function trustedFile(directory: string): string {
  * @throws StoreError CONFIG_INVALID if the CA files cannot be used
  */
 export async function renewCertificates(
-  { ca, caKey, folder, hosts, users = [], trusted }: HostCertificates,
+  { ca, caKey, folder: directory, hosts, users = [], trusted }: HostCertificates,
   nowMs: number = Date.now(),
 ): Promise<void> {
   const authority = await readAuthority(ca, caKey);
-  makeFolder(folder, 0o700);
+  makeFolder(directory, 0o700);
   const authorities = [...readCertificates(await readFile(ca), ca), ...(await readTrusted(trusted))].join('');
   // Write only on change, so that a full disk does not prevent a site from starting.
-  if ((await readFile(trustedFile(folder), 'utf8').catch(() => '')) !== authorities)
-    await replaceFile(trustedFile(folder), authorities);
+  if ((await readFile(trustedFile(directory), 'utf8').catch(() => '')) !== authorities)
+    await replaceFile(trustedFile(directory), authorities);
   const wanted: readonly (readonly [string, CertificateRequest])[] = [
-    [serverFile(folder), { hosts }],
-    [programFile(folder), { identity: { kind: 'user', name: SITE_USER } }],
-    ...users.map((name) => [userFile(folder, name), { identity: { kind: 'user', name } }] as const),
+    [serverFile(directory), { hosts }],
+    [programFile(directory), { identity: { kind: 'user', name: SITE_USER } }],
+    ...users.map((name) => [userFile(directory, name), { identity: { kind: 'user', name } }] as const),
   ];
   for (const [path, request] of wanted) {
     if (await isCertificateCurrent(path, authority, request, nowMs)) continue;

@@ -17,20 +17,25 @@ export function planCertificates(
   site: SiteFile,
   top: TopFields,
   {
-    own,
+    own: placement,
     dir,
-    faults,
+    faults: issues,
   }: { readonly own: LocalPlacement | undefined; readonly dir: string; readonly faults: SettingsIssue[] },
 ): HostCertificates | undefined {
-  const names = namesOf(top, faults);
+  const names = namesOf(top, issues);
   const ca = top.get('ca')?.value;
   const caKey = top.get('ca-key');
   if (caKey === undefined) return undefined;
   if (typeof ca !== 'string' || typeof caKey.value !== 'string') {
-    faults.push({ path: [caKey.name], detail: 'needs the field `ca`, with the certificate of the same CA' });
+    issues.push({ path: [caKey.name], detail: 'needs the field `ca`, with the certificate of the same CA' });
     return undefined;
   }
-  const hosts = new Set([...names, ...(own === undefined ? [] : [own.host]), 'localhost', '127.0.0.1']);
+  const hosts = new Set([
+    ...names,
+    ...(placement === undefined ? [] : [placement.host]),
+    'localhost',
+    '127.0.0.1',
+  ]);
   return {
     ca: resolve(site.folder, ca),
     caKey: resolve(site.folder, caKey.value),
@@ -41,7 +46,7 @@ export function planCertificates(
 
 /** Returns the flags that make a process use this host's certificates, except where the configuration sets other ones. */
 export function certificateFields(
-  { folder }: HostCertificates,
+  { folder: directory }: HostCertificates,
   kind: ProgramKind,
   { fields, top }: { readonly fields: Fields; readonly top: TopFields },
 ): Readonly<Record<string, Derived>> {
@@ -50,8 +55,8 @@ export function certificateFields(
   if (kind === 'node') return { 'ca-key': { value: top.get(from)?.value, from } };
   const isKnown = CREDENTIAL_FIELDS.some((name) => written.includes(name) || top.has(name));
   const hasOwn = written.includes('tls-cert') || written.includes('tls-key');
-  const program = { value: programFile(folder), from };
-  const server = { value: serverFile(folder), from };
+  const program = { value: programFile(directory), from };
+  const server = { value: serverFile(directory), from };
   return {
     ...(!isKnown && { cert: program, key: program }),
     ...(!hasOwn && { 'tls-cert': server, 'tls-key': server }),
@@ -65,16 +70,17 @@ export function certificateFields(
 export function userFields(
   certificates: HostCertificates | undefined,
   { fields, path }: { readonly fields: Fields; readonly path: FieldPath },
-  { users, faults }: { readonly users: Set<string>; readonly faults: SettingsIssue[] },
+  { users, faults: issues }: { readonly users: Set<string>; readonly faults: SettingsIssue[] },
 ): Readonly<Record<string, Derived | undefined>> {
   const field = Object.keys(fields).find((name) => plainName(name) === USER_FIELD);
   if (field === undefined) return {};
   const user = fields[field];
   const other = Object.keys(fields).find((name) => CREDENTIAL_FIELDS.includes(plainName(name)));
-  const refuse = (detail: string): void => void faults.push({ path: [...path, field], detail });
-  if (typeof user !== 'string' || !SERVICE_NAME.test(user)) refuse(SERVICE_NAME_RULE);
-  else if (other !== undefined) refuse(`cannot be used with \`${other}\``);
-  else if (certificates === undefined) refuse('needs the top-level field `ca-key`, to issue its certificate');
+  const addIssue = (detail: string): void => void issues.push({ path: [...path, field], detail });
+  if (typeof user !== 'string' || !SERVICE_NAME.test(user)) addIssue(SERVICE_NAME_RULE);
+  else if (other !== undefined) addIssue(`cannot be used with \`${other}\``);
+  else if (certificates === undefined)
+    addIssue('needs the top-level field `ca-key`, to issue its certificate');
   else {
     users.add(user);
     const file = { value: userFile(certificates.folder, user), from: USER_FIELD };

@@ -100,27 +100,27 @@ const SHELL_SYNTAX = /[|&;<>$`*?~()]/;
 /**
  * Determines which processes run on this host, and with which settings.
  *
- * @param own - this host's entry in `hosts`; undefined if the configuration file lists no hosts
+ * @param placement - this host's entry in `hosts`; undefined if the configuration file lists no hosts
  */
 export async function planSite(
   site: SiteFile,
-  own: LocalPlacement | undefined,
+  placement: LocalPlacement | undefined,
   { environment, loadProgram }: SiteSources,
 ): Promise<SitePlan> {
-  const faults: SettingsIssue[] = [];
+  const issues: SettingsIssue[] = [];
   const top = topFields(site);
   for (const { name } of top.values()) {
     const help = helpWithUnknownField(name, TOP_LEVEL_FIELDS);
-    if (help !== undefined) faults.push({ path: [name], detail: `is not a field of this file; ${help}` });
+    if (help !== undefined) issues.push({ path: [name], detail: `is not a field of this file; ${help}` });
   }
-  const nodes = nodesOf(top.get('hosts')?.value, faults);
+  const nodes = nodesOf(top.get('hosts')?.value, issues);
   const dir = top.get('dir');
   const dirFault = findPathError(dir?.value);
-  if (dir !== undefined && dirFault !== undefined) faults.push({ path: [dir.name], detail: dirFault });
-  const made = planCertificates(site, top, { own, dir: dataFolder(site), faults });
+  if (dir !== undefined && dirFault !== undefined) issues.push({ path: [dir.name], detail: dirFault });
+  const made = planCertificates(site, top, { own: placement, dir: dataFolder(site), faults: issues });
   const variables: Record<string, string> = {
-    ...readVariables(site.folder, top.get('environment-file'), faults),
-    ...variablesOf(top.get('environment'), [], faults),
+    ...readVariables(site.folder, top.get('environment-file'), issues),
+    ...variablesOf(top.get('environment'), [], issues),
   };
   const trusted = variables[EXTRA_CA_VARIABLE] ?? environment[EXTRA_CA_VARIABLE];
   const certificates = made && { ...made, trusted };
@@ -130,38 +130,42 @@ export async function planSite(
     site,
     top,
     nodes,
-    own,
+    own: placement,
     certificates,
     environment: { ...shared, ...environment },
     loadProgram,
     users: new Set(),
-    faults,
+    faults: issues,
   };
   const programs = [
     ...(await planNodes(planning)),
     ...(await planSections(planning)),
     ...(await planServices(planning)),
   ].map((program) => ({ ...program, environment: { ...shared, ...program.environment } }));
-  faults.push(...findProgramConflicts(programs));
-  if (programs.length === 0 && faults.length === 0)
-    faults.push({ path: [], detail: 'defines no process for this host; add a section such as `node:`' });
-  return { programs, certificates: certificates && { ...certificates, users: [...planning.users] }, faults };
+  issues.push(...findProgramConflicts(programs));
+  if (programs.length === 0 && issues.length === 0)
+    issues.push({ path: [], detail: 'defines no process for this host; add a section such as `node:`' });
+  return {
+    programs,
+    certificates: certificates && { ...certificates, users: [...planning.users] },
+    faults: issues,
+  };
 }
 
 async function planNodes(planning: Planning): Promise<readonly PlannedProgram[]> {
-  const { top, nodes, own } = planning;
+  const { top, nodes, own: placement } = planning;
   const fields = sectionOf(planning, 'node');
   // Each host runs a node, unless the file says `node: false`.
   if (fields === undefined && (top.has('node') || nodes.length === 0)) return [];
-  const places = nodes.length === 0 ? [undefined] : (own?.nodes ?? []);
-  const isAlone = places.length === 1;
+  const addresses = nodes.length === 0 ? [undefined] : (placement?.nodes ?? []);
+  const isAlone = addresses.length === 1;
   return Promise.all(
-    places.map((place) => {
-      const port = place?.slice(place.lastIndexOf(':') + 1);
+    addresses.map((address) => {
+      const port = address?.slice(address.lastIndexOf(':') + 1);
       const name = isAlone ? 'node' : `node-${port}`;
       const derived = {
         dir: derivedDir(planning, name),
-        address: place === undefined ? undefined : { value: place, from: 'hosts' },
+        address: address === undefined ? undefined : { value: address, from: 'hosts' },
         'tls-ca': tlsCaOf(planning, fields ?? {}),
       };
       return planProgram(planning, 'node', { name, fields: fields ?? {}, path: ['node'], derived });
@@ -197,18 +201,18 @@ function derivedFields(planning: Planning, kind: ProgramKind): Section['derived'
 }
 
 async function planServices(planning: Planning): Promise<readonly PlannedProgram[]> {
-  const { top, faults } = planning;
+  const { top, faults: issues } = planning;
   const services = top.get('services');
   if (services === undefined) return [];
   if (!isRecord(services.value)) {
-    faults.push({ path: [services.name], detail: 'must be a mapping with one field for each service' });
+    issues.push({ path: [services.name], detail: 'must be a mapping with one field for each service' });
     return [];
   }
   const plans: Promise<PlannedProgram>[] = [];
   for (const [name, fields] of Object.entries(services.value)) {
     const path = [services.name, name];
-    if (!SERVICE_NAME.test(name)) faults.push({ path, detail: SERVICE_NAME_RULE });
-    else if (!isRecord(fields)) faults.push({ path, detail: 'must have the field `command`' });
+    if (!SERVICE_NAME.test(name)) issues.push({ path, detail: SERVICE_NAME_RULE });
+    else if (!isRecord(fields)) issues.push({ path, detail: 'must have the field `command`' });
     else if (isHere(planning, fields, path)) {
       const derived = userFields(planning.certificates, { fields, path }, planning);
       plans.push(planProgram(planning, 'service', { name, fields, path, derived }));
@@ -225,7 +229,7 @@ interface Section {
 }
 
 async function planProgram(
-  { site, top, nodes, own, certificates, environment, loadProgram, faults }: Planning,
+  { site, top, nodes, own: placement, certificates, environment, loadProgram, faults: issues }: Planning,
   kind: ProgramKind,
   { name, fields, path, derived }: Section,
 ): Promise<PlannedProgram> {
@@ -236,54 +240,54 @@ async function planProgram(
       return found === undefined ? [] : [[field, { value: found.value, from: field }]];
     }),
   );
-  const places = { value: nodes, from: 'hosts' };
-  const known = {
-    ...(nodes.length > 0 && { endpoints: places, hosts: places }),
+  const nodeAddresses = { value: nodes, from: 'hosts' };
+  const clusterFields = {
+    ...(nodes.length > 0 && { endpoints: nodeAddresses, hosts: nodeAddresses }),
     ...(certificates && certificateFields(certificates, kind, { fields, top })),
   };
   const variables = {
     ...(derived['cert']?.from === USER_FIELD && WITHOUT_CREDENTIALS),
-    ...variablesOf({ name: 'environment', value: fields['environment'] }, path, faults),
+    ...variablesOf({ name: 'environment', value: fields['environment'] }, path, issues),
   };
-  const found = resolveFields({
+  const resolved = resolveFields({
     program,
     fields,
     path,
     folder: site.folder,
-    derived: { ...known, ...shared, ...derived },
+    derived: { ...clusterFields, ...shared, ...derived },
     environment: { ...environment, ...variables },
   });
-  faults.push(...found.faults);
+  issues.push(...resolved.faults);
   const words =
     program.argument === undefined
       ? []
-      : argumentWords(fields[program.argument], [...path, program.argument], faults);
+      : argumentWords(fields[program.argument], [...path, program.argument], issues);
   const isService = kind === 'service';
   if (isService && words.length === 0)
-    faults.push({ path, detail: 'needs a `command`, such as `node server.js`' });
+    issues.push({ path, detail: 'needs a `command`, such as `node server.js`' });
   const isSet = (field: string): boolean =>
-    found.settings.some((setting) => setting.field === field && setting.texts.length > 0);
+    resolved.settings.some((setting) => setting.field === field && setting.texts.length > 0);
   const unused = isService && !isSet('port') ? NEEDING_PORT.find(isSet) : undefined;
-  if (unused !== undefined) faults.push({ path, detail: `needs a \`port\` for its \`${unused}\`` });
+  if (unused !== undefined) issues.push({ path, detail: `needs a \`port\` for its \`${unused}\`` });
   for (const { field, isRequired } of program.fields)
-    if (isRequired && !isSet(field)) faults.push({ path, detail: `needs a \`${field}\`` });
+    if (isRequired && !isSet(field)) issues.push({ path, detail: `needs a \`${field}\`` });
   if (kind === 'backups' && !isSet('to') && !isSet('pipe'))
-    faults.push({ path, detail: 'needs a directory as `to`, or a command as `pipe`' });
-  else if (found.faults.length === 0) {
-    const detail = await program.findConflict?.(found.settings);
-    if (detail !== undefined) faults.push({ path, detail });
+    issues.push({ path, detail: 'needs a directory as `to`, or a command as `pipe`' });
+  else if (resolved.faults.length === 0) {
+    const detail = await program.findConflict?.(resolved.settings);
+    if (detail !== undefined) issues.push({ path, detail });
   }
   return {
     name,
     kind,
-    settings: found.settings,
+    settings: resolved.settings,
     words: [
       ...program.words,
-      ...flagsOf(found.settings),
+      ...flagsOf(resolved.settings),
       ...(isService ? [`--service=${name}`, '--'] : []),
       ...words,
     ],
-    environment: { ...advertisedHost(own?.host, found.settings, environment), ...variables },
+    environment: { ...advertisedHost(placement?.host, resolved.settings, environment), ...variables },
   };
 }
 
@@ -301,26 +305,30 @@ function argumentWords(value: unknown, path: FieldPath, issues: SettingsIssue[])
 }
 
 /** Returns the fields of a section; undefined if the file omits or disables it. */
-function sectionOf({ top, faults }: Planning, name: ProgramKind): Fields | undefined {
+function sectionOf({ top, faults: issues }: Planning, name: ProgramKind): Fields | undefined {
   const found = top.get(name);
   const isWanted = typeof found?.value === 'string' ? readYesNo(found.value) : undefined;
   if (found === undefined || isWanted === false) return undefined;
   if (found.value === null || isWanted === true) return {};
   if (isRecord(found.value)) return found.value;
-  faults.push({ path: [found.name], detail: 'must be a mapping, or `true`' });
+  issues.push({ path: [found.name], detail: 'must be a mapping, or `true`' });
   return undefined;
 }
 
-function isHere({ nodes, own, faults }: Planning, fields: Fields, path: FieldPath): boolean {
+function isHere(
+  { nodes, own: placement, faults: issues }: Planning,
+  fields: Fields,
+  path: FieldPath,
+): boolean {
   const on = onOf(fields);
   if (on === undefined) return true;
-  if (nodes.length === 0) faults.push({ path: [...path, 'on'], detail: 'needs the top-level field `hosts`' });
-  return own !== undefined && on.includes(own.host);
+  if (nodes.length === 0) issues.push({ path: [...path, 'on'], detail: 'needs the top-level field `hosts`' });
+  return placement !== undefined && on.includes(placement.host);
 }
 
 /** Lists the local node first, because the etcd-compatible server is paired with its first endpoint. */
-function localNodeFirst({ nodes, own }: Planning): Derived | undefined {
-  const first = own?.nodes[0];
+function localNodeFirst({ nodes, own: placement }: Planning): Derived | undefined {
+  const first = placement?.nodes[0];
   if (first === undefined) return undefined;
   return { value: [first, ...nodes.filter((node) => node !== first)], from: 'hosts' };
 }
@@ -329,13 +337,15 @@ function localNodeFirst({ nodes, own }: Planning): Derived | undefined {
  * Returns the address for the Consul-compatible agent if this host is listed by IP address. For a host name, the agent
  * detects its address itself, because its DNS responses must contain IP addresses.
  */
-function localAddress({ own }: Planning): Derived | undefined {
-  return own === undefined || isIP(own.host) === 0 ? undefined : { value: own.host, from: 'hosts' };
+function localAddress({ own: placement }: Planning): Derived | undefined {
+  return placement === undefined || isIP(placement.host) === 0
+    ? undefined
+    : { value: placement.host, from: 'hosts' };
 }
 
 /** Returns the names under which clients reach this host, directly or through a gateway. */
-function hostNames({ top, own }: Planning): Derived | undefined {
-  const value = [top.get('names')?.value ?? [], own?.host ?? []].flat();
+function hostNames({ top, own: placement }: Planning): Derived | undefined {
+  const value = [top.get('names')?.value ?? [], placement?.host ?? []].flat();
   return value.length === 0 ? undefined : { value, from: top.has('names') ? 'names' : 'hosts' };
 }
 
@@ -350,9 +360,9 @@ function derivedDir({ site }: Planning, name: string): Derived {
  */
 export function splitCommand(text: string): readonly string[] {
   const words: string[] = [];
-  const piece = /\s*((?:[^\s"'\\]|\\.|"(?:[^"\\]|\\.)*"|'[^']*')+)/suy;
-  for (let end = 0; ; end = piece.lastIndex) {
-    const [, word] = piece.exec(text) ?? [];
+  const wordPattern = /\s*((?:[^\s"'\\]|\\.|"(?:[^"\\]|\\.)*"|'[^']*')+)/suy;
+  for (let end = 0; ; end = wordPattern.lastIndex) {
+    const [, word] = wordPattern.exec(text) ?? [];
     if (word === undefined) {
       if (text.slice(end).trim() === '') break;
       if (text.endsWith('\\') || /:\\[^"]*\\"/.test(text))
@@ -372,8 +382,8 @@ export function splitCommand(text: string): readonly string[] {
 
 /** Whether a word has an unquoted backslash before a letter or digit, which escapes nothing, or is a quoted UNC path. */
 function isWindowsPath(word: string): boolean {
-  const pieces = word.match(/"(?:[^"\\]|\\.)*"|'[^']*'|\\./gsu) ?? [];
-  return pieces.some((piece) => /^\\[\p{L}\p{N}]|^"\\\\[\w.-]+\\\w/u.test(piece));
+  const segments = word.match(/"(?:[^"\\]|\\.)*"|'[^']*'|\\./gsu) ?? [];
+  return segments.some((segment) => /^\\[\p{L}\p{N}]|^"\\\\[\w.-]+\\\w/u.test(segment));
 }
 
 function windowsPathOf(word: string): string {

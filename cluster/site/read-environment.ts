@@ -26,21 +26,21 @@ const WINDOWS_PATH = /^(?:[A-Za-z]:\\|\\\\)/;
 export function readEnvironment(text: string): ReadEnvironment {
   const lines = text.split(/\r\n|\r|\n/);
   const variables: Record<string, string> = {};
-  const faults: string[] = [];
+  const errors: string[] = [];
   for (let at = 0; at < lines.length; at++) {
     const line = lines[at] ?? '';
     if (NOTHING.test(line)) continue;
     const [, name, written = ''] = VARIABLE.exec(line) ?? [];
     if (name === undefined) {
-      faults.push(`line ${at + 1}: is not a variable; each line must be NAME=value`);
+      errors.push(`line ${at + 1}: is not a variable; each line must be NAME=value`);
       continue;
     }
     const value = QUOTE.test(written) ? quotedValue(written, lines.slice(at + 1)) : plainValue(written);
-    if ('fault' in value) faults.push(`line ${at + 1}: \`${name}\` ${value.fault}`);
+    if ('fault' in value) errors.push(`line ${at + 1}: \`${name}\` ${value.fault}`);
     else variables[name] = value.text;
     at += value.further ?? 0;
   }
-  return { variables, faults };
+  return { variables, faults: errors };
 }
 
 /**

@@ -93,21 +93,21 @@ export function resolveFields(sources: FieldSources): ResolvedFields {
     ...(program.kind === 'service' ? [USER_FIELD] : []),
     ...(program.argument === undefined ? [] : [program.argument]),
   ];
-  const faults: SettingsIssue[] = [];
+  const issues: SettingsIssue[] = [];
   for (const name of Object.keys(fields)) {
     const help = helpWithUnknownField(name, known);
     if (help !== undefined)
-      faults.push({ path: [...path, name], detail: `is not a field of this section; ${help}` });
+      issues.push({ path: [...path, name], detail: `is not a field of this section; ${help}` });
   }
-  const settings = program.fields.map((declared) => resolveSetting(declared, sources, faults));
-  return { settings, faults };
+  const settings = program.fields.map((declared) => resolveSetting(declared, sources, issues));
+  return { settings, faults: issues };
 }
 
 /** Suggests what to write instead of a field's name; undefined if the name is known. */
-export function helpWithUnknownField(name: string, known: readonly string[]): string | undefined {
-  if (known.includes(plainName(name))) return undefined;
-  const nearest = nearestWord(plainName(name), known);
-  return nearest === undefined ? `valid fields are ${known.join(', ')}` : `did you mean \`${nearest}\`?`;
+export function helpWithUnknownField(name: string, validNames: readonly string[]): string | undefined {
+  if (validNames.includes(plainName(name))) return undefined;
+  const nearest = nearestWord(plainName(name), validNames);
+  return nearest === undefined ? `valid fields are ${validNames.join(', ')}` : `did you mean \`${nearest}\`?`;
 }
 
 /** Normalizes a field name to the kebab-case of its flag. JSON authors may also use camelCase, as in `clusterId`. */
@@ -116,32 +116,34 @@ export function plainName(name: string): string {
 }
 
 function resolveSetting(declared: Field, sources: FieldSources, issues: SettingsIssue[]): Setting {
-  const { fields, path, folder, derived, environment } = sources;
+  const { fields, path, folder: directory, derived, environment } = sources;
   const { field, isPath, usual, isBoolean, variable } = declared;
   const common = { field, isPath, usual, isBoolean };
   const override = variable === undefined ? '' : (environment[variable] ?? '');
   if (variable !== undefined && override !== '')
     return { ...common, texts: [override], origin: { kind: 'variable', name: variable } };
   const written = Object.keys(fields).find((name) => plainName(name) === field);
-  const given = written === undefined ? derived[field] : undefined;
-  if (written === undefined && given === undefined)
+  const derivedValue = written === undefined ? derived[field] : undefined;
+  if (written === undefined && derivedValue === undefined)
     return { ...common, texts: [], origin: { kind: 'default' } };
   // An error in a derived value belongs to the top-level field that it comes from.
-  const place = given === undefined ? [...path, written ?? field] : [given.from];
+  const fieldPath = derivedValue === undefined ? [...path, written ?? field] : [derivedValue.from];
   const origin: Origin =
-    given === undefined ? { kind: 'file', path: place } : { kind: 'derived', from: given.from };
+    derivedValue === undefined
+      ? { kind: 'file', path: fieldPath }
+      : { kind: 'derived', from: derivedValue.from };
   try {
-    const texts = textsOf(declared, written === undefined ? given?.value : fields[written]);
+    const texts = textsOf(declared, written === undefined ? derivedValue?.value : fields[written]);
     if (texts.some(isS3Address)) return { ...common, isPath: false, texts, origin };
     const problem =
-      isPath && (given === undefined || given.from === field)
+      isPath && (derivedValue === undefined || derivedValue.from === field)
         ? texts.map(findPathError).find((each) => each !== undefined)
         : undefined;
-    if (problem !== undefined) issues.push({ path: place, detail: problem });
-    return { ...common, texts: isPath ? texts.map((text) => resolve(folder, text)) : texts, origin };
+    if (problem !== undefined) issues.push({ path: fieldPath, detail: problem });
+    return { ...common, texts: isPath ? texts.map((text) => resolve(directory, text)) : texts, origin };
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    issues.push({ path: place, detail: error.message });
+    issues.push({ path: fieldPath, detail: error.message });
     return { ...common, texts: [], origin };
   }
 }

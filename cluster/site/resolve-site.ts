@@ -55,18 +55,20 @@ export async function resolveSite(
   sources: SiteSources,
   { host, onWait, isForStart = false }: LoadOptions,
 ): Promise<LoadedSite> {
-  const { site, own } = await findLocalHost(file, host, onWait);
-  const { programs, certificates, faults } = await planSite(site, own, sources);
+  const { site, own: placement } = await findLocalHost(file, host, onWait);
+  const { programs, certificates, faults: issues } = await planSite(site, placement, sources);
   const files = programs
     .flatMap(({ settings }) => settings)
     .flatMap((setting) => fileErrors(host === undefined || isForStart ? setting : sharedPart(setting, site)));
   // Check write access only for a start; `kvorum up` sets `onWait`. Other users may read the configuration without it.
   const needsWrite = onWait !== undefined || (isForStart && !isInStateDirectory(site, sources));
-  const folders = needsWrite ? dataDirectoryErrors(site) : [];
-  const all = withoutRepetitions([...faults, ...files, ...folders].map((issue) => asWritten(issue, site)));
+  const directoryIssues = needsWrite ? dataDirectoryErrors(site) : [];
+  const all = withoutRepetitions(
+    [...issues, ...files, ...directoryIssues].map((issue) => asWritten(issue, site)),
+  );
   if (all.length > 0) throw siteError(site, all);
-  const entries = own?.nodes.length === 0 ? [own.host] : (own?.nodes ?? []);
-  return { site, host: own?.host, node: own?.nodes.at(0), entries, programs, certificates };
+  const entries = placement?.nodes.length === 0 ? [placement.host] : (placement?.nodes ?? []);
+  return { site, host: placement?.host, node: placement?.nodes.at(0), entries, programs, certificates };
 }
 
 /**
@@ -132,8 +134,8 @@ async function findLocalHost(
     if (host !== undefined) return { site, own: namedPlacement(host, nodes, others) };
     if (nodes.length === 0) return { site, own: undefined };
     const machine = localHostInfo();
-    const own = await findLocalPlacement(nodes, others, machine);
-    if (own !== undefined) return { site, own };
+    const placement = await findLocalPlacement(nodes, others, machine);
+    if (placement !== undefined) return { site, own: placement };
     const reason = describeNoLocalHost([...nodes, ...others], machine);
     if (onWait === undefined)
       throw new StoreError('CONFIG_INVALID', reason, {
@@ -150,24 +152,24 @@ function describeNoLocalHost(hosts: readonly string[], { name, addresses }: Loca
 }
 
 /** Keeps the files that every host gets with the configuration's directory. Credentials may differ from host to host. */
-function sharedPart(setting: Setting, { folder }: SiteFile): Setting {
+function sharedPart(setting: Setting, { folder: directory }: SiteFile): Setting {
   const isShared = (path: string): boolean =>
-    path.startsWith(folder + sep) && !CREDENTIAL_FIELD.test(setting.field);
+    path.startsWith(directory + sep) && !CREDENTIAL_FIELD.test(setting.field);
   return { ...setting, texts: setting.texts.filter(isShared) };
 }
 
 /** Checks that the file in a setting is readable and, if secret, not world-readable. Skips files that processes create. */
 function fileErrors({ field, texts, isPath, origin }: Setting): readonly SettingsIssue[] {
-  const place = fieldPathOf(field, origin);
-  if (!isPath || place === undefined) return [];
+  const fieldPath = fieldPathOf(field, origin);
+  if (!isPath || fieldPath === undefined) return [];
   return texts.flatMap((path) => {
     try {
       accessSync(path, constants.R_OK);
       return SECRET_FILE_FIELD.test(field) && isWorldReadable(path)
-        ? [{ path: place, detail: worldReadableWarning(path) }]
+        ? [{ path: fieldPath, detail: worldReadableWarning(path) }]
         : [];
     } catch (error) {
-      return [{ path: place, detail: `cannot be read: ${errorMessage(error)}`, code: systemCode(error) }];
+      return [{ path: fieldPath, detail: `cannot be read: ${errorMessage(error)}`, code: systemCode(error) }];
     }
   });
 }

@@ -60,10 +60,10 @@ export function nodesOf(value: unknown, issues: SettingsIssue[]): readonly strin
   const seen: string[] = [];
   for (const [at, item] of items.entries()) {
     try {
-      const places = parseHosts(typeof item === 'string' ? item : '');
-      const twice = places.find((place) => seen.includes(place));
+      const addresses = parseHosts(typeof item === 'string' ? item : '');
+      const twice = addresses.find((address) => seen.includes(address));
       if (twice !== undefined) throw new OperationError('BAD_USAGE', `${twice} is listed twice.`);
-      seen.push(...places);
+      seen.push(...addresses);
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
       issues.push({ path: Array.isArray(value) ? ['hosts', at] : ['hosts'], detail: error.message });

@@ -30,19 +30,19 @@ export function worldReadableWarning(path: string): string {
 /** Reads the environment variables from the file given in the `environment-file` field. */
 export function readVariables(
   directory: string,
-  found: WrittenField | undefined,
+  field: WrittenField | undefined,
   issues: SettingsIssue[],
 ): ReadEnvironment['variables'] {
-  if (found === undefined) return {};
-  const path = resolve(directory, String(found.value));
+  if (field === undefined) return {};
+  const path = resolve(directory, String(field.value));
   try {
-    if (isWorldReadable(path)) issues.push({ path: [found.name], detail: worldReadableWarning(path) });
+    if (isWorldReadable(path)) issues.push({ path: [field.name], detail: worldReadableWarning(path) });
     const { variables, faults: wrong } = readEnvironment(textOf(readFileSync(path), path));
-    for (const detail of wrong) issues.push({ path: [found.name], detail: `${basename(path)}, ${detail}` });
+    for (const detail of wrong) issues.push({ path: [field.name], detail: `${basename(path)}, ${detail}` });
     return variables;
   } catch (error) {
     issues.push({
-      path: [found.name],
+      path: [field.name],
       detail: `cannot be read: ${errorMessage(error)}`,
       code: systemCode(error),
     });
@@ -52,25 +52,25 @@ export function readVariables(
 
 /** Returns the variables of an `environment` field. */
 export function variablesOf(
-  found: WrittenField | undefined,
+  field: WrittenField | undefined,
   path: FieldPath,
   issues: SettingsIssue[],
 ): Record<string, string> {
-  if (found?.value === undefined || found.value === null) return {};
+  if (field?.value === undefined || field.value === null) return {};
   const variables: Record<string, string> = {};
-  if (isRecord(found.value)) {
-    for (const [name, value] of Object.entries(found.value)) {
+  if (isRecord(field.value)) {
+    for (const [name, value] of Object.entries(field.value)) {
       if (typeof value === 'string') variables[name] = value;
       else
         issues.push({
-          path: [...path, found.name, name],
+          path: [...path, field.name, name],
           detail:
             value === null ? 'has no value; a value that starts with `#` needs quotes' : 'must be a string',
         });
     }
   } else
     issues.push({
-      path: [...path, found.name],
+      path: [...path, field.name],
       detail: 'must be a mapping, as in `{ NODE_ENV: production }`',
     });
   return variables;

@@ -82,9 +82,9 @@ function printReports(migrations: readonly MigrationReport[], { json, dryRun = f
   );
   for (const { collection, samples = [] } of migrations)
     for (const { key, before, after } of samples) {
-      print(`\n${collection} ${shown(key)}`);
-      print(`  before  ${shown(before)}`);
-      print(`  after   ${shown(after)}`);
+      print(`\n${collection} ${formatValue(key)}`);
+      print(`  before  ${formatValue(before)}`);
+      print(`  after   ${formatValue(after)}`);
     }
   const refusals = migrations.at(-1)?.refusals ?? [];
   if (refusals.length > 0) {
@@ -97,6 +97,6 @@ function printReports(migrations: readonly MigrationReport[], { json, dryRun = f
   if (dryRun) note('This was a dry run: nothing was changed.');
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   return printable(toTypedJson(value));
 }

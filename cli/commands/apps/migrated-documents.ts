@@ -26,7 +26,7 @@ export class MigratedDocuments {
   /**
    * Throws MIGRATION_FAILED if the results violate a unique index, so that the migration cannot complete in any order.
    *
-   * @param work - with the client of a dry run
+   * @param cli - a context whose client performs a dry run
    */
   async checkUniqueIndexes({ client, call }: CliContext): Promise<void> {
     for (const [name, texts] of this.#texts) {

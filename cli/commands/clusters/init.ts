@@ -76,10 +76,10 @@ export function addInitCommand(program: Command): void {
     EXAMPLES,
   ).action(async (flags: InitFlags) => {
     const { json = false, out } = flags;
-    const answers = await readAnswers(flags);
-    const files = await writeSite(answers, out);
+    const choices = await readChoices(flags);
+    const files = await writeSite(choices, out);
     if (json) printJson({ files });
-    else printNextSteps(files, answers, out);
+    else printNextSteps(files, choices, out);
   });
 }
 
@@ -101,7 +101,7 @@ function parseHealth(path: string): string {
   return path.startsWith('/') ? path : `/${path}`;
 }
 
-async function readAnswers(flags: InitFlags): Promise<SiteAnswers> {
+async function readChoices(flags: InitFlags): Promise<SiteAnswers> {
   const { hosts, names, backups, clusterId, shop, service, health } = flags;
   if (health !== undefined && service === undefined) throw badUsage('--health needs --service');
   const terminal = context().stdin.isTTY
@@ -111,9 +111,9 @@ async function readAnswers(flags: InitFlags): Promise<SiteAnswers> {
   const ask = async (flag: string, given: string | undefined, question: string): Promise<string> => {
     if (given !== undefined) return given.trim();
     if (terminal === undefined) throw badUsage(`without a terminal, ${flag} is required`);
-    const answer = await promptUser(terminal, question);
-    if (answer === undefined) throw new CommandFailure('ABORTED', EXIT.interrupted, 'no file was written');
-    return answer.trim();
+    const reply = await promptUser(terminal, question);
+    if (reply === undefined) throw new CommandFailure('ABORTED', EXIT.interrupted, 'no file was written');
+    return reply.trim();
   };
   try {
     const machines = await ask(
@@ -158,11 +158,11 @@ function parse(hosts: string): readonly string[] {
   }
 }
 
-async function writeSite(answers: SiteAnswers, out: string): Promise<readonly string[]> {
+async function writeSite(choices: SiteAnswers, out: string): Promise<readonly string[]> {
   const { siteFiles } = await import('../../../cluster/site/site-files.ts');
   const { writeNewFiles } = await import('../../../src/lib/files/new-files.ts');
   const { makeFolder } = await import('../../../src/lib/files/persist-file.ts');
-  const files = siteFiles(answers);
+  const files = siteFiles(choices);
   try {
     makeFolder(out, 0o700);
   } catch (error) {
@@ -171,7 +171,7 @@ async function writeSite(answers: SiteAnswers, out: string): Promise<readonly st
   }
   await writeNewFiles(
     files.map(({ name, ...file }) => ({ ...file, path: join(out, name) })),
-    JSON.stringify(answers),
+    JSON.stringify(choices),
   );
   return files.map(({ name }) => join(out, name));
 }

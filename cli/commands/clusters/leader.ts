@@ -33,8 +33,8 @@ function addTransferCommand(parent: Command): void {
     const id = node === undefined ? undefined : await findMember(node, cli);
     const startedMs = performance.now();
     const leader = await cli.client.leader.transfer(id, cli.call);
-    const tookMs = Math.ceil(performance.now() - startedMs);
-    printDone(flags, { leader, tookMs }, `node ${leader} is the leader now (${tookMs} ms)`);
+    const durationMs = Math.ceil(performance.now() - startedMs);
+    printDone(flags, { leader, tookMs: durationMs }, `node ${leader} is the leader now (${durationMs} ms)`);
     // A cluster of an earlier release has no preferred leaders, and rejects the query.
     const preferred = (await cli.client.leader.preference(cli.call).catch(() => undefined))?.members ?? [];
     if (preferred.length === 0 || preferred.includes(leader)) return;

@@ -76,9 +76,9 @@ async function lossOf({ client, call }: CliContext, keys: readonly string[]): Pr
   return { question: confirmationQuestion(gone), gone };
 }
 
-function confirmationQuestion(gone: readonly string[]): string {
-  const question = gone.length === 1 ? 'Delete this key?' : `Delete these ${gone.length} keys?`;
-  const isOwn = gone.some((line) => line.startsWith(INTERNAL_KEY_PREFIX));
+function confirmationQuestion(keys: readonly string[]): string {
+  const question = keys.length === 1 ? 'Delete this key?' : `Delete these ${keys.length} keys?`;
+  const isOwn = keys.some((line) => line.startsWith(INTERNAL_KEY_PREFIX));
   return isOwn ? `Gateways and alerts need the keys under ${INTERNAL_KEY_PREFIX}. ${question}` : question;
 }
 
@@ -163,10 +163,10 @@ export async function keysToDelete(
   cli: CliContext,
   ranges: readonly TextRange[],
 ): Promise<readonly string[]> {
-  const parts: (readonly string[])[] = [];
+  const keyLists: (readonly string[])[] = [];
   for (const range of ranges.flatMap(withoutInternalKeys))
-    parts.push((await ifAllowed(keysIn(cli, range))) ?? [`every key ${describeRange(range)}`]);
-  return parts.flat();
+    keyLists.push((await ifAllowed(keysIn(cli, range))) ?? [`every key ${describeRange(range)}`]);
+  return keyLists.flat();
 }
 
 function keysIn({ client, call }: CliContext, range: TextRange): Promise<readonly string[]> {

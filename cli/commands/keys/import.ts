@@ -220,16 +220,16 @@ async function grantLeases({ client, call }: CliContext, entries: readonly Entry
  */
 async function readEntries(file: string): Promise<readonly ReadEntry[]> {
   const entries: ReadEntry[] = [];
-  const faults: string[] = [];
+  const errors: string[] = [];
   for await (const { line, text } of readJsonChunks(file)) {
     try {
       for (const each of parseChunk(text, 'JSON as `kvorum export` writes it'))
         entries.push({ ...checkEntryLine(each), line });
     } catch (error) {
-      faults.push(`line ${line}: ${printable(errorMessage(error))}`);
-      if (faults.length >= ERRORS_MAX) break;
+      errors.push(`line ${line}: ${printable(errorMessage(error))}`);
+      if (errors.length >= ERRORS_MAX) break;
     }
   }
-  if (faults.length > 0) throw badUsage(`nothing was imported. ${faults.join('\n')}`);
+  if (errors.length > 0) throw badUsage(`nothing was imported. ${errors.join('\n')}`);
   return entries;
 }

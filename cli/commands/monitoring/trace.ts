@@ -69,11 +69,11 @@ async function requestsOf(
   };
 }
 
-function showList(found: RequestSearchResult<RequestSummary>, { json = false }: TraceFlags): void {
-  if (json) return printJson(found);
-  reportUnresponsive(found.silent);
-  if (found.requests.length === 0) return;
-  const rows = found.requests.map(({ startMs, id, status, tookMs, method, path, to = '', error = '' }) => [
+function showList(result: RequestSearchResult<RequestSummary>, { json = false }: TraceFlags): void {
+  if (json) return printJson(result);
+  reportUnresponsive(result.silent);
+  if (result.requests.length === 0) return;
+  const rows = result.requests.map(({ startMs, id, status, tookMs, method, path, to = '', error = '' }) => [
     formatTimestamp(startMs),
     id,
     String(status),
@@ -95,8 +95,12 @@ async function noRequests(
     : 'No gateway has recorded a failed or slow request.';
 }
 
-function showOne(id: string, found: RequestSearchResult<HandledRequest>, { json = false }: TraceFlags): void {
-  const { requests, silent } = found;
+function showOne(
+  id: string,
+  result: RequestSearchResult<HandledRequest>,
+  { json = false }: TraceFlags,
+): void {
+  const { requests, silent } = result;
   if (requests.length === 0) {
     if (!json) reportUnresponsive(silent);
     throw notFound(
@@ -104,7 +108,7 @@ function showOne(id: string, found: RequestSearchResult<HandledRequest>, { json 
       'They keep the last 1,000 requests, and failed or slow ones for longer. `npx kvorum why refused ID` searches the logs.',
     );
   }
-  if (json) return printJson(found);
+  if (json) return printJson(result);
   reportUnresponsive(silent);
   const rows = requestTree(requests);
   const wholeMs = Math.max(1, ...rows.map(({ startMs, tookMs }) => startMs + tookMs));

@@ -77,8 +77,8 @@ function addAddRoleCommand(parent: Command): void {
     await checkDryRun(cli, flags, put);
     if (!(await isConfirmed(flags, () => lostBy(cli, name, granted, flags)))) return;
     await put(cli);
-    const rights = [...read, ...own].map((text) => parsePermissionText('read', text));
-    await warnOfSecretReaders(cli, [name], [{ name, rights, roles }]);
+    const permissions = [...read, ...own].map((text) => parsePermissionText('read', text));
+    await warnOfSecretReaders(cli, [name], [{ name, rights: permissions, roles }]);
     if (flags.json === true) return printJson({ name, ...granted });
     note(`${replace === true ? 'replaced' : 'added'} the role ${name}`);
     if (replace !== true) note(`Next, grant it to a user: npx kvorum user grant NAME ${name}`);

@@ -19,12 +19,12 @@ const INTENDED = ['admin', 'gateway'];
 /**
  * Warns of each of these custom roles that can read the gateways' private keys, or replace the keys that services trust.
  *
- * @param known - stands in for the cluster's roles if the caller cannot list them
+ * @param fallbackRoles - stands in for the cluster's roles if the caller cannot list them
  */
 export async function warnOfSecretReaders(
   { client, call }: Pick<CliContext, 'client' | 'call'>,
   names: readonly string[],
-  known: readonly AuthRole[] = [],
+  fallbackRoles: readonly AuthRole[] = [],
 ): Promise<void> {
   if (names.length === 0) return;
   const roles = await allItems('roles', async (last?: AuthRole) => {
@@ -32,7 +32,7 @@ export async function warnOfSecretReaders(
     return expectKind((await client.machine(AUTH_REQUESTS).query(query, call)).result, 'roles');
   }).catch((error: unknown) => {
     // The command itself has succeeded.
-    if (error instanceof StoreError) return known;
+    if (error instanceof StoreError) return fallbackRoles;
     throw error;
   });
   const readers = rolesWith(readsSecrets, roles);

@@ -44,8 +44,8 @@ function addAddTokenCommand(parent: Command): void {
     const options = { ...call, ...withoutUndefined({ label, ttlMs: ttl }) };
     if (certificate !== undefined) {
       const { id } = accepted(await client.auth.addCertificate(user, await readFile(certificate), options));
-      const said = `the certificate now authenticates ${user}; \`npx kvorum token delete ${id}\` revokes this`;
-      return printDone(flags, { id, user, certificate }, said);
+      const message = `the certificate now authenticates ${user}; \`npx kvorum token delete ${id}\` revokes this`;
+      return printDone(flags, { id, user, certificate }, message);
     }
     const { id, token } = accepted(await client.auth.createToken(user, options));
     if (flags.json === true) return printJson({ id, user, token });

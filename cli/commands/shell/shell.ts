@@ -88,10 +88,10 @@ async function runInteractive(
   process.on('SIGINT', () => undefined);
   let history = readHistory();
   for (;;) {
-    const asked = await ask(history, create);
-    history = asked.history;
-    if (asked.line === undefined || END.test(asked.line.trim())) break;
-    await runLine(asked.line, flags, environment);
+    const input = await ask(history, create);
+    history = input.history;
+    if (input.line === undefined || END.test(input.line.trim())) break;
+    await runLine(input.line, flags, environment);
   }
   writeHistory(history);
 }

@@ -70,23 +70,23 @@ export async function* decryptStream(
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { start, whole, close } = await peek(stored, ARMOR_MAGIC.length);
+  const { start, whole: stream, close } = await peek(stored, ARMOR_MAGIC.length);
   try {
-    yield* needsDecryption(start, identities, name) ? decrypted(whole, identities, name) : whole;
+    yield* needsDecryption(start, identities, name) ? decrypted(stream, identities, name) : stream;
   } finally {
     close();
   }
 }
 
 async function* decrypted(
-  whole: AsyncIterable<Uint8Array>,
+  stream: AsyncIterable<Uint8Array>,
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let sourceError: unknown;
   async function* observed(): AsyncGenerator<Uint8Array> {
     try {
-      yield* whole;
+      yield* stream;
     } catch (error) {
       sourceError = error;
       throw error;
@@ -119,7 +119,7 @@ export function lacksIdentity(error: unknown): boolean {
 }
 
 /**
- * Reads at least this many bytes of a stream, unless it is shorter. `whole` yields the stream from its beginning.
+ * Reads at least `length` bytes of a stream, unless it is shorter. `stream` yields all bytes, including `start`.
  * `close` releases the stream if it is not read to its end, without waiting for a pending read.
  */
 export async function peek(
@@ -137,11 +137,11 @@ export async function peek(
     if (next.done === true) break;
     start = Buffer.concat([start, next.value]);
   }
-  async function* whole(): AsyncGenerator<Uint8Array> {
+  async function* stream(): AsyncGenerator<Uint8Array> {
     yield start;
     yield* { [Symbol.asyncIterator]: () => source };
   }
-  return { start, whole: whole(), close: () => void source.return?.().catch(() => undefined) };
+  return { start, whole: stream(), close: () => void source.return?.().catch(() => undefined) };
 }
 
 function needsDecryption(start: Uint8Array, identities: Identities, name: string): boolean {

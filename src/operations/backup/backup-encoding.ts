@@ -41,9 +41,13 @@ export async function* decodeStream(
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { start, whole, close } = await peek(decryptStream(stored, identities, name), GZIP_MAGIC.length);
+  const {
+    start,
+    whole: stream,
+    close,
+  } = await peek(decryptStream(stored, identities, name), GZIP_MAGIC.length);
   try {
-    yield* isGzip(start) ? through(whole, createGunzip) : whole;
+    yield* isGzip(start) ? through(stream, createGunzip) : stream;
   } catch (error) {
     throw gzipError(error, name);
   } finally {

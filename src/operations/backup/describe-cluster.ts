@@ -52,10 +52,10 @@ export function clusterClock(client: Client): BackupClock {
     nowMs: () => Date.now() + offsetMs,
     sleep: (ms, signal) => sleep(ms, { signal }),
     synchronize: async () => {
-      const askedMs = Date.now();
+      const requestedMs = Date.now();
       const wallMs = (await describeCluster(client).catch(() => undefined))?.wallMs;
       if (wallMs !== undefined)
-        offsetMs = Math.abs(wallMs - askedMs) > SKEW_IGNORED_MS ? wallMs - askedMs : 0;
+        offsetMs = Math.abs(wallMs - requestedMs) > SKEW_IGNORED_MS ? wallMs - requestedMs : 0;
     },
   };
 }

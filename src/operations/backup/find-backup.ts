@@ -43,14 +43,14 @@ export async function findNewestInDirectory(
  */
 export async function findNewestKnownToCluster(client: Client, call: CallOptions): Promise<string> {
   const { good, runs } = await new BackupsClient(client).list(call);
-  const known = [...good, ...runs.filter(({ fault }) => fault === undefined)].toSorted(
+  const goodRuns = [...good, ...runs.filter(({ fault }) => fault === undefined)].toSorted(
     (one, other) => other.id - one.id,
   );
-  for (const { place, file } of known.filter(isVerifiable)) {
+  for (const { place, file } of goodRuns.filter(isVerifiable)) {
     const path = childPath(place, file);
     if ((await (await openStorage(place)).stat(path)) !== undefined) return path;
   }
-  const [last] = known;
+  const [last] = goodRuns;
   throw new OperationError(
     'NOT_FOUND',
     last === undefined

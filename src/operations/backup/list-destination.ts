@@ -27,10 +27,10 @@ export async function listDestination(
   identities: Identities,
   notify: (message: string) => void,
 ): Promise<readonly StoredFile[]> {
-  const { storage, place, logPlace } = inventory;
-  const segments = await listSegments(storage, place, logPlace);
+  const { storage, place: directory, logPlace: logDirectory } = inventory;
+  const segments = await listSegments(storage, directory, logDirectory);
   const files: StoredFile[] = [];
-  const listed = await listBackups(storage, place, identities);
+  const listed = await listBackups(storage, directory, identities);
   const histories = historiesOf(listed, []);
   for (const { path, bytes, header } of listed) {
     if (header instanceof Error) notify(header.message);
@@ -38,16 +38,16 @@ export async function listDestination(
       ? header
       : histories.find(({ unread }) => unread.some((each) => each.path === path))?.lineage;
     const file = basename(path);
-    const known = isReadable(header)
+    const labelOrError = isReadable(header)
       ? { index: header.position.index, revision: header.revision, wallMs: header.takenMs }
       : await inventory.readLabel(file);
-    const label = known instanceof Error || header === undefined ? undefined : known;
-    const own = segments.filter((segment) => file.startsWith(segment.files));
+    const label = labelOrError instanceof Error || header === undefined ? undefined : labelOrError;
+    const planSegments = segments.filter((segment) => file.startsWith(segment.files));
     const index = label?.index ?? NaN;
-    const span = unbrokenSpans(own).find(
+    const span = unbrokenSpans(planSegments).find(
       ({ afterIndex, lastIndex }) => afterIndex <= index && index <= lastIndex,
     );
-    const last = own.findLast(({ lastIndex }) => lastIndex === span?.lastIndex);
+    const last = planSegments.findLast(({ lastIndex }) => lastIndex === span?.lastIndex);
     files.push({
       file,
       bytes,

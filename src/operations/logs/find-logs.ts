@@ -16,11 +16,11 @@ const DATA_DIRECTORY = 'data';
 
 /**
  * Finds the logs in a directory and its immediate subdirectories, such as `n1/node.log` of a local cluster. The process
- * is named after the subdirectory, or after the file if the file is directly in `folder`.
+ * is named after the subdirectory, or after the file if the file is directly in `directory`.
  */
 export async function findLogs(directory: string): Promise<readonly FoundLog[]> {
   const entries = await entriesOf(directory);
-  const own = entries.filter((entry) => entry.isFile() && LOG_FILE_PATTERN.test(entry.name));
+  const logFiles = entries.filter((entry) => entry.isFile() && LOG_FILE_PATTERN.test(entry.name));
   const below = await Promise.all(
     entries
       .filter((entry) => entry.isDirectory() && entry.name !== DATA_DIRECTORY)
@@ -32,7 +32,10 @@ export async function findLogs(directory: string): Promise<readonly FoundLog[]> 
       }),
   );
   return [
-    ...own.map(({ name }) => ({ path: join(directory, name), program: name.replace(LOG_FILE_PATTERN, '') })),
+    ...logFiles.map(({ name }) => ({
+      path: join(directory, name),
+      program: name.replace(LOG_FILE_PATTERN, ''),
+    })),
     ...below.flat().map((path) => ({ path, program: basename(dirname(path)) })),
   ];
 }

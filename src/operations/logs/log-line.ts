@@ -114,22 +114,22 @@ function levelOf(value: unknown): Level | undefined {
 
 /**
  * Formats a process's output as a JSON line, with `time` as the first field. If the output is already JSON, its fields
- * override those in `own`.
+ * override those in `processFields`.
  *
- * @param own - fields that identify the writing process
+ * @param processFields - fields that identify the writing process
  */
-export function jsonLineOf(text: string, own: Fields): string {
+export function jsonLineOf(text: string, processFields: Fields): string {
   const time = new Date().toISOString();
   const given = objectIn(text);
   if (given !== undefined) {
     const timeMs = parseTimestampMs(given[TIME_FIELDS.find((key) => given[key] !== undefined) ?? '']);
     const timestamp = timeMs === undefined ? time : new Date(timeMs).toISOString();
     const { time: _, level, ...others } = given;
-    return JSON.stringify({ time: timestamp, level: levelOf(level) ?? 'info', ...own, ...others });
+    return JSON.stringify({ time: timestamp, level: levelOf(level) ?? 'info', ...processFields, ...others });
   }
   const [, message = text, code] = /^error: (.*) \(([A-Z][A-Z_]+)\)$/s.exec(text) ?? [];
   const level = code === undefined ? (readText(text).level ?? 'info') : 'error';
   const [, requestId] = REQUEST.exec(text) ?? [];
   const about = { ...(code !== undefined && { code }), ...(requestId !== undefined && { requestId }) };
-  return JSON.stringify({ time, level, message, ...about, ...own });
+  return JSON.stringify({ time, level, message, ...about, ...processFields });
 }

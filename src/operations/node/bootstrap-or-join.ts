@@ -90,7 +90,7 @@ function joining(options: LaunchOptions, { hosts, replaces }: FoundCluster): Lau
 export async function isLeftOut(
   node: RunningNode,
   options: LaunchOptions,
-  isAsked: () => boolean,
+  isStopRequested: () => boolean,
 ): Promise<boolean> {
   const { hosts, address } = options;
   if (hosts === undefined || address === undefined || options.join !== undefined) return false;
@@ -99,15 +99,15 @@ export async function isLeftOut(
     if (reason.kind === 'failed') code = reason.code;
     return true;
   });
-  for (let pollIntervalMs = performance.now() + EXISTING_CLUSTER_CHECK_MS; ;) {
+  for (let nextCheckMs = performance.now() + EXISTING_CLUSTER_CHECK_MS; ;) {
     const isStopped = await Promise.race([end, sleep(POLL_INTERVAL_MS, false)]);
-    if (node.status().role !== 'forming' || isAsked()) return false;
-    if (!isStopped && performance.now() < pollIntervalMs) continue;
+    if (node.status().role !== 'forming' || isStopRequested()) return false;
+    if (!isStopped && performance.now() < nextCheckMs) continue;
     const isThere = (await findCluster(options, address)) !== undefined;
     if (isThere && node.status().role === 'forming') return true;
     // AMNESIA means that the other nodes remember this founding member from before it lost its data.
     if (isStopped) return code === 'AMNESIA';
-    pollIntervalMs = performance.now() + EXISTING_CLUSTER_CHECK_MS;
+    nextCheckMs = performance.now() + EXISTING_CLUSTER_CHECK_MS;
   }
 }
 
@@ -115,19 +115,19 @@ export async function isLeftOut(
 async function findLocalAddress(hosts: readonly string[], log: EventLog): Promise<string> {
   return poll({ delayMs: RETRY_MS }, async (attempt) => {
     const machine = localHostInfo();
-    const own = await findLocalHosts([...new Set(hosts.map(hostOf))], machine);
-    const places = hosts.filter((place) => own.includes(hostOf(place)));
-    const [place] = places;
-    if (places.length > 1) {
+    const localHosts = await findLocalHosts([...new Set(hosts.map(hostOf))], machine);
+    const addresses = hosts.filter((address) => localHosts.includes(hostOf(address)));
+    const [address] = addresses;
+    if (addresses.length > 1) {
       throw new StoreError(
         'CONFIG_INVALID',
-        `several of the hosts refer to this host: ${places.join(', ')}`,
+        `several of the hosts refer to this host: ${addresses.join(', ')}`,
         {
           advice: "Give this node's address with --address.",
         },
       );
     }
-    if (place !== undefined) return place;
+    if (address !== undefined) return address;
     if (attempt === 1) {
       const { name, addresses } = machine;
       log.warn('no host is this machine yet', {

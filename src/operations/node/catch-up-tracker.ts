@@ -40,8 +40,8 @@ export class CatchUpTracker {
   }
 }
 
-function withRate(words: string, rate: number | undefined, text: (rate: number) => string): string {
-  return rate === undefined || rate === 0 ? words : `${words}, ${text(rate)}/s`;
+function withRate(description: string, rate: number | undefined, text: (rate: number) => string): string {
+  return rate === undefined || rate === 0 ? description : `${description}, ${text(rate)}/s`;
 }
 
 /** Describes how much of a snapshot is still to be sent, such as `60%, 2.0 MiB to go`. */

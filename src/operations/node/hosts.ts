@@ -21,11 +21,11 @@ export interface LocalHostInfo {
 
 /** Parses a list such as `10.0.0.1, kv2.example.org:7402` into `host:port` entries. Throws OperationError. */
 export function parseHosts(text: string): readonly string[] {
-  const places = splitList(text).map(parseHost);
-  if (places.length === 0) throw new OperationError('BAD_USAGE', 'It names no host.');
-  const twice = places.find((place, at) => places.indexOf(place) < at);
+  const addresses = splitList(text).map(parseHost);
+  if (addresses.length === 0) throw new OperationError('BAD_USAGE', 'It names no host.');
+  const twice = addresses.find((address, at) => addresses.indexOf(address) < at);
   if (twice !== undefined) throw new OperationError('BAD_USAGE', `It names ${twice} twice.`);
-  return places;
+  return addresses;
 }
 
 function parseHost(text: string): string {
@@ -41,8 +41,8 @@ function parseHost(text: string): string {
 }
 
 /** Returns the host part of `host:port`, without IPv6 brackets. */
-export function hostOf(place: string): string {
-  return place.slice(0, place.lastIndexOf(':')).replaceAll(/[[\]]/g, '');
+export function hostOf(address: string): string {
+  return address.slice(0, address.lastIndexOf(':')).replaceAll(/[[\]]/g, '');
 }
 
 /** Describes the host that runs this process. */

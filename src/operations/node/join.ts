@@ -65,17 +65,17 @@ async function join(
     wantsVote,
     replaces,
     ask: async (incarnation, { isRetry }) => {
-      const place = await requestSlot(
+      const slot = await requestSlot(
         client,
         { address, incarnation, wantsVote, replaces, isRetry },
         log,
       ).catch(invitation === undefined ? adviseToken : undefined);
       const certificate =
         invitation === undefined
-          ? await selfIssuedCertificate(options, place, address)
+          ? await selfIssuedCertificate(options, slot, address)
           : await firstCertificate(invitation, incarnation, { endpoints, timeoutMs });
       if (certificate !== undefined) await storeNodeCertificate(dir, certificate);
-      return place;
+      return slot;
     },
   });
 }

@@ -27,27 +27,27 @@ export interface LaunchControl {
  * @throws StoreError if the node cannot start
  */
 export async function launchNode(
-  given: LaunchOptions,
+  launchOptions: LaunchOptions,
   log: EventLog,
   control: LaunchControl,
 ): Promise<RunningNode> {
   for (let joins = false; ; joins = true) {
-    await waitForDisk(given.dir, log);
-    const options = await resolveHosts(given, log, { joins });
+    await waitForDisk(launchOptions.dir, log);
+    const options = await resolveHosts(launchOptions, log, { joins });
     const message = loopbackWarning(options);
     if (message !== undefined) log.warn('out of reach', { message });
     const settings = await settingsFrom(options, await identityOf(options, log));
     const node = await waitForSpace(log, () => startNode(settings, { log, waitsForAddress: true }));
     control.onStarted(node);
-    await writeListenFile(node, given, log);
-    const isFounding = given.hosts !== undefined && node.status().role === 'forming';
+    await writeListenFile(node, launchOptions, log);
+    const isFounding = launchOptions.hosts !== undefined && node.status().role === 'forming';
     if (!isFounding || !(await isLeftOut(node, options, () => control.isStopRequested))) {
       await seekRole(node, options, log);
       return node;
     }
     log.warn('the cluster exists already', { next: 'this node joins it' });
     await node.stop();
-    await discardBootstrapState(given.dir);
+    await discardBootstrapState(launchOptions.dir);
   }
 }
 

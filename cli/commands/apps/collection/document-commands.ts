@@ -51,18 +51,18 @@ function addGetCommand(parent: Command): void {
       flags: DataFlags & { readonly by?: string },
     ) => {
       const texts = [first, ...more];
-      const found =
+      const documents =
         flags.by === undefined
           ? await getByKeys(cli, name, texts)
           : [await getByIndex(cli, name, flags.by, texts)];
       const isIndented = context().stdout.isTTY && flags.json !== true;
-      for (const document of found) {
+      for (const document of documents) {
         if (document instanceof CommandFailure) continue;
         const line = toTypedJson(document);
         const lines = isIndented ? JSON.stringify(JSON.parse(line), undefined, 2).split('\n') : [line];
         print(lines.map(printable).join('\n'));
       }
-      const failure = found.find((document) => document instanceof CommandFailure);
+      const failure = documents.find((document) => document instanceof CommandFailure);
       if (failure !== undefined) throw failure;
     },
   );

@@ -41,8 +41,8 @@ export function addExportCommand(parent: Command): void {
       (output) => writeDocuments(cli, name, flags, (lines) => output.writeFile(lines)),
       { force: flags.force, mode: EXPORT_MODE },
     );
-    const words = `${plural(documents, 'document')} written to ${file}`;
-    printDone(flags, { collection: name, file, documents }, words);
+    const message = `${plural(documents, 'document')} written to ${file}`;
+    printDone(flags, { collection: name, file, documents }, message);
   });
 }
 

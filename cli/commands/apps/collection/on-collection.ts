@@ -7,10 +7,10 @@ import { printable } from '../../../output/printable.ts';
 /** Like `onCluster`, but escapes control characters in errors, which quote the names of users' fields. */
 export function onCollection<Typed extends readonly unknown[]>(
   command: Command,
-  act: (cli: CliContext, ...typed: Typed) => Promise<void>,
+  action: (cli: CliContext, ...typed: Typed) => Promise<void>,
 ): void {
   onCluster(command, (cli, ...typed: Typed) =>
-    act(cli, ...typed).catch((cause: unknown) => {
+    action(cli, ...typed).catch((cause: unknown) => {
       throw printableError(cause);
     }),
   );

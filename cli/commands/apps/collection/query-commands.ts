@@ -106,10 +106,10 @@ export function addQueryCommands(parent: Command): void {
 async function query(
   cli: CliContext,
   name: string,
-  given: string | undefined,
+  indexName: string | undefined,
   flags: ReadFlags,
 ): Promise<void> {
-  const selected = await selectDocuments(cli, name, given, flags);
+  const selected = await selectDocuments(cli, name, indexName, flags);
   if (flags.count === true) {
     const count = await countOf(cli, selected, flags);
     return printResult(flags, { count }, String(count));
@@ -130,10 +130,10 @@ async function query(
 async function watch(
   cli: CliContext,
   name: string,
-  given: string | undefined,
+  indexName: string | undefined,
   flags: ReadFlags,
 ): Promise<void> {
-  const { collection, index, range } = await selectDocuments(cli, name, given, flags);
+  const { collection, index, range } = await selectDocuments(cli, name, indexName, flags);
   const { reverse, limit, afterRevision, json = false } = flags;
   for await (const change of collection.watch(index, {
     ...range,
@@ -152,13 +152,13 @@ async function watch(
 async function writeMany(
   cli: CliContext,
   name: string,
-  given: string | undefined,
+  indexName: string | undefined,
   flags: WriteFlags,
   patch: Readonly<Record<string, unknown>> | undefined,
 ): Promise<void> {
-  if ((given ?? flags.where) === undefined)
+  if ((indexName ?? flags.where) === undefined)
     throw badUsage('name an index, or select the documents with --where');
-  const selected = await selectDocuments(cli, name, given, flags, ({ message, isWide }) => {
+  const selected = await selectDocuments(cli, name, indexName, flags, ({ message, isWide }) => {
     if (patch !== undefined || !isWide || flags.force === true) return printWarning(message);
     throw badUsage(
       printable(`${message}, so the condition would keep no document; correct it, or add --force`),

@@ -24,9 +24,9 @@ export function keyFieldOf(name: string, sources: readonly (string | undefined)[
 /** Returns a client without a schema, whose first write creates the collection. */
 export function untypedWriter(
   { client }: CliContext,
-  given: Pick<DefinedCollection, 'name' | 'key' | 'ttlMs'>,
+  definition: Pick<DefinedCollection, 'name' | 'key' | 'ttlMs'>,
 ): Collection<UntypedCollection> {
   // Writes carry this definition. It has no indexes, so that they cannot bring back one that is dropped meanwhile.
-  const shape = new DocumentShape(given.name, 'any');
-  return client.collection<UntypedCollection>({ ...given, indexes: [], shape });
+  const shape = new DocumentShape(definition.name, 'any');
+  return client.collection<UntypedCollection>({ ...definition, indexes: [], shape });
 }

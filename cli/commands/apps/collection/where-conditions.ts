@@ -84,9 +84,9 @@ export function parseCondition(text: string): Condition {
  *
  * @throws CommandFailure BAD_USAGE if an unknown field seems to end with a part of another operator, as in `name^=A`
  */
-export async function doubtAbout(condition: Condition, known: KnownFields): Promise<Doubt | undefined> {
+export async function doubtAbout(condition: Condition, knownFields: KnownFields): Promise<Doubt | undefined> {
   const { text, path, operator, values } = condition;
-  const used = await known.shapes.inUse(path);
+  const used = await knownFields.shapes.inUse(path);
   const isDeclared = declares(used, path);
   const shape = shapeAt(used, path);
   const isOrdered = ORDERS.has(operator);
@@ -97,20 +97,20 @@ export async function doubtAbout(condition: Condition, known: KnownFields): Prom
       return candidates.some((value) => accepts(isOrdered ? kinds : field, toJson(value)));
     };
     if (values[0] === null || allows(shape)) return undefined;
-    if (allows(shapeAt(await known.shapes.withDerivedKinds(used, Infinity), path))) return undefined;
+    if (allows(shapeAt(await knownFields.shapes.withDerivedKinds(used, Infinity), path))) return undefined;
     return {
       message: `--where ${text}: the schema has ${describeShape(shape)} in ${path}`,
       isWide: operator === '!=',
     };
   }
   // The index of a renamed field stays until someone drops it.
-  const wasDeclared = declares(known.shapes.united, path);
-  const isNamed = isDeclared || (!wasDeclared && known.indexed.includes(path));
+  const wasDeclared = declares(knownFields.shapes.united, path);
+  const isNamed = isDeclared || (!wasDeclared && knownFields.indexed.includes(path));
   const needsType = operator !== '=' && values[0] !== null;
   if (isNamed && !needsType && !path.includes('.')) return undefined;
   let isStored = false;
   let problem: string | undefined;
-  for await (const document of known.scan()) {
+  for await (const document of knownFields.scan()) {
     const value = valueIn(document, path.split('.'));
     const list = listOnPath(document, path);
     isStored ||= value !== undefined;

@@ -115,11 +115,11 @@ async function read(file: string): Promise<ReturnType<typeof readExport>> {
 
 async function inParallel(
   keys: readonly ExportedKey[],
-  act: (key: ExportedKey) => Promise<void>,
+  action: (key: ExportedKey) => Promise<void>,
 ): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {
-    for (let key = keys[next++]; key !== undefined; key = keys[next++]) await act(key);
+    for (let key = keys[next++]; key !== undefined; key = keys[next++]) await action(key);
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, worker));
 }

@@ -54,15 +54,15 @@ export function addEtcdImportCommand(parent: Command): void {
     .option('--etcd-user <name:password>', 'etcd user and password')
     .addHelpText('after', HELP);
   addConfirmFlags(command);
-  onCluster(command, async (cli, place: string, flags: ImportFlags) => {
-    const isRunning = /^https?:\/\//.test(place);
+  onCluster(command, async (cli, source: string, flags: ImportFlags) => {
+    const isRunning = /^https?:\/\//.test(source);
     if (flags.follow === true && !isRunning)
       throw badUsage('--follow needs a running etcd: give its address, such as http://10.0.0.1:2379');
     if (flags.follow === true && flags.keep === true)
       throw badUsage('--follow overwrites keys that change in etcd, so it cannot be used with --keep');
     try {
-      if (isRunning) await importFrom(cli, await openSourceEtcd(cli, accessOf(place, flags)), flags);
-      else await importSnapshot(cli, place, flags);
+      if (isRunning) await importFrom(cli, await openSourceEtcd(cli, accessOf(source, flags)), flags);
+      else await importSnapshot(cli, source, flags);
     } catch (error) {
       throw error instanceof EtcdRefusal ? badUsage(`etcd rejected the request: ${error.message}`) : error;
     }

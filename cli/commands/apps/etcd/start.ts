@@ -112,11 +112,11 @@ async function serve(client: Client, flags: StartFlags): Promise<void> {
 async function withNodeHttp<Result>(
   endpoints: string,
   access: AccessOptions,
-  act: (http: NodeHttp) => Promise<Result>,
+  action: (http: NodeHttp) => Promise<Result>,
 ): Promise<Result> {
   const { NodeHttp } = await import('../../../../src/client/access/node-http.ts');
   using http = new NodeHttp({ endpoints, ...access });
-  return await act(http);
+  return await action(http);
 }
 
 /** Returns the server's own credentials. A saved login is not among them, because it would expire. */

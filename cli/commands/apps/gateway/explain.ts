@@ -45,19 +45,19 @@ async function explain(cli: CliContext, method: string, address: string, flags: 
   const headers = Object.fromEntries((flags.header ?? []).map(parseHeader));
   const { file } = flags;
   const settings = file === undefined ? settingsIn(await readLive(cli)) : await loadFile(file);
-  const found = explainAddress(settings, { method, address, headers });
-  if (found.kind === 'refused') throw refused(found.reason, found.advice);
-  if (found.kind === 'own') {
+  const explanation = explainAddress(settings, { method, address, headers });
+  if (explanation.kind === 'refused') throw refused(explanation.reason, explanation.advice);
+  if (explanation.kind === 'own') {
     const rules = { to: 'the gateway itself' };
     if (flags.json === true) printJson({ route: 'none', rules, instances: [], others: [] });
     else printTable(['RULE', 'VALUE'], Object.entries(rules));
     return;
   }
-  if (found.kind === 'unknown') {
+  if (explanation.kind === 'unknown') {
     const what = `no route matches ${method.toUpperCase()} ${address}, so the gateway responds with 404`;
-    throw found.near === '' ? notFound(what, ADD_ROUTE) : notFound(`${what}; ${found.near}`);
+    throw explanation.near === '' ? notFound(what, ADD_ROUTE) : notFound(`${what}; ${explanation.near}`);
   }
-  const { route, table, others, isEndless, needsShop, rewritten } = found;
+  const { route, table, others, isEndless, needsShop, rewritten } = explanation;
   const [instances, gateways] = await Promise.all([
     instancesOf(cli, route, table).catch((error: unknown) => {
       // With `--file`, tolerate an unavailable store: only the list of instances needs it.

@@ -42,13 +42,13 @@ export const GATEWAY_GUIDE: GatewayGuide = {
         ...none,
         text: `No route matches, so the gateway responds with 404${found.near && `; ${found.near}`}.`,
       };
-    return answerBy(found, defaultsMs);
+    return explainMatch(found, defaultsMs);
   },
   check: (document) => void checkSettings(read(document), 'the earlier revision'),
   diff: (before, after) => diffLines(linesOf(before), linesOf(after)),
 };
 
-function answerBy(
+function explainMatch(
   { route, table, rewritten }: Extract<ReturnType<typeof explainAddress>, { kind: 'route' }>,
   defaultsMs: ResponseTimeouts | undefined,
 ): RouteExplanation {
@@ -69,10 +69,10 @@ function rowOf(
 ): Omit<RouteRow, 'services' | 'isDefault'> {
   const { hosts, path, isPrefix, methods, headers, cookies, query } = match;
   const { to: _, ...policies } = describeRoute(route, defaultsMs);
-  const places = hosts.map((host) => `${host}${path}${isPrefix ? '/*' : ''}`);
+  const patterns = hosts.map((host) => `${host}${path}${isPrefix ? '/*' : ''}`);
   return {
     name: route.name,
-    fits: [methods.join(', '), places.join(', ')].filter((part) => part !== '').join(' '),
+    fits: [methods.join(', '), patterns.join(', ')].filter((part) => part !== '').join(' '),
     conditions: [
       ...headers.map(([name, value]) => `${name}: ${value}`),
       ...cookies.map(([name, value]) => `cookie ${name}=${value}`),

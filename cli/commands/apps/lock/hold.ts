@@ -60,12 +60,12 @@ function runLocked(name: string, args: readonly string[], flags: HoldFlags): Pro
       ttlMs: flags.ttl,
       program: args.join(' ').slice(0, LOCK_OWNER_LENGTH_MAX),
     };
-    await using held =
+    await using lock =
       flags.wait === 0
         ? await mutex.tryLock({ ...lockOptions, ...call })
         : await mutex.lock({ ...lockOptions, ...(flags.wait !== undefined && { timeoutMs: flags.wait }) });
-    if (held === undefined) throw lockTakenError(name);
-    const environment = { KVORUM_LOCK: name, KVORUM_LOCK_TOKEN: String(held.token) };
+    if (lock === undefined) throw lockTakenError(name);
+    const environment = { KVORUM_LOCK: name, KVORUM_LOCK_TOKEN: String(lock.token) };
     // Install the handler before spawning: the child may start, and a signal arrive, before this process runs again.
     let isStopped = false;
     context().onStopSignal((stop, isAgain) => {
@@ -74,9 +74,9 @@ function runLocked(name: string, args: readonly string[], flags: HoldFlags): Pro
     });
     releaseWarnings();
     const program = new UserProgram(args, { parent, environment });
-    const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
-    if (fault !== undefined) {
-      context().setExitStatus(fault);
+    const failureStatus = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
+    if (failureStatus !== undefined) {
+      context().setExitStatus(failureStatus);
       return;
     }
     const graceMs = Math.min(flags.ttl * GRACE_TTL_FRACTION, TIMER_MS_MAX);
@@ -86,15 +86,15 @@ function runLocked(name: string, args: readonly string[], flags: HoldFlags): Pro
       program.kill('SIGTERM');
       setTimeout(() => program.kill('SIGKILL'), graceMs).unref();
     };
-    held.signal.addEventListener('abort', stop);
-    if (held.signal.aborted) stop();
+    lock.signal.addEventListener('abort', stop);
+    if (lock.signal.aborted) stop();
     const [status, endedBy] = await program.ended;
-    held.signal.removeEventListener('abort', stop);
-    const isLost = held.signal.aborted;
+    lock.signal.removeEventListener('abort', stop);
+    const isLost = lock.signal.aborted;
     // Wait for the whole process group only after a stop signal or a lost lock. After a normal exit, a script's
     // background processes may keep running.
     if (isStopped || isLost) await program.waitForGroupExit(isLost ? graceMs : undefined);
-    if (isLost) throw held.signal.reason;
+    if (isLost) throw lock.signal.reason;
     // A command that a signal terminated counts as failed, even if this process sent the signal: its work is incomplete.
     context().setExitStatus(status ?? exitStatusOfSignal(endedBy, false));
   });

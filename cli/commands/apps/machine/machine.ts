@@ -51,8 +51,8 @@ function addListCommand(parent: Command): void {
     .addHelpText('after', LIST_HELP);
   addLimitFlag(command);
   onCluster(command, async (cli, flags: DataFlags & LimitFlag) => {
-    const { nodes, answering, fault } = await inspectCluster(cli);
-    if (answering === 0 && fault !== undefined) throw fault;
+    const { nodes, answering: respondingCount, fault } = await inspectCluster(cli);
+    if (respondingCount === 0 && fault !== undefined) throw fault;
     const machines = summarizeMachines(nodes.flatMap(({ status }) => status ?? [])).slice(0, flags.limit);
     if (flags.json === true) return printJson(machines);
     const rows = machines.map((each) => {

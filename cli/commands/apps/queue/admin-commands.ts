@@ -69,12 +69,12 @@ function addReturnCommand(parent: Command): void {
       'retry a child whose parent has gone on; with --from-step, repeat steps that have no undo',
     );
   addConfirmFlags(command);
-  onCluster(command, async (cli, name: string, given: JobId | undefined, flags: ReturnFlags) => {
+  onCluster(command, async (cli, name: string, requestedId: JobId | undefined, flags: ReturnFlags) => {
     const retry = withoutUndefined({ steps: flags.step, from: flags.fromStep, force: flags.force });
     const isByStep = Object.keys(retry).length > 0;
-    if (isByStep && given === undefined)
+    if (isByStep && requestedId === undefined)
       throw badUsage('--step, --from-step and --force need the id of a run');
-    const id = typeof given === 'string' ? await idOf(cli, name, given) : given;
+    const id = typeof requestedId === 'string' ? await idOf(cli, name, requestedId) : requestedId;
     const look = async () => {
       const failed = await failedMessages(cli, name, id);
       if (failed.length === 0) return undefined;
@@ -87,8 +87,8 @@ function addReturnCommand(parent: Command): void {
         : client.queue(name).returnFailed(id, { signal });
     await checkDryRun(cli, flags, requeue);
     // Requeueing a single message by id has little impact, so it needs no confirmation.
-    const isAsked = id === undefined || flags.dryRun === true;
-    if (isAsked && !(await isConfirmed(flags, look))) return;
+    const needsConfirmation = id === undefined || flags.dryRun === true;
+    if (needsConfirmation && !(await isConfirmed(flags, look))) return;
     const returned = await requeue(cli);
     printDone(flags, { queue: name, returned }, `${returned} requeued`);
   });
@@ -191,11 +191,11 @@ async function forgetSchedule(cli: CliContext, name: string, flags: Flags): Prom
   const { schedule } = await cli.client.queue(name).summary(cli.call);
   if (schedule === undefined) throw notFound(`the queue ${JSON.stringify(name)} has no schedule`);
   const look = () => ({ question: 'Delete this schedule?', gone: [`${name}: ${schedule}`] });
-  const words = `deleted the schedule of ${name}. A process that still uses it will recreate it.`;
+  const message = `deleted the schedule of ${name}. A process that still uses it will recreate it.`;
   await runChange(cli, flags, {
     look,
     change: ({ client, call }) => client.queue(name).forgetSchedule(call),
-    report: () => printDone(flags, { queue: name, schedule }, words),
+    report: () => printDone(flags, { queue: name, schedule }, message),
   });
 }
 

@@ -83,7 +83,7 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
     const shared = { parent, queue: job.name, limitMs: flags.timeout, noticeMs };
     let running = 0;
     onFree?.();
-    const act = async (_: unknown, run: JobRun): Promise<void> => {
+    const handler = async (_: unknown, run: JobRun): Promise<void> => {
       running++;
       const input = work.inputOf(run);
       const options = { ...shared, input, closing: closing.signal };
@@ -98,7 +98,7 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
     const onFailure = async ({ id, describeNext }: JobFailure): Promise<void> => {
       if (flags.json !== true) note(`${job.name} ${id}: ${await describeNext()}`);
     };
-    const worker = client.job(job).work(act, { signals: false, concurrency, stopMs, onFailure });
+    const worker = client.job(job).work(handler, { signals: false, concurrency, stopMs, onFailure });
     const forget = context().onStopSignal((signal, isAgain) => {
       if (isAgain) context().exit(exitStatusOfSignal(signal, false));
       closing.abort();
@@ -115,7 +115,7 @@ async function reportRun(
   flags: DataFlags,
   queue: string,
   { id, attempt, dueAt }: JobRun,
-  act: () => Promise<void>,
+  action: () => Promise<void>,
 ): Promise<void> {
   const startMs = performance.now();
   const about = { queue, id, attempt };
@@ -123,12 +123,12 @@ async function reportRun(
   printDone(flags, { event: 'start', ...about, dueAt }, `${queue} ${id} starts${times}`);
   const took = (): { readonly tookMs: number } => ({ tookMs: Math.round(performance.now() - startMs) });
   try {
-    await act();
+    await action();
   } catch (error) {
     const { message: reason } = error as Error;
     const isStopped = error instanceof StoreError && error.code === 'ABORTED';
-    const [event, words] = isStopped ? ['stopped', 'is requeued'] : ['failed', 'failed'];
-    printDone(flags, { event, ...about, ...took(), reason }, `${queue} ${id} ${words}: ${reason}`);
+    const [event, outcome] = isStopped ? ['stopped', 'is requeued'] : ['failed', 'failed'];
+    printDone(flags, { event, ...about, ...took(), reason }, `${queue} ${id} ${outcome}: ${reason}`);
     throw error;
   }
   const { tookMs } = took();

@@ -52,8 +52,8 @@ export async function runForJob(
   // Use a separate process group, so that Ctrl-C does not reach the command and cut its grace period short.
   const options = { parent, environment, fields, input, errors, isOwnGroup: true };
   const program = new UserProgram(command, options);
-  const fault = await program.checkSpawn(reportFailure);
-  if (fault !== undefined) throw new Error(`${command[0]} cannot be started`);
+  const failureStatus = await program.checkSpawn(reportFailure);
+  if (failureStatus !== undefined) throw new Error(`${command[0]} cannot be started`);
   program.stopIfParentKilled(KILL_GRACE_MS);
   const stop = new CommandTerminator(program);
   const late = new StoreError('TIMEOUT', `the command took longer than ${durationText(limitMs)}`);
@@ -81,9 +81,9 @@ class CommandTerminator {
     this.#program = program;
   }
 
-  on(signal: AbortSignal, act: () => void): void {
-    if (signal.aborted) act();
-    else this.#unlisten.push(onAbort(signal, act));
+  on(signal: AbortSignal, listener: () => void): void {
+    if (signal.aborted) listener();
+    else this.#unlisten.push(onAbort(signal, listener));
   }
 
   after(timeMs: number, reason: Error): void {

@@ -12,7 +12,7 @@ export interface NamingFlags extends DataFlags {
   readonly productBy?: 'id' | 'sku';
 }
 
-type Work = Pick<CliContext, 'client' | 'call'>;
+type LookupContext = Pick<CliContext, 'client' | 'call'>;
 
 /** The two ways to find one kind of record. */
 interface Lookup<Found> {
@@ -45,7 +45,7 @@ export function parseId(word: string): number {
 
 /** Finds a user by id, else by name. Throws CommandFailure NOT_FOUND if there is none. */
 export async function findUser(
-  { client: { shop }, call }: Work,
+  { client: { shop }, call }: LookupContext,
   word: string,
   flags: NamingFlags,
 ): Promise<User> {
@@ -61,32 +61,32 @@ export async function findUser(
 }
 
 /** Finds a product by id, or else by SKU. Throws CommandFailure NOT_FOUND if there is none. */
-export async function findProduct(work: Work, word: string, flags: NamingFlags): Promise<Product> {
-  const product = await resolve(word, 'id', productLookup(work, flags));
+export async function findProduct(cli: LookupContext, word: string, flags: NamingFlags): Promise<Product> {
+  const product = await resolve(word, 'id', productLookup(cli, flags));
   if (product === undefined) throw notFound(`there is no product ${word}`);
   return product;
 }
 
 /** Returns the id of a user that is named by id or name. */
-export function userIdOf(work: Work, word: string, flags: NamingFlags): Promise<number> {
-  return idOf(word, flags.userBy, async () => (await findUser(work, word, flags)).userId);
+export function userIdOf(cli: LookupContext, word: string, flags: NamingFlags): Promise<number> {
+  return idOf(word, flags.userBy, async () => (await findUser(cli, word, flags)).userId);
 }
 
 /** Returns the id of a product that is given by id or SKU. */
-export function productIdOf(work: Work, word: string, flags: NamingFlags): Promise<number> {
-  return idOf(word, flags.productBy, async () => (await findProduct(work, word, flags)).productId);
+export function productIdOf(cli: LookupContext, word: string, flags: NamingFlags): Promise<number> {
+  return idOf(word, flags.productBy, async () => (await findProduct(cli, word, flags)).productId);
 }
 
 /** Converts order lines with a numeric `sku` to lines with a `productId`, unless a product has that number as its SKU. */
 export function namedLines(
-  work: Work,
+  cli: LookupContext,
   lines: readonly (WantedLine & { readonly sku: string })[],
   flags: NamingFlags,
 ): Promise<readonly WantedLine[]> {
   return Promise.all(
     lines.map(async (line) => {
       if (!isId(line.sku) || flags.productBy === 'sku') return line;
-      const product = await resolve(line.sku, 'text', productLookup(work, flags));
+      const product = await resolve(line.sku, 'text', productLookup(cli, flags));
       return product?.sku === line.sku ? line : { productId: Number(line.sku), quantity: line.quantity };
     }),
   );
@@ -114,7 +114,7 @@ async function resolve<Found>(
   return chosen;
 }
 
-function productLookup({ client: { shop }, call }: Work, flags: NamingFlags): Lookup<Product> {
+function productLookup({ client: { shop }, call }: LookupContext, flags: NamingFlags): Lookup<Product> {
   return {
     kind: 'product',
     by: flags.productBy,

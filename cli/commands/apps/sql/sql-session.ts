@@ -31,8 +31,8 @@ export class SqlSession implements AsyncDisposable {
     ));
     const names: string[] = [];
     for (const statement of statements) names.push(...(await engine.collectionsOf(statement)));
-    const held = loader.names;
-    if (!this.#isRefreshDue && names.every((name) => held.includes(name))) return snapshot;
+    const loadedNames = loader.names;
+    if (!this.#isRefreshDue && names.every((name) => loadedNames.includes(name))) return snapshot;
     const progress = startProgress(this.#flags);
     try {
       await loader.load(names, {
@@ -45,7 +45,8 @@ export class SqlSession implements AsyncDisposable {
       return this.load(statements, signal);
     }
     this.#isRefreshDue = false;
-    if (held.length > 0) note(`New snapshot of ${loader.names.join(', ')} at revision ${snapshot.revision}.`);
+    if (loadedNames.length > 0)
+      note(`New snapshot of ${loader.names.join(', ')} at revision ${snapshot.revision}.`);
     this.#noteMixed(snapshot.mixedFields);
     return snapshot;
   }

@@ -37,10 +37,10 @@ export function addSqlCommand(parent: Command): void {
       wholeParser(1, Number.MAX_SAFE_INTEGER),
     )
     .addHelpText('after', HELP);
-  onCollection(command, async ({ client, signal }, given: string | undefined, flags: SqlFlags) => {
+  onCollection(command, async ({ client, signal }, input: string | undefined, flags: SqlFlags) => {
     await using session = new SqlSession(client, flags);
-    if (given === undefined && context().stdin.isTTY) return await interact(session, flags, signal);
-    const { statements, rest } = splitStatements(given ?? textOf(await buffer(context().stdin), 'stdin'));
+    if (input === undefined && context().stdin.isTTY) return await interact(session, flags, signal);
+    const { statements, rest } = splitStatements(input ?? textOf(await buffer(context().stdin), 'stdin'));
     const all = rest === '' ? statements : [...statements, rest];
     if (all.length === 0) throw badUsage('there is no statement');
     if (all.length > 1 && flags.csv === true)

@@ -172,14 +172,14 @@ function warn({ revision, wallMs }: KnownErasure): void {
 async function askCluster(
   header: BackupHeader,
   flags: DataFlags,
-  given?: Client,
+  existingClient?: Client,
 ): Promise<Erasure | undefined> {
-  const call = { timeoutMs: given === undefined ? CLUSTER_TIMEOUT_MS : flags.timeout };
-  const client = given ?? (await connectTo(flags.target, { ...call, ...accessOf(flags) }));
+  const call = { timeoutMs: existingClient === undefined ? CLUSTER_TIMEOUT_MS : flags.timeout };
+  const client = existingClient ?? (await connectTo(flags.target, { ...call, ...accessOf(flags) }));
   try {
     return await findErasureInCluster(header, client, call);
   } finally {
-    if (given === undefined) await client.close();
+    if (existingClient === undefined) await client.close();
   }
 }
 

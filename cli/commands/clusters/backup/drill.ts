@@ -49,9 +49,9 @@ export function addDrillCommand(parent: Command): void {
     )
     .option('--check', 'exit after the check')
     .addHelpText('after', HELP)
-    .action(async (given: string | undefined, flags: DrillFlags) => {
+    .action(async (sourcePath: string | undefined, flags: DrillFlags) => {
       const identities = await identitiesOf(flags);
-      const found = await findSource(given ?? flags.to, flags, identities);
+      const found = await findSource(sourcePath ?? flags.to, flags, identities);
       await drill(found, flags, identities);
     });
 }
@@ -65,23 +65,23 @@ interface DrillSource {
 
 /** Finds the named or else the newest backup, or its directory. */
 async function findSource(
-  given: string | undefined,
+  sourcePath: string | undefined,
   flags: DrillFlags,
   identities: Identities,
 ): Promise<DrillSource> {
   const { findNewestInDirectory, findNewestKnownToCluster } =
     await import('../../../../src/operations/backup/find-backup.ts');
   const fromCluster = flags.fromCluster?.trim();
-  if (given !== undefined && hasPoint(flags)) return { file: given };
-  const reading = given === undefined ? undefined : await readingOf(given, flags, identities);
+  if (sourcePath !== undefined && hasPoint(flags)) return { file: sourcePath };
+  const reading = sourcePath === undefined ? undefined : await readingOf(sourcePath, flags, identities);
   if (
-    given !== undefined &&
+    sourcePath !== undefined &&
     reading !== undefined &&
-    (given === flags.to || (await reading.storage.isDirectory(given)))
+    (sourcePath === flags.to || (await reading.storage.isDirectory(sourcePath)))
   )
-    return { file: await findNewestInDirectory(given, reading, fromCluster) };
+    return { file: await findNewestInDirectory(sourcePath, reading, fromCluster) };
   if (fromCluster !== undefined && !hasPoint(flags)) throw badUsage(FROM_CLUSTER_USAGE);
-  if (given !== undefined) return { file: given };
+  if (sourcePath !== undefined) return { file: sourcePath };
   return withClient(flags, async (cli) => {
     const file = await findNewestKnownToCluster(cli.client, cli.call);
     return hasPoint(flags) ? { file: dirname(file), lineage: await readLineage(cli) } : { file };
@@ -133,16 +133,16 @@ interface DrillResult {
 function printDrillResult(
   file: string,
   { header, counts, address, tokenFile, authMode }: DrillCluster,
-  { keys, tookMs, json, stays }: DrillResult,
+  { keys, tookMs: durationMs, json, stays }: DrillResult,
 ): void {
   const { collections, documents, services, users, products, orders } = counts;
   const { revision, takenMs } = header;
   const taken = new Date(takenMs).toISOString();
   const ageMs = Math.max(0, Date.now() - takenMs);
-  const place = stays ? { endpoint: address, ...(tokenFile !== undefined && { tokenFile }) } : {};
+  const access = stays ? { endpoint: address, ...(tokenFile !== undefined && { tokenFile }) } : {};
   if (json) {
     const found = { keys, collections, documents, services, users, products, orders, authMode };
-    printJson({ file, revision, taken, ageSeconds: Math.round(ageMs / 1_000), ...found, ...place });
+    printJson({ file, revision, taken, ageSeconds: Math.round(ageMs / 1_000), ...found, ...access });
     return;
   }
   printTable(
@@ -151,7 +151,7 @@ function printDrillResult(
   );
   if (collections > 0)
     note(`It has ${plural(collections, 'collection')} with ${plural(documents, 'document')}.`);
-  note(`${file} works: a new cluster started from it in ${formatTime(tookMs)}`);
+  note(`${file} works: a new cluster started from it in ${formatTime(durationMs)}`);
   for (const line of describeRestoredAccess(authMode)) note(line);
   if (!stays) return;
   const token = tokenFile === undefined ? '' : ` --token-file ${tokenFile}`;

@@ -57,14 +57,14 @@ export async function restoreExactly(
     await checkDryRun({ client, call }, flags, (target) =>
       new ExactRestore({ kv: target.client.kv, call, prefix, readKeys }).apply(),
     );
-    const words = `${describePlan(planned)}, to match ${target}\nThis was a dry run: nothing was changed.`;
-    return printDone(flags, { dryRun, ...planned }, words);
+    const message = `${describePlan(planned)}, to match ${target}\nThis was a dry run: nothing was changed.`;
+    return printDone(flags, { dryRun, ...planned }, message);
   }
-  const shown = new FirstChanges();
-  const planned = await restore.preview((change) => shown.add(change));
-  if (shown.count === 0)
+  const firstChanges = new FirstChanges();
+  const planned = await restore.preview((change) => firstChanges.add(change));
+  if (firstChanges.count === 0)
     return printDone(flags, { ...planned, conflicts: 0 }, `nothing to do: ${describeResult(planned)}`);
-  await confirm(flags, `${describePlan(planned)}, to match ${target}`, shown);
+  await confirm(flags, `${describePlan(planned)}, to match ${target}`, firstChanges);
   const done = await restore.apply().catch((error: unknown) => {
     if (!json) note('The prefix may be partly restored. Run the command again to complete it.');
     throw error;
@@ -80,10 +80,10 @@ export async function restoreExactly(
 }
 
 /** Unlike other commands, this one refuses a script without `--yes`, since its arguments do not show what it removes. */
-async function confirm({ yes, json }: ConfirmFlags, plan: string, shown: FirstChanges): Promise<void> {
-  const more = shown.count - shown.changes.length;
+async function confirm({ yes, json }: ConfirmFlags, plan: string, firstChanges: FirstChanges): Promise<void> {
+  const more = firstChanges.count - firstChanges.changes.length;
   const lines = [
-    ...shown.changes.map(lineOf),
+    ...firstChanges.changes.map(lineOf),
     ...(more > 0 ? [`and ${more} more; --dry-run lists all`] : []),
   ];
   if (yes !== true && canAsk()) {

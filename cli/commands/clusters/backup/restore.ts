@@ -155,8 +155,8 @@ async function putKeys(
   let kept = 0;
   for await (const part of records()) {
     const found = keysAmong(part, Buffer.from(prefix), timeMs);
-    const puts = found.map(async ({ key, value, ...life }) => {
-      const options = { ...call, ...life };
+    const puts = found.map(async ({ key, value, ...expiry }) => {
+      const options = { ...call, ...expiry };
       const done = overwrite
         ? await client.kv.put(key, value, options)
         : await client.kv.compareAndSet(key, { modRevision: 0 }, value, options);

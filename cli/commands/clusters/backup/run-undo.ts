@@ -67,13 +67,17 @@ const SHIPPING_WAIT = { timeoutMs: 10_000, intervalMs: 200 } as const;
  *
  * @throws CommandFailure NOT_CONFIRMED; RESTORE_CONFLICT if the cluster has refused an item
  */
-export async function runUndo(cli: CliContext, given: string | undefined, flags: UndoFlags): Promise<void> {
+export async function runUndo(
+  cli: CliContext,
+  sourcePath: string | undefined,
+  flags: UndoFlags,
+): Promise<void> {
   const { json = false, dryRun = false, onlyDeletions = false, machine: modules = [] } = flags;
   const subject = subjectOf(dryRun ? withDryRunClient(cli) : cli, flags);
   const window = windowOf(flags);
   const identities = await identitiesOf(flags);
   await cli.client.ready(cli.call);
-  const askedMs = performance.now();
+  const requestedMs = performance.now();
   const { revision, wallMs, ...identity } = await describeCluster(cli.client);
   const list = await waitForShipping(cli, {
     ...window.upTo,
@@ -88,9 +92,9 @@ export async function runUndo(cli: CliContext, given: string | undefined, flags:
       latest !== undefined && latest.reportedMs > timeMs
         ? [latest.reportedMs, latest.reportedWallMs]
         : [timeMs, atMs];
-    return knownMs + Math.max(0, wallMs + performance.now() - askedMs - sinceMs);
+    return knownMs + Math.max(0, wallMs + performance.now() - requestedMs - sinceMs);
   };
-  const source = given ?? destinationOf(logRanges, window);
+  const source = sourcePath ?? destinationOf(logRanges, window);
   if (source === undefined)
     throw badUsage('the cluster has no continuous backup in a directory or in S3: name its destination');
   const reading = await readingOf(source, flags, identities);
@@ -220,13 +224,13 @@ function printPreview({ items, bursts, hasOtherChanges }: UndoPlan, subject: Und
   if (bursts.count === 0) return note('The window has changed no such key or document.');
   printBursts(bursts, ['CHANGE']);
   print('');
-  const rows = byAction(items).map(([action, own]) => {
-    const samples = own.slice(0, SAMPLES_MAX).map(({ id }) => shortenCell(subject.nameOf(id), 30));
+  const rows = byAction(items).map(([action, actionItems]) => {
+    const samples = actionItems.slice(0, SAMPLES_MAX).map(({ id }) => shortenCell(subject.nameOf(id), 30));
     return [
       action,
-      String(own.length),
+      String(actionItems.length),
       ACTIONS[action][1],
-      samples.join(', ') + (own.length > SAMPLES_MAX ? ', ...' : ''),
+      samples.join(', ') + (actionItems.length > SAMPLES_MAX ? ', ...' : ''),
     ];
   });
   printTable(
@@ -240,11 +244,13 @@ function printOutcome(plan: UndoPlan, items: readonly UndoItem[], subject: UndoS
   for (const item of items.filter((each) => !planned.has(each)))
     print(printable(`${subject.nameOf(item.id)}: ${item.reason ?? ACTIONS[item.action][1]}`));
   const counts = byAction(items).filter(
-    ([action, own]) => own.length > 0 || WRITING_ACTIONS.includes(action),
+    ([action, actionItems]) => actionItems.length > 0 || WRITING_ACTIONS.includes(action),
   );
   note(
     counts
-      .map(([action, own]) => `${own.length} ${ACTIONS[action][0].replace('Since', ' since')}`)
+      .map(
+        ([action, actionItems]) => `${actionItems.length} ${ACTIONS[action][0].replace('Since', ' since')}`,
+      )
       .join(', '),
   );
 }
@@ -254,7 +260,9 @@ function printItems(items: readonly UndoItem[], subject: UndoSubject, more: obje
   for (const { id, action, reason } of items) printJson({ action, key: subject.nameOf(id), reason });
   printJson({
     ...more,
-    ...Object.fromEntries(byAction(items).map(([action, own]) => [ACTIONS[action][0], own.length])),
+    ...Object.fromEntries(
+      byAction(items).map(([action, actionItems]) => [ACTIONS[action][0], actionItems.length]),
+    ),
   });
 }
 

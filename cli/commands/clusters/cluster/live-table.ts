@@ -50,11 +50,11 @@ function inPlace(): Show {
 }
 
 function onChange({ json }: LiveTableOptions): Show {
-  const shown = new Map<string | number, string>();
+  const printedLines = new Map<string | number, string>();
   let members: readonly NodeReport[] = [];
   const printIfChanged = (key: string | number, line: string, row: unknown): void => {
-    if (shown.get(key) === line) return;
-    shown.set(key, line);
+    if (printedLines.get(key) === line) return;
+    printedLines.set(key, line);
     print(json ? JSON.stringify(row) : line);
   };
   return (nodes, shop, messages) => {

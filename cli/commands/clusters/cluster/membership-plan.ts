@@ -201,9 +201,9 @@ async function waitUntilReady(
       if (settled && (wantsVote ? found?.role === 'voter' : found?.progress?.caughtUp === true)) return true;
       if (found?.progress !== undefined && performance.now() - reportedMs >= PROGRESS_INTERVAL_MS) {
         reportedMs = performance.now();
-        const words = progress.words(found.progress);
-        if (words !== reported) note(`node ${id}: ${words}`);
-        reported = words;
+        const description = progress.words(found.progress);
+        if (description !== reported) note(`node ${id}: ${description}`);
+        reported = description;
       }
       return undefined;
     },

@@ -113,16 +113,16 @@ async function findOpenOrders(
   filter: { readonly userId?: number },
 ): Promise<readonly number[]> {
   const { orders, users } = client.shop;
-  const found: number[] = [];
+  const orderIds: number[] = [];
   for (const state of ['created', 'paid'] as const) {
     let after: OrderPosition | undefined;
     do {
       const page = await orders.find({ ...filter, state }, { ...call, after });
       const addressed = page.orders.filter(({ address }) => address !== undefined);
       const owners = await Promise.all(addressed.map(({ userId }) => users.get(userId, call)));
-      found.push(...addressed.filter((_, at) => owners[at] === undefined).map(({ orderId }) => orderId));
+      orderIds.push(...addressed.filter((_, at) => owners[at] === undefined).map(({ orderId }) => orderId));
       after = page.next;
     } while (after !== undefined);
   }
-  return found;
+  return orderIds;
 }

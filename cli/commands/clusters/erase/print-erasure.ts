@@ -70,10 +70,10 @@ function archiveRows(archives: ArchiveCopies | undefined): readonly Row[] {
   const directories = groupBy(archives?.files ?? [], ({ host, path }) => `${host}:${dirname(path)}`);
   return [...directories.values()].flatMap((files): readonly Row[] => {
     const { host } = files[0];
-    const place = dirname(files[0].path);
+    const directory = dirname(files[0].path);
     if (files.length > NAMED_MAX)
-      return [['archive', host, place, `${files.length} files; --json lists them`]];
-    return files.map(({ path }) => ['archive', host, place, path.slice(place.length + 1)]);
+      return [['archive', host, directory, `${files.length} files; --json lists them`]];
+    return files.map(({ path }) => ['archive', host, directory, path.slice(directory.length + 1)]);
   });
 }
 

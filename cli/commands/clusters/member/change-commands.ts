@@ -90,8 +90,8 @@ function addReplaceCommand(parent: Command): void {
       const change = { question, removed: former, promoted: learner, request };
       const risk = await changeVoters(cli, flags, change, () => onceCaughtUp(cli, flags, learner, request));
       if (risk === undefined) return;
-      const words = `replaced node ${former} with node ${learner}\n${risk}`;
-      printDone(flags, { removed: former, promoted: learner }, words);
+      const message = `replaced node ${former} with node ${learner}\n${risk}`;
+      printDone(flags, { removed: former, promoted: learner }, message);
     },
   );
 }
@@ -124,11 +124,11 @@ export function addMemberMaintenanceCommands(parent: Command): void {
   onCluster(hold, async (cli, node: string, { for: forMs, reason = '', ...flags }: HoldFlags) => {
     const id = await findMember(node, cli);
     const held = await cli.client.members.hold(id, { ...cli.call, forMs, reason });
-    const ending = `\`npx kvorum member release n${id}\` ends it sooner`;
+    const releaseHint = `\`npx kvorum member release n${id}\` ends it sooner`;
     printDone(
       flags,
       held,
-      `node ${id} is in maintenance mode, and raises no alarms, until ${formatTimestamp(held.until)}; ${ending}`,
+      `node ${id} is in maintenance mode, and raises no alarms, until ${formatTimestamp(held.until)}; ${releaseHint}`,
     );
   });
   const release = dataCommand(parent, 'release', 'Take a member out of maintenance mode', [
@@ -143,14 +143,14 @@ export function addMemberMaintenanceCommands(parent: Command): void {
 }
 
 /**
- * Retries `act` until the deadline while it fails with LEARNER_BEHIND. Meanwhile shows the learner's catch-up progress:
+ * Retries `action` until the deadline while it fails with LEARNER_BEHIND. Meanwhile shows the learner's catch-up progress:
  * on a terminal as one line updated in place, otherwise as a new line every second.
  */
 async function onceCaughtUp(
   { client, call }: CliContext,
   { json }: DataFlags,
   learner: number,
-  act: (work: Connected) => Promise<void>,
+  action: (connected: Connected) => Promise<void>,
 ): Promise<void> {
   const deadlineMs = performance.now() + call.timeoutMs;
   const left = (): CliContext['call'] => ({
@@ -161,7 +161,7 @@ async function onceCaughtUp(
   const show = json === true ? (): void => undefined : progressLine(learner);
   await poll({ delayMs: POLL_INTERVAL_MS, signal: call.signal }, async () => {
     try {
-      await act({ client, call: left() });
+      await action({ client, call: left() });
       return true;
     } catch (error) {
       const isBehind = error instanceof StoreError && error.code === 'LEARNER_BEHIND';
@@ -174,13 +174,13 @@ async function onceCaughtUp(
   });
 }
 
-function progressLine(learner: number): (words: string) => void {
+function progressLine(learner: number): (description: string) => void {
   let reportedMs = -Infinity;
-  return (words) => {
+  return (description) => {
     const isTerminal = context().stderr.isTTY;
     if (!isTerminal && performance.now() - reportedMs < PROGRESS_INTERVAL_MS) return;
     reportedMs = performance.now();
-    if (isTerminal) context().stderr.write(`\r\u001B[2Knode ${learner}: ${words}`);
-    else note(`node ${learner}: ${words}`);
+    if (isTerminal) context().stderr.write(`\r\u001B[2Knode ${learner}: ${description}`);
+    else note(`node ${learner}: ${description}`);
   };
 }

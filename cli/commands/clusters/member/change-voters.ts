@@ -11,7 +11,7 @@ export interface VoterChange {
   /** The learner to promote, or `new` for a node that does not exist yet. */
   readonly promoted?: NodeId | 'new';
   /** Sends the change, for a dry run to check. Absent if it cannot be sent before a new node has joined. */
-  readonly request?: (work: Connected) => Promise<void>;
+  readonly request?: (connected: Connected) => Promise<void>;
 }
 
 type Voter = Pick<MemberReport, 'id' | 'role' | 'progress'>;
@@ -24,14 +24,14 @@ const LIST_TIMEOUT_MS = 2_000;
  * tolerance before and after the change, or undefined after a dry run.
  */
 export async function changeVoters(
-  work: Connected,
+  connected: Connected,
   flags: ConfirmFlags,
   change: VoterChange,
-  act: () => Promise<unknown>,
+  action: () => Promise<unknown>,
 ): Promise<string | undefined> {
-  const { client, call } = work;
+  const { client, call } = connected;
   const { question, removed } = change;
-  if (change.request !== undefined) await checkDryRun(work, flags, change.request);
+  if (change.request !== undefined) await checkDryRun(connected, flags, change.request);
   const isShown = flags.dryRun === true || canAsk();
   const wait = isShown
     ? call
@@ -44,7 +44,7 @@ export async function changeVoters(
   const former = list?.members.find(({ id }) => id === removed);
   const gone = former === undefined ? [] : [`node ${former.id} at ${former.address}, permanently`];
   if (!(await isConfirmed(flags, () => ({ question, gone: [...gone, risk] })))) return undefined;
-  await act();
+  await action();
   return risk;
 }
 

@@ -83,8 +83,8 @@ async function keepAlive(
 ): Promise<void> {
   let ttlMs = await client.leases.keepAlive(id, call);
   if (ttlMs !== undefined) {
-    const words = flags.once === true ? 'the lease is renewed' : 'renewing the lease until Ctrl-C';
-    printDone(flags, { id: formatLeaseId(id), ttlMs }, words);
+    const message = flags.once === true ? 'the lease is renewed' : 'renewing the lease until Ctrl-C';
+    printDone(flags, { id: formatLeaseId(id), ttlMs }, message);
   }
   while (ttlMs !== undefined && flags.once !== true) {
     await sleep(Math.min(ttlMs / 3, TIMER_MS_MAX), { signal });

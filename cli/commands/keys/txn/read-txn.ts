@@ -196,12 +196,15 @@ function deleteStep(keys: string | TextRange): Step {
 function deleteUsersKeys(range: TextRange): Operation<{ readonly deleted: number }> {
   const [first, ...others] = withoutInternalKeys(range).map((part) => op.deleteRange(part));
   if (first !== undefined && others.length === 0) return first;
-  const parts = [first, ...others].flatMap((part) => part ?? []);
+  const operations = [first, ...others].flatMap((part) => part ?? []);
   return {
-    request: { kind: 'txn', compare: [], success: parts.map(({ request }) => request), failure: [] },
-    shape: (result, place) => {
+    request: { kind: 'txn', compare: [], success: operations.map(({ request }) => request), failure: [] },
+    shape: (result, position) => {
       const { results } = result as TxnDone;
-      const deleted = parts.reduce((sum, { shape }, at) => sum + shape(results[at], place).deleted, 0);
+      const deleted = operations.reduce(
+        (sum, { shape }, at) => sum + shape(results[at], position).deleted,
+        0,
+      );
       return { deleted };
     },
   };

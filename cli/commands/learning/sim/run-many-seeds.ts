@@ -75,7 +75,7 @@ export async function runManySeeds(
   };
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
-    await Promise.all(Array.from({ length: Math.min(jobs, seeds) }, () => work(take, tally, { test })));
+    await Promise.all(Array.from({ length: Math.min(jobs, seeds) }, () => runWorker(take, tally, { test })));
   } finally {
     clearInterval(progress);
     process.off('SIGINT', stop).off('SIGTERM', stop);
@@ -88,7 +88,7 @@ export async function runManySeeds(
 }
 
 /** Runs seeds in one worker thread until none is left. */
-async function work(
+async function runWorker(
   take: () => RunOptions | undefined,
   tally: Tally,
   workerData: SimWorkerData,
@@ -150,9 +150,9 @@ interface ReportOptions {
 }
 
 function report(tally: Tally, { wallMs, json, canary, never }: ReportOptions): void {
-  const { done, repeated, simulatedMs, events, turns, operations, failures, marks } = tally;
-  const sorted = Object.fromEntries([...marks].sort(([a], [b]) => (a < b ? -1 : 1)));
-  const facts = {
+  const { done, repeated, simulatedMs, events, turns, operations, failures, marks: coverage } = tally;
+  const sorted = Object.fromEntries([...coverage].sort(([a], [b]) => (a < b ? -1 : 1)));
+  const summary = {
     seeds: done,
     repeated,
     failed: failures.length,
@@ -163,20 +163,20 @@ function report(tally: Tally, { wallMs, json, canary, never }: ReportOptions): v
     eventsPerSecond: Math.round((1000 * events) / wallMs),
     turnsPerSecond: Math.round((1000 * turns) / wallMs),
     calls: operations,
-    faults: [...marks].reduce((sum, [name, times]) => sum + (name.startsWith('fault: ') ? times : 0), 0),
+    faults: [...coverage].reduce((sum, [name, times]) => sum + (name.startsWith('fault: ') ? times : 0), 0),
     timesRealTime: Math.round(simulatedMs / wallMs),
   };
   if (json) {
     const failed = failures.map(({ options, result }) => ({ seed: options.seed, failure: result.failure }));
-    printJson({ ...facts, marks: sorted, never, failures: failed });
+    printJson({ ...summary, marks: sorted, never, failures: failed });
     return;
   }
   printMarks(sorted);
   print('');
   print(
-    `${facts.seeds} seeds, ${facts.failed} failed: ${facts.simulatedHours.toFixed(1)} simulated hours in ${facts.wallSeconds.toFixed(1)} s ` +
-      `(${facts.clusterHoursPerMinute.toFixed(1)} cluster-hours a minute, ${facts.timesRealTime} times real time), ` +
-      `${facts.eventsPerSecond} events/s, ${facts.calls} calls, ${facts.faults} faults`,
+    `${summary.seeds} seeds, ${summary.failed} failed: ${summary.simulatedHours.toFixed(1)} simulated hours in ${summary.wallSeconds.toFixed(1)} s ` +
+      `(${summary.clusterHoursPerMinute.toFixed(1)} cluster-hours a minute, ${summary.timesRealTime} times real time), ` +
+      `${summary.eventsPerSecond} events/s, ${summary.calls} calls, ${summary.faults} faults`,
   );
   print(
     canary === undefined
@@ -188,10 +188,10 @@ function report(tally: Tally, { wallMs, json, canary, never }: ReportOptions): v
 }
 
 /** Coverage check: returns the entries of `SITUATIONS` that occurred in none of the runs. */
-function neverSeen({ marks }: Tally, { nodes }: RunOptions): readonly string[] {
+function neverSeen({ marks: coverage }: Tally, { nodes }: RunOptions): readonly string[] {
   // Many situations cannot occur with one or two nodes.
   if (nodes !== undefined && nodes < 3) return [];
-  return SITUATIONS.filter((name) => !marks.has(name));
+  return SITUATIONS.filter((name) => !coverage.has(name));
 }
 
 /**
@@ -213,10 +213,10 @@ function disableGcThreads(): void {
 }
 
 /** Prints a table of how often each fault and each resulting situation occurred. */
-export function printMarks(marks: Readonly<Record<string, number>>): void {
+export function printMarks(coverage: Readonly<Record<string, number>>): void {
   print('');
   printTable(
     ['WHAT HAPPENED', 'TIMES'],
-    Object.entries(marks).map(([name, times]) => [name, String(times)]),
+    Object.entries(coverage).map(([name, times]) => [name, String(times)]),
   );
 }

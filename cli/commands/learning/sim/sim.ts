@@ -52,7 +52,7 @@ Exit status: 0 all invariants held, 1 one was violated, 2 bad usage.`;
 
 const NODES = 5;
 
-const PIECES = 100;
+const STOCK_UNITS = 100;
 const KILLS = 20;
 
 /**
@@ -147,11 +147,11 @@ function simulateOne(
   const startedMs = performance.now();
   const result = runSeed({ ...options, timeline: true }, subjectOf);
   const wallMs = performance.now() - startedMs;
-  const { timeline, ...facts } = result;
+  const { timeline, ...outcome } = result;
   if (json) {
     printJson({
-      ...facts,
-      failure: facts.failure ?? null,
+      ...outcome,
+      failure: outcome.failure ?? null,
       wallMs,
       replay: replayOf(options, test),
       samples: timeline?.samples,
@@ -203,18 +203,18 @@ function simulateShapes(firstSeed: number, seeds: number, json: boolean): boolea
     }
   }
   const wallMs = performance.now() - startedMs;
-  const facts = {
+  const summary = {
     shapes: shapes.length,
     seeds,
     failed,
     simulatedHours: simulatedMs / 3.6e6,
     wallSeconds: wallMs / 1000,
   };
-  if (json) printJson(facts);
+  if (json) printJson(summary);
   else {
     print(
       `${shapes.length} shapes of partitions, ${seeds} seeds of each, ${failed} runs failed: ` +
-        `${facts.simulatedHours.toFixed(1)} simulated hours in ${facts.wallSeconds.toFixed(1)} s`,
+        `${summary.simulatedHours.toFixed(1)} simulated hours in ${summary.wallSeconds.toFixed(1)} s`,
     );
   }
   return failed > 0;
@@ -226,16 +226,17 @@ function simulateShoppers(seed: number, shoppers: number, json: boolean): boolea
   const { failure, figures, kills, simulatedMs, calls } = simulateSale({
     seed,
     shoppers,
-    pieces: PIECES,
+    pieces: STOCK_UNITS,
     kills: KILLS,
   });
   const wallSeconds = (performance.now() - startedMs) / 1000;
-  if (json) printJson({ seed, shoppers, pieces: PIECES, kills, ...figures, failure: failure ?? null, calls });
+  if (json)
+    printJson({ seed, shoppers, pieces: STOCK_UNITS, kills, ...figures, failure: failure ?? null, calls });
   else if (figures !== undefined) {
     const rows: readonly (readonly [string, string])[] = [
       ['shoppers', shoppers.toLocaleString('en')],
       ['leaders killed', String(kills)],
-      ['pieces sold', `${figures.sold} of ${PIECES}`],
+      ['pieces sold', `${figures.sold} of ${STOCK_UNITS}`],
       ['reservations that ended unpaid', String(figures.expired)],
       ['payments that were paid back', String(figures.refunded)],
       ['shoppers who paid twice', String(figures.overcharged)],

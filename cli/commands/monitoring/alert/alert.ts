@@ -60,9 +60,9 @@ function addAlertListCommand(parent: Command): void {
       .filter((alert) => (flags.all === true || !isResolved(alert)) && isWithin(flags, alert.sinceWallMs))
       .slice(0, flags.limit);
     if (flags.json === true) return printJson({ alerts: shown, pending, silences });
-    const over = shown.filter(isResolved);
+    const resolved = shown.filter(isResolved);
     const open = shown.filter((alert) => !isResolved(alert));
-    const rows = [...open.map(rowOf), ...pending.map(pendingRowOf), ...over.map(rowOf)];
+    const rows = [...open.map(rowOf), ...pending.map(pendingRowOf), ...resolved.map(rowOf)];
     if (rows.length > 0) printSentences(['SINCE', 'ALERT', 'OF', 'STATE', 'TEXT'], rows);
     else print(isStale ? 'Nothing else was wrong before.' : 'No alert is open.');
     if (!isStale && !(await hasElectedLeader(client, MONITOR_ELECTION, call))) note(UNWATCHED);

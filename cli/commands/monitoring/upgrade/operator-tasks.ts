@@ -99,12 +99,12 @@ function grantsOf(role: ListedRole): readonly Grant[] {
   return VERBS.flatMap((may) => role[may].map((resource): Grant => [may, resource]));
 }
 
-function allows(grants: readonly Grant[], wanted: Grant): boolean {
+function allows(grants: readonly Grant[], required: Grant): boolean {
   // A range that is not a prefix is listed with quoted bounds, which cannot be parsed.
   const own = grants
     .filter(([, resource]) => !/^\S+ from "/.test(resource))
     .map((grant) => parsePermissionText(...grant));
-  const { machine, may, from, to } = parsePermissionText(...wanted);
+  const { machine, may, from, to } = parsePermissionText(...required);
   return own.some((each) => {
     const isInside = each.from <= from && (each.to === undefined || (to !== undefined && to <= each.to));
     return (

@@ -68,14 +68,16 @@ function checkVoters(members: readonly MemberReport[]): UpgradeCheck {
 
 /** Returns the result of a check that found no problem: `ready`, or `note` if a node's release does not report the data. */
 function nothingFound(check: string, detail: string, statuses: readonly NodeStatus[]): UpgradeCheck {
-  const silent = describeNonReportingNodes(statuses);
-  return silent === undefined ? { check, state: 'ready', detail } : { check, state: 'note', detail: silent };
+  const nonReporting = describeNonReportingNodes(statuses);
+  return nonReporting === undefined
+    ? { check, state: 'ready', detail }
+    : { check, state: 'note', detail: nonReporting };
 }
 
 function describeNonReportingNodes(statuses: readonly NodeStatus[]): string | undefined {
-  const silent = statuses.filter((status) => !reportsCounts(status));
-  if (silent.length === 0) return undefined;
-  const nodes = silent.map(({ nodeId, version }) => `node ${nodeId} runs ${version}`);
+  const nonReporting = statuses.filter((status) => !reportsCounts(status));
+  if (nonReporting.length === 0) return undefined;
+  const nodes = nonReporting.map(({ nodeId, version }) => `node ${nodeId} runs ${version}`);
   return `not known: ${nodes.join(', ')}, which does not report it`;
 }
 
@@ -113,10 +115,10 @@ function checkMachines(statuses: readonly NodeStatus[]): UpgradeCheck {
     return { check, state: 'wait', detail: `${versions}: give all nodes the same \`--machine\`` };
   if (counts.size <= 1)
     return nothingFound(check, versions || `${[...counts].join()} on every node`, statuses);
-  const places = reporting.map(
+  const nodeCounts = reporting.map(
     ({ nodeId, counts: each }) => `node ${nodeId} runs ${each['ownMachines'] ?? 0}`,
   );
-  return { check, state: 'wait', detail: `${places.join(', ')}: give all nodes the same \`--machine\`` };
+  return { check, state: 'wait', detail: `${nodeCounts.join(', ')}: give all nodes the same \`--machine\`` };
 }
 
 function checkBackup(statuses: readonly NodeStatus[]): UpgradeCheck {

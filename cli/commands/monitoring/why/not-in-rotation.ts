@@ -80,26 +80,26 @@ export function explainRotation(
   const graced = instances.filter(
     (each) => isInGrace(each) && !views.some(({ instance, isUsed }) => instance === each.id && !isUsed),
   );
-  const away = instances.filter((instance) => !takesRequests(instance) && !graced.includes(instance));
+  const unavailable = instances.filter((instance) => !takesRequests(instance) && !graced.includes(instance));
   if (instances.length === 0)
     return {
       answer: `No instance of ${service} is registered.`,
       evidence,
       next: 'Start one that joins the registry, or register it with `npx kvorum service add`.',
     };
-  if (away.length === 0 && graced[0] !== undefined)
+  if (unavailable.length === 0 && graced[0] !== undefined)
     return {
       answer: `${graced.length} of ${instances.length} instances of ${service} ${graced.length === 1 ? 'is' : 'are'} critical: ${graced[0].id} ${stateOf(graced[0])}.`,
       evidence,
       next: 'Check that it runs and can reach the cluster. To stop its traffic, use `npx kvorum service drain`.',
     };
-  if (away.length === 0) return explainGateways(service, instances, { views, evidence });
-  const [first] = away;
+  if (unavailable.length === 0) return explainGateways(service, instances, { views, evidence });
+  const [first] = unavailable;
   const hasCheck = first?.checks?.some(({ status }) => status === 'critical') === true;
   const reason = first === undefined ? '' : stateOf(first);
-  const rest = away.length > 1 ? '; the table lists the others' : '';
+  const rest = unavailable.length > 1 ? '; the table lists the others' : '';
   return {
-    answer: `${away.length} of ${instances.length} instances of ${service} ${away.length === 1 ? 'gets' : 'get'} no requests: ${first?.hostId ?? first?.id} ${reason}${rest}.`,
+    answer: `${unavailable.length} of ${instances.length} instances of ${service} ${unavailable.length === 1 ? 'gets' : 'get'} no requests: ${first?.hostId ?? first?.id} ${reason}${rest}.`,
     evidence,
     next:
       first?.status === 'passing'

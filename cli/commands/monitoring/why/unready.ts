@@ -41,25 +41,26 @@ export function addUnreadyCommand(parent: Command): void {
   onCluster(command, async ({ client, call }, node: string, flags: DataFlags) => {
     const state = await inspectCluster({ client, call });
     requireAccess(state);
-    const found = findNodeByName(node, state);
-    if (found === undefined) throw await unknownNode(node, client, call);
-    const answer = found.status && (await fetchReadiness(client, found, call.signal));
+    const nodeState = findNodeByName(node, state);
+    if (nodeState === undefined) throw await unknownNode(node, client, call);
+    const readiness = nodeState.status && (await fetchReadiness(client, nodeState, call.signal));
     const timeoutMs = Math.min(call.timeoutMs, SPARES_TIMEOUT_MS);
     const spares = await client.spares
       .list({ ...call, timeoutMs, consistency: 'stale' })
       .catch(() => undefined);
-    const silent = spares?.silent.filter(({ id }) => id === found.member?.id) ?? [];
+    const silent = spares?.silent.filter(({ id }) => id === nodeState.member?.id) ?? [];
     const waits = spares === undefined ? [] : spareNotes({ ...spares, silent });
     const troubles = new NodeConditions()
       .evaluate(state)
       .filter(
         ({ subject, name: kind }) =>
-          subject === found.name && kind !== 'node-cut-off' && kind !== 'majority-at-risk',
+          subject === nodeState.name && kind !== 'node-cut-off' && kind !== 'majority-at-risk',
       )
-      .map(({ text: said }) => said);
-    const finding = explainReadiness(found, answer, found.status === undefined ? [] : troubles);
+      .map(({ text: message }) => message);
+    const finding = explainReadiness(nodeState, readiness, nodeState.status === undefined ? [] : troubles);
     const next =
-      (found.status === undefined && localNodeAdvice(DEFAULT_DIRECTORY, found.endpoint)) || finding.next;
+      (nodeState.status === undefined && localNodeAdvice(DEFAULT_DIRECTORY, nodeState.endpoint)) ||
+      finding.next;
     const evidence = [...finding.evidence, ...waits.map((line) => ['silent', line] as const)];
     printFinding({ ...finding, next, evidence }, flags);
   });
@@ -104,7 +105,7 @@ async function fetchReadiness(
 /** @param troubles - everything else that is wrong with the node, one sentence each */
 export function explainReadiness(
   { endpoint, name, condition, status, error }: EvaluatedNode,
-  answer: Readiness | undefined,
+  readiness: Readiness | undefined,
   troubles: readonly string[] = [],
 ): Finding {
   const next = NEXT_STEPS[condition];
@@ -123,9 +124,9 @@ export function explainReadiness(
     ...alarms.map(({ code, message }) => [code, message] as const),
   ];
   const also = troubles.map((text) => ` ${text}`).join('');
-  if (answer?.ready === true) return { answer: `${name} is ready.${also}`, evidence };
+  if (readiness?.ready === true) return { answer: `${name} is ready.${also}`, evidence };
   // Ignore the reason that a partitioned node reports: it would misleadingly say that there is no leader.
-  const reason = condition === 'cut-off' ? `it ${PROBLEMS[condition]}` : answer?.reason;
+  const reason = condition === 'cut-off' ? `it ${PROBLEMS[condition]}` : readiness?.reason;
   const isLed = role === 'follower' || role === 'leader';
   return {
     answer: `${name} is not ready: ${reason ?? 'it reports no reason'}.${also}`,

@@ -40,9 +40,9 @@ export function addLockedCommand(parent: Command): void {
 }
 
 export function explainLock(lock: string, locks: Locks): Finding {
-  const found = locks.find(({ name }) => name === lock);
-  const [holder] = found?.holders ?? [];
-  if (found === undefined || holder === undefined)
+  const lockStatus = locks.find(({ name }) => name === lock);
+  const [holder] = lockStatus?.holders ?? [];
+  if (lockStatus === undefined || holder === undefined)
     return {
       answer: `No process holds the lock ${lock}.`,
       evidence: [],
@@ -53,7 +53,7 @@ export function explainLock(lock: string, locks: Locks): Finding {
     answer: `${program} on ${host} has held the lock ${lock} since ${formatTimestamp(since)}.`,
     evidence: [
       ['fencing token of the holder', String(token)],
-      ['waiting processes', String(found.waiting)],
+      ['waiting processes', String(lockStatus.waiting)],
     ],
     next:
       `The lock is released when its holder exits. If the holder hangs, \`npx kvorum lock break ${lock}\` ` +
@@ -78,10 +78,10 @@ export function explainLeader({ leader, nodes, fault }: ClusterState): Finding {
   const evidence = nodes.map((node): readonly [string, string] => [node.endpoint, stateOf(node)]);
   if (fault !== undefined)
     return { answer: sentence(fault.message), evidence, next: describeFailure(fault).advice };
-  const answer = `There is a leader: n${leader?.id}, in term ${leader?.term}.`;
-  if (leader?.status !== undefined) return { answer, evidence };
+  const diagnosis = `There is a leader: n${leader?.id}, in term ${leader?.term}.`;
+  if (leader?.status !== undefined) return { answer: diagnosis, evidence };
   const next = 'Check the network between this host and that node.';
-  return { answer: `${answer} It ${PROBLEMS['out-of-reach']}.`, evidence, next };
+  return { answer: `${diagnosis} It ${PROBLEMS['out-of-reach']}.`, evidence, next };
 }
 
 function stateOf({ name, status, error }: EvaluatedNode): string {

@@ -48,12 +48,14 @@ export function addShowCertCommand(parent: Command): void {
 
 async function show(file: string, flags: ShowFlags): Promise<void> {
   const { readCertificates } = await import('../../../../src/lib/tls/read-pem.ts');
-  const found = readCertificates(await readFile(file), file);
-  if (found.some(({ validFrom, validTo }) => Number.isNaN(Date.parse(validFrom) + Date.parse(validTo))))
+  const certificates = readCertificates(await readFile(file), file);
+  if (
+    certificates.some(({ validFrom, validTo }) => Number.isNaN(Date.parse(validFrom) + Date.parse(validTo)))
+  )
     throw new StoreError('CONFIG_INVALID', `${file} contains a certificate with a malformed validity period`);
-  const problems = await problemsOf(found, flags);
-  const facts = await Promise.all(found.map(certificateInfoOf));
-  for (const [at, each] of facts.entries()) {
+  const problems = await problemsOf(certificates, flags);
+  const infos = await Promise.all(certificates.map(certificateInfoOf));
+  for (const [at, each] of infos.entries()) {
     const problem = problems[at];
     if (flags.json === true) printJson({ ...each, problem });
     else {
@@ -69,16 +71,16 @@ async function show(file: string, flags: ShowFlags): Promise<void> {
  * only. The other certificates are treated as CAs.
  */
 async function problemsOf(
-  found: readonly X509Certificate[],
+  certificates: readonly X509Certificate[],
   { ca, key, host, as: purpose = host === undefined ? undefined : 'server' }: ShowFlags,
 ): Promise<readonly (string | undefined)[]> {
   const { readCertificates, readKey } = await import('../../../../src/lib/tls/read-pem.ts');
   const { certificateProblem } = await import('../../../../src/lib/tls/certificate-problem.ts');
   // Without `--ca`, every certificate in the file is trusted, and all other checks still apply.
-  const authorities = ca === undefined ? found : readCertificates(await readFile(ca), ca);
+  const authorities = ca === undefined ? certificates : readCertificates(await readFile(ca), ca);
   const privateKey = key === undefined ? undefined : readKey(await readSecret(key), key);
-  return found.map((certificate, at) => {
-    const expectation = { authorities, intermediates: found.slice(1) };
+  return certificates.map((certificate, at) => {
+    const expectation = { authorities, intermediates: certificates.slice(1) };
     if (at > 0) return certificateProblem(certificate, expectation);
     if (privateKey !== undefined && !certificate.checkPrivateKey(privateKey))
       return `does not fit the key in ${key}`;
@@ -112,8 +114,8 @@ async function certificateInfoOf(certificate: X509Certificate): Promise<Certific
   };
 }
 
-function describe(facts: CertificateInfo, problem: string | undefined, { ca }: ShowFlags): readonly string[] {
-  const { holder, hosts, purposes, issuer, validFrom, validTo, sha256 } = facts;
+function describe(info: CertificateInfo, problem: string | undefined, { ca }: ShowFlags): readonly string[] {
+  const { holder, hosts, purposes, issuer, validFrom, validTo, sha256 } = info;
   const good = ca === undefined ? 'good, if its CA is trusted: add --ca to check it' : 'good';
   return [
     `holder     ${holder || '(no name)'}`,

@@ -16,13 +16,17 @@ export async function checkAdoption(
   adopted: readonly ClusterIdentity[],
   revision: number,
 ): Promise<void> {
-  const { storage, place } = inventory;
-  const listed = adopted.length === 0 ? [] : await listBackups(storage, place, []);
+  const { storage, place: directory } = inventory;
+  const listed = adopted.length === 0 ? [] : await listBackups(storage, directory, []);
   for (const identity of adopted) {
     const files = listed.filter(({ path }) => hasFileName(ownGeneration(identity), basename(path)));
     if (files.length === 0) {
       const advice = 'Take the name from the column CLUSTER of `npx kvorum backup list DESTINATION`.';
-      throw new OperationError('NOT_FOUND', `${place} has no backup of ${identityText(identity)}`, advice);
+      throw new OperationError(
+        'NOT_FOUND',
+        `${directory} has no backup of ${identityText(identity)}`,
+        advice,
+      );
     }
     for (const { path, header } of files) {
       const state = isReadable(header) ? header : await inventory.readLabel(basename(path));

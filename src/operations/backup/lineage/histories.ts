@@ -36,19 +36,19 @@ export interface TimedHistory extends History {
 /**
  * Returns the histories that have a full backup. One that cannot be read counts too, so that it is not passed over.
  *
- * @param known - lineages that may know more than the backups do
+ * @param knownLineages - lineages from a running cluster, which may list more cluster numbers than the backups do
  */
 export function historiesOf(
   listed: readonly ListedBackup[],
   segments: readonly SegmentFile[],
-  known: readonly ClusterLineage[] = [],
+  knownLineages: readonly ClusterLineage[] = [],
 ): readonly History[] {
   const all = listed
     .flatMap(({ path, bytes, header }) => (isReadable(header) ? [{ ...header, path, bytes }] : []))
     .sort((one, other) => other.takenMs - one.takenMs);
   const others = listed.filter(({ header }) => !isReadable(header));
   // Of two descriptions of a generation, the later one knows more of its numbers.
-  const described = [...known, ...all]
+  const described = [...knownLineages, ...all]
     .flatMap(withAncestors)
     .sort((one, other) => ownGeneration(other).numbers.length - ownGeneration(one).numbers.length);
   const backupsLeft = new Set(all);

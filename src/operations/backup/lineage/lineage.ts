@@ -74,11 +74,11 @@ export function lineageOf(
 ): ClusterLineage {
   const { ancestors = [], former = [] } = lineage;
   const members = [...ancestors, { clusterId, clusterNumber }];
-  const stranger = adopted.find((each) => members.every((member) => member.clusterId !== each.clusterId));
-  if (stranger !== undefined)
+  const foreign = adopted.find((each) => members.every((member) => member.clusterId !== each.clusterId));
+  if (foreign !== undefined)
     throw new OperationError(
       'BAD_USAGE',
-      `--adopt ${identityText(stranger)}: this cluster's id is ${clusterId}`,
+      `--adopt ${identityText(foreign)}: this cluster's id is ${clusterId}`,
     );
   const stored = [...good, ...runs].filter(({ fault }) => fault === undefined);
   const named = [...stored, ...logRanges.map(({ plan, files }) => ({ plan, file: files }))].flatMap(

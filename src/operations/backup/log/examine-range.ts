@@ -22,14 +22,14 @@ export interface Finding {
   readonly listedIndex?: Index | undefined;
 }
 
-interface Found {
+interface BaseSearch {
   readonly bases: readonly LogBase[];
   /** The backups that could not be examined. */
   readonly failures: readonly FileFailure[];
 }
 
 /** What a check has read from the destination, for all its ranges. */
-export interface Survey extends Found {
+export interface Survey extends BaseSearch {
   readonly inventory: Inventory;
   /** The good runs that the cluster has recorded for the destination. */
   readonly runs: readonly BackupRun[];
@@ -55,10 +55,10 @@ export async function examineRange(range: LogRange, survey: Survey): Promise<Fin
   const first = inspectRange(range, survey.bases, all);
   if (hasStart(first)) return { ...first, listedIndex };
   const earlier = new Set(runs.filter(({ revision }) => revision < from.revision).map(({ file }) => file));
-  const asked = runs.filter(
+  const unlistedRuns = runs.filter(
     ({ file }) => file.startsWith(files) && !earlier.has(file) && listed.every((each) => each.file !== file),
   );
-  const more = await findBases(inventory, asked, runs);
+  const more = await findBases(inventory, unlistedRuns, runs);
   const finding = inspectRange(
     range,
     [...survey.bases, ...more.bases].sort((one, other) => one.index - other.index),
@@ -74,7 +74,7 @@ export async function findBases(
   inventory: Inventory,
   backups: readonly { readonly file: string }[],
   runs: readonly BackupRun[],
-): Promise<Found> {
+): Promise<BaseSearch> {
   const labelled = await inventory.bases(backups);
   const bases: LogBase[] = [];
   const failures = labelled.failures.filter(
@@ -90,11 +90,11 @@ export async function findBases(
 
 /** Asks for each recent segment of a range that the listing lacks, since a listing may lag. Returns those that exist. */
 async function findUnlisted(
-  { storage, logPlace }: Inventory,
+  { storage, logPlace: logDirectory }: Inventory,
   { files, afterIndex: firstIndex, unlisted = [] }: LogRange,
   spans: readonly LogSpan[],
 ): Promise<readonly LogSpan[]> {
-  const found: LogSpan[] = [];
+  const existing: LogSpan[] = [];
   for (const [at, lastIndex] of unlisted.slice(1).entries()) {
     const afterIndex = unlisted[at] ?? 0;
     if (
@@ -102,11 +102,11 @@ async function findUnlisted(
       spans.some((span) => span.afterIndex <= afterIndex && lastIndex <= span.lastIndex)
     )
       continue;
-    const path = childPath(logPlace, segmentName({ files, afterIndex, lastIndex }, []));
+    const path = childPath(logDirectory, segmentName({ files, afterIndex, lastIndex }, []));
     const status = (await storage.stat(path)) ?? (await storage.stat(path + AGE_SUFFIX));
-    if (status !== undefined && status.isArchived !== true) found.push({ afterIndex, lastIndex });
+    if (status !== undefined && status.isArchived !== true) existing.push({ afterIndex, lastIndex });
   }
-  return found;
+  return existing;
 }
 
 /**
@@ -121,19 +121,19 @@ function inspectRange(range: LogRange, bases: readonly LogBase[], spans: readonl
     spans.find((span) => span.lastIndex > afterIndex)?.afterIndex ?? lastIndex,
   );
   // A range's first full backup may be ahead of its segments.
-  const own = bases.filter(
+  const rangeBases = bases.filter(
     ({ index, revision }) =>
       index >= Math.max(afterIndex, startIndex) &&
       (index <= lastIndex || isOpen || revision === range.from?.revision),
   );
-  const [from] = own;
+  const [from] = rangeBases;
   if (from === undefined) return {};
   const reached =
     spans.find((span) => span.afterIndex <= from.index && from.index <= span.lastIndex)?.lastIndex ??
     from.index;
   if (reached >= lastIndex) return { from };
   const resumed = spans.find((span) => span.afterIndex > reached)?.afterIndex ?? lastIndex;
-  const intactTo = own.findLast(({ index }) => index <= reached) ?? from;
+  const intactTo = rangeBases.findLast(({ index }) => index <= reached) ?? from;
   return { from, missing: { afterIndex: reached, lastIndex: resumed, intactTo } };
 }
 

@@ -50,10 +50,12 @@ export function neededBases<Backup extends Base>(
  */
 export function neededForLostLog<Backup extends Base, Segment extends LogSpan>(
   backups: readonly Backup[],
-  own: readonly Segment[],
+  ownSegments: readonly Segment[],
   lost: readonly Segment[],
 ): { readonly bases: readonly Backup[]; readonly segments: ReadonlySet<Segment> } {
-  const all = unbrokenSpans([...own, ...lost].sort((one, other) => one.afterIndex - other.afterIndex));
+  const all = unbrokenSpans(
+    [...ownSegments, ...lost].sort((one, other) => one.afterIndex - other.afterIndex),
+  );
   const bases: Backup[] = [];
   const segments: Set<Segment> = new Set();
   for (const { afterIndex, lastIndex } of unbrokenSpans(lost)) {
@@ -63,7 +65,7 @@ export function neededForLostLog<Backup extends Base, Segment extends LogSpan>(
     const base = connected.findLast(({ index }) => index <= afterIndex) ?? connected[0];
     if (base === undefined) continue;
     bases.push(base);
-    for (const segment of own)
+    for (const segment of ownSegments)
       if (segment.lastIndex > base.index && segment.afterIndex < lastIndex) segments.add(segment);
   }
   return { bases, segments };

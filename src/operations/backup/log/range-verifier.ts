@@ -60,9 +60,9 @@ export class RangeVerifier {
     // The cluster records a file after it is stored, and its pruning before it is deleted.
     const before = await this.#backups.list(call);
     const names = new BackupNames(lineageOf(cluster, before), plan);
-    const place = sanitizeText(this.#inventory.place);
+    const location = sanitizeText(this.#inventory.place);
     const ranges = (before.logRanges ?? []).filter(
-      (range) => range.place === place && names.hasPrefix(range.files),
+      (range) => range.place === location && names.hasPrefix(range.files),
     );
     const findings = await this.#examine(ranges, names, before, signal).catch(async (error: unknown) => {
       for (const range of ranges) await this.#reportFailure(range, error, version, call);
@@ -118,8 +118,8 @@ export class RangeVerifier {
           : undefined;
     if (isOpen && (listed !== undefined || awaited === undefined)) this.#awaited = range;
     const to = listed && recoverable({ ...listed, ...correction })?.to;
-    const isNews = (check?.failures ?? 0) > 0 || (to !== undefined && to.wallMs !== check?.to?.wallMs);
-    if (isNews && version >= SINCE.backupChecks)
+    const hasChanged = (check?.failures ?? 0) > 0 || (to !== undefined && to.wallMs !== check?.to?.wallMs);
+    if (hasChanged && version >= SINCE.backupChecks)
       await this.#backups.checkLog({ id, ...(to && { to, listedIndex }) }, call);
   }
 

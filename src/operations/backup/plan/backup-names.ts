@@ -54,9 +54,10 @@ export class BackupNames {
    */
   slotOf(name: string): number | undefined {
     if (!name.startsWith(this.#prefix)) return undefined;
-    const [, mark, year, month = 0, day, hour, minute, second] =
+    const [, clusterNumberHex, year, month = 0, day, hour, minute, second] =
       STAMP.exec(name.slice(this.#prefix.length)) ?? [];
-    if (year === undefined || (mark !== undefined && this.lacksClusterNumber(name))) return undefined;
+    if (year === undefined || (clusterNumberHex !== undefined && this.lacksClusterNumber(name)))
+      return undefined;
     return Date.UTC(
       Number(year),
       Number(month) - 1,

@@ -16,12 +16,12 @@ export type StoredRun = Pick<BackupReport, 'file' | 'bytes' | 'revision'>;
  * backup cannot be read here, so the cluster number in its name decides. Returns the error if any other cannot be read.
  */
 export async function belongsToCluster(
-  { storage, place }: Inventory,
+  { storage, place: directory }: Inventory,
   names: BackupNames,
   name: string,
   runs: readonly StoredRun[],
 ): Promise<boolean | Error> {
-  const { header, bytes: size } = await describeBackup(storage, childPath(place, name));
+  const { header, bytes: size } = await describeBackup(storage, childPath(directory, name));
   if (header === 'encrypted' && !name.endsWith(AGE_SUFFIX)) return false;
   if (header === 'encrypted' || systemCode(header) === 'S3_ARCHIVED')
     return !names.lacksClusterNumber(name) || runs.some(({ file, bytes }) => file === name && bytes === size);

@@ -37,8 +37,8 @@ async function isTaken(
 ): Promise<boolean | undefined> {
   if (usedMs.has(timeMs)) return true;
   if (inventory === undefined) return undefined;
-  const { storage, place } = inventory;
-  const path = childPath(place, names.nameAt(timeMs));
+  const { storage, place: directory } = inventory;
+  const path = childPath(directory, names.nameAt(timeMs));
   const twin = path.endsWith(AGE_SUFFIX) ? path.slice(0, -AGE_SUFFIX.length) : path + AGE_SUFFIX;
   try {
     return ((await storage.stat(path)) ?? (await storage.stat(twin))) !== undefined;

@@ -63,11 +63,11 @@ export class Inventory {
   check(list: () => Promise<BackupList>): Promise<void> {
     return this.storage.check(this.place, async () => {
       const { good, runs, retentions = [] } = await list();
-      const [host, place] = [hostname(), this.place].map(sanitizeText);
+      const [host, location] = [hostname(), this.place].map(sanitizeText);
       // Releases that recorded no retention policy left no marker either, so their directory may be empty.
       const isMarked = (plan: string): boolean => retentions.some((each) => each.plan === plan);
       return [...good, ...runs].some(
-        (run) => run.fault === undefined && run.host === host && run.place === place && isMarked(run.plan),
+        (run) => run.fault === undefined && run.host === host && run.place === location && isMarked(run.plan),
       );
     });
   }

@@ -39,13 +39,13 @@ export class PipeTarget implements BackupTarget {
     return this.#command.pipe(names.nameAt(slotMs), signal, async (running) => {
       const stored = await encodeStream(backup, { recipients: this.recipients, isCompressed });
       let bytes = 0;
-      let held: Uint8Array = new Uint8Array();
+      let withheld: Uint8Array = new Uint8Array();
       async function* passed(): AsyncGenerator<Uint8Array> {
         for await (const chunk of stored.bytes) {
           // If the command has exited early, `finish` reports its exit status, which explains why it stopped reading.
           if (running.hasExited) await running.finish();
-          await running.write(held);
-          held = chunk;
+          await running.write(withheld);
+          withheld = chunk;
           bytes += chunk.length;
           yield chunk;
         }
@@ -55,7 +55,7 @@ export class PipeTarget implements BackupTarget {
         new TrialNode(),
       );
       signal.throwIfAborted();
-      await running.write(held);
+      await running.write(withheld);
       return { bytes, header };
     });
   }

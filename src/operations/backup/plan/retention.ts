@@ -24,12 +24,12 @@ export const DEFAULT_HOURLY = 24;
  */
 export function retentionOf(
   recorded: RetentionPolicy | undefined,
-  given: Partial<RetentionPolicy>,
+  overrides: Partial<RetentionPolicy>,
   everyMs: number,
 ): RetentionPolicy {
   const hourly = everyMs < DAY_MS ? DEFAULT_HOURLY : 0;
   const before = recorded ?? DEFAULT_RETENTION;
-  return { ...before, hourly: before.hourly > 0 ? before.hourly : hourly, ...given };
+  return { ...before, hourly: before.hourly > 0 ? before.hourly : hourly, ...overrides };
 }
 
 /** Days from Monday to Thursday: the Unix epoch began on a Thursday, but retention weeks begin on Monday. */

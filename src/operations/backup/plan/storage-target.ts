@@ -39,7 +39,7 @@ export class StorageTarget implements BackupTarget {
 
   async store(task: BackupTask): Promise<StoredBackup> {
     const { backup, names, slotMs, isBase, hasLog, isCompressed, signal, onProgress } = task;
-    const { storage, logPlace } = this.inventory.withSignal(signal);
+    const { storage, logPlace: logDirectory } = this.inventory.withSignal(signal);
     await this.inventory.check(this.#list);
     await this.#removeDrafts(this.place, (name) => {
       const draftMs = names.slotOf(name);
@@ -64,22 +64,25 @@ export class StorageTarget implements BackupTarget {
     };
     await storage.write(path, encoded.bytes, { signal, verify });
     const header = present(checked, 'a stored file was verified');
-    if (isBase && (hasLog || (await storage.isDirectory(logPlace))))
+    if (isBase && (hasLog || (await storage.isDirectory(logDirectory))))
       await this.inventory.label(file, header, signal);
     return { bytes, header };
   }
 
   async storeSegment(task: SegmentTask): Promise<void> {
     const { files, chunks, isCompressed, signal } = task;
-    const { storage, logPlace } = this.inventory;
+    const { storage, logPlace: logDirectory } = this.inventory;
     await this.inventory.check(this.#list);
     if (!this.#hasStoredSegment)
-      await this.#removeDrafts(logPlace, (name) => name.startsWith(files) && /\.log(?:\.age)?$/.test(name));
+      await this.#removeDrafts(
+        logDirectory,
+        (name) => name.startsWith(files) && /\.log(?:\.age)?$/.test(name),
+      );
     const { bytes } = await encodeStream(Readable.from(chunks), {
       recipients: this.recipients,
       isCompressed,
     });
-    await storage.write(childPath(logPlace, segmentName(task, this.recipients)), bytes, { signal });
+    await storage.write(childPath(logDirectory, segmentName(task, this.recipients)), bytes, { signal });
     this.#hasStoredSegment = true;
   }
 

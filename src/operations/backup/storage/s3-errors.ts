@@ -11,27 +11,27 @@ interface RequestError {
 /** A request that S3 has refused, or that has failed for its whole retry budget. */
 export class S3Error extends OperationError {}
 
-type Verdict = readonly [code: string, advice: string];
+type Diagnosis = readonly [code: string, advice: string];
 
-const CREDENTIALS: Verdict = [
+const CREDENTIALS: Diagnosis = [
   'S3_DENIED',
   'Check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile.',
 ];
-const EXPIRED: Verdict = [
+const EXPIRED: Diagnosis = [
   'S3_DENIED',
   'Renew the credentials. Those in a file are read again, but those in variables need a restart.',
 ];
-const UNREACHABLE: Verdict = ['S3_UNREACHABLE', 'Check the service and AWS_ENDPOINT_URL, and try again.'];
-const MISSING: Verdict = ['NOT_FOUND', 'Check the name of the file.'];
-const UNTRUSTED: Verdict = ['CONFIG_INVALID', "Name the file with the server's CA in AWS_CA_BUNDLE."];
-const KMS: Verdict = [
+const UNREACHABLE: Diagnosis = ['S3_UNREACHABLE', 'Check the service and AWS_ENDPOINT_URL, and try again.'];
+const MISSING: Diagnosis = ['NOT_FOUND', 'Check the name of the file.'];
+const UNTRUSTED: Diagnosis = ['CONFIG_INVALID', "Name the file with the server's CA in AWS_CA_BUNDLE."];
+const KMS: Diagnosis = [
   'S3_DENIED',
   'Check KVORUM_S3_SSE_KMS_KEY_ID, and the state and the policy of that KMS key.',
 ];
 
 /** By the code of S3's error, the name of the SDK's, or the code of Node.js's. */
-const VERDICTS: ReadonlyMap<string, Verdict> = new Map(
-  Object.entries<Verdict>({
+const DIAGNOSES: ReadonlyMap<string, Diagnosis> = new Map(
+  Object.entries<Diagnosis>({
     InvalidAccessKeyId: CREDENTIALS,
     SignatureDoesNotMatch: CREDENTIALS,
     ExpiredToken: EXPIRED,
@@ -82,7 +82,7 @@ export type S3Action = keyof typeof DENIED;
 
 /** Explains a failed request. Its code is S3_UNREACHABLE, S3_DENIED, S3_ARCHIVED, NOT_FOUND or CONFIG_INVALID. */
 export function s3Error(action: S3Action, path: string, error: unknown): S3Error {
-  const [code, advice] = verdictOf(error, action);
+  const [code, advice] = diagnose(error, action);
   const { name = '' } = error as RequestError;
   // The response to a HEAD request has no body, and so no message.
   const reason = name.startsWith('Unknown') ? `HTTP status ${statusOf(error)}` : errorMessage(error) || name;
@@ -100,7 +100,7 @@ export function incompleteListing(directory: string, reason: string): S3Error {
 
 /** Whether the same request may succeed later. */
 export function isTransient(error: unknown): boolean {
-  return verdictOf(error, 'reading') === UNREACHABLE;
+  return diagnose(error, 'reading') === UNREACHABLE;
 }
 
 /**
@@ -113,16 +113,18 @@ export function mayNeedCorrectedClock(error: unknown): boolean {
 
 /** Whether the request may succeed with renewed credentials. A refused HEAD request does not say why it failed. */
 export function mayNeedCredentials(error: unknown): boolean {
-  const verdict = verdictOf(error, 'reading');
+  const diagnosis = diagnose(error, 'reading');
   const isUnexplained = /^(?:Unknown|\d+$)/.test((error as RequestError).name ?? '');
   return (
-    verdict === CREDENTIALS || verdict === EXPIRED || (isUnexplained && [400, 403].includes(statusOf(error)))
+    diagnosis === CREDENTIALS ||
+    diagnosis === EXPIRED ||
+    (isUnexplained && [400, 403].includes(statusOf(error)))
   );
 }
 
-function verdictOf(error: unknown, action: S3Action): Verdict {
+function diagnose(error: unknown, action: S3Action): Diagnosis {
   const { name = '' } = error as RequestError;
-  const known = VERDICTS.get(name) ?? VERDICTS.get(systemCode(error) ?? '');
+  const known = DIAGNOSES.get(name) ?? DIAGNOSES.get(systemCode(error) ?? '');
   if (known !== undefined) return known;
   if (name.startsWith('KMS.') && name !== 'KMS.ThrottlingException') return KMS;
   const status = statusOf(error);

@@ -80,7 +80,7 @@ export class S3Storage implements BackupStorage {
     return { bytes, modifiedMs: LastModified?.getTime() ?? 0, isArchived };
   }
 
-  /** An interrupted download resumes where it stopped. Each piece that arrives renews its retry budget. */
+  /** An interrupted download resumes where it stopped. Each chunk that arrives renews its retry budget. */
   async *read(
     path: string,
     signal: AbortSignal | undefined = this.#signal,
@@ -250,17 +250,17 @@ function bodyOf(Body: Buffer): { readonly Body: Buffer; readonly ContentMD5: str
 
 /** Yields parts of exactly `PART_BYTES`, as some services require, and then the rest. */
 async function* inParts(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, undefined, undefined> {
-  let pieces: Uint8Array[] = [];
+  let chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of bytes) {
-    pieces.push(chunk);
+    chunks.push(chunk);
     for (length += chunk.length; length >= PART_BYTES; length -= PART_BYTES) {
-      const all = Buffer.concat(pieces);
+      const all = Buffer.concat(chunks);
       yield all.subarray(0, PART_BYTES);
-      pieces = [all.subarray(PART_BYTES)];
+      chunks = [all.subarray(PART_BYTES)];
     }
   }
-  if (length > 0) yield Buffer.concat(pieces);
+  if (length > 0) yield Buffer.concat(chunks);
 }
 
 function unlessMissing<Result>(request: Promise<Result>): Promise<Result | undefined> {

@@ -76,22 +76,25 @@ export class DocumentSubject implements UndoSubject {
     return this.#current !== undefined;
   }
 
-  async readCurrent(id: string, known: VersionSummary | undefined): Promise<VersionSummary | undefined> {
+  async readCurrent(
+    id: string,
+    knownVersion: VersionSummary | undefined,
+  ): Promise<VersionSummary | undefined> {
     if (this.#current === undefined) return undefined;
     const keyField = (this.#definition ?? this.#current).key;
     const query = { kind: 'get', collection: this.#name, keyField, key: keyOf(id) } as const;
     const { result, revision } = await this.#client.machine(COLLECTION_REQUESTS).query(query, this.#call);
     const { document } = accepted<{ readonly document?: string }>(result);
     if (document === undefined) return undefined;
-    if (known !== undefined) {
+    if (knownVersion !== undefined) {
       const txn = {
         kind: 'txn',
-        compare: [this.#isUnchanged(id, keyField, known)],
+        compare: [this.#isUnchanged(id, keyField, knownVersion)],
         success: [],
         failure: [],
       } as const;
       const { result: compared } = await this.#client.machine(TXN_REQUESTS).command(txn, this.#call);
-      if (compared.kind === 'txn' && compared.succeeded) return known;
+      if (compared.kind === 'txn' && compared.succeeded) return knownVersion;
     }
     return this.summarize({ value: Buffer.from(document), revision });
   }

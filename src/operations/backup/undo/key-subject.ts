@@ -9,20 +9,20 @@ import { summarizeVersion } from './version-summary.ts';
 
 /** The keys with a prefix. An id is the key as a binary string. */
 export function keySubject(kv: KvClient, call: CallOptions, prefix: string): UndoSubject {
-  const wanted = textKey(prefix);
+  const keyPrefix = textKey(prefix);
   const skipped = reservedWithin(prefix);
   return {
     wants: (machine, key) =>
-      machine === 'kv' && key.startsWith(wanted) && !skipped.some((each) => key.startsWith(each)),
+      machine === 'kv' && key.startsWith(keyPrefix) && !skipped.some((each) => key.startsWith(each)),
     changedBy: ({ key }) => ({ id: key }),
     read: readKeyVersion,
     summarize: summarizeVersion,
-    async readCurrent(id, known) {
+    async readCurrent(id, knownVersion) {
       const found = await kv.get(Buffer.from(id, 'latin1'), call);
       if (found === undefined) return undefined;
       const { value, modRevision: revision, lease } = found;
-      return revision === known?.revision
-        ? known
+      return revision === knownVersion?.revision
+        ? knownVersion
         : summarizeVersion({ value, revision, isLeased: lease !== undefined });
     },
     isPresent: () => Promise.resolve(true),

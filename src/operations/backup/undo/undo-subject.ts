@@ -26,9 +26,9 @@ export interface UndoSubject {
   /**
    * Reads an item from the running cluster. Its `expiresMs` is unknown there, and its `revision` may be a later one.
    *
-   * @param known - is returned instead if the item has not been written since that version
+   * @param knownVersion - is returned instead if the item has not been written since that version
    */
-  readCurrent(id: string, known: VersionSummary | undefined): Promise<VersionSummary | undefined>;
+  readCurrent(id: string, knownVersion: VersionSummary | undefined): Promise<VersionSummary | undefined>;
   /**
    * Resolves to whether the running cluster can take items.
    *
