@@ -23,8 +23,8 @@ function rounds(...pairs: readonly (readonly [kvorum: number, etcd: number])[]) 
 
 test('a ratio is computed for each round, and the median of them is reported', () => {
   // The host was ten times slower in the second round; the third round was an outlier.
-  const [verdict] = resultOf(RATIO, rounds([300, 100], [30, 10], [900, 100])).verdicts;
-  expect(verdict).toMatchObject({ reached: 3, spread: { low: 3, high: 9, relative: 2 }, met: 'yes' });
+  const [result] = resultOf(RATIO, rounds([300, 100], [30, 10], [900, 100])).verdicts;
+  expect(result).toMatchObject({ reached: 3, spread: { low: 3, high: 9, relative: 2 }, met: 'yes' });
 });
 
 test('a row labels its ratio unless it is the quotient of the two medians', () => {
@@ -47,11 +47,11 @@ test.each([
   ],
   [{ haproxy: 400 }, { over: 'haproxy', reached: 0.25 }],
   [{}, { met: 'not measured' }],
-])('the gateway is compared with the fastest peer of %j', (peers, verdict) => {
+])('the gateway is compared with the fastest peer of %j', (peers, expected) => {
   const rates = Object.entries({ kvorum: 100, ...peers });
   const round = Object.fromEntries(rates.map(([name, perCpuSecond]) => [name, { perCpuSecond }]));
   for (const benchmark of [GATEWAY_BENCHMARK, GATEWAY_HTTP2_BENCHMARK, GATEWAY_GRPC_BENCHMARK])
-    expect(evaluateBenchmark(benchmark, Object.keys(round), [round]).verdicts).toMatchObject([verdict]);
+    expect(evaluateBenchmark(benchmark, Object.keys(round), [round]).verdicts).toMatchObject([expected]);
 });
 
 test('against an upper limit, the best peer is the one with the lowest median', () => {

@@ -54,8 +54,8 @@ test.each([
   ['writev', '', 'writev', 'native'],
   ['(garbage collector)', '', '(garbage collector)', '(garbage collector)'],
   ['main', 'file:///x/dist/cli/node.js', 'cli/node.ts:8', 'cli'],
-])('function %s of %j is shown at %s, in directory %s', (name, url, place, folder) => {
-  expect(sourceLocationOf(name, url, 7)).toEqual({ name, place, folder });
+])('function %s of %j is shown at %s, in directory %s', (name, url, location, directory) => {
+  expect(sourceLocationOf(name, url, 7)).toEqual({ name, place: location, folder: directory });
 });
 
 test('a flame graph shows the functions and their times', () => {

@@ -5,7 +5,7 @@ import { runOpenLoad } from '../../bench/measure/open-load.ts';
 /** A store that serves calls one after another at a fixed rate. Its clock advances only while the load sleeps. */
 class FixedRateStore implements Clock {
   readonly #msPerCall: number;
-  readonly #answers: { readonly atMs: number; readonly answer: () => void }[] = [];
+  readonly #responses: { readonly atMs: number; readonly answer: () => void }[] = [];
   #nowMs = 0;
   #freeMs = 0;
 
@@ -19,8 +19,12 @@ class FixedRateStore implements Clock {
 
   async sleep(ms: number): Promise<void> {
     const untilMs = this.#nowMs + ms;
-    for (let next = this.#answers[0]; next !== undefined && next.atMs <= untilMs; next = this.#answers[0]) {
-      this.#answers.shift();
+    for (
+      let next = this.#responses[0];
+      next !== undefined && next.atMs <= untilMs;
+      next = this.#responses[0]
+    ) {
+      this.#responses.shift();
       this.#nowMs = next.atMs;
       next.answer();
       await new Promise(setImmediate);
@@ -31,13 +35,13 @@ class FixedRateStore implements Clock {
   put(): Promise<void> {
     this.#freeMs = Math.max(this.#freeMs, this.#nowMs) + this.#msPerCall;
     const atMs = this.#freeMs;
-    return new Promise((answer) => this.#answers.push({ atMs, answer }));
+    return new Promise((respond) => this.#responses.push({ atMs, answer: respond }));
   }
 }
 
-function offer(perSecond: number, unansweredMax = Infinity) {
+function offer(perSecond: number, pendingMax = Infinity) {
   const store = new FixedRateStore(125);
-  return runOpenLoad(() => store.put(), { perSecond, durationMs: 2000, unansweredMax }, store);
+  return runOpenLoad(() => store.put(), { perSecond, durationMs: 2000, unansweredMax: pendingMax }, store);
 }
 
 test('a store that keeps up acknowledges every call before the load ends', async () => {

@@ -9,10 +9,10 @@ import { start } from './run-cli.ts';
 test('a shop and a gateway keep running when their working directory is deleted', async () => {
   const { cluster } = await setUp(1);
   const { endpoints } = cluster;
-  const place = temporaryDirectory();
-  const cwd = join(place, 'release');
+  const parent = temporaryDirectory();
+  const cwd = join(parent, 'release');
   await mkdir(cwd);
-  const settings = join(place, 'gateway.yaml');
+  const settings = join(parent, 'gateway.yaml');
   await writeFile(settings, 'routes: [{ path: /a, redirect: /b }]');
   const shop = start(['shop', 'serve', 'users'], { endpoints, cwd });
   const gateway = start(['gateway', '--port', '0', '--settings', '../gateway.yaml'], { endpoints, cwd });

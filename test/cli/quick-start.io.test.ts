@@ -24,13 +24,13 @@ test('every key command loads from the quick-start bundle', async () => {
 });
 
 test('compiled code is cached for the next start, until its file changes', () => {
-  const { folder, load } = prepare('exports.answer = () => 41;');
+  const { folder: directory, load } = prepare('exports.answer = () => 41;');
   expect(load()).toBe('41');
-  const [name = ''] = readdirSync(join(folder, 'kvorum'));
+  const [name = ''] = readdirSync(join(directory, 'kvorum'));
   expect(name).toContain(process.version);
   expect(load()).toBe('41');
   // npm gives all files the same timestamp, and V8 compares only lengths.
-  writeFileSync(join(folder, 'program.cjs'), 'exports.answer = () => 42;');
+  writeFileSync(join(directory, 'program.cjs'), 'exports.answer = () => 42;');
   expect(load()).toBe('42');
   expect(load()).toBe('42');
 });
@@ -42,35 +42,35 @@ test('code that is installed while a process runs is not hidden by the cache tha
 });
 
 test('compiled code of packages that are no longer used is removed', () => {
-  const { folder, load } = prepare('exports.answer = () => 41;');
-  mkdirSync(join(folder, 'kvorum'));
-  const [old, recent] = ['old.code', 'recent.code'].map((name) => join(folder, 'kvorum', name));
+  const { folder: directory, load } = prepare('exports.answer = () => 41;');
+  mkdirSync(join(directory, 'kvorum'));
+  const [old, recent] = ['old.code', 'recent.code'].map((name) => join(directory, 'kvorum', name));
   writeFileSync(old ?? '', '');
   writeFileSync(recent ?? '', '');
   utimesSync(old ?? '', 0, 0);
   load();
-  const names = readdirSync(join(folder, 'kvorum'));
+  const names = readdirSync(join(directory, 'kvorum'));
   expect(names).toHaveLength(2);
   expect(names).toContain('recent.code');
 });
 
 test('a program starts even if its code cache is corrupt, writable by others, or cannot be saved', () => {
-  const { folder, load } = prepare('exports.answer = () => 41;');
+  const { folder: directory, load } = prepare('exports.answer = () => 41;');
   load();
-  const cached = join(folder, 'kvorum', readdirSync(join(folder, 'kvorum'))[0] ?? '');
+  const cached = join(directory, 'kvorum', readdirSync(join(directory, 'kvorum'))[0] ?? '');
   writeFileSync(cached, 'not code');
   expect(load()).toBe('41');
   chmodSync(cached, 0o666);
   expect(load()).toBe('41');
-  rmSync(join(folder, 'kvorum'), { recursive: true });
-  writeFileSync(join(folder, 'kvorum'), 'a file where the folder should be');
+  rmSync(join(directory, 'kvorum'), { recursive: true });
+  writeFileSync(join(directory, 'kvorum'), 'a file where the folder should be');
   expect(load()).toBe('41');
 });
 
 test('cached code with one changed byte is not run', () => {
-  const { folder, load } = prepare("exports.answer = () => 'the original text';");
+  const { folder: directory, load } = prepare("exports.answer = () => 'the original text';");
   load();
-  const cached = join(folder, 'kvorum', readdirSync(join(folder, 'kvorum'))[0] ?? '');
+  const cached = join(directory, 'kvorum', readdirSync(join(directory, 'kvorum'))[0] ?? '');
   const bytes = readFileSync(cached);
   bytes.write('O', bytes.indexOf('original'));
   writeFileSync(cached, bytes);
@@ -78,22 +78,22 @@ test('cached code with one changed byte is not run', () => {
 });
 
 test('cached code imports an ES module without a warning', () => {
-  const { folder, load } = prepare(`exports.answer = () => '';
+  const { folder: directory, load } = prepare(`exports.answer = () => '';
     process.on('warning', ({ message }) => process.stdout.write(message));
     void __import(require('node:url').pathToFileURL(__dirname + '/module.mjs'));`);
-  writeFileSync(join(folder, 'module.mjs'), "process.stdout.write(await 'imported');");
+  writeFileSync(join(directory, 'module.mjs'), "process.stdout.write(await 'imported');");
   expect([load(), load()]).toEqual(['imported', 'imported']);
 });
 
 /** Creates a single-file program, and a function that runs it in a separate process and returns its output. */
 function prepare(source: string): { readonly folder: string; readonly load: () => string } {
-  const folder = temporaryDirectory();
-  const file = join(folder, 'program.cjs');
+  const directory = temporaryDirectory();
+  const file = join(directory, 'program.cjs');
   writeFileSync(file, source);
   const script = `import { loadCompiled } from ${JSON.stringify(LOADER)};
     process.stdout.write(String(loadCompiled(${JSON.stringify(file)}).answer()));`;
-  const env = { ...process.env, XDG_CACHE_HOME: folder };
+  const env = { ...process.env, XDG_CACHE_HOME: directory };
   const load = (): string =>
     execFileSync(process.execPath, ['--input-type=module', '-e', script], { env, encoding: 'utf8' });
-  return { folder, load };
+  return { folder: directory, load };
 }

@@ -50,11 +50,11 @@ test('after authorization is enabled on a new cluster, callers need credentials'
   expect(await auth.addUser('ann')).toMatchObject({ reason: 'user-exists' });
   expect(await auth.updateUser('nan', { active: true })).toMatchObject({ reason: 'unknown-user' });
   expect(await auth.setRole('jobs', {})).toMatchObject({ reason: 'unknown-role' });
-  const rights = { read: ['kv:jobs/'], write: ['kv:jobs/', 'registry:worker'] };
-  expect(await auth.addRole('jobs', rights)).toEqual({ kind: 'done' });
+  const permissions = { read: ['kv:jobs/'], write: ['kv:jobs/', 'registry:worker'] };
+  expect(await auth.addRole('jobs', permissions)).toEqual({ kind: 'done' });
   expect(await auth.addRole('jobs', { roles: ['jobs'] })).toMatchObject({ reason: 'role-exists' });
   expect(await auth.setRole('jobs', { roles: ['jobs'] })).toMatchObject({ reason: 'role-cycle' });
-  expect((await auth.roles()).at(-1)).toEqual({ name: 'jobs', ...rights, own: [], roles: [] });
+  expect((await auth.roles()).at(-1)).toEqual({ name: 'jobs', ...permissions, own: [], roles: [] });
   await auth.addUser('worker', { roles: ['jobs'] });
   const made = await auth.createToken('worker', { label: 'host 7', ttlMs: 3_600_000 });
   if (made.kind === 'refused') throw new Error(made.message);

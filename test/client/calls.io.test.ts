@@ -60,8 +60,10 @@ test('a client that is notified of the new leader connects to it directly', asyn
   cluster.node(1).announce();
   await until('a connection to the new leader alone', () => cluster.node(4).connections === 1);
   await client.kv.put('a', '2');
-  const asked = new Set(cluster.seen.filter(({ frame }) => frame.kind === 'hello').map(({ node }) => node));
-  expect([...asked]).toEqual([1, 4]);
+  const contacted = new Set(
+    cluster.seen.filter(({ frame }) => frame.kind === 'hello').map(({ node }) => node),
+  );
+  expect([...contacted]).toEqual([1, 4]);
   expect(cluster.version('a')).toBe(2);
 });
 

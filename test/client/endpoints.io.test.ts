@@ -105,19 +105,19 @@ test('a host name is resolved for each connection, and all its addresses are tri
   cluster.advertised = ['gone.test:1'];
   // Nothing listens on the first address, since the node has moved.
   let addresses: readonly string[] = ['::1', '127.0.0.1'];
-  const asked: string[] = [];
+  const lookups: string[] = [];
   const client = clientOf([`store.test:${port}`], {
     resolve: (host) => {
-      asked.push(host);
+      lookups.push(host);
       return Promise.resolve(addresses);
     },
   });
   expect(await client.kv.put('a', '1')).toMatchObject({ version: 1 });
   addresses = ['127.0.0.1'];
-  const before = asked.length;
+  const before = lookups.length;
   cluster.node(1).cut();
   expect(await client.kv.put('a', '2')).toMatchObject({ version: 2 });
-  expect(asked.length).toBeGreaterThan(before);
+  expect(lookups.length).toBeGreaterThan(before);
 });
 
 test('a client that can reach only a follower can write, read and watch through it', async () => {
@@ -200,20 +200,20 @@ test('a client finds its nodes again after one of them reported outdated address
 
 test('during an election a client backs off before each node, asks it only once, and finds the leader', async () => {
   const backoffMs = 100;
-  const asked: string[] = [];
+  const contacted: string[] = [];
   const cluster = await ScriptedCluster.start(12);
   onTestFinished(() => cluster.close());
   cluster.leader = undefined;
-  for (const node of cluster.nodes) node.onConnection = () => asked.push(node.address);
+  for (const node of cluster.nodes) node.onConnection = () => contacted.push(node.address);
   const sinceMs = performance.now();
   const options = { clusterId: cluster.clusterId, backoffMinMs: backoffMs, backoffMaxMs: backoffMs };
   const put = clientOf(cluster.endpoints, options).kv.put('a', '1');
-  await until('twelve connections', () => asked.length >= 12);
+  await until('twelve connections', () => contacted.length >= 12);
   // The first two need no backoff, and jitter shortens each of the others by at most half.
   expect(performance.now() - sinceMs).toBeGreaterThan((9 * backoffMs) / 2);
   cluster.leader = 4;
   await put;
-  expect(asked.toSorted()).toEqual(cluster.endpoints.toSorted());
+  expect(contacted.toSorted()).toEqual(cluster.endpoints.toSorted());
   expect(cluster.version('a')).toBe(1);
 });
 

@@ -20,13 +20,13 @@ interface Silent {
 }
 
 /** Starts a node that welcomes clients and then stays silent. It may advertise a heartbeat interval. */
-async function silentNode(signOfLifeMs?: number): Promise<Silent> {
+async function silentNode(heartbeatMs?: number): Promise<Silent> {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0, path: '/client' });
   onTestFinished(() => server.close());
   await once(server, 'listening');
   const node: Silent = { endpoint: `127.0.0.1:${(server.address() as AddressInfo).port}`, pings: 0 };
   server.on('headers', (headers) => {
-    if (signOfLifeMs !== undefined) headers.push(`${HEARTBEAT_HEADER}: ${signOfLifeMs}`);
+    if (heartbeatMs !== undefined) headers.push(`${HEARTBEAT_HEADER}: ${heartbeatMs}`);
   });
   server.on('connection', (socket) =>
     socket.on('message', (data: Buffer) => {

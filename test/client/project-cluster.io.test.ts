@@ -16,23 +16,23 @@ interface LocalFiles {
   readonly endpoints: string | undefined;
 }
 
-/** Creates a project with these local clusters, and calls `act` in its subdirectory. */
+/** Creates a project with these local clusters, and calls `action` in its subdirectory. */
 function inProject<Result>(
   root: LocalFiles | undefined,
   inner: LocalFiles | undefined,
-  act: () => Result,
+  action: () => Result,
 ): Result {
   const [before, project] = [process.cwd(), temporaryDirectory()];
   writeFileSync(join(project, 'package.json'), '{}');
-  for (const [folder, files] of [['.', root] as const, ['src', inner] as const]) {
-    const directory = join(project, folder, '.kvorum');
+  for (const [subdirectory, files] of [['.', root] as const, ['src', inner] as const]) {
+    const directory = join(project, subdirectory, '.kvorum');
     mkdirSync(directory, { recursive: true });
     if (files !== undefined) writeFileSync(join(directory, 'cluster.json'), JSON.stringify(files));
     if (files?.endpoints !== undefined) writeFileSync(join(directory, 'endpoints'), `${files.endpoints}\n`);
   }
   process.chdir(join(project, 'src'));
   try {
-    return act();
+    return action();
   } finally {
     process.chdir(before);
   }

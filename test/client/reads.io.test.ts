@@ -28,22 +28,22 @@ test('every node returns the last write for every consistency level except unbou
 test('a partitioned node serves only stale reads, and reports their true staleness', async () => {
   await using cluster = await InProcessCluster.start(3);
   await using client = connect(cluster.members.map(({ address }) => address));
-  const away = ((await cluster.leader()) % 3) + 1;
+  const follower = ((await cluster.leader()) % 3) + 1;
   await client.kv.put('a', 'old');
-  expect((await client.kv.get('a', { from: away }))?.text()).toBe('old');
-  const others = [1, 2, 3].filter((id) => id !== away);
-  await fetch(`http://${cluster.address(away)}/faults`, {
+  expect((await client.kv.get('a', { from: follower }))?.text()).toBe('old');
+  const others = [1, 2, 3].filter((id) => id !== follower);
+  await fetch(`http://${cluster.address(follower)}/faults`, {
     method: 'POST',
     body: JSON.stringify({ cutTo: others, cutFrom: others }),
   });
   await client.kv.put('a', 'new');
-  const stale = await client.kv.read('a', { consistency: 'stale', from: away });
+  const stale = await client.kv.read('a', { consistency: 'stale', from: follower });
   expect(stale.entry?.text()).toBe('old');
   expect(stale.staleMs).toBeGreaterThanOrEqual(0);
-  const within = await client.kv.read('a', { consistency: 'stale', maxStaleMs: 60_000, from: away });
+  const within = await client.kv.read('a', { consistency: 'stale', maxStaleMs: 60_000, from: follower });
   expect(within.staleMs).toBeLessThanOrEqual(60_000);
   for (const kind of KINDS) {
-    const read = client.kv.get('a', { ...kind, from: away, timeoutMs: 600 });
+    const read = client.kv.get('a', { ...kind, from: follower, timeoutMs: 600 });
     await expect(read).rejects.toMatchObject({
       code: expect.stringMatching(/^(NO_LEADER|READ_UNCONFIRMED|TIMEOUT)$/) as string,
       outcome: 'not-applied',
@@ -73,12 +73,12 @@ test('behind mapped ports, clients read from every node through the configured e
   for (const other of others) await once(other.listen(0, '127.0.0.1'), 'listening');
   cluster.advertised = others.map((other) => `127.0.0.1:${(other.address() as AddressInfo).port}`);
   await client.kv.put('a', '1');
-  const asked = (): readonly number[] =>
+  const queriedNodes = (): readonly number[] =>
     cluster.seen.filter(({ frame }) => frame.kind === 'query').map(({ node }) => node);
   for (const from of [1, 2, 3, 'any'] as const)
     expect((await client.kv.get('a', { consistency: 'stale', from }))?.text()).toBe('1');
-  expect(asked().slice(0, 3)).toEqual([1, 2, 3]);
-  expect(asked()[3]).not.toBe(cluster.leader);
+  expect(queriedNodes().slice(0, 3)).toEqual([1, 2, 3]);
+  expect(queriedNodes()[3]).not.toBe(cluster.leader);
   await cluster.node(2).stop();
   await expect(client.kv.get('a', { consistency: 'stale', from: 2, timeoutMs: 300 })).rejects.toMatchObject({
     code: 'UNREACHABLE',

@@ -154,9 +154,9 @@ export class ScriptedCluster {
     if (parsed.kind !== 'parsed') return refusal(frame, 'BAD_REQUEST', this.leader, parsed.message);
     const body = bodyForLog({ machine, body: parsed.value }, this.#random);
     this.#index++;
-    const place = { index: this.#index, term: 1 };
+    const position = { index: this.#index, term: 1 };
     const logged = { machine, session, body, timeMs: this.timeMs, wallMs: this.wallMs() };
-    const outcome = this.#root.apply(this.#tree, logged, place);
+    const outcome = this.#root.apply(this.#tree, logged, position);
     this.deliver();
     if (outcome.kind === 'refused') return refusal(frame, outcome.code, this.leader, outcome.message);
     return {
@@ -351,9 +351,9 @@ export class ScriptedNode {
     const sockets = [...this.#server.clients];
     for (const watch of this.#watches) {
       const { request: _, ...selection } = watch.frame;
-      const place = JSON.stringify([sockets.indexOf(watch.socket), selection, watch.next]);
-      const group = groups.get(place);
-      if (group === undefined) groups.set(place, [watch]);
+      const groupKey = JSON.stringify([sockets.indexOf(watch.socket), selection, watch.next]);
+      const group = groups.get(groupKey);
+      if (group === undefined) groups.set(groupKey, [watch]);
       else group.push(watch);
     }
     return [...groups.values()];
@@ -423,10 +423,10 @@ export class ScriptedNode {
       const code = this.leader === undefined ? 'NO_LEADER' : 'NOT_LEADER';
       return this.send(socket, refusal(frame, code, this.leader));
     }
-    const answer = frame.kind === 'command' ? this.#cluster.command(frame) : this.#cluster.query(frame);
+    const response = frame.kind === 'command' ? this.#cluster.command(frame) : this.#cluster.query(frame);
     if (fault === 'mute') return;
     if (fault === 'cut-after') return socket.terminate();
-    this.send(socket, answer);
+    this.send(socket, response);
   }
 
   #watch(socket: WebSocket, frame: WatchFrame, fault: Fault | undefined): void {

@@ -18,7 +18,7 @@ function received({ nodes, seen }: ScriptedCluster, kind: string): readonly numb
   return nodes.map(({ id }) => seen.filter(({ node, frame }) => node === id && frame.kind === kind).length);
 }
 
-async function untilAllAreAsked(cluster: ScriptedCluster, clients = 1): Promise<void> {
+async function untilAllAreContacted(cluster: ScriptedCluster, clients = 1): Promise<void> {
   await until('a hello at every node', () => received(cluster, 'hello').every((count) => count >= clients));
 }
 
@@ -88,7 +88,7 @@ test('1,000 clients of a paused leader open one connection to each other node, a
   cluster.node(1).silent = true;
   cluster.leader = undefined;
   const puts = clients.map(({ kv }) => kv.put('a', '1', { timeoutMs: HOUR_MS }));
-  await untilAllAreAsked(cluster, count);
+  await untilAllAreContacted(cluster, count);
   await outlastDetection();
   expect(cluster.node(1).connections).toBe(count);
   // However long the new leader takes for them all, it must not look silent too.
@@ -110,7 +110,7 @@ test('a client keeps a silent leader that the others still follow, and asks them
   for (let pauses = 0; pauses < 2; pauses++) {
     cluster.node(1).silent = true;
     client.kv.get('a').catch(() => undefined);
-    await Promise.all([untilAllAreAsked(cluster), outlastDetection()]);
+    await Promise.all([untilAllAreContacted(cluster), outlastDetection()]);
     cluster.node(1).silent = false;
     await client.kv.put('a', '1');
   }
@@ -144,7 +144,7 @@ test('after a crash a client connects to all other nodes at once, and needs no b
   cluster.leader = undefined;
   await cluster.node(1).stop();
   const put = client.kv.put('a', '2');
-  await untilAllAreAsked(cluster);
+  await untilAllAreContacted(cluster);
   cluster.leader = 5;
   await put;
   expect(received(cluster, 'hello')).toEqual([1, 1, 1, 1, 1]);
@@ -213,7 +213,7 @@ test('a client does not move to a silent follower for the leader that it once re
   });
   await client.ready();
   cluster.node(1).silent = true;
-  await untilAllAreAsked(cluster);
+  await untilAllAreContacted(cluster);
   cluster.node(2).silent = true;
   cluster.leader = undefined;
   await outlastDetection();

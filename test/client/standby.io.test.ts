@@ -198,8 +198,8 @@ test('unref() closes a pending standby dial, which could keep the process alive,
   const { cluster } = await setUp(2);
   cluster.voters = [1, 2];
   cluster.node(2).silent = true;
-  const patience = { handshakeTimeoutMs: HOUR_MS, silenceMaxMs: HOUR_MS };
-  const client = clientOf([cluster.node(1).address], { ...STANDBY, ...patience });
+  const timeouts = { handshakeTimeoutMs: HOUR_MS, silenceMaxMs: HOUR_MS };
+  const client = clientOf([cluster.node(1).address], { ...STANDBY, ...timeouts });
   await client.ready();
   await until('the dial', () => hellos(cluster)[1] === 1);
   client.unref();

@@ -67,6 +67,6 @@ test('a pooled connection does not keep the process alive', async () => {
     for (let count = 0; count < 3; count++) console.log((await client.statusAll()).length);`;
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program]);
   onTestFinished(() => void child.kill('SIGKILL'));
-  const [said, [status]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
-  expect([said, status]).toEqual(['3\n3\n3\n', 0]);
+  const [output, [status]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
+  expect([output, status]).toEqual(['3\n3\n3\n', 0]);
 });

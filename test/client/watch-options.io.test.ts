@@ -3,7 +3,7 @@ import type { KvEvent } from '../../src/client/kv/key-value.ts';
 import { memoryStore } from '../../src/testing/memory/memory-store.ts';
 import { clientOf, LEADERLESS, setUp, take } from './fixture.ts';
 
-const shown = ({ kind, key, revision }: KvEvent): string => `${kind} ${key} ${revision}`;
+const formatEvent = ({ kind, key, revision }: KvEvent): string => `${kind} ${key} ${revision}`;
 
 test('a watch can select a range of keys, and only puts or only deletions', async () => {
   await using store = memoryStore();
@@ -12,9 +12,9 @@ test('a watch can select a range of keys, and only puts or only deletions', asyn
   const deletions = store.watch({ prefix: '', only: 'delete', fromRevision: 2 });
   for (const key of ['a', 'b', 'c', 'd']) await store.kv.put(key, '');
   await store.kv.delete('c');
-  expect((await take(range, 3)).map(shown)).toEqual(['put b 3', 'put c 4', 'delete c 6']);
-  expect((await take(behind, 3)).map(shown)).toEqual(['put c 4', 'put d 5', 'delete c 6']);
-  expect((await take(deletions, 1)).map(shown)).toEqual(['delete c 6']);
+  expect((await take(range, 3)).map(formatEvent)).toEqual(['put b 3', 'put c 4', 'delete c 6']);
+  expect((await take(behind, 3)).map(formatEvent)).toEqual(['put c 4', 'put d 5', 'delete c 6']);
+  expect((await take(deletions, 1)).map(formatEvent)).toEqual(['delete c 6']);
 });
 
 test('a client filters the events itself if its nodes run an older release', async () => {
@@ -24,7 +24,7 @@ test('a client filters the events itself if its nodes run an older release', asy
   for (const key of ['aa', 'ab', 'ac', 'ad', 'b']) await client.kv.put(key, '');
   await client.kv.delete('ab');
   await client.kv.put('ab', '');
-  expect((await take(range, 3)).map(shown)).toEqual(['put ab 3', 'put ac 4', 'put ab 8']);
+  expect((await take(range, 3)).map(formatEvent)).toEqual(['put ab 3', 'put ac 4', 'put ab 8']);
   const sent = cluster.seen.flatMap(({ frame }) => (frame.kind === 'watch' ? [frame] : []));
   expect(sent[0]).toMatchObject({ key: 'a', prefix: true });
   const previous = client.watch({ prefix: '', previous: true });
@@ -87,8 +87,8 @@ test('a watch from a compacted revision fails, and the error names the compacted
   const { revision } = await store.kv.delete('a');
   const due = store.watch({ prefix: '', fromRevision: revision });
   await store.past.compact(revision - 1);
-  expect((await take(due, 1)).map(shown)).toEqual([`delete a ${revision}`]);
-  expect((await take(store.watch({ prefix: '', fromRevision: revision }), 1)).map(shown)).toEqual([
+  expect((await take(due, 1)).map(formatEvent)).toEqual([`delete a ${revision}`]);
+  expect((await take(store.watch({ prefix: '', fromRevision: revision }), 1)).map(formatEvent)).toEqual([
     `delete a ${revision}`,
   ]);
   await store.past.compact(revision);
@@ -108,7 +108,7 @@ test('events can be read in whole revisions, until an error ends the watch', asy
   let revision = 0;
   while (revision < 5) {
     const taken = await watch.take();
-    seen.push(...(taken?.events.map(shown) ?? []));
+    seen.push(...(taken?.events.map(formatEvent) ?? []));
     revision = taken?.revision ?? Infinity;
   }
   expect(seen).toEqual(['put a 2', 'put b 3', 'put c 4', 'delete a 5', 'delete b 5', 'delete c 5']);

@@ -32,11 +32,11 @@ test('a cluster can be reopened from its directory', async () => {
 test("a node's changed address and an added flag are persisted", async () => {
   const cluster = await LocalCluster.create({ path, size: 3, firstPort: 21_000, nodeFlags: ['--log=text'] });
   const [first, second, third] = cluster.nodes;
-  const place = { id: 2, address: '127.0.0.1:20998', listen: '127.0.0.1:20999' };
-  relocateNode(cluster, place);
+  const address = { id: 2, address: '127.0.0.1:20998', listen: '127.0.0.1:20999' };
+  relocateNode(cluster, address);
   addNodeFlag(cluster, '--machine=/counter.js');
   const found = LocalCluster.open({ path });
-  expect(found.nodes).toEqual([first, { ...place, former: second?.address }, third]);
+  expect(found.nodes).toEqual([first, { ...address, former: second?.address }, third]);
   expect(found.nodeFlags).toEqual(['--log=text', '--machine=/counter.js']);
 });
 

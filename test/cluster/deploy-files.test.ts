@@ -20,9 +20,9 @@ interface ContainerCommand {
   readonly variables: readonly string[];
 }
 
-const FOLDER = join(ROOT, 'cluster/deploy');
+const DEPLOY_DIRECTORY = join(ROOT, 'cluster/deploy');
 const program = await createProgram('');
-const dockerfile = DockerfileParser.parse(readFileSync(join(FOLDER, 'Dockerfile'), 'utf8'));
+const dockerfile = DockerfileParser.parse(readFileSync(join(DEPLOY_DIRECTORY, 'Dockerfile'), 'utf8'));
 const preset = dockerfile
   .getENVs()
   .flatMap((each: Env) => each.getProperties())
@@ -56,7 +56,7 @@ test.each([
 });
 
 test('scaling deletes no volume, and every pod has temporary space', () => {
-  const manifests = readManifests(join(FOLDER, 'kubernetes-tls'));
+  const manifests = readManifests(join(DEPLOY_DIRECTORY, 'kubernetes-tls'));
   expect(manifests.find(({ kind }) => kind === 'StatefulSet')?.spec).toMatchObject({
     persistentVolumeClaimRetentionPolicy: { whenScaled: 'Retain', whenDeleted: 'Retain' },
   });
@@ -68,7 +68,7 @@ test('scaling deletes no volume, and every pod has temporary space', () => {
 
 test('the Compose nodes declare that they share a host, and only the override publishes them', () => {
   const [{ services }, override] = ['compose.yaml', 'compose.ports.yaml'].map((name) =>
-    parse(readFileSync(join(FOLDER, name), 'utf8'), { merge: true }),
+    parse(readFileSync(join(DEPLOY_DIRECTORY, name), 'utf8'), { merge: true }),
   );
   const nodes = Object.keys(services).filter((name) => services[name].command === undefined);
   for (const name of nodes) {
@@ -82,7 +82,9 @@ test('the Compose nodes declare that they share a host, and only the override pu
 });
 
 function composeStarts(): readonly ContainerCommand[] {
-  const { services } = parse(readFileSync(join(FOLDER, 'compose.yaml'), 'utf8'), { merge: true }) as {
+  const { services } = parse(readFileSync(join(DEPLOY_DIRECTORY, 'compose.yaml'), 'utf8'), {
+    merge: true,
+  }) as {
     readonly services: Readonly<
       Record<string, { readonly command?: readonly string[]; readonly environment: object }>
     >;
@@ -94,7 +96,7 @@ function composeStarts(): readonly ContainerCommand[] {
 }
 
 function podStarts(): readonly ContainerCommand[] {
-  return readManifests(join(FOLDER, 'kubernetes-tls'))
+  return readManifests(join(DEPLOY_DIRECTORY, 'kubernetes-tls'))
     .flatMap(({ spec }) => spec?.template?.spec.containers ?? [])
     .map(({ args, env = [] }) => ({ command: args, variables: env.map(({ name }) => name) }));
 }

@@ -8,10 +8,10 @@ export function addNodeFlag(cluster: LocalCluster, flag: string): void {
 }
 
 /** Gives a node a new address from its next start on. `--members` keeps the old one, so the others must discover it. */
-export function relocateNode({ directory }: LocalCluster, place: LocalNodeAddress): void {
+export function relocateNode({ directory }: LocalCluster, address: LocalNodeAddress): void {
   const file = directory.read()!;
   const nodes = file.nodes.map((node) =>
-    node.id === place.id ? { ...place, former: node.former ?? node.address } : node,
+    node.id === address.id ? { ...address, former: node.former ?? node.address } : node,
   );
   directory.write({ ...file, nodes });
 }

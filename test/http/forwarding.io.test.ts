@@ -113,7 +113,7 @@ function dieAfterHead(stream: ServerHttp2Stream): void {
   stream.write(MESSAGE, () => stream.session?.ping(() => stream.session?.destroy()));
 }
 
-const silent: Handler = () => undefined;
+const unresponsive: Handler = () => undefined;
 const die: Handler = (stream) => stream.session?.destroy();
 const WEB = { 'content-type': 'application/grpc-web+proto' };
 const CONNECT = { 'content-type': 'application/json', 'connect-protocol-version': '1' };
@@ -132,7 +132,7 @@ const CASES: readonly (readonly [string, Handler, OutgoingHttpHeaders, object, s
   ['death before the response', die, GRPC, { 'grpc-status': '2' }, '5xx'],
   ['death in a gRPC stream', dieAfterHead, GRPC, { 'grpc-status': '14' }, '5xx'],
   ['death in a plain body', dieAfterHead, {}, { reset: constants.NGHTTP2_INTERNAL_ERROR }, '5xx'],
-  ['a gRPC deadline', silent, { ...GRPC, 'grpc-timeout': '50m' }, { 'grpc-status': '4' }, '5xx'],
+  ['a gRPC deadline', unresponsive, { ...GRPC, 'grpc-timeout': '50m' }, { 'grpc-status': '4' }, '5xx'],
   [
     'a gRPC deadline in a stream',
     (stream) => stream.respond(GRPC),
@@ -140,10 +140,16 @@ const CASES: readonly (readonly [string, Handler, OutgoingHttpHeaders, object, s
     { 'grpc-status': '4' },
     '5xx',
   ],
-  ['a gRPC-Web deadline', silent, { ...WEB, 'grpc-timeout': '50m' }, { ...WEB, 'grpc-status': '4' }, '5xx'],
+  [
+    'a gRPC-Web deadline',
+    unresponsive,
+    { ...WEB, 'grpc-timeout': '50m' },
+    { ...WEB, 'grpc-status': '4' },
+    '5xx',
+  ],
   [
     'a Connect deadline',
-    silent,
+    unresponsive,
     { ...CONNECT, 'connect-timeout-ms': '50' },
     { ':status': 504, body: containing('"deadline_exceeded"') },
     '5xx',
@@ -182,7 +188,7 @@ describe.each([
   );
 
   test("does not count a caller's own deadline against an instance", async () => {
-    const proxy = await start(silent, silent);
+    const proxy = await start(unresponsive, unresponsive);
     await Promise.all(Array.from({ length: 12 }, () => call(proxy, { ...GRPC, 'grpc-timeout': '100m' })));
     expect(await proxy.used()).toBe(2);
   });

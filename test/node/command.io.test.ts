@@ -90,11 +90,11 @@ async function faults(): Promise<number | undefined> {
 }
 
 test("a flag's environment variable enables it with a value such as `1`, but not with `false`", async () => {
-  for (const [said, status] of [
+  for (const [value, status] of [
     ['false', 403],
     ['1', 200],
   ] as const) {
-    const node = run(flags(), { KVORUM_ALLOW_FAULTS: said });
+    const node = run(flags(), { KVORUM_ALLOW_FAULTS: value });
     expect(await until('an answer', faults)).toBe(status);
     node.kill('SIGTERM');
     expect(await ended(node)).toBe(0);

@@ -36,8 +36,8 @@ export class GuardedCluster implements AsyncDisposable {
     const secret = new Uint8Array(32).fill(7);
     await auth({ kind: 'put-user', name: ROOT, roles: ['admin'], secret });
     await auth({ kind: 'add-token', user: ROOT, hash: hashOf(ROOT) });
-    for (const [name, rights] of Object.entries(users)) {
-      await auth({ kind: 'put-role', name, rights });
+    for (const [name, permissions] of Object.entries(users)) {
+      await auth({ kind: 'put-role', name, rights: permissions });
       await auth({ kind: 'put-user', name, roles: [name] });
       await auth({ kind: 'add-token', user: name, hash: hashOf(name) });
     }

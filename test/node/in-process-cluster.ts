@@ -169,9 +169,9 @@ export class TestSession {
 
   /** Runs a command and returns its result, or throws the error with its code. */
   async run<Result>(machine: string, body: object): Promise<Result> {
-    const answer = await this.ask(machine, body);
-    if (answer.kind === 'error') throw new Error(`${answer.code}: ${answer.message}`);
-    return answer.result as Result;
+    const response = await this.ask(machine, body);
+    if (response.kind === 'error') throw new Error(`${response.code}: ${response.message}`);
+    return response.result as Result;
   }
 
   command(body: unknown): ReturnType<RawClient['ask']> {

@@ -207,5 +207,5 @@ test('commands wait for a slow disk, and are rejected when too many are waiting'
   const waiting = [open(), open(), open()];
   expect(await open()).toMatchObject({ kind: 'error', code: 'TOO_BUSY', outcome: 'not-applied' });
   go();
-  for (const answer of [first, ...waiting]) expect((await answer).kind).toBe('result');
+  for (const response of [first, ...waiting]) expect((await response).kind).toBe('result');
 });

@@ -82,7 +82,7 @@ export class RawClient {
     this.send({ ...frame, request });
     return until(`an answer to ${frame.kind} ${request}`, () => {
       const at = this.frames.findIndex(
-        (answer) => (answer.kind === 'result' || answer.kind === 'error') && answer.request === request,
+        (reply) => (reply.kind === 'result' || reply.kind === 'error') && reply.request === request,
       );
       if (at >= 0) return this.frames.splice(at, 1)[0] as Extract<ServerFrame, { kind: 'result' | 'error' }>;
       if (this.closed !== undefined) throw new Error(`the connection closed before response ${request}`);

@@ -51,7 +51,7 @@ test('all messages from a leader in one turn count as one request', () => {
 });
 
 test('under serial load, a new request is handled immediately unless it arrived during a turn', () => {
-  const answer: Input = {
+  const response: Input = {
     kind: 'message',
     message: { kind: 'append-accepted', from: 2, to: 1, term: 1, matchIndex: 1 },
   };
@@ -60,5 +60,5 @@ test('under serial load, a new request is handled immediately unless it arrived 
   lone.ended(5);
   expect(lone.isAlone(COMMAND, 5.5)).toBe(true);
   expect(lone.isAlone(COMMAND, 5.01)).toBe(false);
-  expect(lone.isAlone(answer, 5.01)).toBe(true);
+  expect(lone.isAlone(response, 5.01)).toBe(true);
 });

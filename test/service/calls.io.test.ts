@@ -50,8 +50,8 @@ test('a body that can be read only once is not retried after a failure', async (
   };
   const service = await serve(busy, busy);
   for (const body of [chunks(), Readable.from([Buffer.from('read')])]) {
-    const answer = await service.fetch('/', { method: 'PUT', body, duplex: 'half' });
-    expect(answer.status).toBe(503);
+    const response = await service.fetch('/', { method: 'PUT', body, duplex: 'half' });
+    expect(response.status).toBe(503);
   }
   expect(bodies).toEqual(['generated', 'read']);
   // A string body can be retried.
@@ -75,10 +75,10 @@ test('calls soon avoid an instance whose host has failed', async () => {
 test('calls to a failed host are soon retried on another instance', async () => {
   const instance = new VanishingInstance();
   const service = await serve({ port: await instance.start() }, (_, response) => response.end());
-  const asked = instance.nextOutput();
+  const requestArrived = instance.nextOutput();
   const calls: Promise<Response>[] = [];
   do calls.push(service.fetch('/', { timeoutMs: 60_000 }));
-  while ((await Promise.race([asked, sleep(5, 'silent')])) === 'silent');
+  while ((await Promise.race([requestArrived, sleep(5, 'silent')])) === 'silent');
   await instance.vanish();
   for (const { status } of await Promise.all(calls)) expect(status).toBe(200);
 });
@@ -119,19 +119,19 @@ test('the timeout of a call covers the response headers, but not the body', asyn
   await (await service.fetch('/')).text();
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
-  const answer = await service.fetch('/held', { timeoutMs: 1_000 });
+  const response = await service.fetch('/held', { timeoutMs: 1_000 });
   await vi.advanceTimersByTimeAsync(1_500);
   await new Promise(setImmediate);
   held[0]?.end('last');
-  expect(await answer.text()).toBe('first last');
+  expect(await response.text()).toBe('first last');
 });
 
 test('an aborted signal also aborts the response body', async () => {
   const service = await serve((_, response) => void response.write('first'));
   await until('the instance', () => service.instances.length === 1);
-  const answer = await service.fetch('/', { signal: AbortSignal.timeout(3_000) });
+  const response = await service.fetch('/', { signal: AbortSignal.timeout(3_000) });
   // Node throws a different error if the timeout fires before the body is being read.
-  const reading = answer.text().catch((error: unknown) => error);
+  const reading = response.text().catch((error: unknown) => error);
   // Nothing references the signal any more, so it could be garbage-collected.
   await collectGarbage();
   expect(await reading).toMatchObject({ name: 'TimeoutError' });

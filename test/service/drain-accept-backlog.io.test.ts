@@ -34,11 +34,11 @@ test('a closing server accepts the connections in its backlog, even after the pr
   const { port } = server.address() as AddressInfo;
   const connected = new Int32Array(new SharedArrayBuffer(4));
   const worker = new Worker(CLIENT_THREAD, { eval: true, workerData: { port, clients: CLIENTS, connected } });
-  const answers: string[] = [];
+  const responses: string[] = [];
   const done = new Promise<void>((resolve) => {
-    worker.on('message', (answer: string) => {
-      answers.push(answer);
-      if (answers.length === CLIENTS) resolve();
+    worker.on('message', (response: string) => {
+      responses.push(response);
+      if (responses.length === CLIENTS) resolve();
     });
   });
   // Blocks this thread until all clients are in the backlog.
@@ -46,6 +46,6 @@ test('a closing server accepts the connections in its backlog, even after the pr
   await drainAcceptBacklog(server);
   server.close();
   await done;
-  expect(new Set(answers)).toEqual(new Set(['served']));
+  expect(new Set(responses)).toEqual(new Set(['served']));
   await worker.terminate();
 });

@@ -80,8 +80,8 @@ export function clientOf(url: string): {
     (name: string): Say =>
     (request, { deadline = Date.now() + 30_000, metadata = new Metadata() } = {}) =>
       new Promise((resolve, reject) =>
-        client[name]?.(request, metadata, { deadline }, (error: ServiceError | null, answer: string) =>
-          error === null ? resolve(answer) : reject(error),
+        client[name]?.(request, metadata, { deadline }, (error: ServiceError | null, response: string) =>
+          error === null ? resolve(response) : reject(error),
         ),
       );
   return { client, ask };

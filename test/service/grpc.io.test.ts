@@ -67,9 +67,9 @@ test('no gRPC call fails during a rolling replacement of the instances', async (
   let last = await joinEcho('replaced', 'one');
   const { url } = await callerOf('replaced').connection();
   const { ask } = clientOf(url);
-  const answers = new Set<string>();
+  const responders = new Set<string>();
   const callers = Array.from({ length: 20 }, async () => {
-    while (answers.size < 4) answers.add((await ask('say')('x')).split(' ')[0] ?? '');
+    while (responders.size < 4) responders.add((await ask('say')('x')).split(' ')[0] ?? '');
   });
   for (const name of ['two', 'three', 'four']) {
     const next = await joinEcho('replaced', name);
@@ -77,7 +77,7 @@ test('no gRPC call fails during a rolling replacement of the instances', async (
     last = next;
   }
   await Promise.all(callers);
-  expect([...answers].toSorted()).toEqual(['four', 'one', 'three', 'two']);
+  expect([...responders].toSorted()).toEqual(['four', 'one', 'three', 'two']);
 });
 
 test('workers of node:cluster do not share the ports through which they call other services', async () => {
@@ -169,8 +169,8 @@ test('calls reach instances over TLS and verify their certificates', async () =>
   onTestFinished(() => service.close());
   const known = clientOf((await service.call('secure').connection()).url);
   expect(await known.ask('say')('hello')).toBe('one hello ');
-  const stranger = clientOf((await callerOf('secure').connection()).url);
-  await expect(stranger.ask('say')('hello')).rejects.toMatchObject({
+  const unauthenticated = clientOf((await callerOf('secure').connection()).url);
+  await expect(unauthenticated.ask('say')('hello')).rejects.toMatchObject({
     code: status.UNAVAILABLE,
     details: expect.stringContaining('was signed by an unknown CA') as string,
   });

@@ -48,15 +48,15 @@ test('a stopping service can close its WebSockets gracefully, and does not wait 
   const socket = new WebSocket(urlOf(service).replace('http', 'ws'));
   await once(socket, 'open');
   // This client never responds and never disconnects.
-  const silent = new WebSocket(urlOf(service).replace('http', 'ws'));
-  await once(silent, 'open');
-  silent.pause();
+  const unresponsive = new WebSocket(urlOf(service).replace('http', 'ws'));
+  await once(unresponsive, 'open');
+  unresponsive.pause();
   const closed = once(socket, 'close');
   await service.close();
   const [code, reason] = await closed;
   expect([code, String(reason)]).toEqual([1001, 'goodbye']);
   expect(server.listening).toBe(false);
-  silent.terminate();
+  unresponsive.terminate();
 });
 
 test('a stopping service first completes its in-flight responses', async () => {

@@ -72,7 +72,7 @@ test('services, gateways and shops wait for the network, and follow address chan
   const addresses = async (): Promise<readonly string[]> => {
     const found = NAMES.map(async (name) => {
       const ask = [PROGRAM, 'service', 'list', name, '--json'];
-      const answer = await shell(
+      const output = await shell(
         'ip',
         'netns',
         'exec',
@@ -82,7 +82,7 @@ test('services, gateways and shops wait for the network, and follow address chan
         '--endpoints',
         `${STORE}:7401`,
       );
-      return /"address":"([\d.]+)"/.exec(answer)?.[1] ?? 'none';
+      return /"address":"([\d.]+)"/.exec(output)?.[1] ?? 'none';
     });
     return Promise.all(found);
   };

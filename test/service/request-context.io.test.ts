@@ -15,7 +15,7 @@ test('the deadline starts after the request body, and no longer applies once the
   const inner = await startService({ store, service: 'inner', noticeMs: 0 }, (_, response) =>
     response.end('here'),
   );
-  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+  const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     if (request.method === 'GET') response.writeHead(200).flushHeaders();
     clock.advance(2 * deadlineMs);
     if (request.method === 'POST') {
@@ -26,14 +26,14 @@ test('the deadline starts after the request body, and no longer applies once the
     response.end(await called.then((each) => each.text()).catch((error: Error) => error.message));
   };
   const outer = await startService({ store, service: 'outer', noticeMs: 0 }, (request, response) => {
-    void answer(request, response);
+    void respond(request, response);
   });
   const stream = await fetch(urlOf(outer), { headers });
   expect(await stream.text()).toBe('here');
   const upload = sendRequest(urlOf(outer), { method: 'POST', headers });
   upload.write('a');
-  const [answered] = (await once(upload, 'response')) as [IncomingMessage];
-  expect(await text(answered)).toBe('here');
+  const [uploadResponse] = (await once(upload, 'response')) as [IncomingMessage];
+  expect(await text(uploadResponse)).toBe('here');
   // On the real clock, the services would wait for their last requests, which lie in the future.
   await Promise.all([inner.close(), outer.close()]);
 });

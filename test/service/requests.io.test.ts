@@ -24,11 +24,11 @@ test('a request is traced from the gateway through all services, including their
     (_, response) => void sell(response),
   );
   const { url } = await startGateway({ services: { shop: [] } }, { client: store });
-  const answer = await until('an answer of the shop', async () => {
+  const response = await until('an answer of the shop', async () => {
     const response = await fetch(`${url}/shop`);
     return response.status === 500 ? response : undefined;
   });
-  const id = answer.headers.get('x-request-id') ?? '';
+  const id = response.headers.get('x-request-id') ?? '';
   const { requests, silent } = await until('the gateway in the registry', async () => {
     const found = await findRequest(store.registry, id);
     return found.requests.length === 3 ? found : undefined;

@@ -124,22 +124,22 @@ test('no request fails while instances are replaced one by one under load', asyn
       ),
     );
   const old = await generation('old');
-  const answers = new Map<string, number>();
+  const responseCounts = new Map<string, number>();
   const load = new AbortController();
   const workers = Array.from({ length: 8 }, async () => {
     while (!load.signal.aborted) {
       const response = await caller.call('replaced').fetch('/', { method: 'POST', body: 'x' });
       const text = `${response.status} ${await response.text()}`;
-      answers.set(text, (answers.get(text) ?? 0) + 1);
+      responseCounts.set(text, (responseCounts.get(text) ?? 0) + 1);
     }
   });
   const next = await generation('new');
   for (const service of old) await service.close();
-  const before = answers.get('200 new') ?? 0;
-  await until('answers of the new instances', () => (answers.get('200 new') ?? 0) > before + 50);
+  const before = responseCounts.get('200 new') ?? 0;
+  await until('answers of the new instances', () => (responseCounts.get('200 new') ?? 0) > before + 50);
   load.abort();
   await Promise.all(workers);
-  expect([...answers.keys()].sort()).toEqual(['200 new', '200 old']);
+  expect([...responseCounts.keys()].sort()).toEqual(['200 new', '200 old']);
   await Promise.all([...next, caller].map((service) => service.close()));
 });
 
@@ -214,12 +214,12 @@ test('a closing service completes its requests, and runs its drain actions', asy
   const service = await start({ service: 'patient' }, (_, response) => {
     waiting.push(response);
   });
-  const said: string[] = [];
-  service.onDrain(() => said.push('goodbye'));
+  const events: string[] = [];
+  service.onDrain(() => events.push('goodbye'));
   const { port } = service.place;
   const request = fetch(`http://127.0.0.1:${port}/`);
   const closing = service.close();
-  await until('the goodbye', () => said.length > 0);
+  await until('the goodbye', () => events.length > 0);
   await until('the request', () => waiting[0]?.end('done'));
   expect(await (await request).text()).toBe('done');
   await closing;

@@ -143,11 +143,11 @@ test('traffic of nodes, services and gateways is reported, and a hanging server 
   const hanging = await listen(() => undefined);
   onTestFinished(() => hanging.closeAllConnections());
   const { port } = hanging.address() as { readonly port: number };
-  const place = { address: '127.0.0.1', port, meta: { tells: 'figures' } };
-  await store.registry.registerOnce({ service: 'hangs', id: 'h', ...place });
-  await store.registry.registerOnce({ service: 'plain', id: 'p', ...place, meta: {} });
-  const asked: string[] = [];
-  hanging.on('request', ({ url: path }) => asked.push(path ?? ''));
+  const registration = { address: '127.0.0.1', port, meta: { tells: 'figures' } };
+  await store.registry.registerOnce({ service: 'hangs', id: 'h', ...registration });
+  await store.registry.registerOnce({ service: 'plain', id: 'p', ...registration, meta: {} });
+  const requestedPaths: string[] = [];
+  hanging.on('request', ({ url: path }) => requestedPaths.push(path ?? ''));
   const reader = new MetricsCollector(store);
   onTestFinished(() => reader.close());
   await (await fetch(urlOf(secure))).text();
@@ -169,5 +169,5 @@ test('traffic of nodes, services and gateways is reported, and a hanging server 
     `secure 127.0.0.1:${secure.place.port}`,
   ]);
   expect(report.silent.rows).toMatchObject([{ services: ['hangs'], reason: 'it did not respond in time' }]);
-  expect(asked).toEqual(['/_kvorum/figures']);
+  expect(requestedPaths).toEqual(['/_kvorum/figures']);
 });

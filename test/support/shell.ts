@@ -11,11 +11,11 @@ export async function shell(program: string, ...args: readonly string[]): Promis
 }
 
 /** Directories of system executables, which are not always on a user's PATH. */
-const SYSTEM_FOLDERS: readonly string[] = ['/usr/sbin', '/sbin', '/usr/bin', '/bin'];
+const SYSTEM_DIRECTORIES: readonly string[] = ['/usr/sbin', '/sbin', '/usr/bin', '/bin'];
 
 /** Whether an executable is installed, on the PATH or in a system directory. */
 export function hasProgram(name: string): boolean {
-  return findProgram(name, SYSTEM_FOLDERS) !== undefined;
+  return findProgram(name, SYSTEM_DIRECTORIES) !== undefined;
 }
 
 /** Whether this process runs as root. */

@@ -235,7 +235,7 @@ test('the stock alert follows the sold-out products, and notifies of each furthe
     products.update((await products.find(sku))!.productId, { restock: 1 });
   const messages = () =>
     hook.received.map(({ message }) => message).filter(({ name }) => name === 'out-of-stock');
-  const untilTold = (names: string) =>
+  const untilNotified = (names: string) =>
     until(names, async () =>
       (await client.alerts.list()).alerts.some(
         ({ text, told }) => text === `Out of stock: ${names}.` && told === 'begin',
@@ -247,11 +247,11 @@ test('the stock alert follows the sold-out products, and notifies of each furthe
     { client, channels: [webhook(hook.url, undefined)], limits: QUICK },
     stopping.signal,
   );
-  await untilTold('D, C, B and 1 more');
+  await untilNotified('D, C, B and 1 more');
   await add('E');
-  await untilTold('E, D, C and 2 more');
+  await untilNotified('E, D, C and 2 more');
   for (const name of 'ABCE') await restock(name);
-  await untilTold('D');
+  await untilNotified('D');
   await restock('D');
   await hook.message('end out-of-stock');
   stopping.abort();

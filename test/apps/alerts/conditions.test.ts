@@ -11,7 +11,7 @@ import { slowAlarm } from '../../../src/node/slow-alarm.ts';
 /** Returns the result of a poll in which some nodes do not respond. */
 function pollResult(
   count: number,
-  away: readonly number[],
+  downIds: readonly number[],
   more: Readonly<Record<number, Partial<NodeStatus>>> = {},
 ): ClusterState {
   const ids = Array.from({ length: count }, (_, at) => at + 1);
@@ -24,7 +24,7 @@ function pollResult(
       progress: undefined,
     })),
     reports: ids.map((id) =>
-      away.includes(id)
+      downIds.includes(id)
         ? { endpoint: `h${id}:1`, error: new Error('away') }
         : {
             endpoint: `h${id}:1`,
@@ -88,8 +88,8 @@ test('a store-wide condition is reported once, even if several nodes report it',
     { code: 'CERTIFICATE_REFUSED', message: 'the certificate of this node ends soon' },
     { code: 'UNREACHABLE', message: 'node 9 has not answered for 3 min' },
   ] as const;
-  const said = { alarms, counts: { storeAlarms: 1 } };
-  const look = pollResult(3, [], { 1: said, 2: said });
+  const status = { alarms, counts: { storeAlarms: 1 } };
+  const look = pollResult(3, [], { 1: status, 2: status });
   expect(titles(new NodeConditions().evaluate(look))).toEqual([
     'store-full',
     'certificate n1',

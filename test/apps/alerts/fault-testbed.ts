@@ -27,25 +27,25 @@ export class FaultTestbed {
   readonly gatewayUrl: string;
   readonly gateway: Running;
 
-  private constructor(parts: Omit<FaultTestbed, 'why' | 'start' | 'follower' | 'route' | 'visit'>) {
-    this.cluster = parts.cluster;
-    this.client = parts.client;
-    this.hook = parts.hook;
-    this.folder = parts.folder;
-    this.disks = parts.disks;
-    this.clocks = parts.clocks;
-    this.gatewayUrl = parts.gatewayUrl;
-    this.gateway = parts.gateway;
+  private constructor(fields: Omit<FaultTestbed, 'why' | 'start' | 'follower' | 'route' | 'visit'>) {
+    this.cluster = fields.cluster;
+    this.client = fields.client;
+    this.hook = fields.hook;
+    this.folder = fields.folder;
+    this.disks = fields.disks;
+    this.clocks = fields.clocks;
+    this.gatewayUrl = fields.gatewayUrl;
+    this.gateway = fields.gateway;
   }
 
   static async open(): Promise<FaultTestbed> {
-    const folder = temporaryDirectory();
+    const directory = temporaryDirectory();
     const ids = [1, 2, 3];
-    const disks = new Map(ids.map((id) => [id, new InjectedDisk(folder, `n${id}`)]));
-    const clocks = new Map(ids.map((id) => [id, new FakedClock(folder, `n${id}`, { fromInside: true })]));
+    const disks = new Map(ids.map((id) => [id, new InjectedDisk(directory, `n${id}`)]));
+    const clocks = new Map(ids.map((id) => [id, new FakedClock(directory, `n${id}`, { fromInside: true })]));
     const [firstPort = 0] = await freePorts(1);
     const cluster = await LocalCluster.create({
-      path: join(folder, 'cluster'),
+      path: join(directory, 'cluster'),
       size: 3,
       firstPort,
       nodeFlags: [],
@@ -72,7 +72,7 @@ export class FaultTestbed {
     start(['alert', 'run', '--patience', ALERT_DELAY_FACTOR, '--webhook', hook.url.href], { endpoints });
     const gateway = start(['gateway', 'start', '--port', String(gatewayPort), '--log', 'off'], {
       endpoints,
-      cwd: folder,
+      cwd: directory,
     });
     const gatewayUrl = `http://127.0.0.1:${gatewayPort}`;
     await until('the gateway', () =>
@@ -81,7 +81,7 @@ export class FaultTestbed {
         () => false,
       ),
     );
-    return new FaultTestbed({ cluster, client, hook, folder, disks, clocks, gatewayUrl, gateway });
+    return new FaultTestbed({ cluster, client, hook, folder: directory, disks, clocks, gatewayUrl, gateway });
   }
 
   /** Returns the id of a follower. */

@@ -37,9 +37,9 @@ async function injectAndCheck(field: FaultTestbed, strike: FaultInjector): Promi
   const { alert, also, why, repair } = await strike(field);
   if (alert !== undefined) await hook.message(`begin ${alert}`);
   if (why !== undefined) {
-    const [words, answer] = why;
+    const [words, pattern] = why;
     const found = await field.why(...words);
-    if (!answer.test(found)) problems.push(`why ${words.join(' ')} says ${JSON.stringify(found)}`);
+    if (!pattern.test(found)) problems.push(`why ${words.join(' ')} says ${JSON.stringify(found)}`);
   }
   await repair();
   if (alert !== undefined) await hook.message(`end ${alert}`);
@@ -49,10 +49,11 @@ async function injectAndCheck(field: FaultTestbed, strike: FaultInjector): Promi
     if (list?.pending.length !== 0) return false;
     return list.alerts.every(({ endWallMs, told }) => endWallMs !== undefined && told === 'end');
   });
-  const told = hook.received
+  const notifications = hook.received
     .map(({ message: { state, name, subject } }) => `${state} ${name} ${subject}`.trimEnd())
     .filter((title) => also?.test(title) !== true);
   const expected = alert === undefined ? [] : [`begin ${alert}`, `end ${alert}`];
-  if (told.join() !== expected.join()) problems.push(`told ${told.join(', ') || 'nothing'}`);
+  if (notifications.join() !== expected.join())
+    problems.push(`told ${notifications.join(', ') || 'nothing'}`);
   return problems;
 }

@@ -10,7 +10,7 @@ const definitions = new Definitions({ mail: defineJob('mail') });
 const SMALL = { stateBytesMax: 1_500_000 };
 
 /** Sends and completes jobs with these fields. Returns the response to the sends. */
-async function work({ request }: TestApi, sends: readonly object[]) {
+async function sendAndComplete({ request }: TestApi, sends: readonly object[]) {
   const commit = (op: string, all: readonly object[]) =>
     request('POST /v1/transactions', { operations: all.map((each) => ({ op, job: 'mail', ...each })) });
   const sent = await commit('send', sends);
@@ -27,10 +27,10 @@ test('generated IDs block no send and evict no history, and the latest stay read
   await using cluster = await InProcessCluster.start(1, SMALL);
   await using api = await startApi(cluster.address(1), { definitions });
   const read = (id: string) => api.request(`GET /v1/jobs/mail/runs/${id}`);
-  await work(api, [{ id: 'own' }]);
+  await sendAndComplete(api, [{ id: 'own' }]);
   const ids: string[] = [];
   for (let round = 0; round < 40; round++) {
-    const { status, body } = await work(
+    const { status, body } = await sendAndComplete(
       api,
       Array.from({ length: 100 }, () => ({})),
     );
@@ -47,7 +47,7 @@ test("when senders' own IDs use up the budget, the error names the command that 
   await using api = await startApi(cluster.address(1), { definitions });
   let [count, sent] = [0, { status: 200, body: { detail: '' } }];
   while (sent.status === 200)
-    sent = await work(
+    sent = await sendAndComplete(
       api,
       Array.from({ length: 100 }, () => ({ id: `${count++}`.padEnd(60, 'x') })),
     );
@@ -57,5 +57,5 @@ test("when senders' own IDs use up the budget, the error names the command that 
     return JSON.parse((await run(words, { endpoints: [cluster.address(1)] })).stdout).freed;
   };
   expect([await free('1d'), await free('0s')]).toEqual([0, count - 100]);
-  expect((await work(api, [{}])).status).toBe(200);
+  expect((await sendAndComplete(api, [{}])).status).toBe(200);
 });

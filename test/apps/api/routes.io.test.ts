@@ -345,7 +345,7 @@ test('a watch has one event for each revision, resumes, is limited, and ends wit
   let text = '';
   const ended = response
     .body!.pipeThrough(new TextDecoderStream())
-    .pipeTo(new WritableStream({ write: (piece) => void (text += piece) }));
+    .pipeTo(new WritableStream({ write: (chunk) => void (text += chunk) }));
   const changes = [
     { kind: 'put', key: 'w/a', value: 'Å\u2028' },
     { kind: 'put', key: 'w/b', value: { $bytes: '/w==' } },

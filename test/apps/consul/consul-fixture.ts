@@ -184,9 +184,9 @@ export class ConsulAgent {
 }
 
 /** Starts a server that responds to every request with the status that a function returns. Returns its port. */
-export async function startStatusServer(answer: () => number): Promise<number> {
+export async function startStatusServer(getStatus: () => number): Promise<number> {
   const server = createServer((_, response) => {
-    response.statusCode = answer();
+    response.statusCode = getStatus();
     response.end('hello');
   });
   server.listen(0, '127.0.0.1');

@@ -52,9 +52,9 @@ async function send(bytes: Uint8Array): Promise<Buffer> {
   const socket = createSocket('udp4');
   const { address, port } = dnsAddressOf(agent);
   socket.send(bytes, port, address);
-  const [answer] = (await once(socket, 'message')) as [Buffer];
+  const [response] = (await once(socket, 'message')) as [Buffer];
   socket.close();
-  return answer;
+  return response;
 }
 
 function dnsQuery(name: string, type: 'SRV' | 'A', payloadBytes?: number): Buffer {
@@ -114,12 +114,12 @@ test('a truncated DNS response keeps each record together with its address', asy
 });
 
 /** Starts an upstream name server whose responses come from a function. */
-async function nameServer(answer: (name: string, type: string) => Partial<Packet>): Promise<HostPort> {
+async function nameServer(respond: (name: string, type: string) => Partial<Packet>): Promise<HostPort> {
   const server = createSocket('udp4');
   server.on('message', (bytes, from) => {
     const { id, questions = [] } = decode(bytes);
     const [{ name, type } = { name: '', type: 'A' as const }] = questions;
-    server.send(encode({ type: 'response', id, questions, ...answer(name, type) }), from.port, from.address);
+    server.send(encode({ type: 'response', id, questions, ...respond(name, type) }), from.port, from.address);
   });
   server.bind(0, '127.0.0.1');
   await once(server, 'listening');
@@ -142,9 +142,9 @@ test('a service registered by host name resolves through the upstream name serve
     { type: 'CNAME', data: 'db.example.test' },
     { type: 'A', name: 'db.example.test', data: '192.0.2.9' },
   ]);
-  const places = decode(await send(dnsQuery('_db._tcp.service.consul', 'SRV')));
-  expect(places.answers).toMatchObject([{ data: { port: 5_432, target: 'db.example.test' } }]);
-  expect(places.additionals).toMatchObject([{ type: 'A', name: 'db.example.test', data: '192.0.2.9' }]);
+  const srvResponse = decode(await send(dnsQuery('_db._tcp.service.consul', 'SRV')));
+  expect(srvResponse.answers).toMatchObject([{ data: { port: 5_432, target: 'db.example.test' } }]);
+  expect(srvResponse.additionals).toMatchObject([{ type: 'A', name: 'db.example.test', data: '192.0.2.9' }]);
   expect(decode(await send(dnsQuery('inner.service.consul', 'A'))).answers).toMatchObject([
     { type: 'CNAME', data: 'one.node.consul' },
     { type: 'A', data: '127.0.0.1' },
@@ -226,8 +226,8 @@ test('an agent responds to malformed DNS packets', async () => {
   const connection = connect(port, address);
   connection.write(Buffer.concat([Buffer.from([0, good.length]), good.subarray(0, 5)]));
   connection.write(good.subarray(5));
-  const [answer] = (await once(connection, 'data')) as [Buffer];
-  expect(answer.readUInt16BE(0)).toBe(answer.length - 2);
+  const [response] = (await once(connection, 'data')) as [Buffer];
+  expect(response.readUInt16BE(0)).toBe(response.length - 2);
   connection.destroy();
 });
 

@@ -11,8 +11,8 @@ test('an agent needs few permissions, and its callers do not inherit them', asyn
   const { auth } = fixture.client;
   // The manual lists these permissions.
   const keys = ['kv:.consul/', 'kv:app/'];
-  const rights = { read: [...keys, 'cluster:members'], write: keys, roles: ['service'] };
-  await auth.addRole('consul-agent', rights);
+  const permissions = { read: [...keys, 'cluster:members'], write: keys, roles: ['service'] };
+  await auth.addRole('consul-agent', permissions);
   await auth.addUser('agent', { roles: ['consul-agent'] });
   await auth.addUser('ann', { password: 'open sesame', roles: ['admin'] });
   const made = await auth.createToken('agent');

@@ -22,8 +22,8 @@ test('shells and terminals treat every argument of a displayed command as plain 
   const quoted = WORDS.map(shellWord);
   expect(quoted.join(' ')).not.toMatch(/[\p{Cc}\p{Cf}]/u);
   const script = `printf '%s\\0' ${quoted.join(' ')}`;
-  const said = execFileSync('bash', ['-c', script], { env: { ...process.env, LC_ALL: 'C.UTF-8' } });
-  expect(said.toString().split('\0').slice(0, -1)).toEqual(WORDS);
+  const output = execFileSync('bash', ['-c', script], { env: { ...process.env, LC_ALL: 'C.UTF-8' } });
+  expect(output.toString().split('\0').slice(0, -1)).toEqual(WORDS);
 });
 
 const DOCUMENT = { collection: 'users', key: '42', version: '' };

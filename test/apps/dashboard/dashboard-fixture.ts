@@ -22,7 +22,7 @@ export async function serve({ members }: InProcessCluster): Promise<RunningServe
 /** Sends an action as the dashboard page does. */
 export async function send(
   url: string,
-  act: object,
+  action: object,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<readonly [number, string]> {
   const response = await fetch(new URL('act', url), {
@@ -33,7 +33,7 @@ export async function send(
       origin: new URL(url).origin,
       ...headers,
     },
-    body: JSON.stringify(act),
+    body: JSON.stringify(action),
   });
   return [response.status, await response.text()];
 }

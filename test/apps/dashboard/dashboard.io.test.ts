@@ -25,15 +25,15 @@ async function sendGet(
 }
 
 async function statusAndBodyOf(
-  ...asked: Parameters<typeof sendGet>
+  ...args: Parameters<typeof sendGet>
 ): Promise<readonly [number | undefined, string]> {
-  const response = await sendGet(...asked);
+  const response = await sendGet(...args);
   return [response.statusCode, await text(response)];
 }
 
 /** Collects the updates that a page receives. */
-async function readUpdates(...asked: Parameters<typeof sendGet>): Promise<DashboardUpdate[]> {
-  const response = await sendGet(...asked);
+async function readUpdates(...args: Parameters<typeof sendGet>): Promise<DashboardUpdate[]> {
+  const response = await sendGet(...args);
   const updates: DashboardUpdate[] = [];
   let rest = '';
   response.setEncoding('utf8').on('data', (chunk: string) => {
@@ -99,8 +99,8 @@ test('with authentication, each user sees only what the nodes permit', async () 
   ]);
   const sentenceFor = async (user: string): Promise<string> => {
     const updates = await readUpdates(dashboard, 'events', headersOf(user));
-    const said = await until('the services', () => updates.find(({ summary, more }) => summary && !more));
-    return said.summary?.text ?? '';
+    const update = await until('the services', () => updates.find(({ summary, more }) => summary && !more));
+    return update.summary?.text ?? '';
   };
   expect(await sentenceFor('watcher')).toBe('n1 is the leader, 1 of 1 nodes respond, and nothing is wrong.');
   expect(await sentenceFor('observer2')).toBe(await sentenceFor('watcher'));

@@ -57,7 +57,7 @@ afterAll(async () => {
 });
 
 /** Stores a document, and returns it as the page gets it. */
-async function shown(id: string, stored: object): Promise<ShownDocument> {
+async function storeAndShow(id: string, stored: object): Promise<ShownDocument> {
   await client.collection(things).upsert({ ...stored, id }, { replace: true });
   const { document } = await firstData<CollectionsData>(
     followCollections,
@@ -86,8 +86,8 @@ test('an edit stores each value as it was shown, and leaves all other fields wit
     fields,
     fc.uniqueArray(name, { maxLength: 2 }),
     async (before, changes, unset) => {
-      const set = (await shown('source', changes)).fields.filter((field) => field.name !== 'id');
-      expect(await perform(url, edit(await shown('edited', before), set, unset))).toMatchObject({
+      const set = (await storeAndShow('source', changes)).fields.filter((field) => field.name !== 'id');
+      expect(await perform(url, edit(await storeAndShow('edited', before), set, unset))).toMatchObject({
         isDone: true,
       });
       const kept = Object.entries(before).filter(([each]) => !unset.includes(each));
@@ -101,7 +101,7 @@ test('an edit stores each value as it was shown, and leaves all other fields wit
 test('an edit or a deletion changes nothing after a concurrent write, and only one of two concurrent edits wins', async () => {
   const { url } = await serve(cluster);
   const collection = client.collection(things);
-  const old = await shown('raced', { a: 1 });
+  const old = await storeAndShow('raced', { a: 1 });
   const results = await Promise.all(
     ['b', 'c'].map((each) => perform(url, edit(old, [{ name: each, type: 'number', text: '2' }]))),
   );
@@ -109,7 +109,7 @@ test('an edit or a deletion changes nothing after a concurrent write, and only o
   const deletion = { kind: 'delete-document', collection: 'things', key: 'raced' } as const;
   expect((await perform(url, { ...deletion, version: old.version })).text).toMatch(/in the meantime/);
   expect(Object.keys((await collection.get('raced')) ?? {})).toHaveLength(3);
-  const current = await shown('raced', { a: 2 });
+  const current = await storeAndShow('raced', { a: 2 });
   expect((await perform(url, { ...deletion, version: current.version })).isDone).toBe(true);
   expect((await perform(url, edit(current, []))).isDone).toBe(false);
   expect(await collection.get('raced')).toBeUndefined();
@@ -126,7 +126,7 @@ test.each<readonly [DocumentField, RegExp]>([
   [{ name: 'id', type: 'text', text: 'other' }, /cannot change the key/],
 ])('an edit refuses %j', async (field, message) => {
   const { url } = await serve(cluster);
-  const result = await perform(url, edit(await shown('refused', { a: 1 }), [field]));
+  const result = await perform(url, edit(await storeAndShow('refused', { a: 1 }), [field]));
   expect(result).toEqual({ isDone: false, text: expect.stringMatching(message) });
   expect(await client.collection(things).get('refused')).toEqual({ id: 'refused', a: 1 });
 });
@@ -135,7 +135,7 @@ test('an edit refuses a value that the published shape lacks, unless it is force
   const { url } = await serve(cluster);
   const schema = z.object({ id: z.string(), status: z.enum(['open', 'done']) });
   await client.collection(defineCollection('things', { schema, key: 'id' })).ready();
-  const action = edit(await shown('shaped', { status: 'open' }), [
+  const action = edit(await storeAndShow('shaped', { status: 'open' }), [
     { name: 'status', type: 'text', text: 'dnoe' },
   ]);
   expect(await perform(url, action)).toEqual({
@@ -150,7 +150,7 @@ test('under derive without derived, the page and the edit accept a kind that is 
   const { url } = await serve(cluster);
   const schema = z.object({ id: z.string(), day: z.date() });
   await client.collection(defineCollection('things', { schema, key: 'id', derive: () => ({}) })).ready();
-  const document = await shown('derived', { day: 'monday' });
+  const document = await storeAndShow('derived', { day: 'monday' });
   for (const type of ['number', 'text'] as const) {
     const field = { name: 'day', type, text: '1' };
     expect(checkField(document.shape, 'day', field, undefined)).toHaveLength(type === 'text' ? 0 : 1);

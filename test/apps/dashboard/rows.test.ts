@@ -9,7 +9,7 @@ import { evaluateCluster } from '../../../src/client/cluster/evaluate-cluster.ts
 import type { ServiceInstance } from '../../../src/core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 
-function answering(nodeId: number, more: object = {}): NodeReport {
+function responsive(nodeId: number, more: object = {}): NodeReport {
   const status = {
     nodeId,
     clusterId: 'a',
@@ -23,7 +23,7 @@ function answering(nodeId: number, more: object = {}): NodeReport {
   return { endpoint: `h${nodeId}:1`, status: { ...status, ...other, ...more } } as unknown as NodeReport;
 }
 
-function silent(nodeId: number, code: 'UNREACHABLE' | 'DENIED' = 'UNREACHABLE'): NodeReport {
+function unresponsive(nodeId: number, code: 'UNREACHABLE' | 'DENIED' = 'UNREACHABLE'): NodeReport {
   return { endpoint: `h${nodeId}:1`, error: new StoreError(code, 'refused') };
 }
 
@@ -36,8 +36,15 @@ const members = [1, 2, 3].map((id) => ({
 }));
 
 function instance(service: string, id: string, more: Partial<ServiceInstance> = {}): ServiceInstance {
-  const place = { address: '10.0.0.1', port: 80, tags: [], meta: {}, ttlMs: 1_000, deregisterAfterMs: 1_000 };
-  return { service, id, ...place, status: 'passing', registerRevision: 1, modRevision: 1, ...more };
+  const fields = {
+    address: '10.0.0.1',
+    port: 80,
+    tags: [],
+    meta: {},
+    ttlMs: 1_000,
+    deregisterAfterMs: 1_000,
+  };
+  return { service, id, ...fields, status: 'passing', registerRevision: 1, modRevision: 1, ...more };
 }
 
 function sentence(reports: readonly NodeReport[], table = new ServiceTable()): string {
@@ -51,24 +58,24 @@ const alarm = { alarms: [{ code: 'DISK_FULL', message: 'the disk is full' }] };
 
 test.each([
   [
-    [answering(1, leader(1)), answering(2, { leader: 1 }), answering(3, { leader: 1 })],
+    [responsive(1, leader(1)), responsive(2, { leader: 1 }), responsive(3, { leader: 1 })],
     'n1 is the leader, 3 of 3 nodes respond, and nothing is wrong.',
   ],
   [
-    [silent(1), answering(2, leader(2)), answering(3, { leader: 2 })],
+    [unresponsive(1), responsive(2, leader(2)), responsive(3, { leader: 2 })],
     'n2 is the leader, 2 of 3 nodes respond, and n1 does not respond.',
   ],
   [
-    [silent(1), silent(2), answering(3)],
+    [unresponsive(1), unresponsive(2), responsive(3)],
     'There is no leader, 1 of 3 nodes respond, and n1 does not respond; n2 does not respond.',
   ],
   [
-    [answering(1, { ...leader(1), ...alarm })],
+    [responsive(1, { ...leader(1), ...alarm })],
     'n1 is the leader, 1 of 1 nodes respond, and n1 reports: the disk is full.',
   ],
   [
     [
-      answering(1, {
+      responsive(1, {
         ...leader(1),
         alarms: [{ code: 'A', message: 'peers reach 10.0.0.2:7401. Set a CA.' }],
       }),
@@ -76,21 +83,25 @@ test.each([
     'n1 is the leader, 1 of 1 nodes respond, and n1 reports: peers reach 10.0.0.2:7401.',
   ],
   [
-    [answering(1, leader(1)), silent(2, 'DENIED')],
+    [responsive(1, leader(1)), unresponsive(2, 'DENIED')],
     'n1 is the leader, 1 of 2 nodes respond, and n2 refuses to report its status.',
   ],
-  [[silent(1), silent(2)], 'No node responds at h1:1, h2:1.'],
+  [[unresponsive(1), unresponsive(2)], 'No node responds at h1:1, h2:1.'],
   [
-    [answering(1, { role: 'pre-candidate' }), answering(2, leader(2))],
+    [responsive(1, { role: 'pre-candidate' }), responsive(2, leader(2))],
     'n2 is the leader, 2 of 2 nodes respond, and n1 cannot reach the leader.',
   ],
   // A partitioned leader may not know yet that it has been replaced.
   [
-    [answering(1, leader(1)), answering(2, { ...leader(2), term: 2 }), answering(3, { leader: 2, term: 2 })],
+    [
+      responsive(1, leader(1)),
+      responsive(2, { ...leader(2), term: 2 }),
+      responsive(3, { leader: 2, term: 2 }),
+    ],
     'n2 is the leader, 3 of 3 nodes respond, and nothing is wrong.',
   ],
   [
-    [answering(1, leader(1)), answering(2, { clusterId: 'b' })],
+    [responsive(1, leader(1)), responsive(2, { clusterId: 'b' })],
     'n1 is the leader, 2 of 2 nodes respond, and the nodes belong to 2 clusters.',
   ],
 ])('the summary names the leader, the responding nodes, and each problem: %#', (reports, text) => {
@@ -101,18 +112,18 @@ const addresses = (state: ClusterState): readonly string[] =>
   nodeRows(state, []).map(({ address }) => address);
 
 test('the dashboard does not report the old address of a replaced node as unresponsive', () => {
-  const reports = [answering(1, leader(1)), silent(2), silent(9), silent(8, 'DENIED')];
+  const reports = [responsive(1, leader(1)), unresponsive(2), unresponsive(9), unresponsive(8, 'DENIED')];
   expect(addresses(evaluateCluster({ reports, members })).toSorted()).toEqual(['h1:1', 'h2:1', 'h8:1']);
   expect(addresses(evaluateCluster({ reports }))).toHaveLength(4);
 });
 
 test('the summary names a single failed service, and only counts several', () => {
   const table = new ServiceTable();
-  const reports = [answering(1, leader(1))];
-  const sick = { status: 'critical' } as const;
-  table.replace([instance('a', '1', sick), instance('b', '1', sick), instance('b', '2')]);
+  const reports = [responsive(1, leader(1))];
+  const unhealthy = { status: 'critical' } as const;
+  table.replace([instance('a', '1', unhealthy), instance('b', '1', unhealthy), instance('b', '2')]);
   expect(sentence(reports, table)).toContain('and a has no healthy instance.');
-  table.replace(['a', 'b', 'c', 'd'].map((name) => instance(name, '1', sick)));
+  table.replace(['a', 'b', 'c', 'd'].map((name) => instance(name, '1', unhealthy)));
   expect(sentence(reports, table)).toContain('and 4 services have no healthy instance.');
 });
 
@@ -142,7 +153,7 @@ test('a change that the page does not show causes no update, and a service witho
 });
 
 test('an unresponsive node in maintenance mode is shown with a warning and the reason', () => {
-  const reports = [answering(1, leader(1)), silent(2)];
+  const reports = [responsive(1, leader(1)), unresponsive(2)];
   const holds = [{ id: 2, reason: 'new disk', until: new Date('2030-01-02T03:04:05Z') }];
   const state = evaluateCluster({ reports, members });
   const nodes = nodeRows(state, holds);
@@ -160,9 +171,9 @@ test('an alarm about another member marks that member, and not its reporter', ()
     { code: 'LEARNER_BEHIND', message: 'node 2 is not catching up: it is 9 entries behind' },
   ];
   const reports = [
-    answering(1, { role: 'leader', leader: 1, alarms }),
-    answering(2, { leader: 1 }),
-    silent(3),
+    responsive(1, { role: 'leader', leader: 1, alarms }),
+    responsive(2, { leader: 1 }),
+    unresponsive(3),
   ];
   expect(nodeRows(evaluateCluster({ reports, members }), []).map(({ health }) => health)).toEqual([
     'fine',

@@ -33,8 +33,8 @@ test('a user logs in with name and password, and is told if authentication is di
 test('users, roles and permissions change as in etcd', async () => {
   const etcd = await begin();
   const say = async (path: string, body: object): Promise<unknown> => {
-    const { header: _, ...answer } = (await etcd.json(`/v3/auth/${path}`, body)).body;
-    return answer.message ?? answer;
+    const { header: _, ...response } = (await etcd.json(`/v3/auth/${path}`, body)).body;
+    return response.message ?? response;
   };
   expect(await say('user/add', { name: 'bob', password: 'secret-of-bob' })).toEqual({});
   expect(await say('user/add', { name: 'bob', password: 'x' })).toBe('etcdserver: user name already exists');

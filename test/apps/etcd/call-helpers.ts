@@ -54,12 +54,12 @@ export function directCaller(calls: readonly EtcdCall[], client: Client) {
   const context = contextOf(client);
   return async <Answer extends MessageName>(
     name: string,
-    answer: Answer,
+    responseName: Answer,
     draft: object = {},
   ): Promise<Message<Answer>> => {
     const call = calls.find((each) => each.name.endsWith(`/${name}`));
     if (call?.kind !== 'unary') throw new Error(`there is no call ${name}`);
-    const answered = await call.handle(withDefaults(call.request, draft), context);
-    return withDefaults(answer, answered as Draft<Answer>);
+    const response = await call.handle(withDefaults(call.request, draft), context);
+    return withDefaults(responseName, response as Draft<Answer>);
   };
 }

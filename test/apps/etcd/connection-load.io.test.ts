@@ -7,7 +7,7 @@ import { EtcdFixture } from './etcd-fixture.ts';
 import { responseIn, waitForOutcome, RawCaller, request } from './raw-caller.ts';
 
 const QUESTION = request('RangeRequest', { key: Buffer.from('a') });
-const PIECE = Buffer.alloc(16 * 1_024, 'x');
+const CHUNK = Buffer.alloc(16 * 1_024, 'x');
 
 test('other calls on a connection continue while 3,000 are cancelled at once', async () => {
   let begun = 0;
@@ -49,18 +49,18 @@ test('a call is served among thousands of PINGs', async () => {
   const { server } = await EtcdFixture.start({ calls: TEST_CALLS });
   const caller = new RawCaller(server.url);
   await caller.send('KV/Range', QUESTION);
-  let answered = 0;
+  let acknowledged = 0;
   // Node allows at most ten outstanding PINGs.
   const flood = async (): Promise<void> => {
     for (let sent = 0; sent < 500; sent++)
       await new Promise<void>((resolve) => {
-        caller.session.ping(() => resolve(void answered++));
+        caller.session.ping(() => resolve(void acknowledged++));
       });
   };
   const floods = Array.from({ length: 8 }, flood);
   expect((await caller.send('KV/Range', QUESTION)).code).toBe(0);
   await Promise.all(floods);
-  expect(answered).toBe(4_000);
+  expect(acknowledged).toBe(4_000);
   expect((await caller.send('KV/Range', QUESTION)).code).toBe(0);
 });
 
@@ -73,8 +73,8 @@ function flowing(sent: { bytes: number }): EtcdCall {
     answer: 'SnapshotResponse',
     handle: async (_, send, { signal }) => {
       while (!signal.aborted) {
-        await send({ blob: PIECE });
-        sent.bytes += PIECE.length;
+        await send({ blob: CHUNK });
+        sent.bytes += CHUNK.length;
       }
     },
   });

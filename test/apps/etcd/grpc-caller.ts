@@ -24,13 +24,13 @@ export class GrpcCaller implements Disposable {
     path: string,
     request: Request,
     draft: Draft<Request>,
-    answer: Answer,
+    responseName: Answer,
   ): Promise<Message<Answer>> {
     return new Promise((resolve, reject) => {
       this.#client.makeUnaryRequest(
         path,
         (message: Draft<Request>) => bytesOf(request, message),
-        (bytes) => MESSAGES[answer].decode(bytes),
+        (bytes) => MESSAGES[responseName].decode(bytes),
         draft,
         { deadline: Date.now() + this.#timeoutMs },
         (error: ServiceError | null, value?: Message<Answer>) => {

@@ -5,20 +5,24 @@ import { EtcdFixture } from './etcd-fixture.ts';
 
 test('the JSON gateway accepts the paths of earlier versions, and explains invalid requests', async () => {
   const etcd = await EtcdFixture.start({ calls: TEST_CALLS });
-  const answerOf = async (path: string, body: unknown, headers?: Record<string, string>): Promise<string> => {
+  const responseOf = async (
+    path: string,
+    body: unknown,
+    headers?: Record<string, string>,
+  ): Promise<string> => {
     const { status, body: json } = await etcd.json(path, body, headers);
     return `${status} ${JSON.stringify(json)}`;
   };
   expect({
-    earlier: await answerOf('/v3beta/kv/range', {}),
-    noJson: await answerOf('/v3/kv/range', '{"key'),
-    wrongType: await answerOf('/v3/kv/range', { key: 5 }),
-    notEncoded: await answerOf('/v3/kv/range', { key: 'hello' }),
-    unknownPath: await answerOf('/v3/kv/rage', {}),
-    refused: await answerOf('/v3/maintenance/snapshot', {}),
-    fromPage: await answerOf('/v3/kv/range', {}, { origin: 'http://example.org' }),
-    long: await answerOf('/v3/kv/range', { key: 'A'.repeat(3_000_000) }),
-    cutStream: await answerOf('/v3/lease/keepalive', '{"ID": "5"'),
+    earlier: await responseOf('/v3beta/kv/range', {}),
+    noJson: await responseOf('/v3/kv/range', '{"key'),
+    wrongType: await responseOf('/v3/kv/range', { key: 5 }),
+    notEncoded: await responseOf('/v3/kv/range', { key: 'hello' }),
+    unknownPath: await responseOf('/v3/kv/rage', {}),
+    refused: await responseOf('/v3/maintenance/snapshot', {}),
+    fromPage: await responseOf('/v3/kv/range', {}, { origin: 'http://example.org' }),
+    long: await responseOf('/v3/kv/range', { key: 'A'.repeat(3_000_000) }),
+    cutStream: await responseOf('/v3/lease/keepalive', '{"ID": "5"'),
   }).toMatchInlineSnapshot(`
     {
       "cutStream": "400 {"error":{"grpc_code":3,"http_code":400,"message":"unexpected EOF","http_status":"Bad Request"}}",
@@ -49,10 +53,10 @@ test('the server reports its version, health and metrics', async () => {
 test('concatenated JSON objects are split correctly however the text is chunked', () => {
   const text = '{"a": "}\\"{"} \n{"b": [{}, {"c": 1}]}{}';
   for (let length = 1; length < text.length; length++) {
-    const pieces = new JsonSplitter(1_000);
+    const splitter = new JsonSplitter(1_000);
     const found: unknown[] = [];
-    for (let at = 0; at < text.length; at += length) found.push(...pieces.add(text.slice(at, at + length)));
+    for (let at = 0; at < text.length; at += length) found.push(...splitter.add(text.slice(at, at + length)));
     expect(found).toEqual([{ a: '}"{' }, { b: [{}, { c: 1 }] }, {}]);
-    expect(pieces.hasPartialObject).toBe(false);
+    expect(splitter.hasPartialObject).toBe(false);
   }
 });

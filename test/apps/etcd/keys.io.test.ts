@@ -130,7 +130,7 @@ test('a transaction compares, then runs its steps in order and in one revision',
   const { put, txn } = await begin();
   await put('a', '1');
   const read = (key: string, end = '') => ({ request_range: { key: bytes(key), range_end: bytes(end) } });
-  const answer = await txn({
+  const response = await txn({
     compare: [
       { key: bytes('a'), target: 'VALUE', value: bytes('1') },
       { key: bytes('b'), target: 'CREATE', create_revision: 0 },
@@ -149,10 +149,10 @@ test('a transaction compares, then runs its steps in order and in one revision',
       },
     ],
   });
-  expect(answer.succeeded).toBe(true);
-  const [before, written, deleted, after, inner] = answer.responses;
+  expect(response.succeeded).toBe(true);
+  const [before, written, deleted, after, inner] = response.responses;
   expect(textOf(before!.response_range!.kvs[0]!.value)).toBe('1');
-  expect(written!.response_put!.header!.revision).toBe(answer.header!.revision);
+  expect(written!.response_put!.header!.revision).toBe(response.header!.revision);
   expect(deleted!.response_delete_range!.deleted).toBe(0);
   expect(textOf(after!.response_range!.kvs[0]!.value)).toBe('2');
   expect(inner!.response_txn).toMatchObject({ succeeded: false, responses: [{ response_put: {} }] });

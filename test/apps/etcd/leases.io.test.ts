@@ -44,12 +44,12 @@ test('a stream renews leases in the order of its requests', async () => {
     'LeaseNamed',
     'LeaseKeepAliveResponse'
   >;
-  const answers: Draft<'LeaseKeepAliveResponse'>[] = [];
+  const responses: Draft<'LeaseKeepAliveResponse'>[] = [];
   const requests = async function* (): AsyncGenerator<Message<'LeaseNamed'>> {
     yield* [{ ID }, { ID: 99n }, { ID }];
   };
-  await call.handle(requests(), async (answer) => void answers.push(answer), contextOf(client));
-  expect(answers.map(({ ID: id, TTL }) => [id, TTL])).toEqual([
+  await call.handle(requests(), async (response) => void responses.push(response), contextOf(client));
+  expect(responses.map(({ ID: id, TTL }) => [id, TTL])).toEqual([
     [ID, 30],
     [99n, 0],
     [ID, 30],

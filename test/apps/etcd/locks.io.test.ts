@@ -7,7 +7,8 @@ const textOf = (value: string): string => Buffer.from(value, 'base64').toString(
 
 test('a lock also waits for holders whose client library acquired it without the lock service', async () => {
   const etcd = await EtcdFixture.start();
-  const places = async (): Promise<number> => (await etcd.store.kv.range({ prefix: 'job/' })).entries.length;
+  const countLockKeys = async (): Promise<number> =>
+    (await etcd.store.kv.range({ prefix: 'job/' })).entries.length;
   // The Go libraries write such a key themselves.
   const lease = await etcd.store.leases.grant({ ttlMs: 60_000 });
   const held = `job/${lease.id.toString(16)}`;
@@ -17,7 +18,7 @@ test('a lock also waits for holders whose client library acquired it without the
     steps.push('second');
     return body as { key: string; header: { revision: string } };
   });
-  await expect.poll(places).toBe(2);
+  await expect.poll(countLockKeys).toBe(2);
   steps.push('released');
   const lastWrite = await etcd.store.kv.put('guarded', 'by the first holder');
   await etcd.store.kv.delete(held);
@@ -33,12 +34,12 @@ test('a lock also waits for holders whose client library acquired it without the
     body: JSON.stringify({ name: base64('job') }),
     signal: leaving.signal,
   });
-  await expect.poll(places).toBe(2);
+  await expect.poll(countLockKeys).toBe(2);
   leaving.abort();
   await expect(third).rejects.toThrow('aborted');
-  await expect.poll(places).toBe(1);
+  await expect.poll(countLockKeys).toBe(1);
   await etcd.json('/v3/lock/unlock', { key });
-  expect(await places()).toBe(0);
+  expect(await countLockKeys()).toBe(0);
   expect(etcd.bugs).toEqual([]);
 });
 

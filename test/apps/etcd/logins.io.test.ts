@@ -119,7 +119,7 @@ test.each<readonly [string, (root: Client) => Promise<unknown>]>([
   let seen = '';
   const options = { method: 'POST', headers: { authorization: await etcd.logIn() } };
   const watch = httpRequest(`${etcd.url}/v3/watch`, options, (response) =>
-    response.on('data', (piece) => (seen += String(piece))).on('error', () => undefined),
+    response.on('data', (chunk) => (seen += String(chunk))).on('error', () => undefined),
   );
   watch.on('error', () => undefined).end(JSON.stringify({ create_request: { key: KEY } }));
   await until('the watch', () => seen.includes('"created"'));

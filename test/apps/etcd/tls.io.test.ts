@@ -48,9 +48,9 @@ test('with a client CA, only clients with a certificate from that CA are served'
   });
   expect((await known.send('KV/Range', QUESTION)).code).toBe(0);
   const options: SecureClientSessionOptions = { ca: CA.cert };
-  const stranger = connect(url, options);
-  onTestFinished(() => stranger.destroy());
+  const untrusted = connect(url, options);
+  onTestFinished(() => untrusted.destroy());
   await new Promise((resolve) => {
-    stranger.on('error', () => undefined).on('close', resolve);
+    untrusted.on('error', () => undefined).on('close', resolve);
   });
 });

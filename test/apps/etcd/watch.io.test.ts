@@ -17,12 +17,12 @@ import { EtcdFixture } from './etcd-fixture.ts';
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const textOf = (value: Uint8Array): string => Buffer.from(value).toString();
 
-type Answer = Message<'WatchResponse'>;
+type WatchResponse = Message<'WatchResponse'>;
 type Create = Draft<'WatchCreateRequest'>;
 
 /** Formats the events of a watch as `+a=1` for a put and `-a` for a deletion. */
-const eventsOf = (answers: readonly Answer[], id = 0): string =>
-  answers
+const eventsOf = (responses: readonly WatchResponse[], id = 0): string =>
+  responses
     .filter((each) => each.watch_id === BigInt(id))
     .flatMap(({ events }) => events)
     .map(({ type, kv }) =>
@@ -31,7 +31,7 @@ const eventsOf = (answers: readonly Answer[], id = 0): string =>
     .join(' ');
 
 /** Whether a response reports the progress of all watches. */
-const isProgress = ({ watch_id, created }: Answer): boolean => watch_id === -1n && !created;
+const isProgress = ({ watch_id, created }: WatchResponse): boolean => watch_id === -1n && !created;
 
 function begin(): Client {
   const store = memoryStore();
@@ -44,7 +44,7 @@ const nothing = (): void => undefined;
 /** Opens a watch stream, which is closed at the end of the test. */
 function openStream(client: Client) {
   const call = WATCH_CALLS[0] as unknown as StreamCall<'WatchRequest', 'WatchResponse'>;
-  const answers: Answer[] = [];
+  const responses: WatchResponse[] = [];
   const waiting: Message<'WatchRequest'>[] = [];
   let wake = nothing;
   const leaving = new AbortController();
@@ -64,8 +64,8 @@ function openStream(client: Client) {
   let drained = Promise.resolve();
   const ended = call.handle(
     requests(),
-    (answer) => {
-      answers.push(withDefaults('WatchResponse', answer));
+    (response) => {
+      responses.push(withDefaults('WatchResponse', response));
       return drained;
     },
     { ...contextOf(client), signal: leaving.signal },
@@ -77,12 +77,12 @@ function openStream(client: Client) {
   };
   onTestFinished(() => leave().catch(() => undefined));
   /** Creates a watch, and returns its first response. */
-  const create = async (request: Create): Promise<Answer> => {
-    const before = answers.length;
-    const isNew = (each: Answer, at: number): boolean => at >= before && each.created;
+  const create = async (request: Create): Promise<WatchResponse> => {
+    const before = responses.length;
+    const isNew = (each: WatchResponse, at: number): boolean => at >= before && each.created;
     ask({ create_request: request });
-    await until('a watch is created', () => answers.some(isNew));
-    return answers.find(isNew)!;
+    await until('a watch is created', () => responses.some(isNew));
+    return responses.find(isNew)!;
   };
   const pause = (): (() => void) => {
     let go = nothing;
@@ -94,13 +94,13 @@ function openStream(client: Client) {
       go();
     };
   };
-  return { answers, ask, create, ended, leave, pause };
+  return { answers: responses, ask, create, ended, leave, pause };
 }
 
 test('many watches share a stream, each with its own id, range, filters and previous values', async () => {
   const client = begin();
   const { revision } = await client.kv.put('a', '0');
-  const { answers, ask, create } = openStream(client);
+  const { answers: responses, ask, create } = openStream(client);
   expect(await create({ key: bytes('a') })).toMatchObject({ watch_id: 0n, header: { revision } });
   expect(await create({ key: bytes('a'), range_end: bytes('c'), watch_id: 1n, prev_kv: true })).toMatchObject(
     {
@@ -132,25 +132,25 @@ test('many watches share a stream, each with its own id, range, filters and prev
   await client.kv.deleteRange({ prefix: '' });
   const { revision: last } = await client.kv.read('a');
   ask({ progress_request: {} });
-  await until('all watches have their events', () => answers.some(isProgress));
-  expect(eventsOf(answers)).toBe('+a=1 -a');
-  expect(eventsOf(answers, 1)).toBe('+a=1 +b=1 -a -b');
-  expect(eventsOf(answers, 2)).toBe('-a -b -d');
-  expect(eventsOf(answers, 3)).toBe('+a=0 +a=1');
-  const [put, , deleted] = answers.filter((each) => each.watch_id === 1n).flatMap(({ events }) => events);
+  await until('all watches have their events', () => responses.some(isProgress));
+  expect(eventsOf(responses)).toBe('+a=1 -a');
+  expect(eventsOf(responses, 1)).toBe('+a=1 +b=1 -a -b');
+  expect(eventsOf(responses, 2)).toBe('-a -b -d');
+  expect(eventsOf(responses, 3)).toBe('+a=0 +a=1');
+  const [put, , deleted] = responses.filter((each) => each.watch_id === 1n).flatMap(({ events }) => events);
   expect(put).toMatchObject({ kv: { version: 2, create_revision: revision }, prev_kv: { version: 1 } });
   expect(deleted!.kv).toMatchObject({ mod_revision: last, create_revision: 0, version: 0 });
   expect(textOf(deleted!.prev_kv!.value)).toBe('1');
 
   ask({ cancel_request: { watch_id: 99n } });
   ask({ cancel_request: { watch_id: 1n } });
-  await until('the watch is cancelled', () => answers.at(-1)!.canceled);
-  expect(answers.at(-1)).toMatchObject({ watch_id: 1n, cancel_reason: '' });
+  await until('the watch is cancelled', () => responses.at(-1)!.canceled);
+  expect(responses.at(-1)).toMatchObject({ watch_id: 1n, cancel_reason: '' });
 });
 
 test('a stream reports its progress on request, and never ahead of its events', async () => {
   const client = begin();
-  const { answers, ask, create } = openStream(client);
+  const { answers: responses, ask, create } = openStream(client);
   await create({ key: bytes('a'), progress_notify: true });
   await create({ key: bytes('b') });
   for (let round = 1; round <= 20; round++) {
@@ -160,13 +160,13 @@ test('a stream reports its progress on request, and never ahead of its events', 
     void client.kv.put('a', 'later');
     ask({ progress_request: {} });
     const count = round;
-    await until('the progress', () => answers.filter(isProgress).length === count);
-    const reported = answers.findLast(isProgress)!.header!.revision;
+    await until('the progress', () => responses.filter(isProgress).length === count);
+    const reported = responses.findLast(isProgress)!.header!.revision;
     expect(reported).toBeGreaterThanOrEqual(latest);
-    const after = answers.slice(answers.findLastIndex(isProgress));
+    const after = responses.slice(responses.findLastIndex(isProgress));
     for (const { kv } of after.flatMap(({ events }) => events))
       expect(kv!.mod_revision).toBeGreaterThan(reported);
-    expect(eventsOf(answers, 1).endsWith(`+b=${round}`)).toBe(true);
+    expect(eventsOf(responses, 1).endsWith(`+b=${round}`)).toBe(true);
   }
 });
 
@@ -174,9 +174,9 @@ test('a watch gets progress notifications from the revision before its start, an
   const client = begin();
   await fc.assert(
     fc.asyncProperty(fc.array(fc.nat(5), { minLength: 1, maxLength: 4 }), async (distances) => {
-      const answers: Answer[] = [];
-      const send = async (answer: Draft<'WatchResponse'>): Promise<void> =>
-        void answers.push(withDefaults('WatchResponse', answer));
+      const responses: WatchResponse[] = [];
+      const send = async (response: Draft<'WatchResponse'>): Promise<void> =>
+        void responses.push(withDefaults('WatchResponse', response));
       const watches = new WatchStream(contextOf(client), send, nothing);
       const { revision: first } = await client.kv.put('other', '');
       const starts = distances.map((distance) => first + distance);
@@ -186,14 +186,14 @@ test('a watch gets progress notifications from the revision before its start, an
       }
       await watches.handle(withDefaults('WatchRequest', { progress_request: {} }));
       const progressOf = (id: number): readonly number[] =>
-        answers
+        responses
           .filter((each) => !each.created && each.watch_id === BigInt(id))
           .map(({ header }) => header!.revision);
       for (let revision = first; revision < Math.max(...starts) - 1;) {
         watches.notify();
         ({ revision } = await client.kv.put('other', ''));
       }
-      await until('the progress of the stream', () => answers.some(isProgress));
+      await until('the progress of the stream', () => responses.some(isProgress));
       await until('the progress of each watch', () => {
         watches.notify();
         return starts.every((_, id) => progressOf(id).length > 0);
@@ -209,42 +209,42 @@ test('a watch gets progress notifications from the revision before its start, an
 test('a progress request also waits for a later watch from a future revision, until it starts or is cancelled', async () => {
   const client = begin();
   const { revision } = await client.kv.put('other', '');
-  const { answers, ask, create } = openStream(client);
+  const { answers: responses, ask, create } = openStream(client);
   await create({ key: bytes('a'), start_revision: revision + 1_000 });
   ask({ progress_request: {} });
   await create({ key: bytes('b'), start_revision: revision + 3 });
   ask({ cancel_request: { watch_id: 0n } });
-  await until('the cancellation', () => answers.some(({ canceled }) => canceled));
+  await until('the cancellation', () => responses.some(({ canceled }) => canceled));
   for (const value of ['1', '2']) await client.kv.put('other', value);
-  await until('the progress', () => answers.some(isProgress));
-  expect(answers.filter(isProgress).map(({ header }) => header!.revision)).toEqual([revision + 2]);
+  await until('the progress', () => responses.some(isProgress));
+  expect(responses.filter(isProgress).map(({ header }) => header!.revision)).toEqual([revision + 2]);
 });
 
 test('a watch from a compacted revision is cancelled, with the first available revision', async () => {
   const client = begin();
   const { revision } = await client.kv.put('a', '1');
-  const { answers, create } = openStream(client);
+  const { answers: responses, create } = openStream(client);
   await create({ key: bytes('a'), start_revision: revision + 3 });
   for (const value of ['2', '3', '4', '5']) await client.kv.put('a', value);
-  await until('the last event', () => eventsOf(answers).endsWith('5'));
-  expect(eventsOf(answers)).toBe('+a=4 +a=5');
+  await until('the last event', () => eventsOf(responses).endsWith('5'));
+  expect(eventsOf(responses)).toBe('+a=4 +a=5');
 
   await client.past.compact(revision + 2);
   expect(await create({ key: bytes('a'), start_revision: revision, watch_id: 5n })).toMatchObject({
     watch_id: 5n,
     canceled: false,
   });
-  await until('the watch is cancelled', () => answers.at(-1)!.canceled);
-  const { compact_revision: start } = answers.at(-1)!;
-  expect([answers.at(-1)!.watch_id, start]).toEqual([5n, revision + 3]);
+  await until('the watch is cancelled', () => responses.at(-1)!.canceled);
+  const { compact_revision: start } = responses.at(-1)!;
+  expect([responses.at(-1)!.watch_id, start]).toEqual([5n, revision + 3]);
   await create({ key: bytes('a'), start_revision: start, watch_id: 6n });
-  await until('the events that are left', () => eventsOf(answers, 6).endsWith('5'));
-  expect(eventsOf(answers, 6)).toBe('+a=4 +a=5');
+  await until('the events that are left', () => eventsOf(responses, 6).endsWith('5'));
+  expect(eventsOf(responses, 6)).toBe('+a=4 +a=5');
 });
 
 test('the events of one revision arrive in one response, or in fragments if the caller accepts them', async () => {
   const client = begin();
-  const { answers, create } = openStream(client);
+  const { answers: responses, create } = openStream(client);
   await create({ key: bytes('a'), range_end: bytes('b') });
   await create({ key: bytes('a'), range_end: bytes('b'), fragment: true });
   const value = 'x'.repeat(300_000);
@@ -254,7 +254,7 @@ test('the events of one revision arrive in one response, or in fragments if the 
     .do(...puts)
     .commit();
   const partsOf = (id: number): string =>
-    answers
+    responses
       .filter(({ watch_id, created }) => watch_id === BigInt(id) && !created)
       .map(({ events, fragment }) => `${events.length}${fragment ? '…' : ''}`)
       .join(' ');
@@ -264,33 +264,33 @@ test('the events of one revision arrive in one response, or in fragments if the 
 
 test('a caller that stops reading gets no more events, and receives all of them later', async () => {
   const client = begin();
-  const { answers, create, pause } = openStream(client);
+  const { answers: responses, create, pause } = openStream(client);
   await create({ key: bytes('a') });
   const go = pause();
   for (let at = 0; at < 100; at++) await client.kv.put('a', String(at));
-  expect(answers.length).toBeLessThan(5);
+  expect(responses.length).toBeLessThan(5);
   go();
-  await until('the last event', () => eventsOf(answers).endsWith('=99'));
-  expect(eventsOf(answers)).toBe(Array.from({ length: 100 }, (_, at) => `+a=${at}`).join(' '));
+  await until('the last event', () => eventsOf(responses).endsWith('=99'));
+  expect(eventsOf(responses)).toBe(Array.from({ length: 100 }, (_, at) => `+a=${at}`).join(' '));
 });
 
 test('progress notifications do not pile up for a caller that stops reading', async () => {
   const client = begin();
-  const answers: Draft<'WatchResponse'>[] = [];
-  const send = (answer: Draft<'WatchResponse'>): Promise<void> => {
-    answers.push(answer);
-    return answer.created === true ? Promise.resolve() : new Promise(() => undefined);
+  const responses: Draft<'WatchResponse'>[] = [];
+  const send = (response: Draft<'WatchResponse'>): Promise<void> => {
+    responses.push(response);
+    return response.created === true ? Promise.resolve() : new Promise(() => undefined);
   };
   const watches = new WatchStream(contextOf(client), send, nothing);
   const create_request = { key: bytes('a'), progress_notify: true };
   await watches.handle(withDefaults('WatchRequest', { create_request }));
   for (let at = 0; at < 5; at++) watches.notify();
-  expect(answers).toMatchObject([{ created: true }, { watch_id: 0n, events: [] }]);
+  expect(responses).toMatchObject([{ created: true }, { watch_id: 0n, events: [] }]);
   for (let at = 0; at < 100; at++)
     void watches.handle(withDefaults('WatchRequest', { progress_request: {} }));
-  await until('the progress', () => answers.some(({ watch_id }) => watch_id === -1n));
+  await until('the progress', () => responses.some(({ watch_id }) => watch_id === -1n));
   await client.kv.put('b', '');
-  expect(answers.length).toBeLessThan(6);
+  expect(responses.length).toBeLessThan(6);
   watches.close();
 });
 
@@ -335,11 +335,11 @@ test('a watch can start at the revision of a compaction, and an earlier one is t
   const { revision } = await client.kv.delete('a');
   const request = { revision, physical: false };
   await compact(request, contextOf(client));
-  const { answers, create } = openStream(client);
+  const { answers: responses, create } = openStream(client);
   await create({ key: bytes('a'), start_revision: revision, prev_kv: true });
-  await until('the event', () => eventsOf(answers) === '-a');
+  await until('the event', () => eventsOf(responses) === '-a');
   await create({ key: bytes('a'), start_revision: revision - 1 });
-  expect(await until('the cancellation', () => answers.find(({ canceled }) => canceled))).toMatchObject({
+  expect(await until('the cancellation', () => responses.find(({ canceled }) => canceled))).toMatchObject({
     compact_revision: revision,
   });
   const refusal = { code: 'REVISION_COMPACTED', compactedRevision: revision };
@@ -370,13 +370,13 @@ test('one server holds 17,000 watches', async () => {
   const { revision } = await client.kv.put('a', '');
   const context = contextOf(client);
   context.header(revision);
-  const answers: Draft<'WatchResponse'>[] = [];
-  const watches = new WatchStream(context, async (answer) => void answers.push(answer), nothing);
+  const responses: Draft<'WatchResponse'>[] = [];
+  const watches = new WatchStream(context, async (response) => void responses.push(response), nothing);
   onTestFinished(() => watches.close());
   const request = withDefaults('WatchRequest', {
     create_request: { key: bytes('a'), start_revision: revision },
   });
   for (let at = 0; at < 17_000; at++) await watches.handle(request);
-  await until('an event for each watch', () => answers.length === 2 * 17_000);
-  expect(answers.find(({ canceled }) => canceled)).toBeUndefined();
+  await until('an event for each watch', () => responses.length === 2 * 17_000);
+  expect(responses.find(({ canceled }) => canceled)).toBeUndefined();
 });

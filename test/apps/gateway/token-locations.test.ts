@@ -8,13 +8,13 @@ import {
   formatTokenLocation,
 } from '../../../src/apps/gateway/token-locations.ts';
 
-const PLACES = [
+const LOCATIONS = [
   { kind: 'query', name: 'access_token' },
   { kind: 'cookie', name: 'session' },
 ] as const;
 
 test('a token location survives a round trip through formatting and parsing', () => {
-  expect(PLACES.map((place) => parseTokenLocation(formatTokenLocation(place)))).toEqual(PLACES);
+  expect(LOCATIONS.map((location) => parseTokenLocation(formatTokenLocation(location)))).toEqual(LOCATIONS);
   for (const text of ['access_token', 'header:x', 'query:', 'cookie:a b', 'cookie:a=b', 'query:a&b'])
     expect(parseTokenLocation(text)).toBe(undefined);
 });
@@ -27,7 +27,7 @@ test.each([
   ['?xaccess_token=1&access_token2', '?xaccess_token=1&access_token2'],
   ['?', '?'],
 ])('tokens are removed from the query %s, and nothing else is', (search, left) => {
-  expect(searchWithoutTokens(search, PLACES)).toBe(left);
+  expect(searchWithoutTokens(search, LOCATIONS)).toBe(left);
 });
 
 test.each([
@@ -35,7 +35,7 @@ test.each([
   ['a=1; session=secret;b="2"; session=other', 'a=1; b="2"'],
   ['a=1;b=session', 'a=1;b=session'],
 ])('tokens are removed from the cookies %s, and nothing else is', (header, left) => {
-  expect(cookiesWithoutTokens(header, PLACES)).toBe(left);
+  expect(cookiesWithoutTokens(header, LOCATIONS)).toBe(left);
 });
 
 /** Whether a cookie is accepted at api.example.com, which allows pages of shop.example. */

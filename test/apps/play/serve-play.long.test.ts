@@ -73,8 +73,8 @@ test('a run stuck in an infinite loop is terminated and restarted without the la
 test('the server accepts commands only from its own origin, and rejects invalid ones with a reason', async () => {
   const page = new TestPage(await serve({ limits: { orderBytesMax: 2_000 } }), 'one');
   await page.until('a view', ({ view }) => view !== undefined);
-  const stranger = await page.order({ kind: 'step' }, { origin: 'http://example.org' });
-  expect(stranger.text).toMatch(/^403 Only pages served by/);
+  const crossOrigin = await page.order({ kind: 'step' }, { origin: 'http://example.org' });
+  expect(crossOrigin.text).toMatch(/^403 Only pages served by/);
   expect((await page.order({ kind: 'speed', speed: -1 })).text).toMatch(/^400 /);
   expect((await page.order({ kind: 'open', text: 'a'.repeat(3_000) })).text).toMatch(/^400 .*2000 bytes/);
   expect((await page.order({ kind: 'do', text: 'dance' })).text).toMatch(

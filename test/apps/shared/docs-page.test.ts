@@ -12,7 +12,7 @@ function pageOf(schema: unknown, schemas: object = {}, routes = 1): string {
   const post = {
     summary: MARKUP,
     tags: [MARKUP],
-    parameters: ['query', MARKUP].map((place) => ({ name: MARKUP, in: place, schema })),
+    parameters: ['query', MARKUP].map((location) => ({ name: MARKUP, in: location, schema })),
     responses: { [MARKUP]: { description: MARKUP, content, headers: { [MARKUP]: { schema } } } },
   };
   const paths = Object.fromEntries(Array.from({ length: routes }, (_, at) => [MARKUP + at, { post }]));

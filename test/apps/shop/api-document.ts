@@ -29,9 +29,9 @@ export class ApiDocument {
 
   /** Fails unless the document describes the response. Paths without a route are not checked. */
   check(method: string, path: string, { status, headers, text, body }: CheckedResponse): void {
-    const place = this.#find(method, path.split('?', 1)[0] ?? '');
-    if (place === undefined) return;
-    const [route, operation] = place;
+    const match = this.#find(method, path.split('?', 1)[0] ?? '');
+    if (match === undefined) return;
+    const [route, operation] = match;
     const name = `${method} ${route} ${status}`;
     const response = operation.responses[String(status)];
     expect([name, response !== undefined]).toEqual([name, true]);

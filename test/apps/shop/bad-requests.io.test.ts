@@ -27,10 +27,10 @@ function open(
   const socket = openSocket(Number(new URL(url).port), '127.0.0.1');
   let received = '';
   socket.on('data', (data) => (received += data.toString()));
-  const answer = new Promise<string>((resolve) => socket.on('close', () => resolve(received)));
+  const response = new Promise<string>((resolve) => socket.on('close', () => resolve(received)));
   socket.on('error', () => undefined);
   socket.write(text);
-  return { socket, answer };
+  return { socket, answer: response };
 }
 
 test('an unknown path gets 404, and a wrong method gets 405 with the allowed methods', async () => {
@@ -91,8 +91,10 @@ test('a body that is too large gets 413, and headers that are too large get 431'
     status: 413,
     body: { code: 'body-too-large' },
   });
-  const { answer } = open(`GET /v1/products HTTP/1.1\r\nhost: x\r\nx-long: ${'y'.repeat(5_000)}\r\n\r\n`);
-  expect(await answer).toMatch(/^HTTP\/1.1 431 [^]*"code":"headers-too-large"/);
+  const { answer: response } = open(
+    `GET /v1/products HTTP/1.1\r\nhost: x\r\nx-long: ${'y'.repeat(5_000)}\r\n\r\n`,
+  );
+  expect(await response).toMatch(/^HTTP\/1.1 431 [^]*"code":"headers-too-large"/);
 });
 
 test('a slow request gets 408, and bytes that are not HTTP get 400', async () => {

@@ -14,11 +14,11 @@ test('the commands in the manual create, pay and confirm an order', async () => 
   const { PATH = '' } = process.env;
   const env = { PATH, KVORUM_SHOP_KEY: SERVICE_KEY };
   const { stdout } = await promisify(execFile)('bash', ['-euc', script], { env });
-  const answers = stdout
+  const responses = stdout
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-  expect(answers).toMatchObject([
+  expect(responses).toMatchObject([
     { sku: 'mug-1' },
     { name: 'ada' },
     { state: 'paid' },

@@ -360,11 +360,11 @@ test('a price change invalidates the ETag of a cart', async () => {
 test("an archived order gets 410, which does not reveal whether another user's order exists", async () => {
   const [owner, other] = [await shop.user('archie'), await shop.user('arlene')];
   await shop.product('old', 5, 300);
-  const place = async (): Promise<number> => {
+  const createOrder = async (): Promise<number> => {
     const body = { lines: [{ sku: 'old', quantity: 1 }] };
     return (await shop.request('POST /v1/orders?checkout=true', { token: owner.token, body })).body.id;
   };
-  const [first, open, last] = [await place(), await place(), await place()];
+  const [first, open, last] = [await createOrder(), await createOrder(), await createOrder()];
   const { orders } = shop.client.shop;
   const cancelled = [await orders.cancel(first), await orders.cancel(last)];
   const file = { fileId: 'f', host: 'db1', path: '/archive/f', sha256: '0'.repeat(64) };

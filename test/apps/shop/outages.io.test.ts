@@ -126,6 +126,6 @@ test('a shop whose store was replaced fails its health checks, and asks for a re
   await until('the warning', () => warnings.length > 0);
   expect(warnings[0]?.message).toContain('now a different cluster');
   expect([await status('/livez'), await status('/readyz')]).toEqual([503, 503]);
-  const answer = await fetch(`${server.url}/v1/products`);
-  expect([answer.status, await answer.json()]).toMatchObject([503, { code: 'unavailable' }]);
+  const response = await fetch(`${server.url}/v1/products`);
+  expect([response.status, await response.json()]).toMatchObject([503, { code: 'unavailable' }]);
 });

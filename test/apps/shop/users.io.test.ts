@@ -123,15 +123,15 @@ test('a wrong password, a missing token and a shortened token get 401', async ()
 test('a revoked session is rejected immediately, and soon by other servers too', async () => {
   const other = await serveShop({ client: shop.client, signals: false, noticeMs: 1 });
   const { token } = await shop.user('alan');
-  const asked = (url: string): Promise<Response> =>
+  const fetchUser = (url: string): Promise<Response> =>
     fetch(`${url}/v1/users/me`, { headers: { authorization: `Bearer ${token}` } });
-  expect((await asked(other.url)).status).toBe(200);
-  expect((await asked(other.url)).status).toBe(200);
+  expect((await fetchUser(other.url)).status).toBe(200);
+  expect((await fetchUser(other.url)).status).toBe(200);
   const { body } = await shop.request('GET /v1/sessions', { token });
   expect(body.items).toHaveLength(1);
   expect(await shop.request('DELETE /v1/sessions/current', { token })).toMatchObject({ status: 204 });
   expect(await shop.request('GET /v1/sessions', { token })).toMatchObject({ status: 401 });
-  await until('the end of the session elsewhere', async () => (await asked(other.url)).status === 401);
+  await until('the end of the session elsewhere', async () => (await fetchUser(other.url)).status === 401);
   await other.close();
 });
 

@@ -7,7 +7,7 @@ import { captureStderr } from '../../support/capture-output.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** Gives the test its own directory for logins. */
-function useFolder(): void {
+function useTemporaryDirectory(): void {
   const directory = temporaryDirectory();
   vi.stubEnv('XDG_CONFIG_HOME', directory);
   // The clone may have a cluster of its own.
@@ -25,7 +25,7 @@ const loginAt = (...endpoints: readonly string[]) =>
   ({ endpoints, user: 'ann', token: `kvl_${endpoints.join()}`, endsAt: '2030-01-01T00:00:00.000Z' }) as const;
 
 test('the newest login is used, and each cluster has only one saved login', async () => {
-  useFolder();
+  useTemporaryDirectory();
   expect(findLogin()).toBeUndefined();
   const [first, second, third] = [loginAt('a:1', 'b:1'), loginAt('c:1'), loginAt('b:1', 'd:1')];
   for (const login of [first, second, third]) await saveLogin(login);
@@ -40,7 +40,7 @@ test('the newest login is used, and each cluster has only one saved login', asyn
 });
 
 test('a new local cluster prints its endpoints if a saved login would send commands elsewhere', async () => {
-  useFolder();
+  useTemporaryDirectory();
   const cluster = { endpoints: ['127.0.0.1:7401'] };
   expect(isDefaultCluster(cluster)).toBe(true);
   await saveLogin(loginAt('10.0.0.1:7401'));
@@ -50,7 +50,7 @@ test('a new local cluster prints its endpoints if a saved login would send comma
 });
 
 test('concurrent logins are all saved, and one without a lock too', async () => {
-  useFolder();
+  useTemporaryDirectory();
   await Promise.all(['a:1', 'b:1'].map((each) => saveLogin(loginAt(each))));
   rmSync(`${loginsFile()}.lock`, { recursive: true });
   writeFileSync(`${loginsFile()}.lock`, '');

@@ -29,7 +29,7 @@ type Source = 'flag' | 'variable' | 'login' | 'host' | 'none';
 const STATES: readonly State[] = ['running', 'started', 'stopped', 'killed', 'unobservable'];
 /** In their order. A case has its source and all later ones. */
 const SOURCES: readonly Source[] = ['flag', 'variable', 'login', 'host', 'none'];
-const PLACES = ['app', 'app/src', 'app/packages/web/src', 'outside'];
+const DIRECTORIES = ['app', 'app/src', 'app/packages/web/src', 'outside'];
 
 function write(path: string, value: object): void {
   mkdirSync(dirname(path), { recursive: true });
@@ -52,7 +52,7 @@ async function setUp(state: State) {
   const names = ['flag', 'variable', 'project', 'login', 'host'] as const;
   const addresses = await Promise.all(names.map(async (name) => [name, await listen(name)]));
   const at = Object.fromEntries(addresses) as Record<(typeof names)[number], string>;
-  for (const place of PLACES) mkdirSync(join(root, place), { recursive: true });
+  for (const directory of DIRECTORIES) mkdirSync(join(root, directory), { recursive: true });
   write(join(root, 'app/package.json'), { workspaces: ['packages/*'] });
   write(join(root, 'app/packages/web/package.json'), {});
   const directory = new ClusterDirectory(join(root, 'app/.kvorum'));
@@ -76,9 +76,9 @@ async function setUp(state: State) {
 }
 
 /** The manual's order. Returns the server and the token that it gets. */
-function expected(state: State, source: Source, place: string, caller: string): string {
+function expected(state: State, source: Source, directory: string, caller: string): string {
   if (source === 'flag' || source === 'variable') return `${source} anonymous`;
-  const [isCommand, isInside] = [caller !== 'connect', place !== 'outside'];
+  const [isCommand, isInside] = [caller !== 'connect', directory !== 'outside'];
   const isUp = state === 'running' || state === 'unobservable' || (state === 'started' && isCommand);
   if (isInside && isUp) return 'project anonymous';
   if (isCommand && source !== 'none')
@@ -118,11 +118,11 @@ test.each(STATES.flatMap((state) => SOURCES.map((source) => [state, source] as c
     const env = { ...project.env, ...(has('variable') && { KVORUM_ENDPOINTS: at.variable }) };
     if (has('login')) save('user', [{ endpoints: [at.login], user: 'ann', token: 'secret' }]);
     if (has('host')) save('host', [{ endpoints: [at.host], user: '', token: '' }]);
-    for (const place of PLACES) {
+    for (const directory of DIRECTORIES) {
       // The shell starts two processes.
-      const hasShell = IS_THOROUGH || (source === 'login' && place === PLACES[2]);
+      const hasShell = IS_THOROUGH || (source === 'login' && directory === DIRECTORIES[2]);
       for (const caller of ['get', 'exec', 'completion', 'connect', ...(hasShell ? ['shell'] : [])]) {
-        const [cwd, wanted] = [join(root, place), expected(state, source, place, caller)];
+        const [cwd, wanted] = [join(root, directory), expected(state, source, directory, caller)];
         seen.clear();
         // The default ports are not this test's, so it must not connect to them.
         const target = await inside(cwd, env, () =>
@@ -130,7 +130,7 @@ test.each(STATES.flatMap((state) => SOURCES.map((source) => [state, source] as c
         );
         if (target.source === 'default') seen.add('default');
         else await call(caller, has('flag') ? at.flag : undefined, cwd, env);
-        expect([...seen].join(), `${caller} in ${place}`).toBe(wanted);
+        expect([...seen].join(), `${caller} in ${directory}`).toBe(wanted);
       }
     }
   },

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { bindEnvironmentVariables } from '../../../cli/input/bind-environment-variables.ts';
 
 /** Returns the flags that a command gets from these arguments and environment variables. */
-function flagsOf(words: readonly string[], variables: Readonly<Record<string, string>>): unknown {
+function flagsOf(args: readonly string[], variables: Readonly<Record<string, string>>): unknown {
   for (const [name, value] of Object.entries(variables)) {
     process.env[name] = value;
     onTestFinished(() => void delete process.env[name]);
@@ -16,7 +16,7 @@ function flagsOf(words: readonly string[], variables: Readonly<Record<string, st
     .option('--http-port <port>', '', parsePort, 80)
     .option('--quiet', '')
     .action((flags) => (given = flags));
-  bindEnvironmentVariables(command, 'KVORUM_TRIED_').parse([...words], { from: 'user' });
+  bindEnvironmentVariables(command, 'KVORUM_TRIED_').parse([...args], { from: 'user' });
   return given;
 }
 

@@ -2,10 +2,10 @@ import type { Option } from 'commander';
 import { expect, test } from 'vitest';
 import { allOptions, typed } from '../all-options.ts';
 
-const places = await allOptions();
+const options = await allOptions();
 
 test('every default that a help page shows can be typed, and parses to the same value', () => {
-  const shown = places.filter(({ option }) => option.defaultValue !== undefined && !option.isBoolean());
+  const shown = options.filter(({ option }) => option.defaultValue !== undefined && !option.isBoolean());
   expect(shown.length).toBeGreaterThan(20);
   expect(shown.map(({ flag, option }) => [flag, typed(option, shownDefault(option))])).toEqual(
     shown.map(({ flag, option }) => [flag, option.defaultValue]),
@@ -13,7 +13,7 @@ test('every default that a help page shows can be typed, and parses to the same 
 });
 
 test('every default mentioned in a description can be typed', () => {
-  const described = places.flatMap(({ flag, option }) => {
+  const described = options.flatMap(({ flag, option }) => {
     const [, text] = /\(default: (?:.* or )?(\d\S*)\)/.exec(option.description) ?? [];
     return text === undefined ? [] : [{ flag, option, text }];
   });

@@ -54,9 +54,9 @@ test('a destructive command shows what will be lost in a terminal, and asks for 
     LOSSES.map(([line], at) => runAtTerminal(wordsOf(line), at % 2 === 0 ? 'n\n' : '', options)),
   );
   for (const [at, [line, gone]] of LOSSES.entries()) {
-    const said = `${line}: ${refused[at]?.stderr}`;
-    expect([said, refused[at]?.status]).toEqual([expect.stringContaining(gone), 1]);
-    expect(said).toMatch(/\nerror: nothing was changed \(NOT_CONFIRMED\)\n$/);
+    const output = `${line}: ${refused[at]?.stderr}`;
+    expect([output, refused[at]?.status]).toEqual([expect.stringContaining(gone), 1]);
+    expect(output).toMatch(/\nerror: nothing was changed \(NOT_CONFIRMED\)\n$/);
   }
   expect((await client.kv.range({ prefix: '' })).revision).toBe(revision);
   const done = await Promise.all(LOSSES.map(([line]) => runAtTerminal(wordsOf(line), 'y\n', options)));

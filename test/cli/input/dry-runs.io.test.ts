@@ -401,9 +401,9 @@ async function compare(
     const dry = await run([...args, '--dry-run'], setting);
     expect([line, await state()]).toEqual([line, before]);
     const real = await run(args[0] === 'migrate' ? args : [...args, '--yes'], setting);
-    const said = `${line}\ndry run: ${dry.stderr}\nreal: ${real.stderr}`;
-    expect.soft([codeOf(dry), codeOf(real), dry.status], said).toEqual([code, code, real.status]);
-    expect.soft(dry.stderr, said).not.toContain('could not check');
+    const output = `${line}\ndry run: ${dry.stderr}\nreal: ${real.stderr}`;
+    expect.soft([codeOf(dry), codeOf(real), dry.status], output).toEqual([code, code, real.status]);
+    expect.soft(dry.stderr, output).not.toContain('could not check');
   }
 }
 

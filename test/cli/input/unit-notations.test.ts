@@ -18,14 +18,14 @@ const MOMENTS = /--(?:since|until|at|time)$/;
 
 test('all flags accept the same notations for a duration', async () => {
   const flags = [...(await inputsOf('time')), ...(await inputsOf('ttl')), ...(await inputsOf('ms'))];
-  const places = flags.filter(({ flag }) => !MOMENTS.test(flag));
-  expect(places.map(({ flag }) => flag)).toEqual(
+  const durationInputs = flags.filter(({ flag }) => !MOMENTS.test(flag));
+  expect(durationInputs.map(({ flag }) => flag)).toEqual(
     expect.arrayContaining(['kvorum get --timeout', 'kvorum lease grant ttl', 'kvorum node --tick-ms']),
   );
-  expect(places.length).toBeGreaterThan(30);
-  for (const { flag, option } of places)
+  expect(durationInputs.length).toBeGreaterThan(30);
+  for (const { flag, option } of durationInputs)
     expect([flag, ...TIMES.map((text) => timeOf(option, text))]).toEqual([flag, ...TIMES.map(() => TIME_MS)]);
-  for (const { flag, option } of places)
+  for (const { flag, option } of durationInputs)
     expect([flag, ...WEEKS.map((text) => timeOf(option, text))]).toEqual([
       flag,
       ...WEEKS.map(() => 224 * TIME_MS),
@@ -44,15 +44,15 @@ test('a number without a unit uses the default unit of its flag', async () => {
 });
 
 test('all flags accept the same notations for a size', async () => {
-  const places = [...(await inputsOf('size')), ...(await inputsOf('bytes'))];
-  expect(places.map(({ flag }) => flag).toSorted()).toEqual([
+  const sizeInputs = [...(await inputsOf('size')), ...(await inputsOf('bytes'))];
+  expect(sizeInputs.map(({ flag }) => flag).toSorted()).toEqual([
     'kvorum history keep --bytes',
     'kvorum node --value-bytes-max',
     'kvorum queue configure --budget',
     'kvorum quota set --bytes',
     'kvorum sql --memory',
   ]);
-  for (const { flag, option } of places)
+  for (const { flag, option } of sizeInputs)
     expect([flag, ...SIZES.map((text) => typed(option, text))]).toEqual([flag, ...SIZES.map(() => SIZE)]);
 });
 

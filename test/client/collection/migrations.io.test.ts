@@ -39,11 +39,11 @@ const LIST = [appending('a'), appending('b')];
 async function fill(
   store: MemoryStore,
   length: number,
-  flaws = new Map<number, z.infer<typeof schema>['flaw']>(),
+  defects = new Map<number, z.infer<typeof schema>['flaw']>(),
 ) {
   await store
     .collection(items)
-    .insertMany(Array.from({ length }, (_, id) => ({ id, slot: id, steps: '', flaw: flaws.get(id) })));
+    .insertMany(Array.from({ length }, (_, id) => ({ id, slot: id, steps: '', flaw: defects.get(id) })));
 }
 
 async function stepsOf(store: MemoryStore): Promise<string[]> {
@@ -68,8 +68,8 @@ test('each migration changes each document once and in order, whichever runners 
   });
   const property = fc.asyncProperty(programs, async ({ length, flawed, rounds }) => {
     await using store = memoryStore({ time: 'virtual' });
-    const flaws = new Map(flawed.filter(([id]) => id < length));
-    await fill(store, length, flaws);
+    const defects = new Map(flawed.filter(([id]) => id < length));
+    await fill(store, length, defects);
     const stopping = (steps: number) => {
       const onProgress = (): void => {
         if (steps-- === 0) throw new StoreError('ABORTED', 'stopped');
@@ -79,12 +79,12 @@ test('each migration changes each document once and in order, whichever runners 
       });
     };
     for (const runners of rounds) await Promise.all(runners.map(stopping));
-    if (flaws.size > 0) {
+    if (defects.size > 0) {
       const { refusals, ...report } = await failureOf(store.migrate(LIST));
-      expect(report).toMatchObject({ name: 'a', changed: length - flaws.size, refused: flaws.size });
-      expect(new Set(refusals.map(({ key }) => key))).toEqual(new Set(flaws.keys()));
-      expect(await stepsOf(store)).toEqual(Array.from({ length }, (_, id) => (flaws.has(id) ? '' : 'a')));
-      for (const id of flaws.keys()) await store.collection(items).update(id, { flaw: undefined });
+      expect(report).toMatchObject({ name: 'a', changed: length - defects.size, refused: defects.size });
+      expect(new Set(refusals.map(({ key }) => key))).toEqual(new Set(defects.keys()));
+      expect(await stepsOf(store)).toEqual(Array.from({ length }, (_, id) => (defects.has(id) ? '' : 'a')));
+      for (const id of defects.keys()) await store.collection(items).update(id, { flaw: undefined });
     }
     const reports = await store.migrate(LIST);
     expect(reports).toMatchObject(

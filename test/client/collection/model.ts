@@ -156,8 +156,8 @@ export class Model {
     if (kind === 'update' && before === undefined) return { result: undefined };
     if (kind === 'insert' && before !== undefined) return { duplicate: 'id' };
     const base = kind === 'replace' ? undefined : before?.item;
-    const place = given.place && { place: defined({ ...base?.place, ...given.place }) };
-    const after = defined({ ...base, ...given, ...place });
+    const nested = given.place && { place: defined({ ...base?.place, ...given.place }) };
+    const after = defined({ ...base, ...given, ...nested });
     const duplicate = (['byCode', 'bySlot'] as const).find((index) => {
       const equal = valuesOf(after, index);
       if (equal.some((value) => value === null || value === undefined)) return false;

@@ -13,8 +13,8 @@ import { DAY_MS, off, open, sum } from './fixture.ts';
 
 /** Advances the store's time until a call completes. */
 async function passUntil<Result>(store: MemoryStore, call: Promise<Result>): Promise<Result> {
-  const isOver = call.then(() => true);
-  while (!(await Promise.race([isOver, nextTurn(false)]))) store.advance(1_000);
+  const isFinished = call.then(() => true);
+  while (!(await Promise.race([isFinished, nextTurn(false)]))) store.advance(1_000);
   return call;
 }
 
@@ -60,13 +60,13 @@ test('a caller waiting for a result learns that the job was dead-lettered', asyn
   /** Dead-letters the job between the first query's response and the next query. */
   class Channel extends MemoryChannel {
     #isFirst = true;
-    override async query<T>(...asked: Parameters<MemoryChannel['query']>): Promise<T> {
-      const answer = await super.query(...asked);
-      if (!this.#isFirst) return answer as T;
+    override async query<T>(...args: Parameters<MemoryChannel['query']>): Promise<T> {
+      const result = await super.query(...args);
+      if (!this.#isFirst) return result as T;
       this.#isFirst = false;
       const [message] = await client.queue('sum').receive();
       await message?.giveBack({ isFinal: true, reason: 'no' });
-      return answer as T;
+      return result as T;
     }
   }
   await using client = new Client({}, new Channel([], 'virtual'));
@@ -89,7 +89,7 @@ test.each(['ends', 'is lost'])(
     const store = open();
     const job = store.job(sum);
     const acknowledged = new AbortController();
-    const ending = new AbortController();
+    const finish = new AbortController();
     const handler = async (
       { of }: { readonly of: readonly number[] },
       run: JobRun,
@@ -97,7 +97,7 @@ test.each(['ends', 'is lost'])(
       await store.txn().do(run.op.acknowledge()).commit();
       await run.progress('paid');
       acknowledged.abort();
-      await once(ending.signal, 'abort');
+      await once(finish.signal, 'abort');
       return { sum: of.length };
     };
     job.work(handler, { ...off, stopMs: 20 });
@@ -105,7 +105,7 @@ test.each(['ends', 'is lost'])(
     if (!acknowledged.signal.aborted) await once(acknowledged.signal, 'abort');
     const end = job.result(id).catch(({ code }: StoreError) => code);
     for (let at = 0; at < 20; at++) await store.queues();
-    if (how === 'ends') ending.abort();
+    if (how === 'ends') finish.abort();
     expect(await passUntil(store, end)).toEqual(how === 'ends' ? { sum: 1 } : 'JOB_UNKNOWN');
   },
 );

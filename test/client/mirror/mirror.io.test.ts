@@ -70,8 +70,8 @@ test('a mirror keeps the last valid value of an undecodable key, and follows the
   await store.kv.put('a', '1');
   await store.kv.put('new', '{');
   await using mirror = store.mirror('', { decode: (entry) => JSON.parse(entry.text()) as unknown });
-  const faults: string[] = [];
-  mirror.onFault(({ key, error, revision }) => faults.push(`${key} ${revision} ${(error as Error).name}`));
+  const errors: string[] = [];
+  mirror.onFault(({ key, error, revision }) => errors.push(`${key} ${revision} ${(error as Error).name}`));
   const changes: unknown[] = [];
   mirror.onChange(({ kind, key, value, previous }) => changes.push([kind, key, value, previous]));
   await mirror.ready;
@@ -82,7 +82,7 @@ test('a mirror keeps the last valid value of an undecodable key, and follows the
     ['a', 1],
     ['b', 2],
   ]);
-  expect(faults).toEqual([`new ${bad.revision - 1} SyntaxError`, `a ${bad.revision} SyntaxError`]);
+  expect(errors).toEqual([`new ${bad.revision - 1} SyntaxError`, `a ${bad.revision} SyntaxError`]);
   await store.kv.put('a', '3');
   await store.kv.put('new', '4');
   await until('the repaired values', () => mirror.get('new') === 4);

@@ -32,13 +32,13 @@ test("one trace leads from a request through its transaction to a workflow's ste
   await using client = connect(cluster.address(1));
   const own = collectSpans();
   const worker = startNode([WORKER], { endpoints: [cluster.address(1)] });
-  const place = () =>
+  const createOrder = () =>
     client.transact(async (tx) => {
       await tx.collection(orders).upsert({ id: 'secret-key' });
       tx.do(client.workflow(order).op.start({ text: 'secret-input' }));
     });
   const server = createServer(
-    (_, response) => void inOwnSpan('POST /orders', place).then(() => response.end()),
+    (_, response) => void inOwnSpan('POST /orders', createOrder).then(() => response.end()),
   );
   onTestFinished(() => void server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');

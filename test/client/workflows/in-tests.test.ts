@@ -112,18 +112,18 @@ test('a closing worker records its running step, and leaves the next one to anot
   const flow = open().workflow(plain);
   const [started, finish] = [gate(), gate()];
   const calls: string[] = [];
-  const work = (name: string) =>
+  const startWorker = (name: string) =>
     flow.work(async (_, run) => {
       await run.step('a', () => (calls.push(`a by ${name}`), started.open(), finish.opened), { attempts: 1 });
       await run.step('b', () => void calls.push(`b by ${name}`), { attempts: 1 });
     });
-  const first = work('first');
+  const first = startWorker('first');
   const id = await flow.start({});
   await started.opened;
   const closed = first.close();
   finish.open();
   await closed;
-  work('second');
+  startWorker('second');
   await flow.result(id);
   expect(calls).toEqual(['a by first', 'b by second']);
 });

@@ -313,7 +313,7 @@ async function check(
 /** @param numRuns - number of programs for each property */
 export function testPrograms(site: Site, numRuns: number): void {
   const anyProgram = programs([...ORDERED, ...RACING, 'child']);
-  const places = fc.array(fc.nat(999), { minLength: 3, maxLength: 3 });
+  const positions = fc.array(fc.nat(999), { minLength: 3, maxLength: 3 });
   const holds = <Values extends unknown[]>(
     values: fc.Arbitrary<Values>,
     predicate: (channel: ClusterChannel, ...given: Values) => Promise<void>,
@@ -332,7 +332,7 @@ export function testPrograms(site: Site, numRuns: number): void {
     ['ok', 'ok', 'flaky', 'busy', 'declined'],
   );
   test('a crash at any boundary leaves the path as it is', () =>
-    holds(fc.tuple(ordered, places), async (channel, program, chosen) => {
+    holds(fc.tuple(ordered, positions), async (channel, program, chosen) => {
       const { path, count } = await simulate(channel, program);
       for (const at of chosen) {
         const { path: crashed } = await simulate(channel, program, {
@@ -343,7 +343,7 @@ export function testPrograms(site: Site, numRuns: number): void {
     }));
 
   test('a cancellation at any boundary, with a crash soon after, undoes or names every effect', () =>
-    holds(fc.tuple(anyProgram, places, fc.nat(6)), async (channel, program, chosen, gap) => {
+    holds(fc.tuple(anyProgram, positions, fc.nat(6)), async (channel, program, chosen, gap) => {
       const { count } = await simulate(channel, program);
       for (const at of chosen.map((each) => each % count))
         await simulate(channel, program, {
@@ -361,7 +361,7 @@ export function testPrograms(site: Site, numRuns: number): void {
   });
   test('a deployment at any boundary, guarded or not, repeats no effect', () =>
     holds(
-      fc.tuple(anyProgram, places, deployment, fc.nat(12)),
+      fc.tuple(anyProgram, positions, deployment, fc.nat(12)),
       async (channel, program, chosen, changed, gap) => {
         const { count } = await simulate(channel, program);
         for (const at of chosen.map((each) => each % count)) {
@@ -377,7 +377,7 @@ export function testPrograms(site: Site, numRuns: number): void {
     ));
 
   test('a retry from any call repeats an effect under another key only after its undo', () =>
-    holds(fc.tuple(programs([...ORDERED, ...RACING]), places), async (channel, program, chosen) => {
+    holds(fc.tuple(programs([...ORDERED, ...RACING]), positions), async (channel, program, chosen) => {
       const failing = { ...program, of: [...(program.of ?? []), { op: 'throw', n: 97 }] };
       for (const rewind of chosen) await simulate(channel, failing, { rewind });
     }));

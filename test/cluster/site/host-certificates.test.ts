@@ -14,17 +14,17 @@ import { readCertificates } from '../../../src/lib/tls/read-pem.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('a host issues its certificates, and renews those that are old, corrupt or for other names', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const { cert, key } = createAuthority({ name: 'site' });
-  const [ca, caKey] = [join(folder, 'ca.pem'), join(folder, 'ca-key.pem')];
+  const [ca, caKey] = [join(directory, 'ca.pem'), join(directory, 'ca-key.pem')];
   // During a CA rotation, the file also holds the next CA.
   writeFileSync(ca, `${createAuthority({ name: 'next' }).cert}${cert}`);
   writeFileSync(caKey, key);
-  const files = [serverFile(folder), programFile(folder)];
+  const files = [serverFile(directory), programFile(directory)];
   /** Returns the files that have changed. */
   const renew = async (hosts: readonly string[], nowMs?: number): Promise<readonly string[]> => {
     const before = files.map(textOf);
-    await renewCertificates({ ca, caKey, folder, hosts }, nowMs);
+    await renewCertificates({ ca, caKey, folder: directory, hosts }, nowMs);
     return files.filter((file, at) => textOf(file) !== before[at]);
   };
   const [server = '', programs = ''] = files;
@@ -37,10 +37,10 @@ test('a host issues its certificates, and renews those that are old, corrupt or 
   const { validTo } = new X509Certificate(readFileSync(server));
   expect(await renew(['kv1'], Date.parse(validTo) - 86_400_000)).toEqual(files);
   // The host may already trust the CA of a proxy.
-  const proxy = join(folder, 'proxy.pem');
+  const proxy = join(directory, 'proxy.pem');
   writeFileSync(proxy, createAuthority({ name: 'proxy' }).cert);
-  await renewCertificates({ ca, caKey, folder, hosts: ['kv1'], trusted: proxy });
-  const trusted = readCertificates(readFileSync(trustedFile(folder)), 'trusted.pem');
+  await renewCertificates({ ca, caKey, folder: directory, hosts: ['kv1'], trusted: proxy });
+  const trusted = readCertificates(readFileSync(trustedFile(directory)), 'trusted.pem');
   expect(trusted.map(({ subject }) => subject)).toEqual(['CN=next', 'CN=site', 'CN=proxy']);
   writeFileSync(ca, createAuthority({ name: 'another' }).cert);
   await expect(renew(['kv1'])).rejects.toThrow(`the key in ${caKey} matches no certificate in ${ca}`);

@@ -9,10 +9,10 @@ import { identify } from '../../../src/lib/platform/process-identity.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('after a stop, a new configuration starts no process', async () => {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const programs = new SiteSupervisor({
-    folder,
-    logs: join(folder, 'logs'),
+    folder: directory,
+    logs: join(directory, 'logs'),
     parent: context(),
     notify: note,
     connect: () => expect.unreachable('no process is in a crash loop'),

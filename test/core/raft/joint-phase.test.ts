@@ -149,11 +149,11 @@ test('a joint phase ends only after its own entry is committed', () => {
   ]);
   const { lastIndex } = play.raft(1);
   expect([lastIndex, play.stateOf(1).commitIndex]).toEqual([5, 3]);
-  const answer = { kind: 'append-accepted' as const, to: 1, term: 1 };
-  for (const from of [2, four]) play.raft(1).step({ ...answer, from, matchIndex: 4 });
+  const response = { kind: 'append-accepted' as const, to: 1, term: 1 };
+  for (const from of [2, four]) play.raft(1).step({ ...response, from, matchIndex: 4 });
   play.settle();
   expect([play.raft(1).lastIndex, play.stateOf(1).commitIndex]).toEqual([5, 4]);
-  for (const from of [2, four]) play.raft(1).step({ ...answer, from, matchIndex: 5 });
+  for (const from of [2, four]) play.raft(1).step({ ...response, from, matchIndex: 5 });
   play.settle();
   expect([play.raft(1).lastIndex, play.stateOf(1).commitIndex]).toEqual([6, 5]);
   expect(play.configuration(1)).toEqual(voters(1, 2, 4, 5));

@@ -184,8 +184,8 @@ test('a follower acknowledges only the entries of the request, not its whole log
     entries: [entry(1, 1), entry(2, 1), entry(3, 2)],
   });
   raft.step(append(3, [0, 0], [entry(1, 1)], 3));
-  const [answer] = sent(raft);
-  expect(answer).toMatchObject({ kind: 'append-accepted', matchIndex: 1 });
+  const [response] = sent(raft);
+  expect(response).toMatchObject({ kind: 'append-accepted', matchIndex: 1 });
   expect([raft.commitIndex, raft.lastIndex]).toEqual([1, 3]);
 });
 
@@ -315,10 +315,10 @@ test('the response to a request of an earlier term carries the current term', ()
     data,
   });
   raft.step({ kind: 'append-accepted', from: 2, to: 1, term: 3, matchIndex: 0 });
-  const answers = sent(raft);
-  expect(answers.map(({ term }) => term)).toEqual([5, 5, 5, 5, 5]);
+  const responses = sent(raft);
+  expect(responses.map(({ term }) => term)).toEqual([5, 5, 5, 5, 5]);
   expect(
-    answers.filter((answer) => answer.kind === 'heartbeat-response').map(({ readRound }) => readRound),
+    responses.filter((response) => response.kind === 'heartbeat-response').map(({ readRound }) => readRound),
   ).toEqual([0, 0, 0]);
 });
 

@@ -60,8 +60,8 @@ function settle(raft: Raft): { readonly sent: readonly Message[]; readonly write
 function votesFor(index: number, term: number): boolean {
   const raft = damaged();
   raft.step({ ...ENVELOPE, kind: 'vote-request', term: 4, last: { index, term }, transfer: true });
-  const [answer] = settle(raft).sent;
-  return answer?.kind === 'vote-response' && answer.granted;
+  const [response] = settle(raft).sent;
+  return response?.kind === 'vote-response' && response.granted;
 }
 
 test('a node with a damaged log votes as if its log were intact', () => {

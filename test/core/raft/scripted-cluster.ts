@@ -57,8 +57,8 @@ export class ScriptedCluster {
     const raft = this.raft(id).inspect();
     const { role, term, vote, leader, commitIndex, appliedIndex, stableIndex } = raft;
     const { base, holdsLease, configuration, configurationIndex, transfer } = raft;
-    const place = { commitIndex, appliedIndex, stableIndex, base, transfer };
-    return { id, role, term, vote, leader, ...place, holdsLease, configuration, configurationIndex };
+    const progress = { commitIndex, appliedIndex, stableIndex, base, transfer };
+    return { id, role, term, vote, leader, ...progress, holdsLease, configuration, configurationIndex };
   }
 
   configuration(id: NodeId): Pick<Configuration, 'voters' | 'outgoing' | 'learners'> {

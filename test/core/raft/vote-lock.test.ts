@@ -6,7 +6,7 @@ import { RAFT_CONFIG } from '../../../src/testing/simulation/scenario/cluster.ts
 const config = { ...RAFT_CONFIG, id: 1, clockDriftMax: 0.1 };
 const PROMISE_MS = config.electionTicksMin * config.tickMs;
 
-const question = (from: number, term: number): VoteRequest => ({
+const voteRequest = (from: number, term: number): VoteRequest => ({
   kind: 'vote-request',
   from,
   to: 1,
@@ -40,17 +40,17 @@ test('without leader leases, a node makes no promise not to vote', () => {
 
 test('while a node has promised not to vote, it keeps only the newest request of each candidate', () => {
   const lock = new VoteLock(config, { isFresh: false });
-  lock.hold(question(2, 5));
-  lock.hold(question(3, 6));
-  lock.hold(question(2, 7));
+  lock.hold(voteRequest(2, 5));
+  lock.hold(voteRequest(3, 6));
+  lock.hold(voteRequest(2, 7));
   expect(lock.takeHeld(PROMISE_MS - 1)).toEqual([]);
-  expect(lock.takeHeld(PROMISE_MS)).toEqual([question(2, 7), question(3, 6)]);
+  expect(lock.takeHeld(PROMISE_MS)).toEqual([voteRequest(2, 7), voteRequest(3, 6)]);
   expect(lock.takeHeld(PROMISE_MS)).toEqual([]);
 });
 
 test('waiting vote requests are dropped if the leader sends a message', () => {
   const lock = new VoteLock(config, { isFresh: false });
-  lock.hold(question(2, 5));
+  lock.hold(voteRequest(2, 5));
   lock.dropHeld();
   expect(lock.takeHeld(10 * PROMISE_MS)).toEqual([]);
   lock.release();

@@ -46,9 +46,9 @@ test('changes in many spaces are all listed, with their values', () => {
 });
 
 test('prefetching covers only large spaces, and ignores errors of their state machine', () => {
-  const asked: unknown[] = [];
+  const requests: unknown[] = [];
   const keyOf = (body: unknown): string => {
-    asked.push(body);
+    requests.push(body);
     if (body === 'bad') throw new Error('no luck');
     return 'key';
   };
@@ -57,8 +57,8 @@ test('prefetching covers only large spaces, and ignores errors of their state ma
   const tree = new RecordTree([], PACKING);
   const commands = [command('kv', 'bad'), undefined, command('small', 'small'), command('kv', 'good')];
   root.lookAhead(tree, commands);
-  expect(asked).toEqual([]);
+  expect(requests).toEqual([]);
   for (let at = 0; at < 70_000; at++) tree.put(`kv/${at}`, at);
   root.lookAhead(tree, commands);
-  expect(asked).toEqual(['bad', 'good']);
+  expect(requests).toEqual(['bad', 'good']);
 });

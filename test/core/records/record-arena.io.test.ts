@@ -29,27 +29,27 @@ test('an arena chunk does not change until it is released', () => {
       const arena = new RecordArena();
       const stored: StoredChunk[] = [];
       for (const { size, byte, releases, at } of list) {
-        const piece = new Uint8Array(size).fill(byte);
-        stored.push({ handle: store(arena, piece), piece });
+        const chunk = new Uint8Array(size).fill(byte);
+        stored.push({ handle: store(arena, chunk), piece: chunk });
         expect(new Set(stored.map(({ handle }) => handle)).size).toBe(stored.length);
         for (let times = 0; times < releases && stored.length > 0; times++) {
           const [gone] = stored.splice(at % stored.length, 1);
           arena.release(gone!.handle);
         }
       }
-      for (const { handle, piece } of stored) expect(read(arena, handle)).toEqual(piece);
+      for (const { handle, piece: chunk } of stored) expect(read(arena, handle)).toEqual(chunk);
     }),
   );
 });
 
 test('the arena grows with its content, and frees its pages when it is empty', () => {
   const arena = new RecordArena();
-  const pieces = Array.from({ length: 50_000 }, (_, at) => new Uint8Array(250).fill(at));
-  const handles = pieces.map((chunk) => store(arena, chunk));
-  expect(arena.bytes).toBeGreaterThan(pieces.length * 250);
-  expect(arena.bytes).toBeLessThan(pieces.length * 300);
-  expect(new Set(handles).size).toBe(pieces.length);
-  for (const [at, handle] of handles.entries()) expect(read(arena, handle)[0]).toBe(pieces[at]?.[0]);
+  const chunks = Array.from({ length: 50_000 }, (_, at) => new Uint8Array(250).fill(at));
+  const handles = chunks.map((chunk) => store(arena, chunk));
+  expect(arena.bytes).toBeGreaterThan(chunks.length * 250);
+  expect(arena.bytes).toBeLessThan(chunks.length * 300);
+  expect(new Set(handles).size).toBe(chunks.length);
+  for (const [at, handle] of handles.entries()) expect(read(arena, handle)[0]).toBe(chunks[at]?.[0]);
   // Release the chunks in a scattered order: 7919 is a prime.
   for (let at = 0; at < handles.length; at++) arena.release(handles[(at * 7919) % handles.length]!);
   expect(arena.bytes).toBeLessThan(200_000);

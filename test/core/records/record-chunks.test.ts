@@ -31,31 +31,31 @@ test('keys and values are stored unchanged, and keys are ordered by their bytes'
   const records = fc.array(fc.tuple(keys, values), { minLength: 1, maxLength: 12 });
   fc.assert(
     fc.property(records, fc.string(), (list, other) => {
-      const pieces = new RecordChunks();
+      const chunks = new RecordChunks();
       const entries = list.map(([key, value], at) => {
         const [range, behind] = among([binaryBytes(key)!, value], at);
         const [apart] = among([value], 2 * at);
-        const piece =
+        const chunk =
           at % 3 === 0
-            ? pieces.store(key, value)
-            : pieces.storeBytes(range!, at % 3 === 1 ? behind! : apart!);
+            ? chunks.store(key, value)
+            : chunks.storeBytes(range!, at % 3 === 1 ? behind! : apart!);
         range!.bytes.subarray(range!.to).fill(0xff);
-        return { key, value, range: range!, piece };
+        return { key, value, range: range!, piece: chunk };
       });
       const gone = entries.pop()!;
-      pieces.release(gone.piece);
-      for (const { key, value, piece } of entries) {
-        expect([pieces.textOf(piece), textOf(pieces.keyOf(piece))]).toEqual([key, key]);
-        const stored = [pieces.valueOf(piece), allOf(pieces.peekValue(piece))];
+      chunks.release(gone.piece);
+      for (const { key, value, piece: chunk } of entries) {
+        expect([chunks.textOf(chunk), textOf(chunks.keyOf(chunk))]).toEqual([key, key]);
+        const stored = [chunks.valueOf(chunk), allOf(chunks.peekValue(chunk))];
         expect(stored.map(textOf)).toEqual([textOf(allOf(value)), textOf(allOf(value))]);
         for (const text of [other, gone.key, `${key}a`, key.slice(0, -1)]) {
-          expect(pieces.is(piece, text)).toBe(key === text);
-          expect(Math.sign(pieces.compareText(piece, text))).toBe(byteOrder(key, text));
+          expect(chunks.is(chunk, text)).toBe(key === text);
+          expect(Math.sign(chunks.compareText(chunk, text))).toBe(byteOrder(key, text));
         }
         for (const { key: second, piece: at, range } of entries) {
-          expect(Math.sign(pieces.compare(piece, at))).toBe(byteOrder(key, second));
-          expect(Math.sign(pieces.compareBytes(piece, range))).toBe(byteOrder(key, second));
-          expect(pieces.is(piece, second)).toBe(key === second);
+          expect(Math.sign(chunks.compare(chunk, at))).toBe(byteOrder(key, second));
+          expect(Math.sign(chunks.compareBytes(chunk, range))).toBe(byteOrder(key, second));
+          expect(chunks.is(chunk, second)).toBe(key === second);
         }
       }
     }),
@@ -64,6 +64,6 @@ test('keys and values are stored unchanged, and keys are ordered by their bytes'
 
 test('a string with a character above 0xff never matches a key', () => {
   expect(binaryBytes('k\u0100')).toBeUndefined();
-  const pieces = new RecordChunks();
-  expect(pieces.is(pieces.store('k\u0000', new Uint8Array()), 'k\u0100')).toBe(false);
+  const chunks = new RecordChunks();
+  expect(chunks.is(chunks.store('k\u0000', new Uint8Array()), 'k\u0100')).toBe(false);
 });

@@ -213,9 +213,9 @@ test('many records that are loaded in random order become sorted', () => {
 test('deleting loaded records releases all their memory', () => {
   fc.assert(
     fc.property(loads, (list) => {
-      const pieces = new RecordChunks();
-      const stored = [vi.spyOn(pieces, 'store'), vi.spyOn(pieces, 'storeBytes')];
-      const release = vi.spyOn(pieces, 'release');
+      const chunks = new RecordChunks();
+      const stored = [vi.spyOn(chunks, 'store'), vi.spyOn(chunks, 'storeBytes')];
+      const release = vi.spyOn(chunks, 'release');
       const journal = {
         bytes: 0,
         tracked: false,
@@ -234,15 +234,15 @@ test('deleting loaded records releases all their memory', () => {
         undo: undefined,
         limits: undefined,
         dropsByteOrderMarks: false,
-        pieces,
-        packer: new RecordPacker({ codec: msgpackCodec, openRecordsMax: 2 }, pieces),
-        deferred: new DeferredReleases((piece) => pieces.release(piece)),
+        pieces: chunks,
+        packer: new RecordPacker({ codec: msgpackCodec, openRecordsMax: 2 }, chunks),
+        deferred: new DeferredReleases((chunk) => chunks.release(chunk)),
       };
       const space = new RecordSpace('a', journal);
       for (const [step, [key, value]] of list.entries()) load(space, key, loadedAt(step, value ?? 0));
       for (const [key] of list) space.delete(key);
-      const pieceCount = stored.reduce((sum, { mock }) => sum + mock.calls.length, 0);
-      expect(release).toHaveBeenCalledTimes(pieceCount);
+      const chunkCount = stored.reduce((sum, { mock }) => sum + mock.calls.length, 0);
+      expect(release).toHaveBeenCalledTimes(chunkCount);
       expect([space.size, journal.bytes, [...space.keys('', undefined)]]).toEqual([0, 0, []]);
     }),
     { numRuns: 30 },

@@ -21,11 +21,11 @@ function textOf(key: Uint8Array): string {
 }
 
 function tableOf(keysOfRows: readonly Uint8Array[]): { readonly table: RecordTable; readonly rows: Row[] } {
-  const pieces = new RecordChunks();
-  const table = new RecordTable(pieces);
+  const chunks = new RecordChunks();
+  const table = new RecordTable(chunks);
   const rows = keysOfRows.map((key) => {
     const row = table.add(hashOfBytes(key, 0, key.length));
-    table.place(row, pieces.storeBytes(allOf(key), allOf(new Uint8Array())), 1);
+    table.place(row, chunks.storeBytes(allOf(key), allOf(new Uint8Array())), 1);
     return row;
   });
   return { table, rows };

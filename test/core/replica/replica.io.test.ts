@@ -84,7 +84,7 @@ function catchUpUnderLoad(writesPerTick: number): { places: Set<number>; entries
   };
   for (let n = 0; n < ABSENT_WRITES; n++) write();
   cluster.cut.clear();
-  const places = new Set<number>();
+  const snapshotIndexes = new Set<number>();
   let entriesMax = 0;
   const { leader } = cluster;
   for (let tick = 0; tick < 200 && behind.replica.status().appliedIndex < ABSENT_WRITES; tick++) {
@@ -92,7 +92,7 @@ function catchUpUnderLoad(writesPerTick: number): { places: Set<number>; entries
     cluster.tick(1);
     const receiving = behind.replica.status().receiving;
     if (receiving === undefined) continue;
-    places.add(receiving.position.index);
+    snapshotIndexes.add(receiving.position.index);
     const { members: known, firstIndex, lastIndex } = leader.replica.status();
     entriesMax = Math.max(entriesMax, lastIndex - firstIndex + 1);
     const reported = known.find((member) => member.id === behind.replica.status().id)?.snapshot;
@@ -102,13 +102,13 @@ function catchUpUnderLoad(writesPerTick: number): { places: Set<number>; entries
   cluster.tick(60);
   expect(behind.replica.status().appliedIndex).toBe(leader.replica.status().appliedIndex);
   expect(behind.stored.records).toEqual(new Map(leader.replica.records.range('', undefined)));
-  return { places, entriesMax };
+  return { places: snapshotIndexes, entriesMax };
 }
 
 test("a follower that installed a snapshot finds all later entries in the leader's log", () => {
   for (const writesPerTick of [20, 70]) {
-    const { places, entriesMax } = catchUpUnderLoad(writesPerTick);
-    expect(places.size).toBe(1);
+    const { places: snapshotIndexes, entriesMax } = catchUpUnderLoad(writesPerTick);
+    expect(snapshotIndexes.size).toBe(1);
     expect(entriesMax).toBeGreaterThanOrEqual(50);
   }
 });
@@ -129,7 +129,10 @@ test('the log retains entries for an unavailable follower, up to a limit', () =>
   expect(lengths.at(-1)).toBeLessThanOrEqual(60);
 });
 
-const inHex = ({ data, ...place }: Entry): object => ({ ...place, data: Buffer.from(data).toString('hex') });
+const inHex = ({ data, ...header }: Entry): object => ({
+  ...header,
+  data: Buffer.from(data).toString('hex'),
+});
 
 test('the disk contains the same state as the replica', () => {
   const cluster = started();

@@ -106,8 +106,8 @@ export function claimOf(text: string): string {
 
 /** Returns the text of README.md: tables of all scenarios with their claims. */
 export function renderTable(textOf: (file: string) => string, files: readonly string[]): string {
-  const parts = SCENARIO_GROUPS.map(({ folder, title, note }) => {
-    const own = files.filter((file) => (file.includes('/') ? file.split('/')[0] : '') === folder).sort();
+  const sections = SCENARIO_GROUPS.map(({ folder: directory, title, note }) => {
+    const own = files.filter((file) => (file.includes('/') ? file.split('/')[0] : '') === directory).sort();
     const rows = own.map(
       (file) => `| [${file.split('/').at(-1)}](${pathOf(file)}) | ${claimOf(textOf(file))} |`,
     );
@@ -116,7 +116,7 @@ export function renderTable(textOf: (file: string) => string, files: readonly st
       '\n',
     );
   });
-  return `${[INTRODUCTION(files.length), ...parts].join('\n\n')}\n`;
+  return `${[INTRODUCTION(files.length), ...sections].join('\n\n')}\n`;
 }
 
 const INTRODUCTION = (count: number): string => `# Scenarios: ${count}

@@ -85,8 +85,8 @@ function runScenario({ seed, policy, steps }: Scenario): string {
       balancer.update(registered, nowMs);
     }
     if (each.kind === 'choose') {
-      const answer = balancer.choose(each.mayWait ? { onChosen } : {}, nowMs);
-      if (answer.kind === 'chosen') onChosen(answer);
+      const decision = balancer.choose(each.mayWait ? { onChosen } : {}, nowMs);
+      if (decision.kind === 'chosen') onChosen(decision);
     }
     if (each.kind === 'answer' && running.length > 0) {
       const [choice] = running.splice(each.at % running.length, 1);

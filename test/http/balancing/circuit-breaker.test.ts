@@ -7,7 +7,7 @@ import { choose, createBalancer, instance } from './traffic.ts';
 
 const FOUR = ['a', 'b', 'c', 'd'].map((id) => instance(id));
 
-function answer(
+function respond(
   balancer: Balancer<Instance>,
   id: string,
   nowMs: number,
@@ -31,9 +31,9 @@ const FIVE: readonly Result[] = [502, 503, 504, 'unreachable', 'timed-out'];
 test('the circuit breaker ejects an instance after five consecutive failures, and not after four', () => {
   const balancer = createBalancer();
   balancer.update(FOUR, 0);
-  answer(balancer, 'a', 0, ...FIVE.slice(1), 200, ...FIVE.slice(1));
+  respond(balancer, 'a', 0, ...FIVE.slice(1), 200, ...FIVE.slice(1));
   expect(used(balancer, 0)).toBe('abcd');
-  answer(balancer, 'a', 0, 'broken');
+  respond(balancer, 'a', 0, 'broken');
   expect(used(balancer, 0)).toBe('bcd');
   expect(balancer.report(2_500)[0]?.note).toBe(
     'ejected for another 28 s: the connection broke (5 failures in a row)',
@@ -45,7 +45,7 @@ test.each<PolicyName>(['adaptive', 'least-requests', 'round-robin', 'random'])(
   (policy) => {
     const balancer = createBalancer({ policy });
     balancer.update(FOUR, 0);
-    answer(balancer, 'a', 0, ...FIVE);
+    respond(balancer, 'a', 0, ...FIVE);
     const chosen = Array.from({ length: 300 }, (_, at) => choose(balancer, at * 100).instance.id);
     expect(new Set(chosen)).toEqual(new Set(['b', 'c', 'd']));
   },
@@ -54,7 +54,7 @@ test.each<PolicyName>(['adaptive', 'least-requests', 'round-robin', 'random'])(
 test('errors that the request itself may have caused eject no instance', () => {
   const balancer = createBalancer();
   balancer.update(FOUR, 0);
-  answer(balancer, 'a', 0, ...Array<Result>(20).fill(500), ...Array<Result>(20).fill('not-sent'));
+  respond(balancer, 'a', 0, ...Array<Result>(20).fill(500), ...Array<Result>(20).fill('not-sent'));
   for (let count = 0; count < 20; count++) choose(balancer, 0, { stickTo: 'a' }).ended(0);
   expect(used(balancer, 0)).toBe('abcd');
 });
@@ -81,14 +81,14 @@ test('each repeated ejection lasts 30 s longer, up to 5 minutes', () => {
   const lengths: number[] = [];
   let nowMs = 0;
   for (let times = 0; times < 12; times++) {
-    answer(balancer, 'a', nowMs, ...FIVE);
+    respond(balancer, 'a', nowMs, ...FIVE);
     const beganMs = nowMs;
     while (used(balancer, nowMs) === 'bcd') nowMs += 1_000;
     lengths.push((nowMs - beganMs) / 1_000);
   }
   expect(lengths).toEqual([30, 60, 90, 120, 150, 180, 210, 240, 270, 300, 300, 300]);
   nowMs += 300_000;
-  answer(balancer, 'a', nowMs, ...FIVE);
+  respond(balancer, 'a', nowMs, ...FIVE);
   expect(used(balancer, nowMs + 29_999)).toBe('bcd');
   expect(used(balancer, nowMs + 30_000)).toBe('abcd');
 });
@@ -102,7 +102,7 @@ test.each([
   const balancer = createBalancer();
   const instances = FOUR.slice(0, count);
   balancer.update(instances, 0);
-  for (const { id } of instances) answer(balancer, id, 0, ...FIVE);
+  for (const { id } of instances) respond(balancer, id, 0, ...FIVE);
   expect(used(balancer, 0)).toBe(left);
 });
 
@@ -136,7 +136,7 @@ test('an outage of all instances excludes none of them for longer than its first
   const balancer = createBalancer();
   balancer.update(FOUR.slice(0, 2), 0);
   for (let times = 0; times < 50; times++)
-    answer(balancer, used(balancer, times).slice(0, 1), times, ...FIVE);
+    respond(balancer, used(balancer, times).slice(0, 1), times, ...FIVE);
   expect(used(balancer, 30_040)).toHaveLength(1);
   expect(used(balancer, 30_050)).toBe('ab');
   expect(balancer.ejections).toBe(1);
@@ -148,7 +148,7 @@ test.each<[string, Partial<Instance>]>([
 ])('an ejected instance that %s is used immediately', (_, change) => {
   const balancer = createBalancer();
   balancer.update(FOUR, 0);
-  answer(balancer, 'a', 0, ...FIVE);
+  respond(balancer, 'a', 0, ...FIVE);
   balancer.update(FOUR, 10);
   expect(used(balancer, 10)).toBe('bcd');
   balancer.update([instance('a', change), ...FOUR.slice(1)], 20);
@@ -158,7 +158,7 @@ test.each<[string, Partial<Instance>]>([
 test('an ejected instance that passes its health checks again is used immediately', () => {
   const balancer = createBalancer();
   balancer.update(FOUR, 0);
-  answer(balancer, 'a', 0, ...FIVE);
+  respond(balancer, 'a', 0, ...FIVE);
   balancer.update([instance('a', { illness: 'status 500' }), ...FOUR.slice(1)], 10);
   expect(used(balancer, 10)).toBe('bcd');
   balancer.update(FOUR, 20);
@@ -178,8 +178,8 @@ test('unhealthy instances are used if too few others are left', () => {
 test('if fewer than half of the passing instances are usable, all passing instances are used', () => {
   const balancer = createBalancer();
   balancer.update(FOUR, 0);
-  answer(balancer, 'a', 0, ...FIVE);
-  answer(balancer, 'b', 0, ...FIVE);
+  respond(balancer, 'a', 0, ...FIVE);
+  respond(balancer, 'b', 0, ...FIVE);
   expect(used(balancer, 0)).toBe('cd');
   balancer.update([...FOUR.slice(0, 3), instance('d', { status: 'critical', modRevision: 2 })], 1);
   expect(used(balancer, 1)).toBe('abc');

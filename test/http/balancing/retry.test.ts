@@ -29,13 +29,13 @@ test.each<[string, RetryInfo, Result, string]>([
   balancer.update(TWO, 0);
   const failed = choose(balancer, 0);
   failed.answered(result, 10);
-  const answer = balancer.retry(failed, request, 10);
-  if (answer.kind === 'refused') {
-    expect(answer.reason).toBe(expected);
+  const decision = balancer.retry(failed, request, 10);
+  if (decision.kind === 'refused') {
+    expect(decision.reason).toBe(expected);
   } else {
-    expect(answer.pauseMs === 0 ? 'at once' : 'after a pause').toBe(expected);
-    expect(answer.instance.id).not.toBe(failed.instance.id);
-    answer.ended(10);
+    expect(decision.pauseMs === 0 ? 'at once' : 'after a pause').toBe(expected);
+    expect(decision.instance.id).not.toBe(failed.instance.id);
+    decision.ended(10);
   }
   failed.ended(10);
   expect(balancer.inFlight).toBe(0);
@@ -50,13 +50,13 @@ test.each<PolicyName>(['adaptive', 'least-requests', 'round-robin', 'random'])(
       const nowMs = at * 100;
       const failed = choose(balancer, nowMs);
       failed.answered(at % 2 === 0 ? 200 : 503, nowMs);
-      const answer = balancer.retry(failed, GET, nowMs);
+      const decision = balancer.retry(failed, GET, nowMs);
       failed.ended(nowMs);
-      if (answer.kind === 'refused') return [];
-      expect(answer.instance.id).not.toBe(failed.instance.id);
-      answer.answered(200, nowMs + answer.pauseMs);
-      answer.ended(nowMs + answer.pauseMs);
-      return [answer.pauseMs];
+      if (decision.kind === 'refused') return [];
+      expect(decision.instance.id).not.toBe(failed.instance.id);
+      decision.answered(200, nowMs + decision.pauseMs);
+      decision.ended(nowMs + decision.pauseMs);
+      return [decision.pauseMs];
     }).flat();
     expect(pauses).toHaveLength(250);
     expect(Math.min(...pauses)).toBeGreaterThanOrEqual(25);
@@ -142,8 +142,8 @@ test.each([
   balancer.update(TWO, 0);
   const choices = Array.from({ length: inFlight }, () => choose(balancer, 0));
   for (const choice of choices) choice.answered('not-sent', 0);
-  const answers = choices.map((choice) => balancer.retry(choice, GET, 0));
-  expect(answers.filter(({ kind }) => kind === 'chosen')).toHaveLength(expected);
+  const decisions = choices.map((choice) => balancer.retry(choice, GET, 0));
+  expect(decisions.filter(({ kind }) => kind === 'chosen')).toHaveLength(expected);
   expect(balancer.inFlight).toBe(inFlight);
 });
 
@@ -155,10 +155,10 @@ test('the retry budget is a fifth of the requests plus ten per second', () => {
     const failed = choose(balancer, nowMs);
     // This result opens no circuit breaker.
     failed.answered('not-sent', nowMs);
-    const answer = balancer.retry(failed, GET, nowMs);
+    const decision = balancer.retry(failed, GET, nowMs);
     failed.ended(nowMs);
-    if (answer.kind === 'refused') continue;
-    answer.ended(nowMs);
+    if (decision.kind === 'refused') continue;
+    decision.ended(nowMs);
     if (nowMs >= 100_000) retries++;
   }
   expect(retries / 100).toBeCloseTo(210, -1);

@@ -23,9 +23,9 @@ export function choose(
   nowMs = 0,
   request: { readonly stickTo?: string; readonly isStrict?: boolean } = {},
 ): Choice<Instance> {
-  const answer = balancer.choose(request, nowMs);
-  if (answer instanceof Choice) return answer;
-  throw new Error(`no instance was chosen: ${JSON.stringify(answer)}`);
+  const decision = balancer.choose(request, nowMs);
+  if (decision instanceof Choice) return decision;
+  throw new Error(`no instance was chosen: ${JSON.stringify(decision)}`);
 }
 
 export interface Load {

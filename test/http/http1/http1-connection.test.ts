@@ -33,10 +33,10 @@ test('any fragmentation of the bytes gives the same requests and responses', () 
   for (let at = 0; at < MANY.length; at++) expect(seen([at], false)).toEqual(whole);
   const cuts = fc.array(fc.nat(MANY.length), { maxLength: 12 });
   fc.assert(
-    fc.property(cuts, fc.boolean(), (places, isLate) => {
+    fc.property(cuts, fc.boolean(), (offsets, isLate) => {
       expect(
         seen(
-          places.sort((a, b) => a - b),
+          offsets.sort((a, b) => a - b),
           isLate,
         ),
       ).toEqual(whole);
@@ -164,10 +164,10 @@ test('a client that got no 100 Continue is not assumed to send its body', () => 
   refused.requests[0]?.exchange.head(413, [], true);
   expect(refused.written).toContain('Connection: close');
   expect(refused.connection).toMatchObject({ isOver: true, isLingering: true });
-  const asked = new RecordedConnection(echo).read(ask);
-  asked.requests[0]?.exchange.head(100, [], false, 'Continue');
-  expect(asked.read(`hello${GET}`).written).toMatch(/^HTTP\/1\.1 100 Continue\r\n\r\nHTTP\/1\.1 200 /);
-  expect(asked.statuses).toEqual([100, 200, 200]);
+  const expecting = new RecordedConnection(echo).read(ask);
+  expecting.requests[0]?.exchange.head(100, [], false, 'Continue');
+  expect(expecting.read(`hello${GET}`).written).toMatch(/^HTTP\/1\.1 100 Continue\r\n\r\nHTTP\/1\.1 200 /);
+  expect(expecting.statuses).toEqual([100, 200, 200]);
 });
 
 test('after 101, all bytes belong to the upgraded protocol until both sides have closed', () => {
@@ -280,15 +280,15 @@ test('the header size limit is exact, however the bytes are fragmented', () => {
 });
 
 test('the owner can send its own response to a protocol error', () => {
-  const faults: Http1Error[] = [];
+  const errors: Http1Error[] = [];
   const recorded = new RecordedConnection(echo, {
     onFault: (error, exchange) => {
-      faults.push(error);
+      errors.push(error);
       exchange.head(error.status, ['content-length', '3'], false, 'Odd');
       exchange.body(Buffer.from('odd'), true);
     },
   }).read('odd');
-  expect(faults).toMatchObject([{ status: 400, message: 'a request must start with an uppercase method' }]);
+  expect(errors).toMatchObject([{ status: 400, message: 'a request must start with an uppercase method' }]);
   expect(recorded.written).toBe('HTTP/1.1 400 Odd\r\ncontent-length: 3\r\nConnection: close\r\n\r\nodd');
 });
 

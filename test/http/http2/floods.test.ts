@@ -209,7 +209,7 @@ test('padding and data on closed streams use up no flow-control window', () => {
 });
 
 function connect({
-  answers = false,
+  answers: responds = false,
   streamsMax = 1_000,
   untaken,
 }: { readonly answers?: boolean; readonly streamsMax?: number; readonly untaken?: UnconsumedBytes } = {}) {
@@ -221,7 +221,7 @@ function connect({
     ...(untaken !== undefined && { untaken }),
     onRequest: (_, exchange) => {
       exchanges.push(exchange);
-      if (answers) exchange.head(204, ['x', 'y'.repeat(1_000)], true);
+      if (responds) exchange.head(204, ['x', 'y'.repeat(1_000)], true);
       return { onBody: () => {}, onTrailers: () => {}, onWritable: () => {}, onReset: () => {} };
     },
   });

@@ -12,7 +12,7 @@ const word = fc
 const fields: fc.Arbitrary<Fields> = fc
   .array(fc.tuple(fc.stringMatching(/^x-[a-z0-9-]{0,12}$/), word), { maxLength: 12 })
   .map((all) => all.flat());
-const piece = fc
+const chunk = fc
   .tuple(fc.integer({ min: 1, max: 90_000 }), word)
   .map(([length, text]) => text.repeat(Math.ceil(length / text.length)));
 
@@ -23,47 +23,47 @@ interface Message {
 }
 const message: fc.Arbitrary<Message> = fc.record({
   fields,
-  pieces: fc.array(piece, { maxLength: 4 }),
+  pieces: fc.array(chunk, { maxLength: 4 }),
   trailers: fc.option(fields),
 });
 
 test('a message arrives as it was sent, in both directions', () => {
   fc.assert(
-    fc.property(message, message, (request, answer) => {
-      const [asked, answered] = [new RecordedCalls(), new RecordedCalls()];
+    fc.property(message, message, (request, response) => {
+      const [serverCalls, clientCalls] = [new RecordedCalls(), new RecordedCalls()];
       const pair = new PairedConnections((head, exchange) => {
-        asked.onHead(head);
-        asked.exchange = exchange;
+        serverCalls.onHead(head);
+        serverCalls.exchange = exchange;
         exchange.head(103, ['link', 'x'], false);
-        exchange.head(200, answer.fields, false);
-        return asked;
+        exchange.head(200, response.fields, false);
+        return serverCalls;
       });
       const head = requestFor('/a?b', { method: 'POST', fields: request.fields, isEnd: false });
-      answered.exchange = pair.client.sendRequest(head, answered);
-      send(answered.exchange, request);
+      clientCalls.exchange = pair.client.sendRequest(head, clientCalls);
+      send(clientCalls.exchange, request);
       pair.settle();
-      if (asked.exchange !== undefined) send(asked.exchange, answer);
+      if (serverCalls.exchange !== undefined) send(serverCalls.exchange, response);
       pair.settle();
-      expect(asked.calls).toEqual([`head ${JSON.stringify(head)}`, ...callsOf(request)]);
-      const { calls } = answered;
+      expect(serverCalls.calls).toEqual([`head ${JSON.stringify(head)}`, ...callsOf(request)]);
+      const { calls } = clientCalls;
       expect(calls.slice(0, 2)).toEqual([
         'hints 103',
-        expect.stringContaining(JSON.stringify(answer.fields)),
+        expect.stringContaining(JSON.stringify(response.fields)),
       ]);
-      expect(calls.slice(2)).toEqual(callsOf(answer));
+      expect(calls.slice(2)).toEqual(callsOf(response));
     }),
     { numRuns: 60 },
   );
 });
 
-function send(exchange: Exchange, { pieces, trailers }: Message): void {
-  for (const text of pieces) exchange.body(bytes(text), false);
+function send(exchange: Exchange, { pieces: chunks, trailers }: Message): void {
+  for (const text of chunks) exchange.body(bytes(text), false);
   if (trailers === null) exchange.body(bytes(''), true);
   else exchange.trailers(trailers);
 }
 
-function callsOf({ pieces, trailers }: Message): readonly string[] {
-  const body = pieces.join('');
+function callsOf({ pieces: chunks, trailers }: Message): readonly string[] {
+  const body = chunks.join('');
   const end = trailers === null ? 'end' : `trailers ${JSON.stringify(trailers)}`;
   return [...(body === '' ? [] : [`body ${body}`]), end];
 }
@@ -96,9 +96,9 @@ test('any fragmentation of the bytes gives the same callbacks and the same respo
   // The last HEADERS frame is invalid, which resets the two exchanges that have no response yet.
   expect(names).toEqual([...requests, 'reset', 'reset', 'written']);
   for (let at = 1; at < CONVERSATION.length; at++) expect(play([at])).toBe(whole);
-  const places = fc.array(fc.nat(CONVERSATION.length), { maxLength: 12 });
+  const offsets = fc.array(fc.nat(CONVERSATION.length), { maxLength: 12 });
   fc.assert(
-    fc.property(places, (cuts) => play(cuts.toSorted((one, other) => one - other)) === whole),
+    fc.property(offsets, (cuts) => play(cuts.toSorted((one, other) => one - other)) === whole),
     {
       numRuns: 200,
     },

@@ -166,13 +166,13 @@ test('an idle connection closes after a few minutes', () => {
 
 test('each side learns why its peer has reset a stream', () => {
   const { pair, exchanges, ask } = connect();
-  const asked = [ask(), ask(), ask()];
+  const requests = [ask(), ask(), ask()];
   pair.settle();
   exchanges[0]?.reset('not-sent');
   exchanges[1]?.reset('cancelled');
   pair.settle();
   pair.client.closed();
-  expect(asked.map(({ calls }) => calls)).toEqual([
+  expect(requests.map(({ calls }) => calls)).toEqual([
     ['reset not-sent'],
     ['reset cancelled'],
     ['reset closed'],
@@ -181,13 +181,13 @@ test('each side learns why its peer has reset a stream', () => {
 
 test('responses to HEAD and other bodiless responses still declare their length', () => {
   const { pair, exchanges, ask } = connect();
-  const asked = [ask({ method: 'HEAD' }), ask()];
+  const requests = [ask({ method: 'HEAD' }), ask()];
   pair.settle();
   exchanges[0]?.head(200, ['content-length', '5'], false);
   exchanges[0]?.body(bytes('hello'), true);
   exchanges[1]?.head(304, ['Content-Length', '5', 'Connection', 'x-a', 'X-A', 'b', 'Keep-Alive', '5'], false);
   pair.settle();
-  expect(asked.map(({ calls }) => calls)).toEqual(
+  expect(requests.map(({ calls }) => calls)).toEqual(
     [200, 304].map((status) => [
       `head ${JSON.stringify({ status, reason: '', fields: [], length: 5, isEnd: true })}`,
     ]),

@@ -106,16 +106,16 @@ function responsesTo(sent: string): string {
   });
   connection.read(bytes(sent));
   const lines = new FrameLines().read(written(connection.output));
-  const answers = lines
+  const responses = lines
     .map((line) => line.split(' '))
     .map(([kind, , first, second]) => ({ kind, first, second }));
-  expect(connection.isOver).toBe(answers.some(({ kind }) => kind === 'goAway'));
-  return answers
+  expect(connection.isOver).toBe(responses.some(({ kind }) => kind === 'goAway'));
+  return responses
     .map(({ kind, first, second }) => {
       if (kind === 'headers') return second;
       if (kind === 'reset') return `reset ${first}`;
       return kind === 'goAway' ? `gone ${second}` : undefined;
     })
-    .filter((answer) => answer !== undefined)
+    .filter((response) => response !== undefined)
     .join(', ');
 }

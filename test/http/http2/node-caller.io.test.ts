@@ -60,14 +60,14 @@ test('a node:http2 client gets its long body and its trailers back', async () =>
     { waitForTrailers: true },
   );
   request.on('wantTrailers', () => request.sendTrailers({ sum: 'x' }));
-  const [answer, trailers, body] = await Promise.all([
+  const [response, trailers, body] = await Promise.all([
     once(request, 'response') as Promise<[IncomingHttpHeaders]>,
     once(request, 'trailers') as Promise<[IncomingHttpHeaders]>,
     text(request.end('hello'.repeat(1_000_000))),
   ]);
   expect(body).toBe('hello'.repeat(1_000_000));
   expect(trailers[0]).toMatchObject({ sum: 'x' });
-  expect(JSON.parse(String(answer[0]['x-asked']))).toMatchObject({
+  expect(JSON.parse(String(response[0]['x-asked']))).toMatchObject({
     version: '2.0',
     method: 'POST',
     path: '/a?b=c',
@@ -83,7 +83,7 @@ test('a node:http2 client loses no request when the server closes the connection
     if (waiting.length === 10) finish();
     return { onBody: () => {}, onTrailers: () => {}, onWritable: () => {}, onReset: () => {} };
   };
-  const answers = Array.from({ length: 10 }, async () => {
+  const statuses = Array.from({ length: 10 }, async () => {
     const [headers] = (await once(session.request({ ':path': '/' }), 'response')) as [IncomingHttpHeaders];
     return headers[':status'];
   });
@@ -91,7 +91,7 @@ test('a node:http2 client loses no request when the server closes the connection
   for (const exchange of waiting) exchange.head(204, [], true);
   // The server writes its output after its next read.
   session.ping(() => {});
-  expect(await Promise.all(answers)).toEqual(Array.from({ length: 10 }, () => 204));
+  expect(await Promise.all(statuses)).toEqual(Array.from({ length: 10 }, () => 204));
   if (!session.destroyed) await once(session, 'close');
 });
 

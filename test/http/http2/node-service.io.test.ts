@@ -60,10 +60,10 @@ test('a hundred concurrent requests share one connection to a service', async ()
     stream.respond({ ':status': 200 });
     stream.end(path);
   });
-  const asked = Array.from({ length: 100 }, (_, at) => ask({ path: `/${at}` }));
+  const requests = Array.from({ length: 100 }, (_, at) => ask({ path: `/${at}` }));
   write();
-  await Promise.all(asked.map(({ ended }) => ended));
-  asked.forEach(({ calls }, at) => {
+  await Promise.all(requests.map(({ ended }) => ended));
+  requests.forEach(({ calls }, at) => {
     expect([calls[0], calls[2], calls[3]]).toEqual(['hints 103', `body /${at}`, 'end']);
   });
 });

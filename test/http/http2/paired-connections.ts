@@ -17,13 +17,13 @@ export class PairedConnections {
   settle(): number {
     let total = 0;
     for (;;) {
-      const [asked, answered] = [written(this.client.output), written(this.server.output)];
-      if (asked.length + answered.length === 0) return total;
-      total += asked.length + answered.length;
+      const [fromClient, fromServer] = [written(this.client.output), written(this.server.output)];
+      if (fromClient.length + fromServer.length === 0) return total;
+      total += fromClient.length + fromServer.length;
       this.client.drained();
       this.server.drained();
-      if (asked.length > 0) this.server.read(asked);
-      if (answered.length > 0) this.client.read(answered);
+      if (fromClient.length > 0) this.server.read(fromClient);
+      if (fromServer.length > 0) this.client.read(fromServer);
     }
   }
 }

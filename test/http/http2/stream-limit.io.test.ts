@@ -11,13 +11,13 @@ const LIMITS = { connectMs: 60_000, answerHeadBytesMax: 65_536, idleConnectionMa
 /** Sends `count` requests at once, each with its number as the body. */
 function burst(url: string, count: number) {
   const links: InstanceLink[] = [];
-  const place = { address: '127.0.0.1', port: Number(new URL(url).port) };
+  const hostPort = { address: '127.0.0.1', port: Number(new URL(url).port) };
   const pool: InstanceLinkPool = {
     streamsMax: undefined,
     connect: () => {
       const free = links.find((link) => link.canSendRequest);
       if (free !== undefined) return free;
-      const link = new InstanceLink(place, LIMITS, () => undefined, pool);
+      const link = new InstanceLink(hostPort, LIMITS, () => undefined, pool);
       links.push(link);
       return link;
     },

@@ -111,8 +111,8 @@ test('streams take turns, so that a short response overtakes a long one', () => 
     scheme: 'http',
     onRequest: (_, exchange) => {
       exchange.head(200, [], false);
-      const pieces = exchanges++ === 0 ? 10 : 1;
-      for (let at = 1; at <= pieces; at++) exchange.body(CHUNK, at === pieces);
+      const chunkCount = exchanges++ === 0 ? 10 : 1;
+      for (let at = 1; at <= chunkCount; at++) exchange.body(CHUNK, at === chunkCount);
       return DISCARDING_HANDLER;
     },
   });

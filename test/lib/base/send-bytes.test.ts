@@ -3,10 +3,10 @@ import { sendBytes } from '../../../src/lib/base/send-bytes.ts';
 
 /** Whether `sendBytes` passes this socket a send callback for a message of that length. */
 function isReported(bufferedAmount: number, bytes: number): boolean {
-  let asked = false;
-  const send = (_: Uint8Array, onSent?: () => void): void => void (asked = onSent !== undefined);
+  let hasCallback = false;
+  const send = (_: Uint8Array, onSent?: () => void): void => void (hasCallback = onSent !== undefined);
   sendBytes({ bufferedAmount, send }, new Uint8Array(bytes), () => undefined);
-  return asked;
+  return hasCallback;
 }
 
 test('the send callback is omitted only for a short message with nothing queued before it', () => {

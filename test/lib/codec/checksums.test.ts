@@ -31,7 +31,7 @@ test('the checksum of concatenated chunks can be computed from the checksums of 
 
 test('the checksum of a whole reuses the checksums of its parts', () => {
   const bytes = large(3, 500);
-  for (const places of [
+  for (const ranges of [
     [],
     [[0, 500]],
     [[0, 10]],
@@ -43,14 +43,14 @@ test('the checksum of a whole reuses the checksums of its parts', () => {
     ],
   ]) {
     // prettier-ignore
-    const parts = places.map(([from = 0, to = 0]) => ({ at: from, bytes: bytes.subarray(from, to) }));
-    const asked: Uint8Array[] = [];
+    const parts = ranges.map(([from = 0, to = 0]) => ({ at: from, bytes: bytes.subarray(from, to) }));
+    const requested: Uint8Array[] = [];
     const crc = checksumAround(bytes, parts, (part) => {
-      asked.push(part);
+      requested.push(part);
       return crc32(part);
     });
     expect(crc).toBe(crc32(bytes));
-    expect(asked).toStrictEqual(parts.map((part) => part.bytes));
+    expect(requested).toStrictEqual(parts.map((part) => part.bytes));
   }
 });
 

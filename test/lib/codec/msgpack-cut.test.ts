@@ -35,11 +35,11 @@ test('a cut encoding becomes the whole encoding when its large parts are inserte
 });
 
 function whole({ rest, parts }: CutBytes): Buffer {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let from = 0;
   for (const part of parts) {
-    pieces.push(rest.subarray(from, part.at), part.bytes);
+    chunks.push(rest.subarray(from, part.at), part.bytes);
     from = part.at;
   }
-  return Buffer.concat([...pieces, rest.subarray(from)]);
+  return Buffer.concat([...chunks, rest.subarray(from)]);
 }

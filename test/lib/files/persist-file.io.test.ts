@@ -65,8 +65,8 @@ test('a file that is replaced several times concurrently ends up with the last c
 test('a directory, a device and a file in a missing directory are rejected', async () => {
   const directory = temporaryDirectory();
   mkdirSync(join(directory, 'folder'));
-  for (const place of [join(directory, 'folder'), '/dev/null', join(directory, 'missing/file')])
-    await expect(checkOutputPath(place)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+  for (const path of [join(directory, 'folder'), '/dev/null', join(directory, 'missing/file')])
+    await expect(checkOutputPath(path)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
   expect(await checkOutputPath(join(directory, 'file'))).toBe(false);
 });
 

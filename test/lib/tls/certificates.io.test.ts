@@ -142,15 +142,15 @@ test('changed certificate files are reloaded together, and an invalid file leave
   const [first, second] = [issueCertificate(CA, {}), issueCertificate(CA, {})];
   writeFileSync(files.cert, first.cert);
   writeFileSync(files.key, first.key);
-  const faults: string[] = [];
-  const tls = new ReloadingTls(files, { pollIntervalMs: 5, onFault: (message) => faults.push(message) });
+  const errors: string[] = [];
+  const tls = new ReloadingTls(files, { pollIntervalMs: 5, onFault: (message) => errors.push(message) });
   onTestFinished(() => tls.close());
   let changes = 0;
   tls.onChange(() => changes++);
   writeFileSync(files.cert, second.cert);
-  await expect.poll(() => faults).toHaveLength(1);
+  await expect.poll(() => errors).toHaveLength(1);
   tls.reload();
-  expect(faults).toEqual([
+  expect(errors).toEqual([
     `The key in ${files.key} does not match the certificate in ${files.cert}. The previous certificates stay in use.`,
   ]);
   expect(tls.options.cert).toBe(first.cert);
@@ -160,7 +160,7 @@ test('changed certificate files are reloaded together, and an invalid file leave
   expect(tls.options).toEqual({ cert: second.cert, key: second.key });
   writeFileSync(files.cert, issueCertificate(CA, { from: longAgo, days: 9 }).cert);
   rmSync(files.key);
-  await expect.poll(() => faults).toHaveLength(2);
+  await expect.poll(() => errors).toHaveLength(2);
   expect(tls.options.cert).toBe(second.cert);
 });
 
@@ -170,13 +170,13 @@ test('a new certificate is used as soon as it is valid, and its errors are repor
   const former = issueCertificate(CA, {});
   writeFileSync(files.cert, former.cert);
   writeFileSync(files.key, former.key);
-  const faults: string[] = [];
-  const tls = new ReloadingTls(files, { pollIntervalMs: 5, onFault: (message) => faults.push(message) });
+  const errors: string[] = [];
+  const tls = new ReloadingTls(files, { pollIntervalMs: 5, onFault: (message) => errors.push(message) });
   onTestFinished(() => tls.close());
   const early = issueCertificate(CA, { from: new Date(Date.now() + 3_000) });
   writeFileSync(files.cert, early.cert);
   writeFileSync(files.key, early.key);
   await vi.waitFor(() => expect(tls.options.cert).toBe(early.cert), { timeout: 60_000 });
   expect(tls.reloadError).toBeUndefined();
-  expect(faults.filter((problem) => problem.includes('is not valid before')).length).toBeLessThanOrEqual(1);
+  expect(errors.filter((problem) => problem.includes('is not valid before')).length).toBeLessThanOrEqual(1);
 });

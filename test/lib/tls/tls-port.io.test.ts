@@ -19,9 +19,9 @@ const LARGE = 'x'.repeat(3_000_000);
 async function listening(files: readonly CertificateFiles[]): Promise<{ server: Server; port: number }> {
   const certificates = new HostCertificates();
   certificates.follow(files);
-  const server = createServer((asked, response) => {
-    const way = 'encrypted' in asked.socket ? 'TLS' : 'plain';
-    void text(asked).then(({ length }) => response.end(`${way} ${length}`));
+  const server = createServer((incoming, response) => {
+    const way = 'encrypted' in incoming.socket ? 'TLS' : 'plain';
+    void text(incoming).then(({ length }) => response.end(`${way} ${length}`));
   });
   acceptTls(server, certificates);
   server.listen(0, '127.0.0.1');

@@ -41,10 +41,10 @@ test('the line of a change does not depend on the changes before it', () => {
 
 test('a change that does not fit in the buffer is rejected, and fits once the buffer is emptied', () => {
   const by = { user: 'ann', address: '127.0.0.1' };
-  const place = { by, wallMs: 1_000, machine: 'kv', kind: 'put' } as const;
+  const common = { by, wallMs: 1_000, machine: 'kv', kind: 'put' } as const;
   const changeAt = (index: number): AppliedChange => {
     const record = ['kv', [['put', `key ${index}`, null]]] as const;
-    return { ...place, index, revision: index, record };
+    return { ...common, index, revision: index, record };
   };
   const lines = new AuditLines();
   let index = 1;

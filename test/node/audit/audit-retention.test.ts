@@ -60,10 +60,10 @@ test.each([
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
   const directory = temporaryDirectory();
-  const folder = join(directory, 'audit');
-  mkdirSync(folder);
+  const auditDirectory = join(directory, 'audit');
+  mkdirSync(auditDirectory);
   for (const index of [1, 2]) {
-    const path = join(folder, fileName(index, index));
+    const path = join(auditDirectory, fileName(index, index));
     writeFileSync(path, '{}\n');
     utimesSync(path, 0, new Date(index * 2 * AUDIT_LIMITS.auditDays * DAY_MS));
   }
@@ -74,7 +74,7 @@ test.each([
   trail.flush();
   vi.advanceTimersByTime(uptimeMs);
   await trail.close();
-  expect(listFiles(folder).map(({ revision }) => revision)).toEqual(left);
+  expect(listFiles(auditDirectory).map(({ revision }) => revision)).toEqual(left);
 });
 
 test('a listed file can be read although it is compressed just before or after it is opened', async () => {

@@ -110,12 +110,12 @@ test('a user cannot continue the session of another user', async () => {
 
 test('a wrong password gives no hint, and repeated guesses are throttled', async () => {
   await using cluster = await startGuarded();
-  const answers = [];
+  const responses = [];
   for (let attempt = 0; attempt < 5; attempt++) {
-    const answer = await logIn(cluster, 'root', `guess ${attempt}`);
-    answers.push([answer.status, answer.headers.has('retry-after')]);
+    const response = await logIn(cluster, 'root', `guess ${attempt}`);
+    responses.push([response.status, response.headers.has('retry-after')]);
   }
-  expect(answers).toEqual([
+  expect(responses).toEqual([
     [401, false],
     [401, false],
     [401, false],
@@ -147,12 +147,12 @@ test('no request is served after its token is revoked', async () => {
   const root = await guarded.client('root', leader);
   const session = await TestSession.open(root);
   for (const user of ['reader', 'root']) {
-    const answer = await root.ask({
+    const response = await root.ask({
       ...LINEARIZABLE,
       machine: 'kvorum-auth',
       body: { kind: 'tokens', user },
     });
-    const { tokens } = (answer as { readonly result: Extract<AuthQueryResult, { kind: 'tokens' }> }).result;
+    const { tokens } = (response as { readonly result: Extract<AuthQueryResult, { kind: 'tokens' }> }).result;
     if (user === 'root')
       await session.run('kvorum-auth', { kind: 'add-token', user, hash: new Uint8Array(32) });
     // Root gets this reply, although the command revokes its connection's token.
@@ -169,11 +169,11 @@ test('no request is served after its token is revoked', async () => {
 
 test('concurrent password guesses are also throttled', async () => {
   await using cluster = await startGuarded();
-  const answers = await Promise.all(
+  const statuses = await Promise.all(
     Array.from({ length: 8 }, async (_, guess) => (await logIn(cluster, 'root', `guess ${guess}`)).status),
   );
-  expect(answers.filter((status) => status === 401)).toHaveLength(4);
-  expect(answers.filter((status) => status === 429)).toHaveLength(4);
+  expect(statuses.filter((status) => status === 401)).toHaveLength(4);
+  expect(statuses.filter((status) => status === 429)).toHaveLength(4);
 });
 
 test('in observe mode, a node records callers that it would reject, including those over HTTP', async () => {

@@ -34,12 +34,12 @@ async function read(bytes: Iterable<Uint8Array>): Promise<readonly (readonly [st
 }
 
 async function encoded(tree: RecordTree, afterEach = (): void => undefined): Promise<Buffer> {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   for await (const bytes of encodeBackup(() => ({ header, view: tree.view() }))) {
-    pieces.push(bytes);
+    chunks.push(bytes);
     afterEach();
   }
-  return Buffer.concat(pieces);
+  return Buffer.concat(chunks);
 }
 
 const latin = fc.string({ unit: fc.constantFrom('a', 'b', 'ÿ'), minLength: 1, maxLength: 5 });
@@ -51,10 +51,10 @@ test('a backup contains the state as of its start, even if the state changes mea
       const tree = treeOf(records);
       const expected = [...tree.range('', undefined)];
       const bytes = await encoded(tree, () => tree.put('kv/a', 'changed'));
-      const pieces = Array.from({ length: Math.ceil(bytes.length / cut) }, (_, at) =>
+      const chunks = Array.from({ length: Math.ceil(bytes.length / cut) }, (_, at) =>
         bytes.subarray(at * cut, (at + 1) * cut),
       );
-      expect(await read(pieces)).toEqual(expected);
+      expect(await read(chunks)).toEqual(expected);
     }),
     { numRuns: 50 },
   );
@@ -90,13 +90,13 @@ test("the gateways' signing keys in a backup are restored only on request", () =
 });
 
 test('restored keys keep their remaining TTL', () => {
-  const lives = { forever: undefined, timed: 900, due: 400, leased: '\0\0\0\0\0\0\0\x01' };
-  const records = Object.entries(lives).map(([key, life]) => ({
+  const expiries = { forever: undefined, timed: 900, due: 400, leased: '\0\0\0\0\0\0\0\x01' };
+  const records = Object.entries(expiries).map(([key, expiry]) => ({
     key: `kv/${key}`,
     encoded: msgpackCodec.encode([
       1,
       1,
-      ...(life === undefined ? [1, Buffer.from('')] : [-1, Buffer.from(''), life]),
+      ...(expiry === undefined ? [1, Buffer.from('')] : [-1, Buffer.from(''), expiry]),
     ]),
     bytes: 1,
   }));

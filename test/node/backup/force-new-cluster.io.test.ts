@@ -42,7 +42,7 @@ test('a restored backup becomes a new cluster without the members of the old one
   const addresses = members.map(({ address }) => address);
   await using client = connect(addresses, { timeoutMs: 60_000 });
   await client.kv.put('a', 'kept');
-  for (const place of TRUST_STORE_KEYS) await client.kv.put(place, 'secret');
+  for (const key of TRUST_STORE_KEYS) await client.kv.put(key, 'secret');
   await client.registry.register(INSTANCE);
   await client.members.remove(1);
   await old[0]?.stopped;
@@ -61,7 +61,7 @@ test('a restored backup becomes a new cluster without the members of the old one
   expect(begun.nodeId).toBe(4);
   await using restored = await begin(disks, directory, begun);
   expect((await restored.kv.get('b'))?.text()).toBe('kept');
-  for (const place of TRUST_STORE_KEYS) expect(await restored.kv.get(place)).toBeUndefined();
+  for (const key of TRUST_STORE_KEYS) expect(await restored.kv.get(key)).toBeUndefined();
   expect(await restored.registry.lookup('api')).toEqual([]);
   expect((await restored.members.list()).members.map(({ id }) => id)).toEqual([4]);
   // During a restore drill, the production cluster and its instance are unaffected.

@@ -52,8 +52,10 @@ test('an expired certificate is renewed as long as its node is a member', async 
     'URI:kvorum://test/member/1, IP Address:127.0.0.1, DNS:localhost, IP Address:0:0:0:0:0:0:0:1',
   );
   expect(Date.parse(renewed.validTo)).toBeGreaterThan(Date.now() + 360 * DAY_MS);
-  const stranger = { identity: { kind: 'member', clusterId: 'test', nodeId: 9 } } as const;
-  expect(await ask(JSON.stringify(renewal(stranger)))).toMatchObject({ error: { code: 'MEMBER_UNKNOWN' } });
+  const unknownMember = { identity: { kind: 'member', clusterId: 'test', nodeId: 9 } } as const;
+  expect(await ask(JSON.stringify(renewal(unknownMember)))).toMatchObject({
+    error: { code: 'MEMBER_UNKNOWN' },
+  });
 });
 
 test('a request that does not authenticate its sender is rejected with a reason', async () => {

@@ -152,7 +152,7 @@ test('malformed commands are rejected, and their connection stays open', async (
   const put = (key: unknown, value: unknown): Promise<unknown> =>
     session
       .command({ kind: 'put', key, value })
-      .then((answer) => (answer.kind === 'error' ? answer.code : answer.kind));
+      .then((response) => (response.kind === 'error' ? response.code : response.kind));
   const value = new Uint8Array(1);
   expect(await put('', value)).toBe('KEY_INVALID');
   expect(await put('k'.repeat(65_537), value)).toBe('KEY_INVALID');
@@ -240,24 +240,29 @@ test('a web page of another origin cannot connect', async () => {
 });
 
 /** Returns the status of an HTTP response, and the error code in its body. */
-async function answer(path: string, init?: RequestInit): Promise<unknown> {
+async function fetchStatusAndCode(path: string, init?: RequestInit): Promise<unknown> {
   const response = await fetch(`http://${address}${path}`, init);
   const body = (await response.json()) as { error?: { code: string } };
   return [response.status, body.error?.code];
 }
 
 test('wrong paths and methods get JSON error responses', async () => {
-  expect(await answer('/nothing')).toEqual([404, 'BAD_REQUEST']);
-  expect(await answer('/__proto__')).toEqual([404, 'BAD_REQUEST']);
-  expect(await answer('/health', { method: 'POST' })).toEqual([405, 'BAD_REQUEST']);
-  expect(await answer('/client')).toEqual([426, 'BAD_REQUEST']);
-  expect(await answer('/faults', { method: 'POST', body: 'no json' })).toEqual([400, 'BAD_REQUEST']);
-  expect(await answer('/faults', { method: 'POST', body: '{"cutTo":[0]}' })).toEqual([400, 'BAD_REQUEST']);
-  expect(await answer('/faults', { method: 'POST', body: '{}', headers: { origin: 'http://a' } })).toEqual([
-    403,
-    'DENIED',
+  expect(await fetchStatusAndCode('/nothing')).toEqual([404, 'BAD_REQUEST']);
+  expect(await fetchStatusAndCode('/__proto__')).toEqual([404, 'BAD_REQUEST']);
+  expect(await fetchStatusAndCode('/health', { method: 'POST' })).toEqual([405, 'BAD_REQUEST']);
+  expect(await fetchStatusAndCode('/client')).toEqual([426, 'BAD_REQUEST']);
+  expect(await fetchStatusAndCode('/faults', { method: 'POST', body: 'no json' })).toEqual([
+    400,
+    'BAD_REQUEST',
   ]);
-  expect(await answer('/ready')).toEqual([200, undefined]);
+  expect(await fetchStatusAndCode('/faults', { method: 'POST', body: '{"cutTo":[0]}' })).toEqual([
+    400,
+    'BAD_REQUEST',
+  ]);
+  expect(
+    await fetchStatusAndCode('/faults', { method: 'POST', body: '{}', headers: { origin: 'http://a' } }),
+  ).toEqual([403, 'DENIED']);
+  expect(await fetchStatusAndCode('/ready')).toEqual([200, undefined]);
 });
 
 test('a duration above the maximum timer delay is capped', () => {
@@ -348,9 +353,9 @@ async function peerResponse(changes: Partial<PeerHelloFrame>, of = cluster): Pro
   socket.on('message', (data: Buffer) => frames.push(...decodePeerFrames(data)));
   socket.on('open', () => socket.send(encodePeerFrames([hello])));
   socket.on('error', () => undefined);
-  const answer = await until('an answer', () => frames[0]);
+  const response = await until('an answer', () => frames[0]);
   socket.terminate();
-  return answer;
+  return response;
 }
 
 test('a peer with a wrong cluster, a wrong node id or an empty directory is rejected', async () => {

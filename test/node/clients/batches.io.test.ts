@@ -177,7 +177,7 @@ test('a node rejects a malformed batch, and one that is nested or sent as a quer
   const session = await TestSession.open(client);
   const put = { kind: 'put', key: 'a', value: new Uint8Array(3) } as const;
   const batch = packBatch([put, { kind: 'delete', key: 'b' }]);
-  const answers = [
+  const responses = [
     ...[
       { ...batch, count: 1 },
       { ...batch, count: 3 },
@@ -196,6 +196,6 @@ test('a node rejects a malformed batch, and one that is nested or sent as a quer
     session.ask('kvorum-txn', { kind: 'txn', success: [batch] }),
     client.ask({ kind: 'query', machine: 'kv', consistency: 'stale', body: batch }),
   ];
-  expect(await Promise.all(answers)).toMatchObject(answers.map(() => ({ code: 'BAD_REQUEST' })));
+  expect(await Promise.all(responses)).toMatchObject(responses.map(() => ({ code: 'BAD_REQUEST' })));
   expect(await session.command(batch)).toMatchObject({ kind: 'result' });
 });

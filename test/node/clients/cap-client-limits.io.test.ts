@@ -63,17 +63,17 @@ test('silent connections are closed when clients and health checks need their so
   await using cluster = await InProcessCluster.start(1, { socketsMax: 40, headersMs: 600_000 });
   const address = cluster.address(await cluster.leader());
   const { hostname, port } = new URL(`http://${address}`);
-  const silent = Array.from({ length: 60 }, () =>
+  const idleSockets = Array.from({ length: 60 }, () =>
     createConnection(Number(port), hostname).on('error', () => undefined),
   );
-  await until('the surplus is closed', () => silent.some((socket) => socket.closed) || undefined);
+  await until('the surplus is closed', () => idleSockets.some((socket) => socket.closed) || undefined);
   const isReady = (): Promise<boolean> =>
     fetch(`http://${address}/ready`).then(
       ({ status }) => status === 200,
       () => false,
     );
   await until('the node answers', async () => (await isReady()) || undefined);
-  for (const socket of silent) socket.destroy();
+  for (const socket of idleSockets) socket.destroy();
 });
 
 test('the unread responses of all clients together are limited', async () => {

@@ -20,7 +20,7 @@ const newClient = () => ({ requests: 0, bytes: 0, meanBytes: 0 });
 
 /** Simulates clients that obey their limits, for a few seconds. Returns their in-flight requests, and the last one's limit. */
 function play(
-  { wants, bytes = 100, answers }: Demand,
+  { wants, bytes = 100, answers: completions }: Demand,
   gauge = new LoadGauge(LIMITS),
   clients = wants.map(newClient),
 ): { readonly inFlight: readonly number[]; readonly max: number } {
@@ -32,7 +32,7 @@ function play(
       while (client.requests < Math.min(wants[at]!, limits[at]!)) gauge.arrived(client, bytesOf(at));
     });
     if (nowMs === 5_000) break;
-    for (let answered = 0; answered < answers; answered++) {
+    for (let completed = 0; completed < completions; completed++) {
       const at = inFlight().indexOf(Math.max(...inFlight()));
       if (clients[at]!.requests > 0) gauge.answered(clients[at]!, bytesOf(at));
     }
@@ -91,7 +91,7 @@ test('the limit is lifted soon after the load ends', () => {
   const gauge = new LoadGauge(LIMITS);
   const client = newClient();
   const { inFlight } = play({ wants: [1_000], answers: 10 }, gauge, [client]);
-  for (let answered = 0; answered < sum(inFlight); answered++) gauge.answered(client, 100);
+  for (let completed = 0; completed < sum(inFlight); completed++) gauge.answered(client, 100);
   let max = 0;
   for (let nowMs = 10_000; nowMs < 11_000; nowMs += 50) {
     gauge.arrived(client, 100);

@@ -27,12 +27,12 @@ test('puts complete while a long query runs', async () => {
   await cluster.leader();
   const client = connect([cluster.address(1)], { timeoutMs: 20_000 });
   try {
-    let hasAnswer = false;
+    let hasResult = false;
     const walk = client.machine(walker).query({ kind: 'walk' });
-    void walk.then(() => (hasAnswer = true));
+    void walk.then(() => (hasResult = true));
     for (let put = 0; put < 20; put++) await client.kv.put('k', String(put));
     expect((await client.kv.get('k'))?.text()).toBe('19');
-    expect(hasAnswer).toBe(false);
+    expect(hasResult).toBe(false);
     walked.isOver = true;
     const { result, revision }: { result: number; revision: number } = await walk;
     expect(result).toBeGreaterThan(0);
@@ -46,10 +46,10 @@ test('puts complete while a long query runs', async () => {
 test('the status names a query of a custom state machine that blocks the node', () => {
   let nowMs = 0;
   const slow = new SlowQueries(() => nowMs);
-  const work = (machine: string, kind: string, ms: number): void => {
+  const simulateQuery = (machine: string, kind: string, ms: number): void => {
     const sinceMs = slow.nowMs();
     nowMs += ms;
-    const asked: QueryInput = {
+    const input: QueryInput = {
       kind: 'query',
       caller: 1,
       machine,
@@ -57,13 +57,13 @@ test('the status names a query of a custom state machine that blocks the node', 
       consistency: 'stale',
       by: 'internal',
     };
-    slow.worked(asked, sinceMs);
+    slow.worked(input, sinceMs);
   };
-  work('kv', 'range', 500);
-  work('mine', 'quick', 5);
+  simulateQuery('kv', 'range', 500);
+  simulateQuery('mine', 'quick', 5);
   expect(slow.alarms).toEqual([]);
-  work('mine', 'total', 340);
-  work('mine', 'total', 60);
+  simulateQuery('mine', 'total', 340);
+  simulateQuery('mine', 'total', 60);
   expect(slow.alarms).toEqual([
     {
       code: 'TOO_BUSY',
@@ -72,13 +72,13 @@ test('the status names a query of a custom state machine that blocks the node', 
         'the query total of the state machine mine blocked this node for 340 ms: write it as a generator',
     },
   ]);
-  for (let kind = 0; kind < 20; kind++) work('mine', `kind ${kind}`, 60);
+  for (let kind = 0; kind < 20; kind++) simulateQuery('mine', `kind ${kind}`, 60);
   expect(slow.alarms.length).toBeLessThan(10);
   nowMs += 3_600_000;
   expect(slow.alarms).toEqual([]);
 });
 
 test('only generators count as queries that run in steps', () => {
-  const answers = [null, undefined, 1, 'a', [1], { next: 1 }, new Uint8Array(1)];
-  expect(answers.filter(isSteps)).toEqual([]);
+  const results = [null, undefined, 1, 'a', [1], { next: 1 }, new Uint8Array(1)];
+  expect(results.filter(isSteps)).toEqual([]);
 });

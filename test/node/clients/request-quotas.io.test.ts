@@ -109,8 +109,8 @@ test('a follower rate-limits the reads that it serves, and names the user', asyn
   const read = (): ReturnType<typeof reader.ask> =>
     reader.ask({ kind: 'query', machine: 'kv', consistency: 'stale', body: { kind: 'get', key: 'a' } });
   const refusal = await until('a refusal', async () => {
-    const answer = await read();
-    return answer.kind === 'error' ? answer : undefined;
+    const response = await read();
+    return response.kind === 'error' ? response : undefined;
   });
   expect(refusal).toMatchObject({ code: 'TOO_BUSY', message: expect.stringContaining('the user anonymous') });
   expect(cluster.nodes.get(follower)?.status().alarms).toMatchObject([{ code: 'TOO_BUSY' }]);
@@ -180,8 +180,8 @@ test('the calls of a rate-limited client wait, and then succeed', async () => {
   await Promise.all(Array.from({ length: 8 }, (_, at) => client.kv.put(`${at}`, '')));
   expect(performance.now() - startMs).toBeGreaterThan(500);
   const session = await TestSession.open(await cluster.client(1));
-  const answers = await Promise.all(Array.from({ length: 9 }, () => session.put('a', '')));
-  const early = answers.find(({ kind }) => kind === 'error');
+  const responses = await Promise.all(Array.from({ length: 9 }, () => session.put('a', '')));
+  const early = responses.find(({ kind }) => kind === 'error');
   expect(early).toMatchObject({ code: 'TOO_BUSY' });
   expect(early).not.toHaveProperty('retryAfterMs', expect.any(Number));
 });

@@ -9,7 +9,7 @@ test('free blocks count by their own size, not by the transfer size', async () =
   const directory = temporaryDirectory();
   const reported = freeSpaceReader(() => Promise.resolve({ ...VIRTIOFS, frsize: 4_096 }));
   expect(await reported(directory)).toEqual({ bytes: 40_960, files: Infinity });
-  const asked = freeSpaceReader(() => Promise.resolve(VIRTIOFS));
+  const withoutFragmentSize = freeSpaceReader(() => Promise.resolve(VIRTIOFS));
   const blockBytes = process.platform === 'linux' ? statfsSync(directory).bsize : VIRTIOFS.bsize;
-  expect((await asked(directory)).bytes).toBe(10 * blockBytes);
+  expect((await withoutFragmentSize(directory)).bytes).toBe(10 * blockBytes);
 });

@@ -201,7 +201,7 @@ test('bulk reads are prefetched', async () => {
     key: 'id',
     indexes: { byTeam, byViews: { on: ['views'] } },
   });
-  const work: Record<string, () => Promise<unknown>> = {
+  const operations: Record<string, () => Promise<unknown>> = {
     page: () => collection.query('byTeam', { equal: [1], limit: 200 }),
     'page by key': () => collection.query('id', { gte: 2_000, limit: 200, reverse: true }),
     offset: () => collection.query('byTeam', { equal: [1], offset: 700, limit: 200 }),
@@ -238,11 +238,11 @@ test('bulk reads are prefetched', async () => {
       );
     },
   };
-  for (const [name, act] of Object.entries(work)) {
+  for (const [name, operation] of Object.entries(operations)) {
     Object.assign(counts, { blocking: 0, prefetched: 0 });
     for (const files of vi.mocked(ColdFiles.prototype.prefetch).mock.contexts)
       prefetched.get(files as ColdFiles)?.clear();
-    await act();
+    await operation();
     await cluster.offloaded();
     expect([name, counts.prefetched >= 200, counts.blocking]).toEqual([name, true, 0]);
   }

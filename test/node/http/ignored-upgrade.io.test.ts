@@ -54,8 +54,8 @@ test('a request that offers an upgrade to another protocol keeps its body and it
   const headers = { connection: 'Upgrade, HTTP2-Settings, keep-alive' };
   const cut = JSON.stringify({ cutTo: Array.from({ length: 8 }, (_, at) => at + 2) });
   for (const body of [cut, '{}']) {
-    const answer = await ask('/faults', { agent, headers, method: 'POST' }, body);
-    expect(answer).toBe(`200 {"cutTo":${body === cut ? '[2,3,4,5,6,7,8,9]' : '[]'},"cutFrom":[]}`);
+    const response = await ask('/faults', { agent, headers, method: 'POST' }, body);
+    expect(response).toBe(`200 {"cutTo":${body === cut ? '[2,3,4,5,6,7,8,9]' : '[]'},"cutFrom":[]}`);
   }
   expect(Object.values(agent.freeSockets).flat()).toHaveLength(1);
   agent.destroy();

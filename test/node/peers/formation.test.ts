@@ -61,8 +61,8 @@ function configuration(ids: readonly number[], nextId: number): Configuration {
 function dial(caller: Formation, callerId: number, callee: Formation, calleeId: number): string {
   const decision = callee.validateCaller(caller.helloTo(calleeId));
   if (decision.kind !== 'accept') return decision.kind === 'refuse' ? decision.code : decision.kind;
-  const answer = caller.validateResponder(calleeId, callee.helloTo(callerId));
-  return answer.kind === 'refuse' ? `answer ${answer.code}` : answer.kind;
+  const responderDecision = caller.validateResponder(calleeId, callee.helloTo(callerId));
+  return responderDecision.kind === 'refuse' ? `answer ${responderDecision.code}` : responderDecision.kind;
 }
 
 function form(formation: Formation): void {

@@ -21,12 +21,12 @@ async function join(
   const address = `127.0.0.1:${port}`;
   const incarnation = crypto.randomUUID().replaceAll('-', '');
   await using client = connect(addresses(cluster));
-  const place = await client.members.join({ address, incarnation });
+  const joined = await client.members.join({ address, incarnation });
   const newcomer = { address, incarnation, wantsVote, replaces: undefined };
-  directory.identity = identityOfJoinedNode(place, newcomer);
-  cluster.directories.set(place.id, directory);
-  await cluster.startNode(place.id, { members: [], address });
-  return place.id;
+  directory.identity = identityOfJoinedNode(joined, newcomer);
+  cluster.directories.set(joined.id, directory);
+  await cluster.startNode(joined.id, { members: [], address });
+  return joined.id;
 }
 
 test('a joining node gets one member id, even if it asks again, and every node lists it', async () => {

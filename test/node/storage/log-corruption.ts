@@ -123,28 +123,31 @@ export function validateDamage(
     throw error;
   }
   const { hardState, base, entries, damage } = contents;
-  const truth = sound.contents;
-  check(hardState.term === truth.hardState.term && hardState.vote === truth.hardState.vote, 'the hard state');
-  check(base.index === truth.base.index && base.term === truth.base.term, 'the base');
-  checkEntries(truth, entries);
+  const expected = sound.contents;
+  check(
+    hardState.term === expected.hardState.term && hardState.vote === expected.hardState.vote,
+    'the hard state',
+  );
+  check(base.index === expected.base.index && base.term === expected.base.term, 'the base');
+  checkEntries(expected, entries);
   if (damage === undefined) {
-    check(entries.length === truth.entries.length, 'the number of entries');
+    check(entries.length === expected.entries.length, 'the number of entries');
     return 'harmless';
   }
-  checkEntries(truth, damage.beyond);
-  const last = truth.entries.at(-1);
+  checkEntries(expected, damage.beyond);
+  const last = expected.entries.at(-1);
   check(damage.anchor.index === last?.index && damage.anchor.term === last.term, 'the anchor');
   check(damage.first === base.index + entries.length + 1, 'the first that lacks');
   check(damage.what.startsWith(`${path}: damaged at byte `), 'the place');
-  const lacking = truth.entries.length - entries.length - damage.beyond.length;
+  const lacking = expected.entries.length - entries.length - damage.beyond.length;
   const lackingMax = ENTRIES_PER_FRAME * ('bit' in corruption ? 1 : FRAMES_PER_PAGE);
   check(lacking > 0 && lacking <= lackingMax, 'how many lack');
   return 'told';
 }
 
-function checkEntries(truth: LogContents, entries: readonly Entry[]): void {
+function checkEntries(expected: LogContents, entries: readonly Entry[]): void {
   for (const entry of entries) {
-    const written = truth.entries[entry.index - truth.base.index - 1];
+    const written = expected.entries[entry.index - expected.base.index - 1];
     check(written?.term === entry.term && written.kind === entry.kind, `entry ${entry.index}`);
     check(Buffer.compare(written?.data ?? new Uint8Array(), entry.data) === 0, `the data of ${entry.index}`);
   }

@@ -117,9 +117,9 @@ test('a node cannot impersonate another node', async () => {
     protocolMin: 1,
     protocol: 9,
   };
-  const answer = once(caller, 'message') as Promise<[Buffer]>;
+  const response = once(caller, 'message') as Promise<[Buffer]>;
   caller.send(encodePeerFrames([hello]));
-  expect(decodePeerFrames((await answer)[0])).toMatchObject([
+  expect(decodePeerFrames((await response)[0])).toMatchObject([
     {
       kind: 'peer-goodbye',
       code: 'NODE_MISMATCH',

@@ -28,9 +28,9 @@ test('a node that requires TLS responds to plain requests with status 426', asyn
   await using cluster = await InProcessCluster.create(1);
   await cluster.startNode(1, { tls: authority.node(1, 'require') });
   const address = cluster.address(1);
-  const answer = await fetch(`http://${address}/status`);
-  expect([answer.status, answer.headers.get('upgrade')]).toEqual([426, 'TLS/1.2, HTTP/1.1']);
-  expect(await answer.json()).toMatchObject({ error: { code: 'NOT_ENCRYPTED' } });
+  const response = await fetch(`http://${address}/status`);
+  expect([response.status, response.headers.get('upgrade')]).toEqual([426, 'TLS/1.2, HTTP/1.1']);
+  expect(await response.json()).toMatchObject({ error: { code: 'NOT_ENCRYPTED' } });
   const [status] = await requestSecurely(address, '/status', { ca: authority.pair.cert });
   expect(status).toBe(200);
 });
@@ -49,8 +49,8 @@ test('a certificate from another CA is rejected with the reason', async () => {
   using other = new TestAuthority('other');
   await using cluster = await InProcessCluster.create(1);
   await cluster.startNode(1, { tls: authority.node(1, 'require') });
-  const stranger = { ca: authority.pair.cert, ...other.user('ann') };
-  const [status, body] = await requestSecurely(cluster.address(1), '/ready', stranger);
+  const untrusted = { ca: authority.pair.cert, ...other.user('ann') };
+  const [status, body] = await requestSecurely(cluster.address(1), '/ready', untrusted);
   expect([status, JSON.parse(body)]).toMatchObject([
     403,
     {

@@ -32,37 +32,37 @@ async function connect(side: (typeof SIDES)[number]): Promise<Link> {
     for (const each of [client, accepted]) each.terminate();
     server.close();
   });
-  const [socket, wire, other] =
+  const [socket, tcpSocket, other] =
     side === 'client' ? [client, response.socket, accepted] : [accepted, request.socket, client];
   const received: Buffer[] = [];
   other.on('message', (data: Buffer) => received.push(data));
-  return { socket, wire, writer: new MessageWriter(socket, wire, side), received };
+  return { socket, wire: tcpSocket, writer: new MessageWriter(socket, tcpSocket, side), received };
 }
 
 test.each(SIDES)(
   'queued messages of a %s arrive intact and in order, though their memory is reused',
   async (side) => {
-    const { socket, wire, writer, received } = await connect(side);
+    const { socket, wire: tcpSocket, writer, received } = await connect(side);
     const allocate = withScratch(allocateBuffer);
     const expected = LENGTHS.flatMap((length, at) => [Buffer.alloc(length, at + 1), Buffer.of(at)]);
     let pending = 0;
-    wire.cork();
+    tcpSocket.cork();
     for (const [at, length] of LENGTHS.entries()) {
       if (writer.write(new Uint8Array(allocate(length), 0, length).fill(at + 1), () => pending--)) pending++;
       socket.send(Buffer.of(at));
     }
     // Only the first message has nothing queued before it.
     expect(pending).toBe(LENGTHS.length - 1);
-    wire.uncork();
+    tcpSocket.uncork();
     await until('all messages have arrived', () => received.length === expected.length && pending === 0);
     expect(received.map((data, at) => expected[at]?.equals(data))).toStrictEqual(expected.map(() => true));
   },
 );
 
 test('nothing is written after the close frame', async () => {
-  const { socket, wire, writer } = await connect('server');
+  const { socket, wire: tcpSocket, writer } = await connect('server');
   socket.close();
-  const { bytesWritten } = wire;
+  const { bytesWritten } = tcpSocket;
   await new Promise<void>((resolve) => expect(writer.write(Uint8Array.of(1), resolve)).toBe(true));
-  expect(wire.bytesWritten).toBe(bytesWritten);
+  expect(tcpSocket.bytesWritten).toBe(bytesWritten);
 });

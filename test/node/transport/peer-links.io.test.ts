@@ -230,20 +230,20 @@ test('a removed member is notified, whether it dials or is dialled', async () =>
 test('a silent peer is disconnected and dialled again', async () => {
   // The second peer accepts the socket and never responds, not even to the upgrade.
   await using one = new End(1);
-  const silent = createServer();
-  await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
+  const unresponsive = createServer();
+  await new Promise<void>((resolve) => unresponsive.listen(0, '127.0.0.1', resolve));
   let dialled = 0;
-  silent.on('upgrade', (_, socket) => {
+  unresponsive.on('upgrade', (_, socket) => {
     dialled++;
     socket.on('error', () => socket.destroy());
   });
   one.connect([
     { id: 1, address: await one.listen() },
-    { id: 2, address: `127.0.0.1:${(silent.address() as AddressInfo).port}` },
+    { id: 2, address: `127.0.0.1:${(unresponsive.address() as AddressInfo).port}` },
   ]);
   await until('it dials again', () => dialled >= 2 || undefined);
-  silent.closeAllConnections();
-  silent.close();
+  unresponsive.closeAllConnections();
+  unresponsive.close();
 });
 
 test('a peer is unreachable if it accepts the next connection, but sends no hello', async () => {
@@ -265,15 +265,15 @@ test('the parts of a message are reported, and those of pings are not', async ()
   one.limits = { ...one.limits, pingMs: 60_000, handshakeMs: 60_000 };
   one.connect([{ id: 1, address: await one.listen() }]);
   const socket = new WebSocket(`ws://${one.address}/peer`);
-  const [[{ socket: wire }]] = await Promise.all([once(socket, 'upgrade'), once(socket, 'open')]);
+  const [[{ socket: tcpSocket }]] = await Promise.all([once(socket, 'upgrade'), once(socket, 'open')]);
   socket.send(encodePeerFrames([{ ...one.handshake.helloTo(1), nodeId: 2 }]));
   await once(socket, 'message');
 
   const ping = Buffer.concat([Buffer.of(0x89, 0x80 | 125), Buffer.alloc(4 + 125)]);
   for (let count = 0; count < 5; count++) {
-    wire.write(ping.subarray(0, -1));
+    tcpSocket.write(ping.subarray(0, -1));
     await new Promise(setImmediate);
-    wire.write(ping.subarray(-1));
+    tcpSocket.write(ping.subarray(-1));
     await once(socket, 'pong');
   }
   expect(one.reported).not.toContain('sending 2');

@@ -14,21 +14,21 @@ const [CHUNK, TAG] = [65_536, 16];
 const [KEY, OTHER_KEY] = [await generateIdentity(), await generateIdentity()];
 const [PUBLIC, OTHER_PUBLIC] = [await identityToRecipient(KEY), await identityToRecipient(OTHER_KEY)];
 
-async function* inPieces(bytes: Uint8Array, size = 10_000): AsyncGenerator<Uint8Array> {
+async function* inChunks(bytes: Uint8Array, size = 10_000): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
 async function encrypt(plain: Uint8Array): Promise<Buffer> {
-  return buffer((await encryptStream(inPieces(plain), [PUBLIC])).bytes);
+  return buffer((await encryptStream(inChunks(plain), [PUBLIC])).bytes);
 }
 
 function decrypt(stored: Uint8Array, identities: Identities, size?: number): Promise<Buffer> {
-  return buffer(decryptStream(inPieces(stored, size), identities, 'the file'));
+  return buffer(decryptStream(inChunks(stored, size), identities, 'the file'));
 }
 
 test.each([0, 1, CHUNK, CHUNK + 1])('each recipient and the writer can decrypt %i bytes', async (size) => {
   const plain = randomBytes(size);
-  const { bytes, identities } = await encryptStream(inPieces(plain), [PUBLIC, OTHER_PUBLIC]);
+  const { bytes, identities } = await encryptStream(inChunks(plain), [PUBLIC, OTHER_PUBLIC]);
   const stored = await buffer(bytes);
   expect(stored.toString('latin1').match(/^-> X25519 /gm)).toHaveLength(2);
   for (const keys of [[KEY], [OTHER_KEY], identities])
@@ -40,7 +40,7 @@ test.each([
   ['IDENTITY_MISSING', []],
   ['IDENTITY_MISMATCH', [OTHER_KEY]],
 ])('%s closes the source, whose connection would keep the process alive', async (code, identities) => {
-  const source = inPieces(await encrypt(randomBytes(4 * CHUNK)));
+  const source = inChunks(await encrypt(randomBytes(4 * CHUNK)));
   await expect(buffer(decryptStream(source, identities, 'the file'))).rejects.toMatchObject({ code });
   expect((await source.next()).done).toBe(true);
 });

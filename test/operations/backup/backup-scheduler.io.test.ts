@@ -250,7 +250,7 @@ test('a pipe command gets the complete backup and its name, and the backup fails
   expect(report).not.toHaveProperty('fault');
   expect(readFileSync(join(directory, `my ${report?.file}`))).toHaveLength(report?.bytes ?? 0);
 
-  const faults = [
+  const failures = [
     ['false', 'false exited with status 1'],
     ["sh -c 'cat >/dev/null; exit 3'", 'sh exited with status 3'],
     // This backup fits into the system's buffer, so no write fails.
@@ -258,7 +258,7 @@ test('a pipe command gets the complete backup and its name, and the backup fails
     ['true', 'true exited before it had read all its input'],
     ['/no/such/program', 'cannot be started'],
   ] as const;
-  for (const [line, fault] of faults)
+  for (const [line, fault] of failures)
     expect(await createScheduler(client, pipeTo(line), clock).scheduler.runOnce(signal)).toMatchObject({
       fault: expect.stringContaining(fault),
     });

@@ -118,7 +118,7 @@ class World implements AsyncDisposable {
   #outdated: InProcessCluster | undefined;
   /** The faults that requests have had, in their order. */
   readonly #fired: S3Fault[] = [];
-  #hasStranger = false;
+  #hasForeignCluster = false;
   #hasOverlap = false;
 
   constructor(s3: S3Server, storage: BackupStorage) {
@@ -166,7 +166,7 @@ class World implements AsyncDisposable {
     const [, site] = await this.#found(PROTOCOL_VERSION);
     await site.write('a');
     await until('a good backup', async () => (await site.backUp())?.fault === undefined);
-    this.#hasStranger = true;
+    this.#hasForeignCluster = true;
   }
 
   /** Restores one of the moments that the status names, and continues there. The parent may run a little longer. */
@@ -257,7 +257,7 @@ class World implements AsyncDisposable {
     expect(site.node.status().alarms).toEqual([]);
     expect(keysOf(await this.restore({}, site.name))).toEqual(keys);
     const latest = await this.restore({}).then(keysOf, (error: { code: string }) => error.code);
-    expect(latest).toEqual(this.#hasStranger || this.#hasOverlap ? 'AMBIGUOUS_HISTORY' : keys);
+    expect(latest).toEqual(this.#hasForeignCluster || this.#hasOverlap ? 'AMBIGUOUS_HISTORY' : keys);
     for (const pick of [0, 3, 7, 12]) await this.expectExactOrRefused(pick, { isNamed: false });
   }
 

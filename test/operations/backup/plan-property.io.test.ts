@@ -57,12 +57,12 @@ class Plan {
     await this.stop();
     change();
     const stopping = new AbortController();
-    const { clock, folder, key } = this;
+    const { clock, folder: directory, key } = this;
     const running = new LogShipper({
       client: clock.observe(this.#client),
       plan: 'main',
       reader: clock.observe(new LogReader(this.#client)),
-      target: clock.observe(folderTarget(this.#client, folder, key.recipients)),
+      target: clock.observe(folderTarget(this.#client, directory, key.recipients)),
       takeBackup: clock.observe((signal: AbortSignal) => this.backUp(key.recipients, {}, signal)),
       notify: () => undefined,
       clock,

@@ -74,20 +74,20 @@ export class RevertedSite implements AsyncDisposable {
   }
 
   ship(): void {
-    const folder = folderTarget(this.client, this.folder, this.#recipients);
-    const { place, recipients, fingerprint, inventory } = folder;
+    const storageTarget = folderTarget(this.client, this.folder, this.#recipients);
+    const { place: location, recipients, fingerprint, inventory } = storageTarget;
     const log = join(this.folder, 'log');
     const command = `sh -c 'mkdir -p ${log} && cat > ${log}/draft && mv ${log}/draft ${log}/$KVORUM_BACKUP_FILE'`;
     const segments = this.#isBlind
       ? new PipeTarget(new UserCommand('--pipe', command, process.env), recipients)
-      : folder;
+      : storageTarget;
     const target: BackupTarget = {
-      place,
+      place: location,
       recipients,
       fingerprint,
       ...(!this.#isBlind && { inventory }),
       // A pipe gets no labels.
-      store: (task) => folder.store(this.#isBlind ? { ...task, isBase: false } : task),
+      store: (task) => storageTarget.store(this.#isBlind ? { ...task, isBase: false } : task),
       storeSegment: (task) => segments.storeSegment(task).then(() => this.#onStored?.()),
     };
     this.shipping = new Shipping(this.client, target, { last: 99 }, this.clock);

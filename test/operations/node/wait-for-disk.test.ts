@@ -9,22 +9,22 @@ test('a new node does not start in a directory whose disk is not mounted yet', a
   const directory = temporaryDirectory();
   const tables = { wanted: join(directory, 'fstab'), mounted: join(directory, 'mounts') };
   const disk = join(directory, 'my disk');
-  const place = disk.replace(' ', String.raw`\040`);
+  const mountPoint = disk.replace(' ', String.raw`\040`);
   await mkdir(disk);
   const root = '/dev/sda1 / ext4 rw 0 0\n';
   await writeFile(
     tables.wanted,
-    `# disks\n${root}UUID=2 ${place}/ ext4 nofail 0 2\nUUID=3 none swap sw 0 0\n`,
+    `# disks\n${root}UUID=2 ${mountPoint}/ ext4 nofail 0 2\nUUID=3 none swap sw 0 0\n`,
   );
   await writeFile(tables.mounted, root);
-  const said: unknown[] = [];
-  const note = (event: string, fields: unknown): void => void said.push([event, fields]);
+  const logged: unknown[] = [];
+  const note = (event: string, fields: unknown): void => void logged.push([event, fields]);
   const log = { info: note, warn: note, error: note };
   await waitForDisk(join(directory, 'elsewhere'), log, tables);
-  expect(said).toEqual([]);
+  expect(logged).toEqual([]);
   const begun = waitForDisk(join(disk, 'node'), log, tables);
-  await until('the warning', () => said.length > 0);
-  expect(said).toEqual([['waiting for its disk', expect.objectContaining({ next: `mount ${disk}` })]]);
-  await writeFile(tables.mounted, `${root}/dev/sdb1 ${place} ext4 rw 0 0\n`);
+  await until('the warning', () => logged.length > 0);
+  expect(logged).toEqual([['waiting for its disk', expect.objectContaining({ next: `mount ${disk}` })]]);
+  await writeFile(tables.mounted, `${root}/dev/sdb1 ${mountPoint} ext4 rw 0 0\n`);
   await begun;
 });

@@ -39,11 +39,11 @@ export interface Collector {
  * Starts a fake collector that receives spans.
  *
  * @param statusOf - returns the response status for a batch, by its number from 0. Undefined means no response.
- * @param answer - body of all responses
+ * @param responseBody - body of all responses
  */
 export async function startCollector(
   statusOf: (batch: number) => number | undefined = () => 200,
-  answer = '{}',
+  responseBody = '{}',
 ): Promise<Collector> {
   const batches: { headers: IncomingHttpHeaders; body: ExportRequest }[] = [];
   const server = createServer((request, response) => {
@@ -51,7 +51,9 @@ export async function startCollector(
       const status = statusOf(batches.length);
       batches.push({ headers: request.headers, body: body as ExportRequest });
       if (status === undefined) return;
-      response.writeHead(status, { 'content-type': 'application/json', location: '/elsewhere' }).end(answer);
+      response
+        .writeHead(status, { 'content-type': 'application/json', location: '/elsewhere' })
+        .end(responseBody);
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -17,15 +17,15 @@ test.each([
 });
 
 test('invalid variables are reported by name, and do not stop a service', () => {
-  const faults: string[] = [];
+  const errors: string[] = [];
   const read = (variables: object): unknown =>
-    otlpSettings({ ...ENDPOINT, ...variables }, (problem) => faults.push(problem));
+    otlpSettings({ ...ENDPOINT, ...variables }, (problem) => errors.push(problem));
   expect(read({ OTEL_EXPORTER_OTLP_ENDPOINT: 'collector:4318' })).toBeUndefined();
   expect(read({ OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' })).toBeUndefined();
   expect(read({ OTEL_TRACES_SAMPLER: 'xray' })).toBeDefined();
   expect(read({ OTEL_TRACES_SAMPLER: 'traceidratio', OTEL_TRACES_SAMPLER_ARG: '7' })).toBeDefined();
   expect(read({ OTEL_BSP_SCHEDULE_DELAY: '5s' })).toMatchObject({ delayMs: 5_000 });
-  expect(faults.length).toBe(5);
+  expect(errors.length).toBe(5);
 });
 
 test('the service name and the resource attributes are read from their variables', () => {

@@ -23,12 +23,12 @@ test('spans of gateways and services are linked to their parents in other proces
   const inner = await startService({ store, service: 'inner' }, (_, response) =>
     response.writeHead(404).end(),
   );
-  const answer = async (response: ServerResponse): Promise<void> => {
+  const respond = async (response: ServerResponse): Promise<void> => {
     await store.kv.put('a', 'b');
     const { status } = await outer.call('inner').fetch('/7');
     response.writeHead(status === 404 ? 500 : 200).end();
   };
-  const outer = await startService({ store, service: 'outer' }, (_, response) => void answer(response));
+  const outer = await startService({ store, service: 'outer' }, (_, response) => void respond(response));
   const { url } = await startGateway(
     { services: { shop: [urlOf(outer)] } },
     { tracer: Tracer.ofEnvironment(() => undefined) },

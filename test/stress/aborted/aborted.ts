@@ -37,5 +37,5 @@ after ${warmUp} requests: ${formatResourceUsage(before)}
 after ${requests} requests: ${formatResourceUsage(after)}`);
 for (const problem of problems) console.error(`wrong: ${problem}`);
 if (problems.length > 0) process.exitCode = 1;
-const verdict = problems.length === 0 ? 'nothing is left of them' : `${problems.length} things are wrong`;
-console.info(`${requests} requests, ${aborted} aborted: ${verdict}`);
+const summary = problems.length === 0 ? 'nothing is left of them' : `${problems.length} things are wrong`;
+console.info(`${requests} requests, ${aborted} aborted: ${summary}`);

@@ -43,12 +43,12 @@ const GROWN_MS = 20_000;
 
 /** Sends requests through a gateway, aborts a tenth of them, and compares the gateway's resource usage before and after. */
 export async function runAborted(options: AbortedOptions): Promise<AbortedResult> {
-  await using place = await GatewayDeployment.start();
-  const gateway = place.first;
+  await using deployment = await GatewayDeployment.start();
+  const gateway = deployment.first;
   const instances = (['1.1', '1.1', '2', '2'] as const).map((version) => new Instance(version));
   try {
     const urls = await Promise.all(instances.map((instance) => instance.start()));
-    await place.apply({
+    await deployment.apply({
       routes: ['a', 'b'].map((to) => ({ path: `/${to}/*`, to })),
       services: { a: { urls: urls.slice(0, 2) }, b: { urls: urls.slice(2), protocol: 'h2' } },
     });
@@ -56,7 +56,7 @@ export async function runAborted(options: AbortedOptions): Promise<AbortedResult
     const measure = async (until: number): Promise<ProcessResourceUsage> => {
       await crowd.sendUntil(until);
       await untilUnused(instances);
-      await untilStandbyConnected(place);
+      await untilStandbyConnected(deployment);
       return idleResourceUsage(gateway);
     };
     const before = await measure(options.warmUp);

@@ -39,7 +39,7 @@ async function main(): Promise<void> {
   const summary = (): string =>
     `${results.length} seeds, ${seedsWith(OVERLAPPED_BACKFILL)} with backfills, ${failures()} failed, in ${Math.round(process.uptime())} s`;
   let next = first;
-  const work = async (): Promise<void> => {
+  const runWorker = async (): Promise<void> => {
     const worker = new Worker(new URL(import.meta.url), {
       resourceLimits: { maxYoungGenerationSizeMb: 192 },
     });
@@ -58,7 +58,7 @@ async function main(): Promise<void> {
     }
     await worker.terminate();
   };
-  await Promise.all(Array.from({ length: Number(flags.jobs) }, work));
+  await Promise.all(Array.from({ length: Number(flags.jobs) }, runWorker));
   console.info(`${'SITUATION'.padEnd(46)}${'SEEDS'.padStart(7)}${'TIMES'.padStart(9)}`);
   const faults = new Set(
     results.flatMap(({ marks }) => Object.keys(marks)).filter((name) => name.startsWith('fault: ')),

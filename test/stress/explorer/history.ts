@@ -45,14 +45,14 @@ export class Histories {
    */
   after(history: number, nodes: readonly number[], changed: number): number {
     const known = present(this.#histories[history], 'the history is known');
-    const facts = nodes.map((node) => this.#moves.infoOf(node));
-    const own = present(facts[changed], 'the node is of the cluster');
-    const others = facts.filter((other) => other !== own);
+    const infos = nodes.map((node) => this.#moves.infoOf(node));
+    const own = present(infos[changed], 'the node is of the cluster');
+    const others = infos.filter((other) => other !== own);
     for (const other of others) checkLogMatching(own, other);
     const elected = withLeader(known, own);
-    const next = withCommitted(elected, own, facts);
-    checkStored(next, facts);
-    for (const one of facts) checkCompleteness(next, one);
+    const next = withCommitted(elected, own, infos);
+    checkStored(next, infos);
+    for (const one of infos) checkCompleteness(next, one);
     return next === known ? history : this.#numberOf(next);
   }
 

@@ -186,16 +186,15 @@ export class Search {
 
   #decideNode(node: number): void {
     const { terms, commands, crashes } = this.#bounds;
-    const facts = this.#nodeInfo(node);
-    if (!facts.isLeader && facts.term < terms) this.#move(1, 'campaign', node);
-    if (facts.isLeader && this.#flag(COMMANDS) < commands) this.#move(1, 'propose', node);
-    if (facts.isLeader || (facts.leader !== undefined && !facts.hasTicked)) this.#move(1, 'tick', node);
-    if (facts.appliedIndex >= facts.firstIndex) this.#move(1, 'compact', node, facts.appliedIndex);
+    const info = this.#nodeInfo(node);
+    if (!info.isLeader && info.term < terms) this.#move(1, 'campaign', node);
+    if (info.isLeader && this.#flag(COMMANDS) < commands) this.#move(1, 'propose', node);
+    if (info.isLeader || (info.leader !== undefined && !info.hasTicked)) this.#move(1, 'tick', node);
+    if (info.appliedIndex >= info.firstIndex) this.#move(1, 'compact', node, info.appliedIndex);
     if (this.#flag(CRASHES) < crashes) {
-      for (let surviving = 0; surviving <= facts.writes; surviving++)
-        this.#move(1, 'reboot', node, surviving);
+      for (let surviving = 0; surviving <= info.writes; surviving++) this.#move(1, 'reboot', node, surviving);
     }
-    if ((this.#flag(STALLED) >> node) % 2 === 1 && facts.writes > 0) this.#move(1, 'write', node);
+    if ((this.#flag(STALLED) >> node) % 2 === 1 && info.writes > 0) this.#move(1, 'write', node);
     this.#copy();
     const isolated = this.#flag(ISOLATED);
     if (isolated === node + 1) {

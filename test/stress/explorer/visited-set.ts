@@ -19,13 +19,13 @@ export class VisitedSet {
 
   /** @param sizeMax - maximum number of states; a quarter of the slots stay free */
   constructor(sizeMax: number) {
-    const places = 2 ** Math.ceil(Math.log2(sizeMax / 0.75));
-    this.#low = new Uint32Array(places);
-    this.#high = new Uint32Array(places);
-    this.#levels = new Uint8Array(places).fill(FREE);
-    this.#parents = new Uint32Array(places);
-    this.#actions = new Uint32Array(places);
-    this.#mask = places - 1;
+    const slots = 2 ** Math.ceil(Math.log2(sizeMax / 0.75));
+    this.#low = new Uint32Array(slots);
+    this.#high = new Uint32Array(slots);
+    this.#levels = new Uint8Array(slots).fill(FREE);
+    this.#parents = new Uint32Array(slots);
+    this.#actions = new Uint32Array(slots);
+    this.#mask = slots - 1;
   }
 
   get size(): number {

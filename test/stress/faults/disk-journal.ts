@@ -17,7 +17,7 @@ export interface PowerCut {
   readonly loss: (typeof LOSSES)[number];
 }
 
-const PIECE_BYTES = { reordered: 4096, torn: 512 } as const;
+const BLOCK_BYTES = { reordered: 4096, torn: 512 } as const;
 /** Time, offset and length of an event, as doubles. */
 const HEADER_BYTES = 24;
 
@@ -56,7 +56,7 @@ export function survivingWrites(
   const flushed = issued.findLastIndex(isFlush) + 1;
   const writes = issued.slice(0, flushed).filter((event) => !isFlush(event));
   if (cut.loss === 'dropped') return writes;
-  const size = PIECE_BYTES[cut.loss];
+  const size = BLOCK_BYTES[cut.loss];
   const share = random.pick([0.5, 0.9]);
   for (const { timeMs, offset, data } of issued.slice(flushed)) {
     // ext4 itself does not survive a torn superblock.

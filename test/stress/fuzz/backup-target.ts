@@ -36,17 +36,17 @@ export const BACKUP_TARGET: Target = {
 /** @param random - if given, the contents are corrupted before they are hashed */
 function backup(random: SeededRandom | undefined): Uint8Array {
   const hash = createHash('sha256');
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   const add = (chunk: Uint8Array): void => {
     hash.update(chunk);
-    pieces.push(chunk, hash.copy().digest());
+    chunks.push(chunk, hash.copy().digest());
   };
   const header = random?.chance(0.5) === true ? mutate(HEADER, random) : HEADER;
   add(Buffer.from(`kvorum-backup 1 ${JSON.stringify(header)}\n`));
   const records = random?.chance(0.7) === true ? damage(RECORDS, random) : RECORDS;
   if (records.length > 0) add(Buffer.concat([lengthOf(records.length), records]));
   add(lengthOf(0));
-  return Buffer.concat(pieces);
+  return Buffer.concat(chunks);
 }
 
 function lengthOf(length: number): Uint8Array {

@@ -35,13 +35,13 @@ export const CERTIFICATE_TARGET: Target = {
   attack: (random) => {
     const chain = parse(damagedCertificate(ROOT, random).cert);
     const expectation = { authorities: AUTHORITIES, intermediates: chain, purpose: 'client' } as const;
-    const verdicts = chain.map((certificate) => {
+    const results = chain.map((certificate) => {
       for (const read of READERS) read(certificate);
       problems.chainOf(certificate, expectation);
       problems.problemOfHost(certificate, 'a.test');
       return problems.certificateProblem(certificate, expectation);
     });
-    return verdicts.length > 0 && verdicts[0] === undefined ? 'taken' : 'refused';
+    return results.length > 0 && results[0] === undefined ? 'taken' : 'refused';
   },
 };
 

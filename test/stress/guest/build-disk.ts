@@ -35,13 +35,13 @@ export async function buildDisk(): Promise<string> {
   rmSync(CACHE, { recursive: true, force: true });
   mkdirSync(CACHE);
   await using sweeper = new Sweeper('guest-disk');
-  const { folder } = sweeper;
+  const { folder: directory } = sweeper;
   // Overlay layers cannot sit on the overlay of a container in which this may run.
-  await shell('mount', '-t', 'tmpfs', 'tmpfs', folder);
-  const root = join(folder, 'root');
+  await shell('mount', '-t', 'tmpfs', 'tmpfs', directory);
+  const root = join(directory, 'root');
   await shell('cp', '--archive', join(SYSTEM, 'root'), root);
   await installPackage(root);
-  await installImages(root, folder);
+  await installImages(root, directory);
   await shell('mke2fs', '-q', '-t', 'ext4', '-d', root, `${disk}.partial`, '24G');
   renameSync(`${disk}.partial`, disk);
   return disk;

@@ -34,17 +34,18 @@ const port = Number(flags.port);
 // The current trial must finish, since Ctrl-C does not reach its processes.
 const stopping = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stopping.abort());
-const isOver = (): boolean => stopping.signal.aborted || performance.now() > Number(flags.minutes) * 60_000;
+const isFinished = (): boolean =>
+  stopping.signal.aborted || performance.now() > Number(flags.minutes) * 60_000;
 const tally: Record<string, number> = {};
 
 for (const name of shuffle(flags.only.split(','))) {
-  if (isOver()) break;
+  if (isFinished()) break;
   const scenario = SCENARIOS[name];
   if (scenario === undefined) throw new Error(`--only takes ${Object.keys(SCENARIOS).join(', ')}`);
   const { state, points } = await runUndisturbed(scenario, port);
   console.info(`${name}: ${points.length} points, ${JSON.stringify(state)}`);
   for (const [at, point] of shuffle(points).slice(0, Number(flags.points)).entries()) {
-    if (isOver()) break;
+    if (isFinished()) break;
     const how = KINDS[(at + Number(flags.seed)) % KINDS.length]!;
     const outcome = await runTrial(scenario, { ...point, how }, state, port).catch((error: unknown) => {
       console.error(

@@ -89,10 +89,10 @@ export class Workspace implements AsyncDisposable {
   start(line: string, interruption?: Interruption): StartedCommand {
     const log = join(this.#root, `command-${++this.#commands}`);
     writeFileSync(log, '');
-    const words = line
+    const args = line
       .replaceAll(/PORT(?:\+(\d+))?/g, (_, offset = 0) => String(this.port + Number(offset)))
       .split(' ');
-    const program = words[0]!.endsWith('.mjs') ? [] : [programPath()];
+    const program = args[0]!.endsWith('.mjs') ? [] : [programPath()];
     const env = {
       ...process.env,
       npm_config_prefer_offline: 'true',
@@ -103,7 +103,7 @@ export class Workspace implements AsyncDisposable {
       KVORUM_TIMEOUT: `${TIMEOUT_MS}ms`,
       SIDE_EFFECTS: JSON.stringify({ log, interruption }),
     };
-    const child = spawn(process.execPath, ['--import', HOOK, ...program, ...words], {
+    const child = spawn(process.execPath, ['--import', HOOK, ...program, ...args], {
       cwd: this.pathOf(),
       env,
       detached: true,

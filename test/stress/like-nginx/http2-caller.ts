@@ -22,7 +22,7 @@ export class Http2Caller {
     const link = await (this.#link ??= this.#open());
     const connection = link.connection as Http2Connection;
     if (!connection.canSendRequest) return NO_RESPONSE;
-    const answer = await new Promise<RawResponse>((resolve) => {
+    const response = await new Promise<RawResponse>((resolve) => {
       const collector = new ResponseCollector(resolve);
       const { method, path, query, body, chunkBytes } = request;
       const { authority, fields } = readLines(request.headers);
@@ -43,7 +43,7 @@ export class Http2Caller {
       );
       if (chunkBytes !== undefined) collector.exchange.body(Buffer.from(body, 'latin1'), true);
     });
-    return answer;
+    return response;
   }
 
   close(): void {
@@ -66,12 +66,12 @@ export class Http2Caller {
 /** Collects a complete response. */
 class ResponseCollector implements ResponseHandler {
   exchange: Exchange | undefined;
-  readonly #onEnd: (answer: RawResponse) => void;
+  readonly #onEnd: (response: RawResponse) => void;
   #status = '';
   #headers: string[] = [];
   #body = '';
 
-  constructor(onEnd: (answer: RawResponse) => void) {
+  constructor(onEnd: (response: RawResponse) => void) {
     this.#onEnd = onEnd;
   }
 

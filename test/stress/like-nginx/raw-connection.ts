@@ -37,7 +37,7 @@ export class RawConnection {
     if (/^.*[^ -~\r]/.test(head)) this.close();
     const socket = (this.#socket ??= this.#open());
     this.#text = '';
-    const answer = await new Promise<RawResponse>((resolve) => {
+    const response = await new Promise<RawResponse>((resolve) => {
       this.#take = (isClosed) => {
         if (CONTINUE.test(this.#text)) {
           this.#text = this.#text.replace(CONTINUE, '');
@@ -51,8 +51,8 @@ export class RawConnection {
       socket.write(isLate ? head : head + body, 'latin1');
     });
     this.#take = () => undefined;
-    if (isLate || answer.headers.some((line) => /^connection: *close$/i.test(line))) this.close();
-    return answer;
+    if (isLate || response.headers.some((line) => /^connection: *close$/i.test(line))) this.close();
+    return response;
   }
 
   close(): void {

@@ -72,10 +72,13 @@ function only(who: string, lines: readonly string[], others: readonly string[]):
   return left.map((line) => `${who} ${JSON.stringify(line).slice(0, 300)}`);
 }
 
-function linesOf({ arrival, answer }: ProxyResult, formOf: (path: string) => string): readonly string[] {
-  const { status, headers, body } = answer;
+function linesOf(
+  { arrival, answer: response }: ProxyResult,
+  formOf: (path: string) => string,
+): readonly string[] {
+  const { status, headers, body } = response;
   // Each proxy has its own error pages for the requests that it rejects.
-  if (arrival === undefined) return [`answer: ${statusOf(answer)}`];
+  if (arrival === undefined) return [`answer: ${statusOf(response)}`];
   const [path = '', ...query] = arrival.target.split(/(?=\?)/);
   return [
     `${arrival.service}: ${arrival.method} ${formOf(path)}${query.join('')}`,

@@ -40,9 +40,9 @@ export async function runLikeNginx(options: LikeNginxOptions): Promise<readonly 
   const services = new RecordingServices();
   try {
     const ports = await Promise.all(ROUTES.map(async ({ to }) => [to, await services.start(to)] as const));
-    await using place = await GatewayDeployment.start();
+    await using deployment = await GatewayDeployment.start();
     const urls = ports.map(([service, port]) => [service, { urls: [`http://127.0.0.1:${port}`] }] as const);
-    await place.apply({ shop: false, routes: ROUTES, services: Object.fromEntries(urls) });
+    await deployment.apply({ shop: false, routes: ROUTES, services: Object.fromEntries(urls) });
     const [http2Port = 0] = await freePorts(1);
     await using nginx = await ExternalProxy.create('nginx', nginxSettings({ http2Port }));
     const exported = ports.map(([service, port]) => ({
@@ -57,7 +57,7 @@ export async function runLikeNginx(options: LikeNginxOptions): Promise<readonly 
       (await nginx.ask()).status === 0 ? undefined : true,
     );
     services.arrivals.clear();
-    const port = Number(new URL(place.url).port);
+    const port = Number(new URL(deployment.url).port);
     const proxies = [
       { port, http2: new Http2Caller(port) },
       { port: nginx.port, http2: new Http2Caller(http2Port) },
@@ -164,16 +164,16 @@ class Lane {
    * Retries once, because nginx silently closes the connection after a response that was sent before the request body ended.
    */
   async #askNginx(request: OrdinaryRequest): Promise<RawResponse> {
-    const answer = await this.#nginx.ask(request);
-    return answer.status === 'none' ? this.#nginx.ask(request) : answer;
+    const response = await this.#nginx.ask(request);
+    return response.status === 'none' ? this.#nginx.ask(request) : response;
   }
 
-  #passage(answer: RawResponse): ProxyResult {
-    const line = answer.headers.find((each) => /^x-arrival: /i.test(each));
+  #passage(response: RawResponse): ProxyResult {
+    const line = response.headers.find((each) => /^x-arrival: /i.test(each));
     const id = line?.slice('X-Arrival: '.length) ?? '';
     const arrival = this.#services.arrivals.get(id);
     this.#services.arrivals.delete(id);
-    return { arrival, answer };
+    return { arrival, answer: response };
   }
 }
 

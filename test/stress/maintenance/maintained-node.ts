@@ -145,7 +145,7 @@ export class MaintainedNode implements AsyncDisposable {
   async whileShipping(task: Task): Promise<string> {
     const shipper = this.#spawn('backup', 'run', '--continuous', '--to', temporaryDirectory());
     const exited = once(shipper, 'exit');
-    const mark = async (): Promise<number> => {
+    const writeMarker = async (): Promise<number> => {
       const { revision } = await this.#target.client.kv.put('mark', '');
       await this.#until(
         'the shipping',
@@ -155,10 +155,10 @@ export class MaintainedNode implements AsyncDisposable {
       return revision;
     };
     try {
-      await mark();
-      const first = await mark();
+      await writeMarker();
+      const first = await writeMarker();
       await task();
-      return `${first + 1}-${await mark()}`;
+      return `${first + 1}-${await writeMarker()}`;
     } finally {
       shipper.kill();
       await exited;

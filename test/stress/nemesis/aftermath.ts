@@ -90,9 +90,9 @@ export function checkAll(
  */
 export function readFailures(cluster: LocalCluster): readonly string[] {
   const { directory, etcd } = cluster;
-  const folders = readdirSync(directory.path).filter((name) => /^n\d+$/.test(name));
+  const nodeDirectories = readdirSync(directory.path).filter((name) => /^n\d+$/.test(name));
   const logs = [
-    ...folders.map((name) => [name, directory.logPath(Number(name.slice(1)))] as const),
+    ...nodeDirectories.map((name) => [name, directory.logPath(Number(name.slice(1)))] as const),
     ...etcd.sidecars.partsOf(cluster).map(({ process }) => [process.title, process.logPath] as const),
   ];
   return logs.flatMap(([name, path]) => {

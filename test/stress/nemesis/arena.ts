@@ -82,13 +82,13 @@ export class Arena {
     const { path, nodes, nodeFlags, openFilesMax } = options;
     mkdirSync(path, { recursive: true });
     const arena = new Arena(options);
-    const places: LocalNodeAddress[] = [];
-    for (let id = 1; id <= nodes; id++) places.push({ id, ...(await arena.#allocateAddresses()) });
+    const addresses: LocalNodeAddress[] = [];
+    for (let id = 1; id <= nodes; id++) addresses.push({ id, ...(await arena.#allocateAddresses()) });
     arena.#cluster = await LocalCluster.create({
       path,
       size: nodes,
       firstPort: 0,
-      places,
+      places: addresses,
       nodeFlags,
       openFilesMax,
       environment: (id) => ({
@@ -103,7 +103,7 @@ export class Arena {
       arena.authority = new Authority(join(path, 'certificates'), arena.#cluster.clusterId);
       process.env['KVORUM_CA'] = arena.authority.file;
     }
-    await Promise.all(places.map((place) => arena.#equip(place)));
+    await Promise.all(addresses.map((address) => arena.#equip(address)));
     return arena;
   }
 
@@ -113,15 +113,15 @@ export class Arena {
 
   /** Starts one more node, which joins the cluster; returns its id. */
   async join({ replaces, wantsVote, onNamed }: Newcomer): Promise<NodeId> {
-    const place = await this.#allocateAddresses();
+    const nodeAddress = await this.#allocateAddresses();
     return joinNode(this.cluster, {
       wantsVote,
       replaces,
       timeoutMs: JOIN_TIMEOUT_MS,
-      place,
+      place: nodeAddress,
       prepare: (id) => {
         onNamed(id);
-        return this.#equip({ id, ...place });
+        return this.#equip({ id, ...nodeAddress });
       },
     });
   }
@@ -134,13 +134,13 @@ export class Arena {
   /** Swaps the addresses of two stopped nodes. */
   async swap(one: NodeId, other: NodeId): Promise<void> {
     const { cluster } = this;
-    const placeOf = (id: NodeId): Omit<ProxiedNode, 'id'> => ({
+    const addressesOf = (id: NodeId): Omit<ProxiedNode, 'id'> => ({
       address: cluster.addressOf(id),
       listen: cluster.listenOf(id),
     });
     await this.#moveTo([
-      { id: one, ...placeOf(other) },
-      { id: other, ...placeOf(one) },
+      { id: one, ...addressesOf(other) },
+      { id: other, ...addressesOf(one) },
     ]);
   }
 
@@ -149,10 +149,10 @@ export class Arena {
     return (await this.#allocateAddresses()).listen;
   }
 
-  async #moveTo(places: readonly ProxiedNode[]): Promise<void> {
-    for (const place of places) relocateNode(this.cluster, place);
-    for (const { id } of places) await this.network.remove(id);
-    for (const place of places) await this.network.add(place);
+  async #moveTo(addresses: readonly ProxiedNode[]): Promise<void> {
+    for (const address of addresses) relocateNode(this.cluster, address);
+    for (const { id } of addresses) await this.network.remove(id);
+    for (const address of addresses) await this.network.add(address);
   }
 
   /** Stops a node that is no longer a member, and removes its proxy, disk and clock. Its log file remains. */

@@ -318,7 +318,7 @@ test('a key that outlives its lease is detected', () => {
   expect(complaints(late).join()).toContain('a lease that was revoked');
 });
 
-function complaintsAboutRights(op: string, output: string): string {
+function complaintsAboutPermissions(op: string, output: string): string {
   const evidence = withOperation((operations) => {
     operations.push(call({ workload: 'rights', op, key: 'rights/a/key', output }));
   });
@@ -326,9 +326,9 @@ function complaintsAboutRights(op: string, output: string): string {
 }
 
 test('a user who can do more or less than the permissions allow is detected', () => {
-  expect(complaintsAboutRights('try-allowed', 'denied')).toContain('denied in spite of a right');
-  expect(complaintsAboutRights('try-forbidden', 'done')).toContain('done without a right');
-  expect(complaintsAboutRights('watch', 'hidden')).toContain('after the right was lost');
+  expect(complaintsAboutPermissions('try-allowed', 'denied')).toContain('denied in spite of a right');
+  expect(complaintsAboutPermissions('try-forbidden', 'done')).toContain('done without a right');
+  expect(complaintsAboutPermissions('watch', 'hidden')).toContain('after the right was lost');
 });
 
 test('a paused lock holder that writes after losing its lock is detected', () => {

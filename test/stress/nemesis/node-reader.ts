@@ -12,7 +12,7 @@ import { decodeServerFrames } from '../../../src/wire/server-codec.ts';
 import type { FinalKey, FinalState } from './checks/evidence.ts';
 import { SERVICE } from './workloads/registry.ts';
 
-const ANSWER_TIMEOUT_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 const PAGE = 1_000;
 
 /** Reads the whole state of one node directly from that node. Unlike a client, it does not follow the leader. */
@@ -32,7 +32,7 @@ export async function readNode(id: NodeId, address: string, userIds: readonly nu
 class NodeReader {
   readonly #id: NodeId;
   readonly #socket: WebSocket;
-  readonly #answers = new Map<number, ServerFrame>();
+  readonly #responses = new Map<number, ServerFrame>();
   #request = 0;
 
   private constructor(id: NodeId, socket: WebSocket) {
@@ -41,7 +41,7 @@ class NodeReader {
     socket.on('error', () => undefined); // an error surfaces as a missing response
     socket.on('message', (data: Buffer) => {
       for (const frame of decodeServerFrames(data))
-        if ('request' in frame) this.#answers.set(frame.request, frame);
+        if ('request' in frame) this.#responses.set(frame.request, frame);
     });
   }
 
@@ -105,9 +105,11 @@ class NodeReader {
     const request = ++this.#request;
     this.#socket.send(encodeClientFrames([{ kind: 'query', request, machine, body, consistency: 'stale' }]));
     const what = `an answer of node ${this.#id}`;
-    const answer = await waitUntil({ what, timeoutMs: ANSWER_TIMEOUT_MS }, () => this.#answers.get(request));
-    this.#answers.delete(request);
-    if (answer.kind !== 'result') throw new Error(`node ${this.#id}: ${JSON.stringify(answer)}`);
-    return answer.result as T;
+    const response = await waitUntil({ what, timeoutMs: RESPONSE_TIMEOUT_MS }, () =>
+      this.#responses.get(request),
+    );
+    this.#responses.delete(request);
+    if (response.kind !== 'result') throw new Error(`node ${this.#id}: ${JSON.stringify(response)}`);
+    return response.result as T;
   }
 }

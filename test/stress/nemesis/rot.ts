@@ -87,21 +87,21 @@ async function rot({ arena, random, problems }: Trial): Promise<void> {
 async function startAgain(cluster: LocalCluster, id: NodeId, damage: Damage): Promise<Outcome> {
   const log = cluster.directory.logPath(id);
   const seenBytes = readFileSync(log).length;
-  const said = (): string => readFileSync(log).subarray(seenBytes).toString();
+  const readNewLog = (): string => readFileSync(log).subarray(seenBytes).toString();
   for (let starts = 1; ; starts++) {
     await cluster.start([id]);
     if (await waitUntilRecovered(cluster, id)) {
       if (starts > 1) return 'crashed once';
-      const logged = [...EVENTS].find(([event]) => said().includes(event));
+      const logged = [...EVENTS].find(([event]) => readNewLog().includes(event));
       return logged?.[1] ?? 'harmless';
     }
-    if (said().includes(basename(damage.path)) && /node (failed|not started)/.test(said())) {
+    if (readNewLog().includes(basename(damage.path)) && /node (failed|not started)/.test(readNewLog())) {
       // The operator's next steps are tested elsewhere. Here the file is simply restored.
       repairFile(damage);
       await cluster.start([id]);
       if (await waitUntilRecovered(cluster, id)) return 'stopped, named the file';
     }
-    if (starts === STARTS_MAX) throw new Error(`the node does not come back:\n${said()}`);
+    if (starts === STARTS_MAX) throw new Error(`the node does not come back:\n${readNewLog()}`);
   }
 }
 

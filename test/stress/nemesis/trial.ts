@@ -51,8 +51,8 @@ export async function runTrial(
     await arena.start();
     const problems = await runAndCheck(arena, options, path, harm);
     for (const problem of problems) console.info(`PROBLEM: ${problem}`);
-    const verdict = 'nothing that was acknowledged was lost, and no answer was wrong';
-    console.info(problems.length === 0 ? verdict : `${problems.length} problems`);
+    const successMessage = 'nothing that was acknowledged was lost, and no answer was wrong';
+    console.info(problems.length === 0 ? successMessage : `${problems.length} problems`);
     console.info(`history and logs: ${path}; again: ${again}`);
     return problems.length === 0 ? 0 : 1;
   } finally {

@@ -27,12 +27,12 @@ const flags = scriptFlags('stress -- ordinary', {
   restarts: { type: 'string', default: '3' },
 });
 const [minutes, restarts] = [Number(flags.minutes), Number(flags.restarts)];
-const folder = mkdtempSync(join(tmpdir(), 'kvorum-ordinary-'));
+const directory = mkdtempSync(join(tmpdir(), 'kvorum-ordinary-'));
 
 /** Runs a `kvorum cluster` subcommand and returns its output. */
 async function cluster(...words: readonly string[]): Promise<string> {
-  const args = [programPath(), 'cluster', ...words, `--dir=${folder}/cluster`];
-  return (await promisify(execFile)(process.execPath, args, { cwd: folder })).stdout;
+  const args = [programPath(), 'cluster', ...words, `--dir=${directory}/cluster`];
+  return (await promisify(execFile)(process.execPath, args, { cwd: directory })).stdout;
 }
 
 const port = String(randomInt(20_000, 30_000));
@@ -59,7 +59,7 @@ for (let round = 0; round <= restarts; round++) {
 await load.stop();
 watch.kill();
 await cluster('stop');
-rmSync(folder, { recursive: true });
+rmSync(directory, { recursive: true });
 for (const { message } of hook.received)
   console.error(`${message.since} ${message.state} ${message.name} ${message.subject}: ${message.text}`);
 console.info(`${minutes} min, ${restarts} rolling restarts: ${hook.received.length} alerts`);

@@ -25,13 +25,13 @@ export const AUTH_COMMANDS: RequestGenerators<AuthCommand['kind']> = {
   'put-role': (draw) => {
     const name = draw.chance(0.5) ? 'new-role' : draw.role();
     const owned = draw.content.users.get(draw.user)?.filter(({ may }) => may === 'own') ?? [];
-    const rights = Array.from({ length: draw.random.integer(0, 2) }, () =>
+    const permissions = Array.from({ length: draw.random.integer(0, 2) }, () =>
       owned.length > 0 && draw.chance(0.7) ? draw.pick(owned) : drawPermission(draw.random),
     );
     const roles = draw.chance(0.3) ? [draw.role()] : [];
     const { content } = draw;
-    const all = [...rights, ...[name, ...roles].flatMap((role) => content.roles.get(role) ?? [])];
-    return { body: { name, rights, roles }, need: (may) => mayPassOn(may, all) };
+    const all = [...permissions, ...[name, ...roles].flatMap((role) => content.roles.get(role) ?? [])];
+    return { body: { name, rights: permissions, roles }, need: (may) => mayPassOn(may, all) };
   },
   'delete-role': (draw) => aboutRole(draw, 'name', {}),
   grant: (draw) => aboutRole(draw, 'role', { user: draw.user }),

@@ -38,11 +38,11 @@ export function comparePermissions(seed: number, requests: number): Comparison {
   for (let done = 0; done < requests; done++) {
     if (done % REQUESTS_PER_STORE === REQUESTS_PER_STORE - 1) world = createWorld(random);
     const user = random.pick([...world.content.users.keys()]);
-    const { asked, need } = drawAccessRequest(new Draw(random, world.content, user), world);
+    const { asked: request, need } = drawAccessRequest(new Draw(random, world.content, user), world);
     const may = mayOf(world.content.users.get(user) ?? []);
     const isAllowed = need(may);
     if (isAllowed) allowed++;
-    const missing = missingPermission(world.store.tree, user, asked);
+    const missing = missingPermission(world.store.tree, user, request);
     // A denial must name a permission that the user does not have.
     const isTrue =
       missing === undefined || !may(missing.may, missing.machine, between(missing.from, missing.to));
@@ -50,7 +50,7 @@ export function comparePermissions(seed: number, requests: number): Comparison {
     const expected = isAllowed ? 'allowed' : 'refused';
     differences.push({
       user,
-      asked,
+      asked: request,
       expected,
       told: missing === undefined ? 'allowed' : describeDenial(user, missing),
     });

@@ -10,12 +10,12 @@ const KV = 'kv';
 function change(draw: Draw, isReading: boolean, fields: object): GeneratedRequest {
   const key = draw.key();
   const expect = draw.pick([{ version: 1 }, { modRevision: 0 }, { value: VALUE }]);
-  const asked: { expect?: object; previous?: boolean } = draw.some({ expect, previous: draw.chance(0.5) });
+  const options: { expect?: object; previous?: boolean } = draw.some({ expect, previous: draw.chance(0.5) });
   const lock = draw.key();
   const fence = draw.chance(0.2) ? { lock, token: 1 } : undefined;
-  const reads = isReading || asked.expect !== undefined || asked.previous === true;
+  const reads = isReading || options.expect !== undefined || options.previous === true;
   return {
-    body: { ...fields, key, ...(isReading && { expect }), ...asked, ...(fence && { fence }) },
+    body: { ...fields, key, ...(isReading && { expect }), ...options, ...(fence && { fence }) },
     need: (may) =>
       may('write', KV, only(key)) &&
       (!reads || may('read', KV, only(key))) &&

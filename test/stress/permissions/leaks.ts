@@ -75,27 +75,27 @@ class GuardedStore {
   /** Makes one request, and reports any problem with its response. */
   request(random: SeededRandom, user: string): LeakCheck {
     const { content, store } = this.world;
-    const { asked, need } = drawAccessRequest(new Draw(random, content, user), this.world);
-    if (asked.kind === 'part') return NO_SECRETS;
+    const { asked: request, need } = drawAccessRequest(new Draw(random, content, user), this.world);
+    if (request.kind === 'part') return NO_SECRETS;
     const may = mayOf(content.users.get(user) ?? []);
     const isAllowed = need(may);
-    if (asked.kind === 'watch')
+    if (request.kind === 'watch')
       return isAllowed
-        ? this.#checkForLeaks(may, asked, this.#seenBy(asked.machine, asked.selection))
+        ? this.#checkForLeaks(may, request, this.#seenBy(request.machine, request.selection))
         : NO_SECRETS;
     // These requests would make the model out of date, or depend on changes made by other requests.
     const isOutside = /"(kvorum-auth|sessions|revoke|time-to-live|requests)"/;
-    if (isOutside.test(JSON.stringify([asked.machine, asked.body]))) return NO_SECRETS;
-    const body = withIds(asked.body, this.#ids);
-    if (asked.kind === 'query')
+    if (isOutside.test(JSON.stringify([request.machine, request.body]))) return NO_SECRETS;
+    const body = withIds(request.body, this.#ids);
+    if (request.kind === 'query')
       return isAllowed
-        ? this.#checkForLeaks(may, asked, store.root.query(store.tree, asked.machine, body))
+        ? this.#checkForLeaks(may, request, store.root.query(store.tree, request.machine, body))
         : NO_SECRETS;
-    const outcome = this.#apply(random, user, asked.machine, body);
+    const outcome = this.#apply(random, user, request.machine, body);
     const isDenied = outcome.kind === 'refused' && outcome.code === 'DENIED';
     if (isDenied === isAllowed)
-      return { secrets: 0, problem: `${JSON.stringify(asked)} was ${isDenied ? 'denied' : 'done'}` };
-    return this.#checkForLeaks(may, asked, outcome);
+      return { secrets: 0, problem: `${JSON.stringify(request)} was ${isDenied ? 'denied' : 'done'}` };
+    return this.#checkForLeaks(may, request, outcome);
   }
 
   #seenBy(machine: string, selection: KeySelection): readonly StoreEvent[] {
@@ -105,11 +105,11 @@ class GuardedStore {
     );
   }
 
-  #checkForLeaks(may: ReturnType<typeof mayOf>, asked: object, answer: unknown): LeakCheck {
-    const secrets = secretsIn(answer);
+  #checkForLeaks(may: ReturnType<typeof mayOf>, request: object, result: unknown): LeakCheck {
+    const secrets = secretsIn(result);
     const leaked = secrets.find(([machine, key]) => !may('read', machine, only(key)));
     if (leaked === undefined) return { secrets: secrets.length };
-    return { secrets: 0, problem: `${JSON.stringify(asked)} showed ${JSON.stringify(leaked)}` };
+    return { secrets: 0, problem: `${JSON.stringify(request)} showed ${JSON.stringify(leaked)}` };
   }
 
   #apply(random: SeededRandom, user: string, machine: string, body: unknown): ReturnType<Store['applyRaw']> {

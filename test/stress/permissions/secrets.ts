@@ -12,15 +12,15 @@ export function secretOf(machine: string, key: string): Uint8Array {
 }
 
 /** Returns the storage locations of all secrets in a response. */
-export function secretsIn(answer: unknown): readonly (readonly [machine: string, key: string])[] {
-  if (typeof answer === 'string') {
-    return Array.from(answer.matchAll(/<<([\w-]+)\|([0-9a-f]*)>>/g), ([, machine = '', hex = '']) => {
+export function secretsIn(result: unknown): readonly (readonly [machine: string, key: string])[] {
+  if (typeof result === 'string') {
+    return Array.from(result.matchAll(/<<([\w-]+)\|([0-9a-f]*)>>/g), ([, machine = '', hex = '']) => {
       return [machine, Buffer.from(hex, 'hex').toString('latin1')] as const;
     });
   }
-  if (answer instanceof Uint8Array) return secretsIn(Buffer.from(answer).toString('latin1'));
-  if (typeof answer !== 'object' || answer === null) return [];
-  return Object.values(answer).flatMap(secretsIn);
+  if (result instanceof Uint8Array) return secretsIn(Buffer.from(result).toString('latin1'));
+  if (typeof result !== 'object' || result === null) return [];
+  return Object.values(result).flatMap(secretsIn);
 }
 
 /** Ids of the shop's records, by the name of the field that refers to them. */

@@ -90,10 +90,10 @@ export function createWorld(random: SeededRandom): World {
   const leases = createLeases(store, random);
   const roles = new Map(BUILT_IN_ROLES);
   for (let at = 1; at <= USERS; at++) {
-    const rights = Array.from({ length: random.integer(0, 4) }, () => drawPermission(random));
+    const permissions = Array.from({ length: random.integer(0, 4) }, () => drawPermission(random));
     const included = random.chance(0.2) ? [random.pick([...roles.keys()])] : [];
-    store.run('kvorum-auth', { kind: 'put-role', name: `role-${at}`, rights, roles: included });
-    roles.set(`role-${at}`, [...rights, ...included.flatMap((role) => roles.get(role) ?? [])]);
+    store.run('kvorum-auth', { kind: 'put-role', name: `role-${at}`, rights: permissions, roles: included });
+    roles.set(`role-${at}`, [...permissions, ...included.flatMap((role) => roles.get(role) ?? [])]);
   }
   const users = new Map<string, readonly Permission[]>();
   const withPassword = new Set<string>();

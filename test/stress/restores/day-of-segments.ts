@@ -29,12 +29,20 @@ const flags = scriptFlags('stress -- day-of-segments', {
 });
 const [count, address] = [Number(flags.segments), `127.0.0.1:${flags.port}`];
 const scratch = mkdtempSync(join(tmpdir(), 'kvorum-day-'));
-const folder = flags.dir === '' ? join(scratch, 'backups') : flags.dir;
-const keyFile = join(folder, 'key');
+const backupDirectory = flags.dir === '' ? join(scratch, 'backups') : flags.dir;
+const keyFile = join(backupDirectory, 'key');
 try {
   if (!existsSync(keyFile)) await fill();
   const beganMs = performance.now();
-  const words = ['backup', 'restore', folder, join(scratch, 'data'), '--latest', '--identity', keyFile];
+  const words = [
+    'backup',
+    'restore',
+    backupDirectory,
+    join(scratch, 'data'),
+    '--latest',
+    '--identity',
+    keyFile,
+  ];
   process.exitCode = spawnSync(process.execPath, [programPath(), ...words], { stdio: 'inherit' }).status ?? 1;
   console.info(`${count} segments restored in ${((performance.now() - beganMs) / 1_000).toFixed(1)} s`);
 } finally {
@@ -53,13 +61,13 @@ async function fill(): Promise<void> {
   const encoding = { recipients: [await identityToRecipient(identity)], isCompressed: true };
   const store = async (name: string, bytes: Uint8Array): Promise<void> =>
     writeFileSync(
-      join(folder, name),
+      join(backupDirectory, name),
       await buffer((await encodeStream(Readable.from([bytes]), encoding)).bytes),
     );
   const names = new BackupNames(await describeCluster(client), 'main', { isEncrypted: true });
   const [reader, { signal }] = [new LogReader(client), new AbortController()];
   let afterIndex = (await reader.read(undefined, signal)).header.lastIndex;
-  mkdirSync(join(folder, LOG_DIRECTORY), { recursive: true });
+  mkdirSync(join(backupDirectory, LOG_DIRECTORY), { recursive: true });
   const backup = await fetch(`http://${address}/backup`, { method: 'POST' });
   await store(names.nameAt(Date.now()), new Uint8Array(await backup.arrayBuffer()));
   for (let written = 0; written < count;) {

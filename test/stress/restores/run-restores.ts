@@ -51,15 +51,15 @@ const LOCKS = ['', '/log', '/at-work'].map((name) => `kvorum/backup/main${name}`
 export async function runRestores(options: RestoresOptions): Promise<RestoresResult> {
   const { path, firstPort, say } = options;
   const random = new SeededRandom(options.seed);
-  const folder = join(path, 'backups');
-  mkdirSync(folder);
+  const backupDirectory = join(path, 'backups');
+  mkdirSync(backupDirectory);
   const nodeFlags = [`--machine=${MODULE}`];
   const cluster = await LocalCluster.create({ path: join(path, 'cluster'), firstPort, size: 3, nodeFlags });
   const client = connect(cluster.endpoints, { timeoutMs: TIMEOUT_MS });
   const load = new ModelledLoad(client, random);
   try {
     await cluster.start();
-    await loadUnderFaults({ ...options, cluster, client, folder }, load);
+    await loadUnderFaults({ ...options, cluster, client, folder: backupDirectory }, load);
     const { logRanges = [], runs } = await new BackupsClient(client).list();
     await client.close();
     await cluster.killAll();
@@ -75,17 +75,17 @@ export async function runRestores(options: RestoresOptions): Promise<RestoresRes
         ? random.pick(load.insideBatches)
         : random.integer(from.revision, to.revision);
       if (!isExact(revision)) continue;
-      const found = await check.differences(folder, revision);
+      const found = await check.differences(backupDirectory, revision);
       say(`revision ${revision}${isInBatch ? ', inside a batch' : ''}: ${found.length} differences`);
       problems.push(...found);
       restored.push(revision);
     }
-    const segments = (await listSegments(new DiskStorage(), join(folder, 'log'))).length;
+    const segments = (await listSegments(new DiskStorage(), join(backupDirectory, 'log'))).length;
     const first = present(
       runs.findLast(({ fault }) => fault === undefined),
       'there is a full backup',
     );
-    problems.push(...(await check.damage(join(folder, first.file))));
+    problems.push(...(await check.damage(join(backupDirectory, first.file))));
     return { changes: load.changes, segments, restored, problems };
   } finally {
     await client.close();
@@ -100,19 +100,19 @@ interface Field extends RestoresOptions {
 }
 
 async function loadUnderFaults(field: Field, load: ModelledLoad): Promise<void> {
-  const { path, cluster, client, folder, kills, say } = field;
-  const words = [
+  const { path, cluster, client, folder: backupDirectory, kills, say } = field;
+  const args = [
     'backup',
     'run',
     '--to',
-    folder,
+    backupDirectory,
     '--keep-last',
     '9',
     '--endpoints',
     cluster.endpoints.join(','),
   ];
   const start = (): ChildProcess => {
-    const child = launch([...words, '--continuous']);
+    const child = launch([...args, '--continuous']);
     child.stderr?.on('data', (text: Buffer) => appendFileSync(join(path, 'backup.log'), text));
     return child;
   };
@@ -147,7 +147,7 @@ async function loadUnderFaults(field: Field, load: ModelledLoad): Promise<void> 
       backup = start();
       await cluster.start([leader]);
       say(`killed node ${leader}, the leader, and the backup process; ${load.changes} changes so far`);
-      if (kill === Math.ceil(kills / 2)) await kvorum(...words, '--once');
+      if (kill === Math.ceil(kills / 2)) await kvorum(...args, '--once');
     }
     await shipped();
     stopping.abort();

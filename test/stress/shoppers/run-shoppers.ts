@@ -38,7 +38,7 @@ const SIGN_UP_CONCURRENCY = 16;
  * shop's records with the responses that the shoppers received.
  */
 export async function runShoppers(options: ShoppersOptions): Promise<ShoppersResult> {
-  const { path, firstPort, pieces, say } = options;
+  const { path, firstPort, pieces: stock, say } = options;
   const cluster = await LocalCluster.create({ path, firstPort, size: 3 });
   const { shop } = cluster;
   await cluster.start();
@@ -47,7 +47,7 @@ export async function runShoppers(options: ShoppersOptions): Promise<ShoppersRes
     await shop.start(cluster);
     await waitUntilReady(shop.sidecars.partsOf(cluster));
     await using client = connect(cluster.endpoints, { timeoutMs: 60_000 });
-    await client.shop.products.add({ sku: SKU, name: 'Rare', priceMinor: 1_999, stock: pieces });
+    await client.shop.products.add({ sku: SKU, name: 'Rare', priceMinor: 1_999, stock: stock });
     const web = new Web(shop.urls);
     const shoppers = makeShoppers(options, web, shop.directory.key());
     for (let at = 0; at < shoppers.length; at += SIGN_UP_CONCURRENCY)

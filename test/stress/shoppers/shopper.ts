@@ -46,8 +46,8 @@ export class Shopper {
     const person = { name, email: `${name}@example.org`, password: `password of ${name}` };
     expectStatus(await web.send({ method: 'POST', path: '/v1/users', body: person, key: this.#key() }), 201);
     const login = { name, password: person.password };
-    const answer = await web.send({ method: 'POST', path: '/v1/sessions', body: login, key: this.#key() });
-    this.#token = (expectStatus(answer, 201) as { readonly token: string }).token;
+    const response = await web.send({ method: 'POST', path: '/v1/sessions', body: login, key: this.#key() });
+    this.#token = (expectStatus(response, 201) as { readonly token: string }).token;
   }
 
   /** Fills a cart, and buys it if the product is in stock. `mayCancel` says whether the shopper may give up. */
@@ -80,7 +80,7 @@ export class Shopper {
         key: this.#key(),
       });
     const reports = await Promise.all(random.chance(0.2) ? [report(), report()] : [report()]);
-    for (const answer of reports) expectStatus(answer, 200);
+    for (const response of reports) expectStatus(response, 200);
     this.bought.push({ orderId: id, reference, amountMinor: total.amountMinor });
   }
 

@@ -20,13 +20,13 @@ const flags = scriptFlags('stress -- shoppers', {
 });
 
 const path = mkdtempSync(join(tmpdir(), 'kvorum-shoppers-'));
-const pieces = Number(flags.pieces);
+const stock = Number(flags.pieces);
 const result = await runShoppers({
   path,
   firstPort: randomInt(20_000, 30_000),
   shoppers: Number(flags.shoppers),
   carts: Number(flags.carts),
-  pieces,
+  pieces: stock,
   kills: Number(flags.kills),
   seed: Number(flags.seed),
   say: (line) => console.info(line),
@@ -36,8 +36,8 @@ console.info(`
 carts               ${carts}
 leaders killed      ${killed}
 requests repeated   ${repetitions}
-pieces sold         ${sold} of ${pieces}
+pieces sold         ${sold} of ${stock}
 charged twice       ${chargedTwice}`);
 for (const problem of problems) console.error(`wrong: ${problem}`);
-if (problems.length > 0 || sold !== pieces) process.exitCode = 1;
+if (problems.length > 0 || sold !== stock) process.exitCode = 1;
 console.info(`data and logs: ${path}`);

@@ -40,8 +40,8 @@ export class Web {
   async send(request: WebRequest): Promise<WebResponse> {
     const deadlineMs = performance.now() + TOTAL_TIMEOUT_MS;
     while (performance.now() < deadlineMs) {
-      const answer = await this.#try(request);
-      if (answer !== undefined) return answer;
+      const response = await this.#try(request);
+      if (response !== undefined) return response;
       this.repetitions++;
       await sleep(RETRY_DELAY_MS);
     }

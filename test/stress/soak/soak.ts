@@ -40,12 +40,12 @@ interface Curve {
 }
 
 const flags = scriptFlags('stress -- soak', { minutes: { type: 'string', default: '45' } });
-const folder = mkdtempSync(join(tmpdir(), 'kvorum-soak-'));
+const directory = mkdtempSync(join(tmpdir(), 'kvorum-soak-'));
 const endpoints = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
 const members = endpoints.map((endpoint, at) => `${at + 1}=${endpoint}`).join(',');
 const processes = new Map(
   ['1', '2', '3'].map((id) => {
-    const words = [
+    const args = [
       'node',
       '--id',
       id,
@@ -54,28 +54,28 @@ const processes = new Map(
       '--cluster-id',
       'soak',
       '--dir',
-      join(folder, `n${id}`),
+      join(directory, `n${id}`),
     ];
-    return [`n${id}`, start([...words, ...NODE_FLAGS])];
+    return [`n${id}`, start([...args, ...NODE_FLAGS])];
   }),
 );
 try {
   process.exitCode = (await soak(Number(flags.minutes))) ? 0 : 1;
 } finally {
   for (const child of [...processes.values()].reverse()) if (child.kill()) await once(child, 'exit');
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }
 
 async function soak(minutes: number): Promise<boolean> {
   await using client = connect(endpoints, { timeoutMs: MINUTE_MS });
   await client.past.keep({ ageMs: MINUTE_MS });
-  mkdirSync(join(folder, 'backup'), { mode: 0o700 });
-  const to = ['--to', join(folder, 'backup'), '--endpoints', endpoints.join(',')];
+  mkdirSync(join(directory, 'backup'), { mode: 0o700 });
+  const to = ['--to', join(directory, 'backup'), '--endpoints', endpoints.join(',')];
   processes.set('backup', start(['backup', 'run', ...to, ...BACKUP_FLAGS]));
   const load = new SoakLoad(endpoints);
   const curves = [...processes].flatMap(([name, { pid = 0 }]) => [
     ...processCurves(name, pid),
-    { name: `${name} disk, MiB`, slack: 4, read: () => bytesIn(join(folder, name)) / MIB, values: [] },
+    { name: `${name} disk, MiB`, slack: 4, read: () => bytesIn(join(directory, name)) / MIB, values: [] },
   ]);
   curves.push(...processCurves('client', process.pid));
   for (let passedMs = SAMPLE_MS; passedMs <= minutes * MINUTE_MS; passedMs += SAMPLE_MS) {

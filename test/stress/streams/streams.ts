@@ -36,9 +36,9 @@ const plain = createHttp1Server({ requestTimeout: 0 }, ({ url }, response) => {
 });
 await once(plain.listen(0, '127.0.0.1').unref(), 'listening');
 
-await using place = await GatewayDeployment.start();
+await using deployment = await GatewayDeployment.start();
 const urls = [`http://127.0.0.1:${(service.address() as AddressInfo).port}`];
-await place.apply({
+await deployment.apply({
   routes: [
     { path: '/*', to: 'a' },
     { path: '/plain/*', to: 'plain' },
@@ -50,9 +50,9 @@ await place.apply({
 });
 
 async function report(kind: string, closed: number, path: string, total = count): Promise<void> {
-  const { status } = await fetch(`${place.url}${path}`);
+  const { status } = await fetch(`${deployment.url}${path}`);
   console.info(`${kind}: ${total - closed} of ${total} streams are open, and another request got ${status}`);
-  console.info(formatResourceUsage(await place.first.holdings()));
+  console.info(formatResourceUsage(await deployment.first.holdings()));
   if (closed > 0 || status !== 200) process.exitCode = 1;
 }
 
@@ -61,7 +61,7 @@ for (const kind of ['grpc', 'ndjson']) {
   let closed = 0;
   arrived = 0;
   for (let sent = 0; sent < count;) {
-    const session = connect(place.url);
+    const session = connect(deployment.url);
     sessions.push(session);
     const headers = { ':method': 'POST', ':path': `/${kind}`, 'content-type': `application/${kind}` };
     for (const end = Math.min(count, sent + STREAMS_PER_SESSION); sent < end; sent++)
@@ -84,7 +84,7 @@ if (plainCount < count) console.info(`the open-file limit allows only ${plainCou
 let ended = 0;
 const openPlain = (): Promise<unknown> =>
   new Promise((resolve) => {
-    get(`${place.url}/plain/ndjson`, { agent: false }, (response) => resolve(response.resume()))
+    get(`${deployment.url}/plain/ndjson`, { agent: false }, (response) => resolve(response.resume()))
       .on('error', resolve)
       .on('close', () => ended++);
   });

@@ -9,7 +9,7 @@ const gateway = new Machine('kvorum-gateway');
 const sessions = new Machine('sessions');
 
 const PAGE = { limit: 1_000 };
-const rights = (count: number): object[] =>
+const createPermissions = (count: number): object[] =>
   list(count, (at) => ({ machine: 'kv', may: 'read', from: `${at}/`, to: `${at}0` }));
 const user = (at: number): string => `user-${at}`;
 
@@ -17,7 +17,7 @@ export const AUTH_CASES: readonly TurnCase[] = [
   auth.fill(
     'put-role',
     9_900,
-    (at) => ({ name: `role-${at}`, rights: rights(at % 10 === 0 ? 1_000 : 5) }),
+    (at) => ({ name: `role-${at}`, rights: createPermissions(at % 10 === 0 ? 1_000 : 5) }),
     16,
   ),
   auth.fill('put-user', 99_900, (at) => ({ name: user(at), roles: [`role-${COPIES}`] })),
@@ -50,7 +50,7 @@ const conditions = (source: number): object[] =>
     text: 'down',
     waitMs: 0,
   }));
-const place = { plan: 'daily', host: 'db1', place: '/backups' };
+const backupFields = { plan: 'daily', host: 'db1', place: '/backups' };
 
 export const OPERATION_CASES: readonly TurnCase[] = [
   alerts.fill(
@@ -71,17 +71,17 @@ export const OPERATION_CASES: readonly TurnCase[] = [
   alerts.query('events', '1,000 events', PAGE),
   backup.command('plan', 'one plan', { plan: 'daily', everyMs: DAY_MS, lateMs: DAY_MS, schedule: 'daily' }),
   backup.fill('report', 400, (at) => ({
-    ...place,
+    ...backupFields,
     slotMs: at,
     tookMs: 1,
     file: `file-${at}`,
     bytes: 1,
     revision: 1,
   })),
-  backup.fill('record-lost', 2_000, (at) => ({ ...place, file: `lost-${at}` })),
+  backup.fill('record-lost', 2_000, (at) => ({ ...backupFields, file: `lost-${at}` })),
   backup.query('list', '200 backups'),
   backup.query('history', '2,000 lost files'),
-  backup.command('forget-lost', '2,000 lost files', { place: place.place, files: 'lost-' }),
+  backup.command('forget-lost', '2,000 lost files', { place: backupFields.place, files: 'lost-' }),
   gateway.fill(
     'apply',
     120,

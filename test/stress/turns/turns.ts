@@ -13,7 +13,7 @@ import { TurnGauge } from './turn-gauge.ts';
 import { TURN_GROUPS } from './turn-groups.ts';
 
 const TARGET_MS = 100;
-const PATIENCE = { timeoutMs: 300_000, silenceMaxMs: 300_000 };
+const TIMEOUTS = { timeoutMs: 300_000, silenceMaxMs: 300_000 };
 /** Time for the gauge's next timer, and for work that follows a response. */
 const REST_MS = 100;
 
@@ -39,7 +39,7 @@ async function runGroup(group: string): Promise<void> {
     nodeFlags: group === 'operations' ? [`--machine=${import.meta.dirname}/../restores/ledger.js`] : [],
     environment: gauge.environment,
   });
-  const client = connect(target.cluster.endpoints, PATIENCE);
+  const client = connect(target.cluster.endpoints, TIMEOUTS);
   try {
     await target.start();
     for (const each of cases) await runCase(client, each);

@@ -11,7 +11,7 @@ export class VirtualProxy {
   readonly hosts: Set<string | undefined> = new Set();
   readonly #targets: readonly { readonly host: string }[];
   readonly #clients = new Set<VirtualSocket>();
-  #turn = 0;
+  #nextTarget = 0;
 
   constructor(host: string, targets: readonly { readonly host: string }[]) {
     this.process = World.current.spawn(host);
@@ -20,7 +20,7 @@ export class VirtualProxy {
       World.current.network.listen(80, (client) => {
         this.#clients.add(client);
         client.on('error', () => undefined).once('close', () => this.#clients.delete(client));
-        this.#forward(client, this.#turn++, targets.length);
+        this.#forward(client, this.#nextTarget++, targets.length);
       }),
     );
   }

@@ -37,8 +37,8 @@ export function commandLineError(line: string, program: Command, isInstalled = f
 
 /** Strips a leading group or `help`, so that `service run` and `help run` both become `run`. */
 function withoutGroup(words: readonly string[]): readonly string[] {
-  const [place = '', name = ''] = words;
-  const isInner = place === 'help' || Object.hasOwn(SUBCOMMANDS[place] ?? {}, name);
+  const [group = '', name = ''] = words;
+  const isInner = group === 'help' || Object.hasOwn(SUBCOMMANDS[group] ?? {}, name);
   return isInner ? words.slice(1) : words;
 }
 
@@ -51,10 +51,10 @@ function npmError([, verb = '', ...rest]: readonly string[]): string | undefined
 }
 
 /** Resolves the arguments to a subcommand, and checks its flags. */
-function kvorumError(words: readonly string[], program: Command): string | undefined {
+function kvorumError(args: readonly string[], program: Command): string | undefined {
   let command = program;
   let isNamed = false;
-  for (const [at, word] of words.entries()) {
+  for (const [at, word] of args.entries()) {
     if (word === '|' || word === '>' || word === '&&') break;
     if (word === '--') break;
     if (word.startsWith('-') && word !== '-' && !/^-\d/.test(word)) {
@@ -65,7 +65,7 @@ function kvorumError(words: readonly string[], program: Command): string | undef
     const next = command.commands.find((each) => each.name() === word || each.aliases().includes(word));
     if (next !== undefined && !isNamed) command = next;
     else if (command.commands.length > 0 && !isNamed) {
-      if (!/^[A-Z…]/.test(word) && words[at - 1]?.startsWith('-') !== true)
+      if (!/^[A-Z…]/.test(word) && args[at - 1]?.startsWith('-') !== true)
         return `there is no command ${word}`;
     } else isNamed = true;
   }

@@ -40,9 +40,9 @@ export function createProject(directory: string): void {
 
 /** Writes a block into its page's directory, at the same line number as on the page. Returns the file's path. */
 export function writeBlock(directory: string, { page, line, language, text, file }: CodeBlock): string {
-  const folder = join(directory, page.replaceAll('/', '-'));
-  mkdirSync(folder, { recursive: true });
-  const path = join(folder, file ?? `line-${line}.${language}`);
+  const pageDirectory = join(directory, page.replaceAll('/', '-'));
+  mkdirSync(pageDirectory, { recursive: true });
+  const path = join(pageDirectory, file ?? `line-${line}.${language}`);
   writeFileSync(path, `${'\n'.repeat(line)}${text}\nexport {};\n`);
   return path;
 }

@@ -29,7 +29,7 @@ interface WrittenSamples {
 
 let withStore: WrittenSamples;
 let withoutStore: WrittenSamples;
-const away = await refusingPorts(3);
+const unreachable = await refusingPorts(3);
 
 /** Writes all of the manual's samples into a directory of the project. */
 function write(directory: string, nodes: readonly number[]): WrittenSamples {
@@ -84,13 +84,13 @@ beforeAll(async () => {
   ]);
   const first = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   withStore = write('with-store', [first, first + 1, first + 2]);
-  withoutStore = write('without-store', away.ports);
+  withoutStore = write('without-store', unreachable.ports);
   expect(compile(project, { ...STRIPPABLE, noEmit: RUNS_TYPESCRIPT })).toEqual([]);
   await npx('cluster', 'start', '--detach', '--port', String(first), '--machine', pathOf('counter.ts'));
 });
 
 afterAll(async () => {
-  away.release();
+  unreachable.release();
   await npx('cluster', 'stop');
 });
 
@@ -190,8 +190,8 @@ async function untilWorking(endpoints: readonly string[]): Promise<void> {
 async function untilJoined(port: number): Promise<void> {
   const url = `http://127.0.0.1:${port}`;
   await until('the answer of a service to health checks', async () => {
-    const answer = await fetch(`${url}/livez`).catch(() => undefined);
-    return (await answer?.text()) === 'ok\n';
+    const response = await fetch(`${url}/livez`).catch(() => undefined);
+    return (await response?.text()) === 'ok\n';
   });
   await (await fetch(`${url}/users/7`, { headers: { 'x-kvorum-caller': 'key.caller.proof' } })).text();
 }

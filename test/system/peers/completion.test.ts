@@ -12,26 +12,26 @@ const TIMEOUT_MS = 60_000;
 
 /** Creates a home directory with `kvorum` on the path, and one file in the directory where the shell starts. */
 function home(): { readonly folder: string; readonly env: NodeJS.ProcessEnv } {
-  const folder = temporaryDirectory();
-  mkdirSync(join(folder, 'bin'));
-  const program = join(folder, 'bin', 'kvorum');
+  const directory = temporaryDirectory();
+  mkdirSync(join(directory, 'bin'));
+  const program = join(directory, 'bin', 'kvorum');
   writeFileSync(program, `#!/bin/sh\nexec "${process.execPath}" "${PROGRAM}" "$@"\n`);
   chmodSync(program, 0o755);
-  mkdirSync(join(folder, 'here'));
-  writeFileSync(join(folder, 'here', 'my keys.pem'), '');
-  const path = `${join(folder, 'bin')}:${process.env['PATH']}`;
-  return { folder, env: { PATH: path, HOME: folder, TERM: 'dumb', LANG: 'C.UTF-8' } };
+  mkdirSync(join(directory, 'here'));
+  writeFileSync(join(directory, 'here', 'my keys.pem'), '');
+  const path = `${join(directory, 'bin')}:${process.env['PATH']}`;
+  return { folder: directory, env: { PATH: path, HOME: directory, TERM: 'dumb', LANG: 'C.UTF-8' } };
 }
 
 test('zsh completes commands and files on the first Tab', async () => {
-  const { folder, env } = home();
-  writeFileSync(join(folder, '_kvorum'), SCRIPTS.zsh);
+  const { folder: directory, env } = home();
+  writeFileSync(join(directory, '_kvorum'), SCRIPTS.zsh);
   writeFileSync(
-    join(folder, '.zshrc'),
+    join(directory, '.zshrc'),
     'fpath=(~ $fpath)\nautoload -Uz compinit\ncompinit -u\nPS1="ready> "\n',
   );
-  const here = join(folder, 'here');
-  for (const [typed, shown] of [
+  const here = join(directory, 'here');
+  for (const [typed, expected] of [
     ['kvorum leas\t', 'kvorum lease '],
     ['kvorum cert show --ca=m\t', String.raw`--ca=my\ keys.pem `],
   ] as const) {
@@ -46,18 +46,18 @@ test('zsh completes commands and files on the first Tab', async () => {
       );
     await until('ready> ');
     shell.stdin.write(typed);
-    await until(shown);
+    await until(expected);
     shell.stdin.end('\u0015exit\n');
   }
 });
 
 test('fish completes commands and files', async () => {
-  const { folder, env } = home();
-  const completions = join(folder, '.config', 'fish', 'completions');
+  const { folder: directory, env } = home();
+  const completions = join(directory, '.config', 'fish', 'completions');
   mkdirSync(completions, { recursive: true });
   writeFileSync(join(completions, 'kvorum.fish'), SCRIPTS.fish);
   const complete = async (line: string): Promise<string> => {
-    const options = { env, cwd: join(folder, 'here') };
+    const options = { env, cwd: join(directory, 'here') };
     return (await promisify(execFile)('fish', ['-c', 'complete -C $argv[1]', line], options)).stdout;
   };
   expect(await complete('kvorum leas')).toBe('lease\n');

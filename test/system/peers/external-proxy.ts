@@ -76,10 +76,10 @@ export class ExternalProxy implements AsyncDisposable {
 
   /** Sends a request over a new connection. */
   async ask(method: 'GET' | 'POST' = 'GET', path = '/search/', headers = {}): Promise<ProxyResponse> {
-    const asked = request({ port: this.port, host: '127.0.0.1', path, method, headers, agent: false });
-    asked.end(method === 'POST' ? 'text' : undefined);
+    const outgoing = request({ port: this.port, host: '127.0.0.1', path, method, headers, agent: false });
+    outgoing.end(method === 'POST' ? 'text' : undefined);
     try {
-      const [response] = await once(asked, 'response');
+      const [response] = await once(outgoing, 'response');
       let body = '';
       for await (const part of response) body += String(part);
       return { status: response.statusCode, body };
@@ -106,8 +106,8 @@ export class ExternalProxy implements AsyncDisposable {
 
 /** Keeps nginx's files out of the system directories. */
 export function inDirectory(text: string): string {
-  const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+  const tempPaths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (name) => `${name}_temp_path ${name};`,
   );
-  return `daemon off;\npid pid;\n${text.replace('http {', `http {\n  access_log off;\n  ${folders.join('\n  ')}`)}`;
+  return `daemon off;\npid pid;\n${text.replace('http {', `http {\n  access_log off;\n  ${tempPaths.join('\n  ')}`)}`;
 }

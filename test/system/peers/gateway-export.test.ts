@@ -42,8 +42,11 @@ class Instance {
     this.server = server;
   }
 
-  static async start(id: string, answer: () => Promise<void> = async () => undefined): Promise<Instance> {
-    const server = await listen((_, response) => void answer().then(() => response.end(id)));
+  static async start(
+    id: string,
+    beforeResponse: () => Promise<void> = async () => undefined,
+  ): Promise<Instance> {
+    const server = await listen((_, response) => void beforeResponse().then(() => response.end(id)));
     const address = server.address();
     const port = typeof address === 'object' && address !== null ? address.port : 0;
     await client.registry.registerOnce({
@@ -106,7 +109,7 @@ async function follow(
 function untilResponse(
   proxy: ExternalProxy,
   what: string,
-  isAwaited: (answer: ProxyResponse) => boolean,
+  isAwaited: (response: ProxyResponse) => boolean,
 ): Promise<true> {
   return until({ what, timeoutMs: TIMEOUT_MS }, async () =>
     isAwaited(await proxy.ask()) ? true : undefined,
@@ -152,15 +155,18 @@ test.each(PROGRAMS)(
 
 test.each(PROGRAMS)('%s follows instances that join, drain and fail', async (program) => {
   const gate = new AbortController();
-  let isAsked = false;
+  let hasRequest = false;
   const one = await Instance.start('one', async () => {
-    const isFirst = !isAsked;
-    isAsked = true;
+    const isFirst = !hasRequest;
+    hasRequest = true;
     if (isFirst) await once(gate.signal, 'abort');
   });
   const { proxy, exporter } = await follow(program);
   const slow = proxy.ask();
-  await until({ what: 'a request at the first instance', timeoutMs: TIMEOUT_MS }, () => isAsked || undefined);
+  await until(
+    { what: 'a request at the first instance', timeoutMs: TIMEOUT_MS },
+    () => hasRequest || undefined,
+  );
 
   const two = await Instance.start('two');
   await untilExported(proxy, 2);

@@ -33,7 +33,7 @@ print(len(spans))
 /** Installs OpenTelemetry's published protobuf messages for Python. Returns the path of that Python. */
 async function installMessages(): Promise<string> {
   const directory = temporaryDirectory();
-  const words = [
+  const args = [
     'create',
     '--yes',
     '--quiet',
@@ -43,7 +43,7 @@ async function installMessages(): Promise<string> {
     'conda-forge',
     'opentelemetry-proto',
   ];
-  await promisify(execFile)('micromamba', words, { timeout: 240_000 });
+  await promisify(execFile)('micromamba', args, { timeout: 240_000 });
   return join(directory, 'bin/python');
 }
 

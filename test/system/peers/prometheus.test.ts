@@ -16,7 +16,7 @@ import { until } from '../../support/until.ts';
 
 const TIMEOUT_MS = 120_000;
 
-interface Answer {
+interface QueryResponse {
   readonly data: { readonly result: readonly { readonly value: readonly [time: number, value: string] }[] };
 }
 
@@ -44,8 +44,8 @@ afterAll(async () => {
 
 test('promtool finds no problems in the metrics of nodes and services', async () => {
   const { address, port } = service.place;
-  for (const place of [...cluster.members.map((member) => member.address), `${address}:${port}`]) {
-    const response = await fetch(`http://${place}/metrics`);
+  for (const endpoint of [...cluster.members.map((member) => member.address), `${address}:${port}`]) {
+    const response = await fetch(`http://${endpoint}/metrics`);
     const checked = new Promise((resolve) => {
       const { stdin } = execFile('promtool', ['check', 'metrics'], (error, stdout, stderr) =>
         resolve({ error, said: stdout + stderr }),
@@ -141,7 +141,7 @@ test('a real Prometheus scrapes the metrics of every node and service, and can q
   const ended = once(prometheus, 'exit');
   const ask = async (query: string): Promise<readonly number[]> => {
     const url = `http://127.0.0.1:${port}/api/v1/query?query=${encodeURIComponent(query)}`;
-    const { data } = (await (await fetch(url)).json()) as Answer;
+    const { data } = (await (await fetch(url)).json()) as QueryResponse;
     return data.result.map(({ value: [, text] }) => Number(text));
   };
   try {

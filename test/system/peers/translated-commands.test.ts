@@ -56,18 +56,18 @@ async function compare(peer: Peer, lines: Lines, { isSorted = true } = {}): Prom
         .toEqual({ line, warns: kind === 'warned' });
       if (kind === 'warned') continue;
       const theirs = kind === 'refused' ? '' : await peer.tool(words);
-      const shown = (printed: string): readonly string[] => {
+      const extractOutput = (printed: string): readonly string[] => {
         const found = printed.match(OUTPUT[kind as keyof typeof OUTPUT] ?? OUTPUT.keys) ?? [];
         return isSorted ? found : found.toSorted();
       };
       const { entries } = await kv.range({ prefix: '' });
       const stored = entries.map((each) => `${each.key}=${each.text()}${each.expires ? ' expires' : ''}`);
       expect
-        .soft({ line, isRefused: status === 2, shown: shown(stdout), stored: stored.toSorted() })
+        .soft({ line, isRefused: status === 2, shown: extractOutput(stdout), stored: stored.toSorted() })
         .toEqual({
           line,
           isRefused: kind === 'refused',
-          shown: shown(theirs),
+          shown: extractOutput(theirs),
           stored: (await peer.dump()).toSorted(),
         });
     }

@@ -37,9 +37,9 @@ test("the README's tour prints what it shows, and a stop leaves no process", asy
   await project.run(first!.trim().replace('npm start --', `cluster start --shop --port ${clusterPort()}`));
   expect(steps.length).toBeGreaterThan(5);
   for (const step of steps) {
-    const [typed = '', ...shown] = step.trim().split('\n');
+    const [typed = '', ...documented] = step.trim().split('\n');
     const line = typed.replace(/ +#.*/, '');
-    const fails = shown[0]!.startsWith('error:');
+    const fails = documented[0]!.startsWith('error:');
     const command = project.start(fails ? `${line} --timeout 15s` : line);
     if (line.startsWith('watch')) {
       await until('both events', () => command.stdout().includes('hello'));
@@ -47,7 +47,7 @@ test("the README's tour prints what it shows, and a stop leaves no process", asy
     }
     const { status, stdout, stderr } = await command.ended;
     // Only a terminal gets these notes, and the README's columns of an order.
-    const expected = line.startsWith('shop') ? ['Blue mug 2 2500 created'] : shown;
+    const expected = line.startsWith('shop') ? ['Blue mug 2 2500 created'] : documented;
     for (const text of expected.filter((each) => !/Ctrl-C|stays in rotation/.test(each)))
       expect(shapeOf(stdout + stderr), `${line} exited with ${status}: ${stderr}`).toContain(shapeOf(text));
   }

@@ -11,14 +11,14 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 const run = promisify(execFile);
 const BENCH = fileURLToPath(new URL('../../../dist/bench/bench.js', import.meta.url));
 const FLAME = fileURLToPath(new URL('../../../dist/bench/flame.js', import.meta.url));
-const ASKED = ['put-one-by-one', 'gets'];
+const REQUESTED = ['put-one-by-one', 'gets'];
 
 test('the bench runs its benchmarks in quick mode, and leaves nothing behind', async () => {
   const out = temporaryDirectory();
-  const words = [BENCH, '--quick', '--json', '--only', ASKED.join(','), '--peers', 'etcd', '--out', out];
+  const words = [BENCH, '--quick', '--json', '--only', REQUESTED.join(','), '--peers', 'etcd', '--out', out];
   const { stdout } = await run(process.execPath, words, { timeout: 100_000 });
   const { answers } = JSON.parse(stdout) as { readonly answers: readonly BenchmarkResult[] };
-  expect(answers.map(({ name }) => name)).toEqual(ASKED);
+  expect(answers.map(({ name }) => name)).toEqual(REQUESTED);
   for (const { medians, ceiling } of answers) {
     for (const name of ['perSecond', 'p50Ms', 'p99Ms']) expect(medians['kvorum']?.[name]).toBeGreaterThan(0);
     for (const metric of Object.values(medians['kvorum'] ?? {})) expect(metric).toBeGreaterThanOrEqual(0);

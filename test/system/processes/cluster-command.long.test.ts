@@ -41,7 +41,7 @@ test('a local cluster can be started, broken, repaired, stopped and started agai
   const more = await cluster('start', '--detach', '--json', '--etcd');
   const { etcd }: { readonly etcd: { readonly urls: readonly string[] } } = JSON.parse(more.stdout);
   const versions = etcd.urls.map((url) => fetch(`${url}/version`));
-  expect((await Promise.all(versions)).map((answer) => answer.status)).toEqual([200, 200, 200]);
+  expect((await Promise.all(versions)).map((response) => response.status)).toEqual([200, 200, 200]);
   expect(more.stderr).toContain(`etcdctl --endpoints=${etcd.urls.join(',')} put hello world`);
   const moved = await cluster('start', '--detach', '--port', '19999');
   expect(moved).toMatchObject({ status: 0, stdout: again.stdout });

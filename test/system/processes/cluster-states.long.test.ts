@@ -138,7 +138,7 @@ async function expectMismatch({ endpoints: own }: Site): Promise<void> {
 async function openSite(): Promise<Site> {
   const cwd = temporaryDirectory();
   const ports = await freePorts(6);
-  const places = ALL.map((id) => ({
+  const addresses = ALL.map((id) => ({
     id,
     address: `127.0.0.1:${ports[id - 1]}`,
     listen: `127.0.0.1:${ports[id + 2]}`,
@@ -149,10 +149,10 @@ async function openSite(): Promise<Site> {
     path: join(cwd, 'cluster'),
     size: 3,
     firstPort: ports[0] ?? 0,
-    places,
+    places: addresses,
   });
   const { endpoints } = cluster;
-  await Promise.all(places.map((place) => proxies.add(place)));
+  await Promise.all(addresses.map((address) => proxies.add(address)));
   const client = connect(endpoints, { timeoutMs: LEADER_MS });
   onTestFinished(async () => {
     await client.close();
@@ -170,6 +170,6 @@ async function openSite(): Promise<Site> {
     hook,
     endpoints,
     dashboardUrl,
-    listens: places.map(({ listen }) => listen),
+    listens: addresses.map(({ listen }) => listen),
   };
 }

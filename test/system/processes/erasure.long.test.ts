@@ -27,19 +27,19 @@ async function storeMarks({ kv, shop }: Client): Promise<{ userId: number; openO
   const account = { name: 'wexford', email: `${MARKS.email}@example.org`, password: 'correct horse' };
   const { userId } = expectKind(await shop.users.register(account), 'user').user;
   await shop.products.add({ sku: 'mug', name: 'Mug', priceMinor: 100, stock: 9 });
-  const place = async (street: string): Promise<number> => {
+  const createOrder = async (street: string): Promise<number> => {
     const wanted = { userId, lines: [{ sku: 'mug', quantity: 1 }], address: { street } };
     return expectKind(await shop.orders.place(wanted, { idempotencyKey: randomUUID() }), 'order').order
       .orderId;
   };
-  await shop.orders.cancel(await place(MARKS.street));
-  const { order } = expectKind(await shop.orders.cancel(await place(MARKS.street)), 'order');
+  await shop.orders.cancel(await createOrder(MARKS.street));
+  const { order } = expectKind(await shop.orders.cancel(await createOrder(MARKS.street)), 'order');
   const file = { fileId: 'one', host: 'vault', path: '/archive/orders.jsonl', sha256: '0'.repeat(64) };
   await shop.orders.archive(file, [order]);
   await kv.put(`person/${MARKS.key}`, MARKS.value);
   await kv.put('person/photo', MARKS.large.repeat(5_000));
   await kv.put('kept', 'still here');
-  return { userId, openOrder: await place('Open Street') };
+  return { userId, openOrder: await createOrder('Open Street') };
 }
 
 test('an erasure removes deleted data from every member, also one that is down or crashes, and from new backups', async () => {

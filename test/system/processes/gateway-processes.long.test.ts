@@ -13,12 +13,12 @@ test('no request fails when a process of the shop is killed under load', async (
   expect(started).toMatchObject({ status: 0 });
   const { shop } = JSON.parse(started.stdout) as { readonly shop: { readonly gateway: string } };
   const over = new AbortController();
-  const answers: number[] = [];
+  const statuses: number[] = [];
   const load = Array.from({ length: CALLERS }, async () => {
     while (!over.signal.aborted) {
-      const answer = await fetch(`${shop.gateway}/v1/products`);
-      await answer.text();
-      answers.push(answer.status);
+      const response = await fetch(`${shop.gateway}/v1/products`);
+      await response.text();
+      statuses.push(response.status);
     }
   });
   expect(await cluster('kill', 'shop-1')).toMatchObject({ status: 0 });
@@ -28,9 +28,9 @@ test('no request fails when a process of the shop is killed under load', async (
   expect(await cluster('restart', 'shop-1')).toMatchObject({ status: 0 });
   await statusWhere('all processes ready', (status) => status.shop.every(({ ready }) => ready));
   expect(await cluster('kill', 'shop-2')).toMatchObject({ status: 0 });
-  const count = answers.length;
-  while (answers.length < count + 100) await (await fetch(`${shop.gateway}/livez`)).text();
+  const count = statuses.length;
+  while (statuses.length < count + 100) await (await fetch(`${shop.gateway}/livez`)).text();
   over.abort();
   await Promise.all(load);
-  expect(new Set(answers)).toEqual(new Set([200]));
+  expect(new Set(statuses)).toEqual(new Set([200]));
 });

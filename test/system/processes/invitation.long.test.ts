@@ -25,8 +25,8 @@ test('the first node creates its own certificate, and the next node gets one wit
   expect(invited).toMatchObject({ status: 0 });
   writeFileSync(path('join.token'), invited.stdout);
   const token = ['--token-file', path('join.token')];
-  const place = ['--port', String(second), '--dir', path('n2')];
-  await using joined = new LoneNode(['--join', address, ...token, ...place]);
+  const nodeFlags = ['--port', String(second), '--dir', path('n2')];
+  await using joined = new LoneNode(['--join', address, ...token, ...nodeFlags]);
   await until('the new node votes', async () => {
     const { stdout } = await kvorum('member list');
     return /^n2 +voter/m.test(stdout) || undefined;

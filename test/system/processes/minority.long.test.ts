@@ -33,14 +33,14 @@ test('a minority serves no writes or linearizable reads, and the majority serves
   await client.kv.put('a', '1');
   const leader = await cluster.leader();
   const raw = await RawClient.connect(local.addressOf(leader));
-  const answerOf = (request: number): Promise<string> =>
+  const responseKindOf = (request: number): Promise<string> =>
     until(
       { what: `an answer to ${request}`, timeoutMs: RESPONSE_TIMEOUT_MS },
       () => raw.responseTo(request)?.kind,
     );
   raw.send(write(1));
   raw.send(read(2));
-  expect([await answerOf(1), await answerOf(2)]).toEqual(['result', 'result']);
+  expect([await responseKindOf(1), await responseKindOf(2)]).toEqual(['result', 'result']);
 
   const [friend = 0, ...majority] = local.ids.filter((id) => id !== leader);
   await local.network.partition([[leader, friend], majority]);
@@ -51,8 +51,8 @@ test('a minority serves no writes or linearizable reads, and the majority serves
   expect((await client.kv.get('a'))?.text()).toBe('2');
   raw.send(write(5));
   raw.send(read(6));
-  const answers = await Promise.all([3, 4, 5, 6].map(answerOf));
-  expect(answers).toEqual(['error', 'error', 'error', 'error']);
+  const kinds = await Promise.all([3, 4, 5, 6].map(responseKindOf));
+  expect(kinds).toEqual(['error', 'error', 'error', 'error']);
   raw.close();
 
   await local.network.heal();

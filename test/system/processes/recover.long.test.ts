@@ -38,9 +38,9 @@ test('a survivor of a lost majority starts a new cluster with its data, and othe
   writeFileSync(join(directory, 'state/current'), 'damage');
   const identity = readFileSync(join(directory, 'identity.json'), 'utf8');
 
-  const asked = await kvorum('recover', directory);
-  expect(asked).toMatchObject({ status: 2 });
-  expect(asked.stderr).toContain('Later writes are missing');
+  const unconfirmed = await kvorum('recover', directory);
+  expect(unconfirmed).toMatchObject({ status: 2 });
+  expect(unconfirmed.stderr).toContain('Later writes are missing');
   expect(readFileSync(join(directory, 'identity.json'), 'utf8')).toBe(identity);
   expect(await kvorum('recover', directory, '--yes')).toMatchObject({ status: 0 });
   expect(readdirSync(join(directory, 'state')).filter((name) => name.startsWith('set-aside'))).toEqual([]);

@@ -22,9 +22,9 @@ test('a follower that misses compacted log entries catches up by a snapshot', as
   await using cluster = await ProcessCluster.start(3, limits);
   const { endpoints, local } = cluster;
   const leader = await cluster.leader();
-  const [away = 0, other = 0] = local.ids.filter((id) => id !== leader);
-  const { lastIndex } = await cluster.statusWhere(away, 'is up', () => true);
-  await local.kill(away);
+  const [restarted = 0, other = 0] = local.ids.filter((id) => id !== leader);
+  const { lastIndex } = await cluster.statusWhere(restarted, 'is up', () => true);
+  await local.kill(restarted);
 
   await using client = connect(endpoints, { timeoutMs: 90_000 });
   const keys = Array.from({ length: 1_500 }, (_, at) => `key ${at}`);
@@ -32,10 +32,10 @@ test('a follower that misses compacted log entries catches up by a snapshot', as
   await Promise.all(keys.map((key) => client.kv.put(key, `value of ${key}`, { previous: true })));
   await cluster.statusWhere(leader, 'has compacted', (status) => status.firstIndex > lastIndex + 1);
 
-  await local.start([away]);
+  await local.start([restarted]);
   const { commitIndex } = await cluster.statusWhere(leader, 'leads', () => true);
   const caughtUp = await cluster.statusWhere(
-    away,
+    restarted,
     'caught up',
     (status) => status.appliedIndex >= commitIndex,
   );
@@ -48,7 +48,7 @@ test('a follower that misses compacted log entries catches up by a snapshot', as
   }
   expect(await client.kv.count({ prefix: 'key ' })).toBe(keys.length);
   await client.kv.put('after', 'all');
-  const stale = connect([local.addressOf(away)]);
+  const stale = connect([local.addressOf(restarted)]);
   expect(await stale.kv.count({ prefix: 'key ' }, { consistency: 'stale' })).toBe(keys.length);
   await stale.close();
 });

@@ -10,9 +10,9 @@ const own = usePerTestCluster();
 const STEADY_POLLS = 40;
 
 test('a throttled leader hands over and is named, until a command ends the throttling', async () => {
-  const act = async (...words: string[]): Promise<void> =>
+  const runCluster = async (...words: string[]): Promise<void> =>
     expect(await own.cluster(...words)).toMatchObject({ status: 0 });
-  await act('start', '--detach', '--port', own.port);
+  await runCluster('start', '--detach', '--port', own.port);
   const local = LocalCluster.open({ path: own.dir });
   const id = await until('a leader', () => local.leader());
   const node = local.processFor(id);
@@ -23,7 +23,7 @@ test('a throttled leader hands over and is named, until a command ends the throt
       () => (polls = stateOf(node.identity!) === state ? polls + 1 : 0) > STEADY_POLLS,
     );
   };
-  await act('slow', 'leader');
+  await runCluster('slow', 'leader');
   await until('another leader', async () => ((await local.leader()) ?? id) !== id);
   // On a busy host, an election may replace the leader before it has been slow for long enough.
   const stdout = await until('the alarm', async () => {
@@ -37,15 +37,15 @@ test('a throttled leader hands over and is named, until a command ends the throt
     ['running', 'restart', `${id}`],
     ['stopped', 'kill', `${id}`],
   ] as const) {
-    await act('slow', `${id}`);
+    await runCluster('slow', `${id}`);
     for (const each of ['running', 'paused'])
       await until('throttling', () => stateOf(node.identity!) === each);
     expect(node.state).toBe('running');
-    await act(...words);
+    await runCluster(...words);
     await staysIn(state);
     expect([node.state, node.isSlow]).toEqual([state, false]);
   }
-  await act('slow', `${(id % 3) + 1}`);
-  await act('stop');
+  await runCluster('slow', `${(id % 3) + 1}`);
+  await runCluster('stop');
   expect(local.isUp).toBe(false);
 });

@@ -16,8 +16,8 @@ test('no call fails while a spare replaces a node that was killed', async () => 
   await using cluster = await ProcessCluster.start(3);
   const { local, endpoints } = cluster;
   const dir = temporaryDirectory();
-  const place = ['--join', endpoints.join(','), '--port', String(await local.freePort())];
-  const spare = launch(['node', '--dir', dir, ...place, '--spare', '--after', '5s']);
+  const nodeFlags = ['--join', endpoints.join(','), '--port', String(await local.freePort())];
+  const spare = launch(['node', '--dir', dir, ...nodeFlags, '--spare', '--after', '5s']);
   spare.stderr?.resume();
   onTestFinished(() => void spare.kill('SIGKILL'));
   await using client = connect(endpoints);
@@ -58,11 +58,18 @@ test('a restart with the same flags does not undo the withdrawal of a spare, but
   await using cluster = await ProcessCluster.start(3);
   const { local, endpoints } = cluster;
   const directory = temporaryDirectory();
-  const place = ['--dir', directory, '--join', endpoints.join(','), '--port', String(await local.freePort())];
+  const nodeFlags = [
+    '--dir',
+    directory,
+    '--join',
+    endpoints.join(','),
+    '--port',
+    String(await local.freePort()),
+  ];
   await using client = connect(endpoints, { timeoutMs: TIMEOUT_MS });
   /** Runs the node until it logs the event, and returns the spares. */
   const runUntil = async (event: string, after: string): Promise<unknown> => {
-    const node = launch(['node', ...place, '--spare', '--after', after]);
+    const node = launch(['node', ...nodeFlags, '--spare', '--after', after]);
     onTestFinished(() => void node.kill('SIGKILL'));
     let log = '';
     node.stderr?.on('data', (data: Buffer) => (log += data.toString()));
@@ -78,7 +85,7 @@ test('a restart with the same flags does not undo the withdrawal of a spare, but
 
   // After a start without the flag, the same flags are a change.
   await client.spares.withdraw(4);
-  const plain = launch(['node', ...place]);
+  const plain = launch(['node', ...nodeFlags]);
   onTestFinished(() => void plain.kill('SIGKILL'));
   await until('the flags are forgotten', () => !existsSync(join(directory, 'spare.json')));
   plain.kill('SIGKILL');

@@ -14,6 +14,6 @@ test('nodes of two different clusters reject each other', async () => {
   await using client = connect(ours.endpoints);
   await client.kv.put('a', '1');
   expect((await client.kv.get('a'))?.text()).toBe('1');
-  await using stranger = connect(ours.endpoints, { clusterId: theirs.local.clusterId, timeoutMs: 3_000 });
-  await expect(stranger.kv.get('a')).rejects.toMatchObject({ code: 'CLUSTER_MISMATCH' });
+  await using mismatched = connect(ours.endpoints, { clusterId: theirs.local.clusterId, timeoutMs: 3_000 });
+  await expect(mismatched.kv.get('a')).rejects.toMatchObject({ code: 'CLUSTER_MISMATCH' });
 });

@@ -25,11 +25,11 @@ interface Site {
 
 /** Sets up a single-host site from one file: three TLS nodes, a gateway, the shop and a service. */
 async function site(): Promise<Site> {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const [one = 0, two = 0, three = 0, port = 0, shop = 0, search = 0] = await freePorts(6);
   const endpoints = [one, two, three].map((each) => `127.0.0.1:${each}`);
-  expect(await run(['cert', 'ca'], { cwd: folder })).toMatchObject({ status: 0 });
-  writeFileSync(join(folder, 'server.mjs'), SERVER);
+  expect(await run(['cert', 'ca'], { cwd: directory })).toMatchObject({ status: 0 });
+  writeFileSync(join(directory, 'server.mjs'), SERVER);
   const settings = `
 cluster-id: site
 hosts: [${endpoints.join(', ')}]
@@ -40,20 +40,24 @@ shop: { port: ${shop}, notice: 0 }
 backups: { to: . }
 services:
   search:
-    command: node ${join(folder, 'server.mjs')}
+    command: node ${join(directory, 'server.mjs')}
     port: ${search}
     notice: 0
     environment: { PORT: ${search} }
 `;
-  writeFileSync(join(folder, 'kvorum.yaml'), settings);
+  writeFileSync(join(directory, 'kvorum.yaml'), settings);
   const notes = (): string =>
-    join(folder, 'data', readdirSync(join(folder, 'data')).find((name) => name.startsWith('up-')) ?? '');
+    join(
+      directory,
+      'data',
+      readdirSync(join(directory, 'data')).find((name) => name.startsWith('up-')) ?? '',
+    );
   return {
-    folder,
+    folder: directory,
     endpoints,
     port,
     up: () => {
-      const program = start(['up'], { cwd: folder });
+      const program = start(['up'], { cwd: directory });
       onTestFinished(async () => {
         program.process.kill('SIGTERM');
         await program.ended;
@@ -75,8 +79,8 @@ services:
 
 async function untilServed({ port }: Site): Promise<void> {
   await until('an answer of the shop', async () => {
-    const answer = await fetch(`http://127.0.0.1:${port}/v1/products`).catch(() => undefined);
-    return answer?.status === 200 || undefined;
+    const response = await fetch(`http://127.0.0.1:${port}/v1/products`).catch(() => undefined);
+    return response?.status === 200 || undefined;
   });
 }
 

@@ -59,12 +59,12 @@ class GatewayTraffic {
 
   async #visit(url: string): Promise<void> {
     while (!this.#isFinished) {
-      const answer = await fetch(url).then(
+      const response = await fetch(url).then(
         async (response) => `${response.status} ${await response.text()}`,
         String,
       );
-      if (answer === '200 hi') this.answered++;
-      else this.failures.push(answer);
+      if (response === '200 hi') this.answered++;
+      else this.failures.push(response);
       await sleep(10);
     }
   }
@@ -147,9 +147,9 @@ test('clients, gateways and services of earlier releases work while the nodes ar
     for (const id of [1, 3]) await change(cluster, id, unbatched.program);
     await reach(cluster, PROTOCOL_12);
     await finishUpgrade(cluster, client);
-    const answered = visitors.map((each) => each.answered);
+    const countsBefore = visitors.map((each) => each.answered);
     await until({ what: 'more requests', timeoutMs: 90_000 }, () =>
-      visitors.every((each, at) => each.answered > (answered[at] ?? 0) + 20),
+      visitors.every((each, at) => each.answered > (countsBefore[at] ?? 0) + 20),
     );
 
     for (const each of visitors) {

@@ -29,8 +29,8 @@ const LONG_MS = 20 * DAY_MS;
 const MEMBERS = [{ id: 1, address: '127.0.0.1:1' }];
 const ANN = { name: 'ann', email: 'ann@example.org', password: 'correct horse' };
 const BACKUP = { plan: 'nightly', everyMs: DAY_MS, lateMs: 2 * DAY_MS, schedule: 'every 1d at 03:00 UTC' };
-const PLACE = { host: 'h1', place: '/backups', file: 'a.kvorum' };
-const RUN = { plan: 'nightly', slotMs: 1_000, tookMs: 20, ...PLACE, bytes: 9, revision: 5 };
+const BACKUP_LOCATION = { host: 'h1', place: '/backups', file: 'a.kvorum' };
+const RUN = { plan: 'nightly', slotMs: 1_000, tookMs: 20, ...BACKUP_LOCATION, bytes: 9, revision: 5 };
 const FULL = {
   name: 'disk-full',
   subject: 'n1',
@@ -138,11 +138,11 @@ async function run(commit: string, path: string, part: string | undefined): Prom
   const limits = { logSegmentBytes: 1 << 20 };
   // The backup process must reach the node at its member address.
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const place =
+  const nodeOptions =
     part === 'backups'
       ? { directory: temporaryDirectory(), members: [{ id: 1, address }] }
       : { directory: path, members: MEMBERS, listen: '127.0.0.1:0' };
-  const node = await startNode(nodeConfig({ id: 1, clusterId: 'release', ...place, limits }));
+  const node = await startNode(nodeConfig({ id: 1, clusterId: 'release', ...nodeOptions, limits }));
   const client = connect(node.address, { timeoutMs: 60_000 });
   if (part === 'backups') await backUp(client, library, commit, path);
   else await (part === 'first' ? fill : change)(client, library);

@@ -28,7 +28,7 @@ test('after any crash, the log contains everything that was synced', () => {
       const coverage = new CoverageMarks();
       disk.recover(PACKING, NO_CONFIGURATION, coverage);
       let last = 0;
-      for (let life = 0; life < 4; life++) {
+      for (let generation = 0; generation < 4; generation++) {
         write(disk, last + 1, 8, pending);
         const sure = last + 8 - pending;
         disk.crash(random, 0.3, coverage);

@@ -49,8 +49,8 @@ test('a misspelled field or kind in a workload is an error', () => {
 test('calls to a defined state machine are typed, and so are its events', async () => {
   let last = 0;
   const { failure } = run((submit) =>
-    callsTo(counter, submit).command({ kind: 'add', by: 1 }, (answer) => {
-      if (answer.kind === 'ok') last = Math.max(last, answer.result);
+    callsTo(counter, submit).command({ kind: 'add', by: 1 }, (response) => {
+      if (response.kind === 'ok') last = Math.max(last, response.result);
     }),
   );
   expect(failure).toBeUndefined();

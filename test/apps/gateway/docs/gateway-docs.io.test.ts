@@ -160,10 +160,10 @@ test('the page lists the routes of the requested host, regardless of case, port 
   const routes = [{ host: 'reports.example.com', path: '/*', to: 'reports' }];
   const url = await startDocs(client, { routes, shop: false });
   for (const host of ['reports.example.com', 'Reports.example.com:80', 'reports.example.com.']) {
-    const [answer] = (await once(get(`${url}/openapi.json`, { headers: { host } }), 'response')) as [
+    const [response] = (await once(get(`${url}/openapi.json`, { headers: { host } }), 'response')) as [
       Readable,
     ];
-    expect([host, (await json(answer)) as object]).toMatchObject([
+    expect([host, (await json(response)) as object]).toMatchObject([
       host,
       { paths: { '/api/sales/{year}': {} } },
     ]);

@@ -142,31 +142,31 @@ test('long and short responses arrive intact with `compress`, and unchanged with
 });
 
 test('each chunk of a stream arrives immediately, and a client that disconnects leaks nothing', async () => {
-  let answering: ServerResponse | undefined;
+  let serviceResponse: ServerResponse | undefined;
   const instance = await startInstance((_, response) => {
     response.writeHead(200, { 'content-type': 'application/x-ndjson' });
-    answering = response;
+    serviceResponse = response;
     response.write('{"first":1}\n');
   });
   const url = await startBySettings({
     routes: [{ to: 'a', compress: true }],
     services: { a: { urls: [instance] } },
   });
-  const answer = await new Promise<IncomingMessage>((resolve) => {
+  const response = await new Promise<IncomingMessage>((resolve) => {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     ask(url, { headers: { 'accept-encoding': 'gzip' }, signal }, resolve).end();
   });
-  const pieces = answer[Symbol.asyncIterator]();
+  const chunks = response[Symbol.asyncIterator]();
   const bytes: Buffer[] = [];
   const read = async (part: string): Promise<void> => {
-    while (!textOf(bytes).includes(part)) bytes.push(((await pieces.next()) as { value: Buffer }).value);
+    while (!textOf(bytes).includes(part)) bytes.push(((await chunks.next()) as { value: Buffer }).value);
   };
   await read('{"first":1}\n');
-  answering?.write('{"second":2}\n');
+  serviceResponse?.write('{"second":2}\n');
   await read('{"second":2}\n');
-  answer.destroy();
+  response.destroy();
   await untilIdle(url);
-  await until('the end of the stream', () => answering?.closed === true);
+  await until('the end of the stream', () => serviceResponse?.closed === true);
 });
 
 test('when the compression budget is exhausted, further responses are sent uncompressed', async () => {

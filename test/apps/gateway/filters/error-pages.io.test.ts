@@ -47,11 +47,11 @@ test('browsers get the configured error pages, and other clients get JSON', asyn
     services: { a: { urls: [instance] }, broken: { urls: [broken] } },
   });
   const ask = async (path: string, accept: string): Promise<readonly unknown[]> => {
-    const answer = await fetch(`${url}${path}`, { headers: { accept } });
-    const text = await answer.text();
+    const response = await fetch(`${url}${path}`, { headers: { accept } });
+    const text = await response.text();
     return [
-      answer.status,
-      answer.headers.get('content-type'),
+      response.status,
+      response.headers.get('content-type'),
       text.startsWith('{') ? JSON.parse(text) : text,
     ];
   };

@@ -8,9 +8,9 @@ function faultOf(requestHeaders: object): unknown {
 }
 
 test('header rules add, replace and remove headers, first for the service and then for its route', async () => {
-  let asked: readonly string[] = [];
+  let requestHeaders: readonly string[] = [];
   const instance = await startInstance(({ rawHeaders }, response) => {
-    asked = rawHeaders;
+    requestHeaders = rawHeaders;
     response.writeHead(200, ['Server', 'old', 'X-Powered-By', 'PHP', 'Link', '<a>', 'X-Frame-Options', 'no']);
     response.end('fine');
   });
@@ -39,7 +39,7 @@ test('header rules add, replace and remove headers, first for the service and th
     return new PlainClient(url).send(head).untilClosed();
   };
   const valuesOf = (name: string): readonly string[] =>
-    asked.filter((_, at) => at % 2 === 1 && asked[at - 1]?.toLowerCase() === name);
+    requestHeaders.filter((_, at) => at % 2 === 1 && requestHeaders[at - 1]?.toLowerCase() === name);
   const first = await ask('/a');
   expect(['x-beta', 'authorization', 'x-other', 'x-secret', 'x_secret'].map(valuesOf)).toEqual([
     ['route'],

@@ -39,13 +39,13 @@ test("a mirror gets the same requests, and callers get only the real service's r
   });
   const headers = { 'x-a': 'b' };
   const bodies = ['', 'short', new Blob(['chunked']).stream()];
-  const answers: unknown[] = [];
+  const responses: unknown[] = [];
   for (const body of bodies) {
     const sent = body === '' ? {} : { method: 'POST', body, duplex: 'half' as const };
-    const answer = await fetch(`${url}/a/b?c=d`, { headers, ...sent });
-    answers.push([answer.status, await answer.text()]);
+    const response = await fetch(`${url}/a/b?c=d`, { headers, ...sent });
+    responses.push([response.status, await response.text()]);
   }
-  expect(answers).toEqual([
+  expect(responses).toEqual([
     [200, 'GET /b?c=d b real '],
     [200, 'POST /b?c=d b real short'],
     [200, 'POST /b?c=d b real chunked'],
@@ -77,8 +77,8 @@ test("a mirror gets the same requests, and callers get only the real service's r
 
 test('mirrored requests beyond the limit are dropped while the mirror does not respond', async () => {
   const real = await startInstance((_, response) => response.end('fine'));
-  let asked = 0;
-  const slow = await startInstance(() => asked++);
+  let requestCount = 0;
+  const slow = await startInstance(() => requestCount++);
   const url = await startBySettings(
     {
       routes: [{ to: 'real', mirror: { slow: 100 }, timeout: '1h' }],
@@ -89,7 +89,7 @@ test('mirrored requests beyond the limit are dropped while the mirror does not r
   for (let turn = 0; turn < 5; turn++) expect(await (await fetch(url)).text()).toBe('fine');
   const metrics = await (await fetch(`${url}/metrics`)).text();
   expect(metrics).toContain('\nkvorum_gateway_copies_dropped_total 3\n');
-  await until('the copies', () => asked === 2);
+  await until('the copies', () => requestCount === 2);
   await untilMeasured(url, 'kvorum_gateway_requests_in_flight 0');
 });
 

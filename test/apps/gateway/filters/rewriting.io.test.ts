@@ -120,8 +120,8 @@ test('header rules expand variables once, from values that clients cannot use to
   const sent = 'x-from: {{host}}\r\nx-absent: mine\r\nX_Real_IP: 1\r\nx-forwarded-for: 1';
   const ask = (path: string): Promise<string> =>
     new PlainClient(url).send(`GET ${path} HTTP/1.0\r\nHost: a.example\r\n${sent}\r\n\r\n`).untilClosed();
-  const answer = await ask('/a/./%0d%0ab:?c=%0a');
-  const headers = JSON.parse(answer.slice(answer.indexOf('\r\n\r\n'))) as object;
+  const response = await ask('/a/./%0d%0ab:?c=%0a');
+  const headers = JSON.parse(response.slice(response.indexOf('\r\n\r\n'))) as object;
   expect(headers).toMatchObject({
     'x-real-ip': '127.0.0.1',
     'x-url': 'GET http://a.example/a/%0D%0Ab:?c=%0a',
@@ -131,7 +131,7 @@ test('header rules expand variables once, from values that clients cannot use to
     'x-literal': '$host {{other}}',
   });
   expect(Object.keys(headers).filter((name) => /absent|forged|_/.test(name))).toEqual([]);
-  for (const text of [answer, await ask('/closed')])
+  for (const text of [response, await ask('/closed')])
     expect(text).toMatch(/x-id: (\S{36})\r\n.*x-request-id: \1\r\n/s);
 });
 

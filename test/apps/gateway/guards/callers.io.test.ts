@@ -168,13 +168,13 @@ test("if an issuer's keys have no ids, each key is tried", async () => {
   issuer.omitsKeyIds = true;
   await issuer.addKey('second');
   const gate = await startGate({ auth: ['login'] }, { issuers: { login: issuer.settings } });
-  const stranger = await TestIssuer.start();
-  stranger.omitsKeyIds = true;
+  const unknownIssuer = await TestIssuer.start();
+  unknownIssuer.omitsKeyIds = true;
   const tokens = [
     await issuer.token(),
     await issuer.token({}, 'second'),
     await issuer.token({ aud: 'other' }, 'second'),
-    await stranger.token({ iss: issuer.url }),
+    await unknownIssuer.token({ iss: issuer.url }),
   ];
   const replies = await Promise.all(tokens.map((token) => gate.ask(bearer(token))));
   expect(replies.map(({ status, body }) => [status, body.problem?.detail])).toEqual([
@@ -204,9 +204,9 @@ test("the log says why an issuer's tokens fail, and the response names the token
   ]);
   const token = bearer(await issuer.token({ iss: login.issuer }));
   expect([(await gate.ask(token)).status, (await gate.ask(token)).status]).toEqual([503, 503]);
-  const place = `${issuer.url}/.well-known/openid-configuration`;
+  const discoveryUrl = `${issuer.url}/.well-known/openid-configuration`;
   expect(gate.problems).toEqual([
-    `issuer login: the keys of ${login.issuer} cannot be read: ${place} belongs to the issuer ${issuer.url}, not ${login.issuer}`,
+    `issuer login: the keys of ${login.issuer} cannot be read: ${discoveryUrl} belongs to the issuer ${issuer.url}, not ${login.issuer}`,
   ]);
 });
 

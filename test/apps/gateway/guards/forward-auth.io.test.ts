@@ -18,9 +18,9 @@ interface Guarded {
 
 /** Starts a gateway whose service echoes the body. All paths but `/public` are guarded. */
 async function start(decide: RequestListener, more: GatewaySettings = {}, timeout = '1m'): Promise<Guarded> {
-  const [asked, served]: [IncomingMessage[], IncomingMessage[]] = [[], []];
+  const [authRequests, served]: [IncomingMessage[], IncomingMessage[]] = [[], []];
   const auth = await startInstance((request, response) => {
-    asked.push(request);
+    authRequests.push(request);
     decide(request, response);
   });
   const app = await startInstance((request, response) => {
@@ -40,7 +40,11 @@ async function start(decide: RequestListener, more: GatewaySettings = {}, timeou
     ...more,
     services: { auth: { urls: [auth] }, app: { urls: [app], requestHeaders }, ...more.services },
   };
-  return { url: await startBySettings(settings, { limits: { authBodyBytesMax: 1_000 } }), asked, served };
+  return {
+    url: await startBySettings(settings, { limits: { authBodyBytesMax: 1_000 } }),
+    asked: authRequests,
+    served,
+  };
 }
 
 const FORGED = ['Remote-User', 'remote_user', 'REMOTE.USER', 'Remote-Groups', 'X-Forwarded-User']
@@ -70,18 +74,18 @@ test('a 2xx admits the request with the listed headers, which no client can forg
         .end('accepted'),
     { trustedProxies: ['127.0.0.1'] },
   );
-  const answer = await post(
+  const response = await post(
     url,
     '/a',
     `${FORGED}Connection: Remote-User, x-user\r\nAuthorization: forged\r\n`,
   );
-  expect(answer.match(/^(?:set-cookie|cache-control): .*$/gim)).toEqual([
+  expect(response.match(/^(?:set-cookie|cache-control): .*$/gim)).toEqual([
     'Set-Cookie: a=1',
     'Set-Cookie: b=2',
     'Cache-Control: private',
     'set-cookie: app=1',
   ]);
-  expect(answer).toMatch(/ 200 .*\r\n\r\nhi$/s);
+  expect(response).toMatch(/ 200 .*\r\n\r\nhi$/s);
   expect(served[0]?.headers).toMatchObject({ 'remote-user': '{{host}}', 'x-user': '{{host}}' });
   expect(served[0]?.headers).not.toHaveProperty('x-other');
   // The service trusts these headers on its public routes too.
@@ -93,7 +97,11 @@ test('a 2xx admits the request with the listed headers, which no client can forg
 });
 
 test('the authentication service learns the request as it was routed, even behind a trusted proxy', async () => {
-  const { url, asked, served } = await start((_, response) => response.end(), {
+  const {
+    url,
+    asked: authRequests,
+    served,
+  } = await start((_, response) => response.end(), {
     trustedProxies: ['127.0.0.1'],
   });
   const names =
@@ -103,9 +111,9 @@ test('the authentication service learns the request as it was routed, even behin
     .join('');
   const own = 'X-Forwarded-For: 10.0.0.1, 203.0.113.7\r\nCookie: s=1\r\nAuthorization: Basic YQ==\r\n';
   await post(url, '/public/../%61pi//a?b=c', `${FORGED}${forged}${own}Connection: X-Forwarded-Uri\r\n`);
-  expect(asked).toMatchObject([{ method: 'GET', url: '/check?group=a' }]);
-  expect(asked[0]?.rawHeaders).not.toContain('forged');
-  expect(asked[0]?.headers).toMatchObject({
+  expect(authRequests).toMatchObject([{ method: 'GET', url: '/check?group=a' }]);
+  expect(authRequests[0]?.rawHeaders).not.toContain('forged');
+  expect(authRequests[0]?.headers).toMatchObject({
     'x-forwarded-method': 'POST',
     'x-forwarded-proto': 'http',
     'x-forwarded-host': 'app.example:81',
@@ -117,7 +125,7 @@ test('the authentication service learns the request as it was routed, even behin
   });
   expect(served[0]?.url).toBe('/v2/a?b=c');
   await post(url, '/api/a', 'X-Forwarded-For: unknown\r\n');
-  expect(asked[1]?.headers).toMatchObject({ 'x-forwarded-for': 'unknown', 'x-real-ip': 'unknown' });
+  expect(authRequests[1]?.headers).toMatchObject({ 'x-forwarded-for': 'unknown', 'x-real-ip': 'unknown' });
 });
 
 test('a client can reach a guarded path neither by another spelling nor by a header', async () => {
@@ -137,9 +145,9 @@ test('a redirect or denial reaches the client unchanged, for every kind of reque
     response.writeHead(Number(headers['x-status'] ?? 302), fields).end('log in');
   });
   for (const [path, code] of [['/a', 302] as const, ['/a', 401] as const, ['/moved', 403] as const]) {
-    const answer = await fetch(url + path, { redirect: 'manual', headers: { 'x-status': String(code) } });
-    const { headers } = answer;
-    expect([answer.status, await answer.text(), headers.getSetCookie()]).toEqual([
+    const response = await fetch(url + path, { redirect: 'manual', headers: { 'x-status': String(code) } });
+    const { headers } = response;
+    expect([response.status, await response.text(), headers.getSetCookie()]).toEqual([
       code,
       'log in',
       ['a=1', 'b=2'],
@@ -163,8 +171,8 @@ test.each<readonly [string, RequestListener]>([
   ['in time', (_, response) => response.write('never ends')],
 ])('the route fails closed: %s', async (detail, decide) => {
   const { url, served } = await start(decide, {}, detail === 'in time' ? '100ms' : '1m');
-  const answer = await fetch(`${url}/a`);
-  expect(await answer.json()).toMatchObject({
+  const response = await fetch(`${url}/a`);
+  expect(await response.json()).toMatchObject({
     status: 503,
     code: 'auth-unavailable',
     detail: expect.stringContaining(detail),
@@ -180,9 +188,9 @@ test('the route fails closed if the authentication service has no instance', asy
 });
 
 test('a client that leaves cancels its authentication request', async () => {
-  const { url, asked, served } = await start(() => undefined);
+  const { url, asked: authRequests, served } = await start(() => undefined);
   const client = new PlainClient(url).send('GET /a HTTP/1.1\r\nHost: a\r\n\r\n');
-  const { socket } = await until('the authentication request', () => asked[0]);
+  const { socket } = await until('the authentication request', () => authRequests[0]);
   client.socket.resetAndDestroy();
   await until('its cancellation', () => socket.destroyed);
   await untilIdle(url);
@@ -190,9 +198,9 @@ test('a client that leaves cancels its authentication request', async () => {
 });
 
 test('an admitted gRPC call or upgrade is forwarded, and the tokens that a route hides stay hidden', async () => {
-  const asked: string[] = [];
+  const authHeaders: string[] = [];
   const auth = await startInstance(({ rawHeaders }, response) => {
-    asked.push(...rawHeaders);
+    authHeaders.push(...rawHeaders);
     response.setHeader('x-who', 'ann').end();
   });
   const switched = 'HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n';
@@ -223,5 +231,5 @@ test('an admitted gRPC call or upgrade is forwarded, and the tokens that a route
   const secrets = 'Cookie: t=secret\r\nX-Api-Key: secret\r\n';
   const upgrade = `GET /ws?t=secret HTTP/1.1\r\nHost: a\r\n${secrets}Connection: upgrade\r\nUpgrade: websocket\r\n\r\n`;
   expect(await new PlainClient(url).send(upgrade).until(/I am \w+\./)).toMatch(/ 101 .*I am ann\.$/s);
-  expect(asked.join()).not.toContain('secret');
+  expect(authHeaders.join()).not.toContain('secret');
 });

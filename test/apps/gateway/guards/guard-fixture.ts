@@ -62,7 +62,7 @@ export async function startGate(
     onProblem: (problem) => problems.push(problem),
   });
   onTestFinished(() => guard.close());
-  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+  const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const address = request.headers[ADDRESS_HEADER] ?? '192.0.2.1';
     const decision = await guard.admit(request, gate.route, String(address), gate);
     const { kind, headers } = decision;
@@ -73,7 +73,7 @@ export async function startGate(
     response.end(JSON.stringify({ ...decision, headers: undefined, forwarded }));
     if (kind === 'admitted') decision.ended?.(200);
   };
-  const server = await listen((request, response) => void answer(request, response));
+  const server = await listen((request, response) => void respond(request, response));
   // On a busy host, more than the default 5 s may pass between two requests.
   server.keepAliveTimeout = 0;
   onTestFinished(() => void server.close());

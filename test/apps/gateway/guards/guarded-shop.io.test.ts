@@ -87,8 +87,8 @@ test('a page that cannot set headers sends its token in a cookie or the query', 
     log,
   );
   const ask = async (path: string, headers = {}): Promise<string> => {
-    const answer = await fetch(`${url}${path}`, { headers });
-    return answer.ok ? answer.text() : String(answer.status);
+    const response = await fetch(`${url}${path}`, { headers });
+    return response.ok ? response.text() : String(response.status);
   };
   expect(await ask(`/live/a?b=1&access_token=${KEY}`)).toBe('/live/a?b=1 undefined false');
   expect(await ask('/live/a?access_token=wrong')).toBe('401');

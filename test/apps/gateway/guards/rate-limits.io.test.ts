@@ -169,12 +169,12 @@ test('a gateway that starts reads how much callers have already used', async () 
 
 test('a gateway reads the usage of callers once, even if its watch restarts', async () => {
   const { cluster } = await startGate({});
-  const place = 'kvorum/gateway/use';
+  const usageKey = 'kvorum/gateway/use';
   const watches = (): number =>
-    cluster.seen.filter(({ frame }) => frame.kind === 'watch' && frame.key === place).length;
+    cluster.seen.filter(({ frame }) => frame.kind === 'watch' && frame.key === usageKey).length;
   for (const count of [1, 2, 3]) {
     await expect.poll(watches).toBe(count);
-    await expect.poll(() => cluster.version(place)).toBe(1);
+    await expect.poll(() => cluster.version(usageKey)).toBe(1);
     cluster.node(1).endWatches('REVISION_COMPACTED');
   }
 });

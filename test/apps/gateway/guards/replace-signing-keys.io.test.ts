@@ -11,11 +11,11 @@ test('a rotation names each registered gateway that has neither confirmed nor de
   const { registry } = client;
   await client.kv.put(PRIVATE_KEYS_STORE_KEY, keysText([{ id: 'old', madeMs: 0, secret: Buffer.alloc(32) }]));
   const register = async (id: string, signingKeys: string, status: InstanceStatus): Promise<void> => {
-    const place = { address: '127.0.0.1', port: 1 };
+    const hostPort = { address: '127.0.0.1', port: 1 };
     await registry.registerOnce({
       service: GATEWAY_NAME,
       id,
-      ...place,
+      ...hostPort,
       ttlMs: 600_000,
       meta: { signingKeys },
     });

@@ -95,12 +95,14 @@ test('an HTTP/2 service can read the caller too', async () => {
   session.close();
 });
 
-async function answerCaller(...[call, done]: Parameters<handleUnaryCall<string, string>>): Promise<void> {
+async function respondWithCaller(
+  ...[call, done]: Parameters<handleUnaryCall<string, string>>
+): Promise<void> {
   const caller = await callerOf(call);
   done(null, caller?.id ?? 'nobody');
 }
 
-const who: handleUnaryCall<string, string> = (call, done) => void answerCaller(call, done);
+const who: handleUnaryCall<string, string> = (call, done) => void respondWithCaller(call, done);
 
 test('handlers of @grpc/grpc-js can read the caller too', async () => {
   const gate = await startKeyGate();
@@ -135,8 +137,8 @@ test('handlers of @grpc/grpc-js can read the caller too', async () => {
       const sealed = signCallerHeaders({ private: own, shared: undefined }, caller, { method: 'POST', url });
       const metadata = Metadata.fromHttp2Headers({ ...sealed });
       return new Promise((resolve) =>
-        client.makeUnaryRequest(path, text.serialize, text.deserialize, 'x', metadata, (error, answer) =>
-          resolve(error ?? answer),
+        client.makeUnaryRequest(path, text.serialize, text.deserialize, 'x', metadata, (error, response) =>
+          resolve(error ?? response),
         ),
       );
     };
@@ -152,7 +154,7 @@ test('clients cannot forge the caller header, or replay it for another request',
   const { [HEADER]: sealed = '', [SIGNATURE]: signature = '' } = both;
   const [id, payload = '', proof] = sealed.split('.');
   const admin = Buffer.from(payload, 'base64url').toString().replace('staff', 'admin');
-  const stranger = await startKeyGate();
+  const otherGate = await startKeyGate();
   const forged = [
     `${id}.${Buffer.from(admin).toString('base64url')}.${proof}`,
     `${id}.${payload}.`,
@@ -160,13 +162,13 @@ test('clients cannot forge the caller header, or replay it for another request',
     `none.${payload}.${proof}`,
     `${id}.${payload}`,
     `${sealed}, ${sealed}`,
-    (await sealedBy(stranger))[HEADER] ?? '',
+    (await sealedBy(otherGate))[HEADER] ?? '',
     '',
   ].flatMap((header): Sealed[] => [{ [HEADER]: header }, { ...both, [HEADER]: header }]);
   const signatures = ['', 'none', `${id}.AAAA`, `${signature}A`, `${signature}, ${signature}`];
   // The HMAC for services of earlier releases does not make up for an invalid signature.
   for (const each of signatures) forged.push({ ...both, [SIGNATURE]: each });
-  forged.push({}, { [SIGNATURE]: signature }, { ...both, ...(await sealedBy(stranger)), [HEADER]: sealed });
+  forged.push({}, { [SIGNATURE]: signature }, { ...both, ...(await sealedBy(otherGate)), [HEADER]: sealed });
   for (const headers of forged) {
     const isRight = headers[SIGNATURE] === signature && headers[HEADER]?.split('.')[1] === payload;
     if (!isRight) expect([headers, await ask('/orders/1', headers)]).toEqual([headers, 'nobody']);

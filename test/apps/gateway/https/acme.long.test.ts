@@ -83,9 +83,9 @@ test('a certificate is renewed after two thirds of its lifetime', async () => {
   const { client } = await setUp(1);
   const gateway = await startWithSettings(document, { client, pollIntervalMs: 20 });
   ports.push(gateway.port);
-  const place = 'kvorum/gateway/secrets/acme/hosts/shop.example';
+  const stateKey = 'kvorum/gateway/secrets/acme/hosts/shop.example';
   const state = async (): Promise<HostState> =>
-    JSON.parse((await client.kv.get(place))?.text() ?? '{}') as HostState;
+    JSON.parse((await client.kv.get(stateKey))?.text() ?? '{}') as HostState;
   await vi.waitFor(async () => expect((await state()).cert).toBeDefined(), WAIT_OPTIONS);
   const { nextMs, ...first } = await state();
   const days = (nextMs - Date.now()) / DAY_MS;
@@ -93,7 +93,7 @@ test('a certificate is renewed after two thirds of its lifetime', async () => {
   expect(days).toBeLessThan(63);
 
   // Simulate that this time has passed.
-  await client.kv.put(place, JSON.stringify({ ...first, nextMs: Date.now() }));
+  await client.kv.put(stateKey, JSON.stringify({ ...first, nextMs: Date.now() }));
   await vi.waitFor(async () => expect((await state()).cert).not.toBe(first.cert), WAIT_OPTIONS);
   await vi.waitFor(async () => expect(await reach(gateway.port, 'shop.example')).toBe(200), WAIT_OPTIONS);
 });
@@ -133,16 +133,16 @@ test('a certificate that is issued while the store is unavailable is not lost', 
 test('after a rejection the gateway backs off from the CA, and reports the reason', async () => {
   const { authority, document, ports } = await startAuthority();
   authority.refusal = 'too many certificates';
-  const faults = vi.fn();
+  const errorSpy = vi.fn();
   const { client } = await setUp(1);
   const gateway = await startWithSettings(document, {
     client,
     pollIntervalMs: 20,
-    onCertificateFault: faults,
+    onCertificateFault: errorSpy,
   });
   ports.push(gateway.port);
-  await vi.waitFor(() => expect(faults).toHaveBeenCalledTimes(HOSTS.length), WAIT_OPTIONS);
-  expect(faults.mock.calls[0]?.[0]).toMatch(
+  await vi.waitFor(() => expect(errorSpy).toHaveBeenCalledTimes(HOSTS.length), WAIT_OPTIONS);
+  expect(errorSpy.mock.calls[0]?.[0]).toMatch(
     /^There is no new certificate for shop.example: too many certificates. The next attempt is at \d{4}-.* UTC$/,
   );
   await vi.waitFor(async () => {
@@ -286,11 +286,11 @@ test('an order that waits delays no other host, and is polled sooner than a day 
 test('the next order updates the email address, and succeeds even if the CA refuses that', async () => {
   const { authority, document, ports } = await startAuthority();
   const { client } = await setUp(1);
-  const faults = vi.fn();
+  const errorSpy = vi.fn();
   const { port, settings } = await startWithSettings(document, {
     client,
     pollIntervalMs: 20,
-    onCertificateFault: faults,
+    onCertificateFault: errorSpy,
   });
   ports.push(port);
   const key = 'kvorum/gateway/secrets/acme/hosts/api.example';
@@ -302,5 +302,5 @@ test('the next order updates the email address, and succeeds even if the CA refu
     await issued();
     expect(authority.contacts.slice(1 + at)).toEqual([`mailto:${email}`]);
   }
-  expect(faults.mock.calls).toEqual([[expect.stringContaining('email address: forbidden domain')]]);
+  expect(errorSpy.mock.calls).toEqual([[expect.stringContaining('email address: forbidden domain')]]);
 });

@@ -31,8 +31,8 @@ const userOf = (authority: KeyedCertificate, name: string, more: object = {}): K
  */
 async function start({ closesConnections = true } = {}) {
   const live = { table: {} as CallerSettings, isUnknown: false, isDenied: false };
-  const folder = temporaryDirectory();
-  const clientCa = `${folder}/clients.pem`;
+  const directory = temporaryDirectory();
+  const clientCa = `${directory}/clients.pem`;
   writeFileSync(clientCa, CLIENTS.cert);
   const url = await startInstance(({ headers }, response) =>
     response.end(String(headers['x-kvorum-certificate'])),
@@ -48,7 +48,7 @@ async function start({ closesConnections = true } = {}) {
   };
   const { cluster, client } = await setUp(1);
   cluster.wallMs = Date.now;
-  const certificate = writeCertificate(folder, 'a', { hosts: [HOST] });
+  const certificate = writeCertificate(directory, 'a', { hosts: [HOST] });
   const guard = createGuard({ client, settings: live });
   onTestFinished(() => guard.close());
   const gateway = await startWithSettings(document, {
@@ -62,7 +62,7 @@ async function start({ closesConnections = true } = {}) {
     const { status, body } = await requestSecurely(gateway.port, HOST, { ...shown, path, headers, ...more });
     return [status, status === 200 ? body : (JSON.parse(body) as { readonly detail: string }).detail];
   };
-  return { ask, client, document, settings: gateway.settings, clientCa, folder };
+  return { ask, client, document, settings: gateway.settings, clientCa, folder: directory };
 }
 
 test('a route admits callers with a certificate, and the service learns their name', async () => {
@@ -94,13 +94,13 @@ test.each([
 ])(
   'a caller on an open connection loses access %s when the gateway stops trusting its CA',
   async (_, closesConnections) => {
-    const { ask, document, settings, folder } = await start({ closesConnections });
+    const { ask, document, settings, folder: directory } = await start({ closesConnections });
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     onTestFinished(() => agent.destroy());
     const ann = userOf(CLIENTS, 'ann');
     expect(await ask(ann, '/inner/a', { agent })).toEqual([200, 'ann']);
     await until('an idle connection', () => Object.keys(agent.freeSockets).length === 1);
-    const clientCa = `${folder}/new.pem`;
+    const clientCa = `${directory}/new.pem`;
     writeFileSync(clientCa, createAuthority({ name: 'New' }).cert);
     await settings.replace(1, { ...document, https: { clientCa } });
     if (closesConnections) await until('the close', () => Object.keys(agent.freeSockets).length === 0);

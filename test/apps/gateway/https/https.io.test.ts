@@ -64,9 +64,13 @@ test('a gateway with a certificate serves HTTPS, and redirects plain HTTP reques
   const { port } = gateway;
   expect(gateway.url).toBe(`https://127.0.0.1:${port}`);
 
-  const answer = await requestSecurely(port, HOST, { path: '/a?b=1' });
-  expect(answer.headers['strict-transport-security']).toBe('max-age=15552000');
-  expect(JSON.parse(answer.body)).toMatchObject({ path: '/a?b=1', host: HOST, 'x-forwarded-proto': 'https' });
+  const response = await requestSecurely(port, HOST, { path: '/a?b=1' });
+  expect(response.headers['strict-transport-security']).toBe('max-age=15552000');
+  expect(JSON.parse(response.body)).toMatchObject({
+    path: '/a?b=1',
+    host: HOST,
+    'x-forwarded-proto': 'https',
+  });
 
   const ask = (path: string): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body: 'x', redirect: 'manual' });

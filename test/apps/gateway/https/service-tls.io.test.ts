@@ -49,13 +49,13 @@ function writeCa(directory: string): string {
 }
 
 /** Sends a request through a new gateway to a service with this configuration. */
-async function answerOf(service: ServiceSettings): Promise<{ status: number; text: string }> {
+async function responseOf(service: ServiceSettings): Promise<{ status: number; text: string }> {
   const { url } = await startWithSettings(
     { routes: [{ path: '/*', to: 'a' }], services: { a: service } },
     { log: new PassThrough().resume() },
   );
-  const answer = await fetch(url);
-  return { status: answer.status, text: await answer.text() };
+  const response = await fetch(url);
+  return { status: response.status, text: await response.text() };
 }
 
 test('a gateway and an instance negotiate HTTP/2 over TLS', async () => {
@@ -67,9 +67,9 @@ test('a gateway and an instance negotiate HTTP/2 over TLS', async () => {
   await once(server, 'listening');
   onTestFinished(() => void server.close());
   const urls = [`https://127.0.0.1:${(server.address() as AddressInfo).port}`];
-  expect(await answerOf({ urls, protocol: 'h2', tls: { ca } })).toEqual({ status: 200, text: 'HTTP/2.0' });
+  expect(await responseOf({ urls, protocol: 'h2', tls: { ca } })).toEqual({ status: 200, text: 'HTTP/2.0' });
   const { url } = await startSecure(issueCertificate(CA, LOCAL));
-  const refused = await answerOf({ urls: [url], protocol: 'h2', tls: { ca } });
+  const refused = await responseOf({ urls: [url], protocol: 'h2', tls: { ca } });
   expect(refused).toMatchObject({ status: 502, text: expect.stringContaining('another version of HTTP') });
 });
 
@@ -83,11 +83,11 @@ test("a gateway and an instance verify each other's certificates (mTLS)", async 
     requestCert: true,
     rejectUnauthorized: true,
   });
-  expect(await answerOf({ urls: [url], tls: { ca, ...own } })).toEqual({
+  expect(await responseOf({ urls: [url], tls: { ca, ...own } })).toEqual({
     status: 200,
     text: 'hello gateway',
   });
-  const refused = await answerOf({ urls: [url], tls: { ca } });
+  const refused = await responseOf({ urls: [url], tls: { ca } });
   expect(refused).toMatchObject({ status: 502 });
   expect(refused.text).toContain('a: it requires a client certificate');
 });
@@ -119,7 +119,7 @@ test.each([
   async (_, wanted, authority, reason) => {
     const onRequest = vi.fn();
     const { url } = await startSecure(issueCertificate(authority, wanted), onRequest);
-    const { status, text } = await answerOf({ urls: [url], tls: { ca: writeCa(temporaryDirectory()) } });
+    const { status, text } = await responseOf({ urls: [url], tls: { ca: writeCa(temporaryDirectory()) } });
     expect([status, JSON.parse(text)]).toEqual([502, expect.objectContaining({ detail: `a: ${reason}` })]);
     expect(onRequest).not.toHaveBeenCalled();
   },
@@ -127,29 +127,29 @@ test.each([
 
 test('if an instance with an https address does not use TLS, the response says so', async () => {
   const url = await startInstance((_, response) => response.end());
-  const { text } = await answerOf({ urls: [url.replace('http', 'https')] });
+  const { text } = await responseOf({ urls: [url.replace('http', 'https')] });
   expect(text).toContain('a: it does not speak TLS');
 });
 
 test('an instance can have a certificate for another host name if the configuration names that host', async () => {
   const { url } = await startSecure(issueCertificate(CA, { hosts: ['a.internal'] }));
   const tls = { ca: writeCa(temporaryDirectory()), name: 'a.internal' };
-  expect(await answerOf({ urls: [url], tls })).toMatchObject({ status: 200 });
+  expect(await responseOf({ urls: [url], tls })).toMatchObject({ status: 200 });
 });
 
 test('a gateway whose CA file is missing trusts no instance, and reports the file until it exists', async () => {
   const directory = temporaryDirectory();
   const { url } = await startSecure(issueCertificate(CA, LOCAL));
-  const faults = vi.fn();
+  const errorSpy = vi.fn();
   const gateway = await startWithSettings(
     {
       routes: [{ path: '/*', to: 'a' }],
       services: { a: { urls: [url], tls: { ca: `${directory}/ca.pem` } } },
     },
-    { onCertificateFault: faults },
+    { onCertificateFault: errorSpy },
   );
   expect((await fetch(gateway.url)).status).toBe(502);
-  expect(faults).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('ENOENT'));
+  expect(errorSpy).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('ENOENT'));
   expect(await (await fetch(`${gateway.url}/readyz?verbose`)).text()).toContain('ENOENT');
   writeCa(directory);
   await vi.waitFor(async () => expect((await fetch(gateway.url)).status).toBe(200), { timeout: 60_000 });
@@ -185,10 +185,10 @@ test('a service can change from plain HTTP to TLS without a failed request', asy
   const plain = await start({});
   await vi.waitFor(async () => expect(await ask()).toBe('plain'), { timeout: 60_000 });
 
-  const answers = new Set<string>();
+  const responses = new Set<string>();
   const over = new AbortController();
   const load = Array.from({ length: 4 }, async () => {
-    while (!over.signal.aborted) answers.add(await ask());
+    while (!over.signal.aborted) responses.add(await ask());
   });
   await start({ tls: writeCertificate(directory, 'a', LOCAL) });
   await plain.close();
@@ -196,7 +196,7 @@ test('a service can change from plain HTTP to TLS without a failed request', asy
   await gateway.settings.replace(1, { ...document, services: { a: { tls: { ca, required: true } } } });
   over.abort();
   await Promise.all(load);
-  expect([...answers].toSorted()).toEqual(['TLS', 'plain']);
+  expect([...responses].toSorted()).toEqual(['TLS', 'plain']);
 
   // Now, an instance without a certificate gets no request.
   await start({});

@@ -103,68 +103,72 @@ export class TestAuthority {
     const nonce = randomUUID();
     this.#nonces.add(nonce);
     response.setHeader('replay-nonce', nonce);
-    const answer = (status: number, body: unknown, headers: object = {}): void => {
+    const respond = (status: number, body: unknown, headers: object = {}): void => {
       response.writeHead(status, { ...headers });
       response.end(typeof body === 'string' ? body : JSON.stringify(body));
     };
-    if (request.method === 'HEAD') return answer(200, '');
+    if (request.method === 'HEAD') return respond(200, '');
     const at = (path: string): string => new URL(path, this.directory).href;
     if (request.method === 'GET')
-      return answer(200, {
+      return respond(200, {
         newNonce: at('/nonce'),
         newAccount: at('/account'),
         newOrder: at('/order'),
         meta: { externalAccountRequired: this.externalKey !== undefined },
       });
-    const asked = this.#read(await text(request));
-    if (asked === undefined) return answer(400, { type: `${PROBLEM}badNonce`, detail: 'old nonce' });
-    if (asked.url !== at(request.url ?? ''))
-      return answer(401, { detail: 'the signature is for another address' });
+    const signedRequest = this.#read(await text(request));
+    if (signedRequest === undefined) return respond(400, { type: `${PROBLEM}badNonce`, detail: 'old nonce' });
+    if (signedRequest.url !== at(request.url ?? ''))
+      return respond(401, { detail: 'the signature is for another address' });
     const [, kind, id = '0'] = (request.url ?? '').split('/');
     const order = this.#orders[Number(id)];
-    if (kind === 'account' || kind === 'accounts') return answer(...this.#handleAccount(asked, at));
+    if (kind === 'account' || kind === 'accounts') return respond(...this.#handleAccount(signedRequest, at));
     if (kind === 'order' && this.refusal !== undefined)
-      return answer(
+      return respond(
         this.refusalStatus,
         { type: `${PROBLEM}rateLimited`, detail: this.refusal },
         { 'retry-after': '7200' },
       );
     if (kind === 'order') {
-      const [{ value: host }] = (asked.payload ?? {})['identifiers'] as [{ value: string }];
+      const [{ value: host }] = (signedRequest.payload ?? {})['identifiers'] as [{ value: string }];
       this.ordered.push(host);
       const number = this.#orders.push({ host, token: randomUUID(), status: 'pending' }) - 1;
-      return answer(201, this.#describe(number, at), { location: at(`/orders/${number}`) });
+      return respond(201, this.#describe(number, at), { location: at(`/orders/${number}`) });
     }
-    if (order === undefined) return answer(404, { detail: 'unknown' });
-    if (kind === 'prove') await this.#validate(order, asked.thumbprint);
+    if (order === undefined) return respond(404, { detail: 'unknown' });
+    if (kind === 'prove') await this.#validate(order, signedRequest.thumbprint);
     if (kind === 'finalize') {
       await this.onSign();
-      this.#sign(order, String(asked.payload?.['csr']));
+      this.#sign(order, String(signedRequest.payload?.['csr']));
     }
-    if (kind === 'certificates') return answer(200, order.cert ?? '');
+    if (kind === 'certificates') return respond(200, order.cert ?? '');
     const error = order.status === 'invalid' && { error: { detail: 'the host gave another answer' } };
     const challenge = { type: 'http-01', url: at(`/prove/${id}`), token: order.token, ...error };
     const status = order.status === 'ready' ? 'valid' : order.status;
-    if (kind === 'authorizations') return answer(200, { status, challenges: [challenge] });
+    if (kind === 'authorizations') return respond(200, { status, challenges: [challenge] });
     if (order.host === this.slowHost && order.cert !== undefined)
-      return answer(200, { status: 'processing' }, { 'retry-after': '86400' });
-    answer(200, this.#describe(Number(id), at), { 'retry-after': '0' });
+      return respond(200, { status: 'processing' }, { 'retry-after': '86400' });
+    respond(200, this.#describe(Number(id), at), { 'retry-after': '0' });
   }
 
-  #handleAccount(asked: SignedRequest, at: (path: string) => string): [number, object, object?] {
-    const [known] = [...this.#accounts].find(([, key]) => key.equals(asked.key)) ?? [];
-    const mayBindAgain = this.externalKey !== undefined && asked.payload?.['onlyReturnExisting'] !== true;
-    if (known !== undefined && asked.url !== known && !mayBindAgain)
+  #handleAccount(signedRequest: SignedRequest, at: (path: string) => string): [number, object, object?] {
+    const [known] = [...this.#accounts].find(([, key]) => key.equals(signedRequest.key)) ?? [];
+    const mayBindAgain =
+      this.externalKey !== undefined && signedRequest.payload?.['onlyReturnExisting'] !== true;
+    if (known !== undefined && signedRequest.url !== known && !mayBindAgain)
       return [200, { status: 'valid', contact: this.contacts.slice(-1) }, { location: known }];
-    if (asked.payload?.['onlyReturnExisting'] === true)
+    if (signedRequest.payload?.['onlyReturnExisting'] === true)
       return [400, { type: `${PROBLEM}accountDoesNotExist`, detail: 'there is no such account' }];
-    if (this.externalKey !== undefined && (this.#accounts.size > 0 || !isBound(asked, this.externalKey)))
+    if (
+      this.externalKey !== undefined &&
+      (this.#accounts.size > 0 || !isBound(signedRequest, this.externalKey))
+    )
       return [401, { detail: 'the external account is not yours, or has an account already' }];
-    const contact = String(asked.payload?.['contact']);
+    const contact = String(signedRequest.payload?.['contact']);
     this.contacts.push(contact);
     if (contact.endsWith('@example.org')) return [400, { detail: 'forbidden domain' }];
     const location = known ?? at(`/accounts/${this.#accounts.size}`);
-    this.#accounts.set(location, asked.key);
+    this.#accounts.set(location, signedRequest.key);
     return [known === undefined ? 201 : 200, { status: 'valid' }, { location }];
   }
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { PlainClient, startGateway, startInstance } from './gateway-fixture.ts';
 
-const ANSWERS = [
+const RESPONSES = [
   'HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\nhello, world',
   'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n7\r\n, world\r\n0\r\n\r\n',
 ];
@@ -15,21 +15,21 @@ test('a client can always detect a truncated response', async () => {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
     socket.once('data', (bytes) => {
-      const [, answer = '0', length = '0'] = /^POST \/a\/(\d+)\/(\d+) /.exec(bytes.toString('latin1')) ?? [];
-      socket.end((ANSWERS[Number(answer)] ?? '').slice(0, Number(length)));
+      const [, index = '0', length = '0'] = /^POST \/a\/(\d+)\/(\d+) /.exec(bytes.toString('latin1')) ?? [];
+      socket.end((RESPONSES[Number(index)] ?? '').slice(0, Number(length)));
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const gateway = await startGateway({ services: { a: [url] } });
-  const ask = async (answer: number, length: number): Promise<string> => {
-    const request = `POST /a/${answer}/${length} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`;
+  const ask = async (index: number, length: number): Promise<string> => {
+    const request = `POST /a/${index}/${length} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`;
     return new PlainClient(gateway.url).send(request).untilClosed();
   };
-  for (const [at, answer] of ANSWERS.entries()) {
-    expect(await ask(at, answer.length)).toMatch(/200 OK[^]*hello.*[^]*, world/);
-    const cut = await Promise.all(Array.from({ length: answer.length }, (_, length) => ask(at, length)));
+  for (const [at, response] of RESPONSES.entries()) {
+    expect(await ask(at, response.length)).toMatch(/200 OK[^]*hello.*[^]*, world/);
+    const cut = await Promise.all(Array.from({ length: response.length }, (_, length) => ask(at, length)));
     const wrong = cut.filter((text) => / 200 /.test(text) && /(?:hello, world|\r\n0\r\n\r\n)$/.test(text));
     expect(wrong).toEqual([]);
   }

@@ -53,8 +53,8 @@ test.each([
   ['a backslash', 'GET /a\\b HTTP/1.1\r\nHost: a\r\n\r\n'],
 ])('a request with %s gets 400, and does not reach a service', async (_, text) => {
   const { url, reached } = await startRecording();
-  const answer = await new PlainClient(url).send(text).until(/HTTP\/1\.1 \d{3}[^]*\}\n/);
-  expect(answer).toMatch(/^HTTP\/1\.1 4\d\d /);
+  const response = await new PlainClient(url).send(text).until(/HTTP\/1\.1 \d{3}[^]*\}\n/);
+  expect(response).toMatch(/^HTTP\/1\.1 4\d\d /);
   expect(reached).toEqual([]);
 });
 
@@ -142,16 +142,16 @@ test('a request smuggled in WebSocket data does not reach a service', async () =
 });
 
 test('the error for a malformed request is not mixed into the previous response', async () => {
-  let answer: ServerResponse | undefined;
+  let serviceResponse: ServerResponse | undefined;
   const url = await startInstance((_, response) => {
-    answer = response;
+    serviceResponse = response;
     response.writeHead(200, { 'content-length': 10 }).write('begin');
   });
   const gateway = await startGateway({ services: { a: [url] } });
   const client = new PlainClient(gateway.url).send('GET /a HTTP/1.1\r\nHost: a\r\n\r\n');
   await client.until('begin');
   client.send('odd\r\n\r\n');
-  answer?.end(' end ');
+  serviceResponse?.end(' end ');
   expect(await client.untilClosed()).toMatch(/\r\n\r\nbegin end HTTP\/1\.1 400 /);
 });
 

@@ -30,8 +30,8 @@ test('a sticky session keeps a client on its instance until that instance is gon
   const gateway = await startGateway(settings, { stickyCookies: OPEN_COOKIES });
   const first = (await fetch(`${gateway.url}/a`)).headers.get('set-cookie') ?? '';
   for (let round = 0; round < 20; round++) {
-    const answer = await fetch(`${gateway.url}/a`, { headers: { cookie: `x=1; ${first}` } });
-    expect(answer.headers.get('set-cookie')).toBe(null);
+    const response = await fetch(`${gateway.url}/a`, { headers: { cookie: `x=1; ${first}` } });
+    expect(response.headers.get('set-cookie')).toBe(null);
   }
   const server = servers[urls.indexOf(first.slice('a='.length))];
   server?.closeAllConnections();
@@ -76,13 +76,13 @@ test.each([
   let strays = 0;
   const other = await startInstance((_, response) => response.end(String(++strays)));
   const url = await startInstance(({ url: path = '', headers }, response) => {
-    const places: Record<string, string> = {
+    const redirects: Record<string, string> = {
       '/near': '/near/',
       '/near/': `http://${headers.host}/well`,
       '/far': `${other}/well`,
       '/round': '/round',
     };
-    const location = places[path];
+    const location = redirects[path];
     if (location === undefined) response.end(String(++wells));
     else response.writeHead(302, { location }).end();
   });
@@ -150,8 +150,8 @@ test('an instance that reports itself unhealthy gets no requests until it recove
   );
   const untilSeen = (wanted: readonly string[]): Promise<unknown> =>
     until(`answers of ${wanted.join(' and ')} alone`, async () => {
-      const answers = Array.from({ length: 20 }, async () => (await fetch(`${gateway.url}/a`)).text());
-      const seen = new Set(await Promise.all(answers));
+      const responses = Array.from({ length: 20 }, async () => (await fetch(`${gateway.url}/a`)).text());
+      const seen = new Set(await Promise.all(responses));
       return [...seen].toSorted().join() === wanted.join();
     });
   await untilSeen(['one', 'two']);

@@ -11,7 +11,7 @@ const ASK = 'GET /a HTTP/1.1\r\nHost: a\r\n';
 const POST = 'POST /a HTTP/1.1\r\nHost: a\r\n';
 
 /** Starts a gateway in front of a service that responds to each request after reading all of it. */
-async function startAnswering(limits: object = {}): Promise<string> {
+async function startResponder(limits: object = {}): Promise<string> {
   const url = await startInstance((request, response) => {
     if (request.url === '/a/early') response.end('early');
     else request.resume().on('end', () => response.end('fine'));
@@ -20,7 +20,7 @@ async function startAnswering(limits: object = {}): Promise<string> {
 }
 
 /** Sends a text in small chunks, so that other senders interleave with it. */
-async function sendInPieces(socket: Socket, text: string): Promise<void> {
+async function sendInChunks(socket: Socket, text: string): Promise<void> {
   for (let at = 0; at < text.length; at += 7) {
     socket.write(text.slice(at, at + 7));
     await new Promise((resolve) => setImmediate(resolve));
@@ -48,14 +48,14 @@ test.each([
   ['HTTP/1.0', 'GET /a HTTP/1.0\r\nConnection: keep-alive\r\n\r\n', 'Connection: keep-alive\r\n'],
   ['HTTP/1.0 by default', 'GET /a HTTP/1.0\r\n\r\n', 'Connection: close\r\n'],
 ])('the response says whether the connection is kept alive: %s', async (_, ask, expected) => {
-  const client = new PlainClient(await startAnswering()).send(ask);
+  const client = new PlainClient(await startResponder()).send(ask);
   expect(await client.until('fine')).toContain(expected);
   if (expected.includes('close')) await client.untilClosed();
   else await client.send(ask).until(/fine[^]*fine/);
 });
 
 test('a body that arrives after its response is not parsed as the next request', async () => {
-  const client = new PlainClient(await startAnswering());
+  const client = new PlainClient(await startResponder());
   await client
     .send(`${POST.replace('/a', '/a/early')}Content-Length: ${ASK.length + 2}\r\n\r\n`)
     .until('early');
@@ -65,7 +65,7 @@ test('a body that arrives after its response is not parsed as the next request',
 });
 
 test('a caller that waits for 100 Continue keeps its connection only if it was asked for the body', async () => {
-  const url = await startAnswering();
+  const url = await startResponder();
   const expecting = `${POST}Expect: 100-continue\r\nContent-Length: 4\r\n\r\n`;
   const taken = new PlainClient(url).send(expecting);
   expect(await taken.until('Continue\r\n\r\n')).toBe('HTTP/1.1 100 Continue\r\n\r\n');
@@ -75,7 +75,7 @@ test('a caller that waits for 100 Continue keeps its connection only if it was a
 });
 
 test('a caller that half-closes mid-request gets a response, and one that half-closes while waiting gets none', async () => {
-  const url = await startAnswering();
+  const url = await startResponder();
   const early = new PlainClient(url).send(`${POST}Content-Length: 5\r\n\r\nhe`);
   early.socket.end();
   expect(await early.untilClosed()).toMatch(/^HTTP\/1\.1 400 [^]*the request is incomplete/);
@@ -87,13 +87,13 @@ test('a caller that half-closes mid-request gets a response, and one that half-c
 });
 
 test('a caller that sends too slowly gets 408', async () => {
-  const url = await startAnswering({ requestMs: 1_000 });
+  const url = await startResponder({ requestMs: 1_000 });
   const clients = [ASK, `${POST}Content-Length: 5\r\n\r\nhe`].map((text) => new PlainClient(url).send(text));
   for (const client of clients) expect(await client.untilClosed()).toMatch(/^HTTP\/1\.1 408 [^]*"too-slow"/);
 });
 
 test('a malformed request whose caller resets its connection affects no other request', async () => {
-  const url = await startAnswering();
+  const url = await startResponder();
   const { socket } = new PlainClient(url).send('odd\r\n\r\n');
   await once(socket, 'data');
   socket.resetAndDestroy();
@@ -101,17 +101,17 @@ test('a malformed request whose caller resets its connection affects no other re
 });
 
 test('a WebSocket upgrade waits until the previous request has its response', async () => {
-  let answer: ServerResponse | undefined;
+  let serviceResponse: ServerResponse | undefined;
   const url = await startInstance(
-    (_, response) => void (answer = response),
+    (_, response) => void (serviceResponse = response),
     (server) =>
       server.on('upgrade', (_, socket) => socket.end('HTTP/1.1 403 No\r\nContent-Length: 0\r\n\r\n')),
   );
   const gateway = await startGateway({ services: { a: [url] } });
   const client = new PlainClient(gateway.url);
   client.send(`${ASK}\r\n${ASK}Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n`);
-  await until('the first request', () => answer);
-  answer?.end('fine');
+  await until('the first request', () => serviceResponse);
+  serviceResponse?.end('fine');
   expect(await client.untilClosed()).toMatch(/ 200 OK[^]*fineHTTP\/1\.1 403 No/);
 });
 
@@ -119,19 +119,19 @@ test('a download is complete however the socket accepts its writes', async () =>
   const bytes = 4 * 1_024 * 1_024;
   const url = await startInstance((_, response) => void response.end(Buffer.alloc(bytes, 'x')));
   const gateway = await startGateway({ services: { a: [url] } });
-  const answer = await fetch(`${gateway.url}/a`, { signal: AbortSignal.timeout(30_000) });
-  expect((await answer.text()).length).toBe(bytes);
+  const response = await fetch(`${gateway.url}/a`, { signal: AbortSignal.timeout(30_000) });
+  expect((await response.text()).length).toBe(bytes);
 });
 
 test('concurrent messages that arrive in chunks are not mixed up', async () => {
   const service = await startPlainServer((socket) => {
-    let asked = '';
+    let received = '';
     socket.on('data', (bytes) => {
-      asked += bytes.toString();
-      const [, name, body] = /\/a\/(\w)[^]*\r\n\r\n(\w{50})$/.exec(asked) ?? [];
+      received += bytes.toString();
+      const [, name, body] = /\/a\/(\w)[^]*\r\n\r\n(\w{50})$/.exec(received) ?? [];
       if (name === undefined || body === undefined) return;
-      asked = '';
-      void sendInPieces(socket, `HTTP/1.1 200 OK\r\nX-Name: ${name}\r\nContent-Length: 50\r\n\r\n${body}`);
+      received = '';
+      void sendInChunks(socket, `HTTP/1.1 200 OK\r\nX-Name: ${name}\r\nContent-Length: 50\r\n\r\n${body}`);
     });
   });
   const { url } = await startGateway({ services: { a: [service] } });
@@ -139,7 +139,7 @@ test('concurrent messages that arrive in chunks are not mixed up', async () => {
     Array.from('abcdefgh', async (name) => {
       const client = new PlainClient(url);
       const body = name.repeat(50);
-      await sendInPieces(
+      await sendInChunks(
         client.socket,
         `${POST.replace('/a', `/a/${name}`)}Content-Length: 50\r\n\r\n${body}`,
       );

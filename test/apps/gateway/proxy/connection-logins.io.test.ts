@@ -31,7 +31,7 @@ function browser(url: string): { readonly ask: Ask; readonly close: () => void }
       get(`${url}/mail`, { agent, headers }, resolve).on('error', reject);
     });
     let text = String(response.statusCode);
-    for await (const piece of response) text += ` ${String(piece)}`;
+    for await (const chunk of response) text += ` ${String(chunk)}`;
     return text;
   };
   return { ask, close: () => agent.destroy() };

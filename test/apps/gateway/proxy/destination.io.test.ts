@@ -41,9 +41,9 @@ test('if one service of a route is sticky, a client stays with the service that 
 
 test('a client gets another service if its cookie names one that the route no longer has', async () => {
   const url = await startShares({ service: { sticky: 'yes' } });
-  const answer = await fetch(url, { headers: { cookie: 'next,shop=gone' } });
-  expect(['shop', 'next']).toContain(await answer.text());
-  expect(answer.headers.getSetCookie().some((each) => each.startsWith('next,shop='))).toBe(true);
+  const response = await fetch(url, { headers: { cookie: 'next,shop=gone' } });
+  expect(['shop', 'next']).toContain(await response.text());
+  expect(response.headers.getSetCookie().some((each) => each.startsWith('next,shop='))).toBe(true);
 });
 
 /** Returns the scope of a sticky cookie, for a route that allows the given origins. */

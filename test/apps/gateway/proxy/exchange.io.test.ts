@@ -12,11 +12,11 @@ test('the gateway forwards a request to its service, and the response to the cli
     });
   });
   const gateway = await startGateway({ services: { orders: [url] } });
-  const answer = await fetch(`${gateway.url}/orders/7?full=1`, { method: 'POST', body: 'hello' });
-  expect(answer.status).toBe(201);
-  expect(answer.statusText).toBe('Made');
-  expect(answer.headers.getSetCookie()).toEqual(['a=1', 'b=2']);
-  expect(await answer.text()).toBe('POST /orders/7?full=1 hello');
+  const response = await fetch(`${gateway.url}/orders/7?full=1`, { method: 'POST', body: 'hello' });
+  expect(response.status).toBe(201);
+  expect(response.statusText).toBe('Made');
+  expect(response.headers.getSetCookie()).toEqual(['a=1', 'b=2']);
+  expect(await response.text()).toBe('POST /orders/7?full=1 hello');
   const missing = await fetch(`${gateway.url}/nothing`);
   expect(missing.status).toBe(404);
   expect(await missing.json()).toMatchObject({ code: 'unknown-path' });
@@ -43,11 +43,11 @@ test('responses complete correctly without a body, and with a body of unknown le
 });
 
 /** Starts an instance that responds to each connection's first bytes with a fixed text. */
-async function startPlain(answer: string, { ends = true } = {}): Promise<string> {
+async function startPlain(rawResponse: string, { ends = true } = {}): Promise<string> {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
     socket.once('data', () => {
-      socket.write(answer, 'latin1');
+      socket.write(rawResponse, 'latin1');
       if (ends) socket.end();
     });
   });
@@ -87,8 +87,8 @@ test.each([
   ],
   ['an unasked protocol', 'HTTP/1.1 101 Switching\r\nUpgrade: x\r\n\r\n'],
   ['an endless head', `HTTP/1.1 200 OK\r\nA: ${'b'.repeat(70_000)}`],
-])('if an instance responds with %s, the client gets 502', async (_, answer) => {
-  const gateway = await startGateway({ services: { a: [await startPlain(answer)] } });
+])('if an instance responds with %s, the client gets 502', async (_, rawResponse) => {
+  const gateway = await startGateway({ services: { a: [await startPlain(rawResponse)] } });
   const got = await fetch(`${gateway.url}/a`, { method: 'POST' });
   expect(got.status).toBe(502);
   expect(await got.json()).toMatchObject({ code: 'no-answer', outcome: 'unknown' });
@@ -98,17 +98,17 @@ test.each([
   ['a short body', 'HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc'],
   ['an unfinished chunk', 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nabc'],
   ['a malformed chunk', 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\nzz\r\n'],
-])('the client notices that a response with %s is incomplete', async (_, answer) => {
-  const gateway = await startGateway({ services: { a: [await startPlain(answer)] } });
+])('the client notices that a response with %s is incomplete', async (_, rawResponse) => {
+  const gateway = await startGateway({ services: { a: [await startPlain(rawResponse)] } });
   const client = new PlainClient(gateway.url).send('GET /a HTTP/1.1\r\nHost: a\r\n\r\n');
   const text = await client.untilClosed();
   expect(text).not.toContain('\r\n0\r\n');
 });
 
 test('extra bytes after a response never become part of the next response', async () => {
-  const answer =
+  const rawResponse =
     'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nokHTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nevil';
-  const gateway = await startGateway({ services: { a: [await startPlain(answer, { ends: false })] } });
+  const gateway = await startGateway({ services: { a: [await startPlain(rawResponse, { ends: false })] } });
   for (let round = 0; round < 5; round++) expect(await (await fetch(`${gateway.url}/a`)).text()).toBe('ok');
 });
 

@@ -48,9 +48,9 @@ test('early hints reach the client, and malformed hints are dropped', async () =
   });
   const { url: gateway } = await startGateway({ services: { a: [url] } });
   const client = new PlainClient(gateway).send('GET /a HTTP/1.1\r\nHost: a\r\n\r\n');
-  const answer = await client.until('page');
-  expect(answer).toMatch(/^HTTP\/1\.1 103 Early Hints\r\nLink: <\/shop\.css>; rel=preload; as=style\r\n/);
-  expect(answer).toMatch(/\r\n\r\nHTTP\/1\.1 200 OK/);
+  const response = await client.until('page');
+  expect(response).toMatch(/^HTTP\/1\.1 103 Early Hints\r\nLink: <\/shop\.css>; rel=preload; as=style\r\n/);
+  expect(response).toMatch(/\r\n\r\nHTTP\/1\.1 200 OK/);
   const odd = await startFixedResponder('HTTP/1.1 103 Hints\r\nLink: odd\r\n\r\nHTTP/1.1 204 None\r\n\r\n');
   const other = await startGateway({ services: { a: [odd] } });
   expect((await fetch(`${other.url}/a`)).status).toBe(204);
@@ -78,17 +78,17 @@ test('a 204 response reaches the client without a Content-Length', async () => {
   const url = await startFixedResponder('HTTP/1.1 204 No Content\r\nContent-Length: 3\r\n\r\nabc');
   const gateway = await startGateway({ services: { a: [url] } });
   const client = new PlainClient(gateway.url).send('GET /a HTTP/1.1\r\nHost: a\r\n\r\n');
-  const answer = await client.until('\r\n\r\n');
-  expect(answer).toMatch(/^HTTP\/1\.1 204 /);
-  expect(answer).not.toMatch(/content-length/i);
+  const response = await client.until('\r\n\r\n');
+  expect(response).toMatch(/^HTTP\/1\.1 204 /);
+  expect(response).not.toMatch(/content-length/i);
 });
 
 test('an instance is not ejected for missing a deadline that the client set', async () => {
   const url = await startInstance(() => undefined);
   const gateway = await startGateway({ services: { a: [url] } });
   for (let at = 0; at < 6; at++) {
-    const answer = await fetch(`${gateway.url}/a`, { headers: { 'x-request-deadline-ms': '1' } });
-    expect(answer.status).toBe(504);
+    const response = await fetch(`${gateway.url}/a`, { headers: { 'x-request-deadline-ms': '1' } });
+    expect(response.status).toBe(504);
   }
   const report = (await (await fetch(`${gateway.url}/_kvorum/gateway`)).json()) as {
     readonly states: unknown;
@@ -99,9 +99,9 @@ test('an instance is not ejected for missing a deadline that the client set', as
 test.each([
   ['SSH-2.0-server\r\n\r\n', 'the status line is not HTTP/1'],
   [`HTTP/1.1 200 OK\r\nA: ${'b'.repeat(70_000)}\r\n\r\n`, 'its headers are too large'],
-])("the log says why a service's response was rejected", async (answer, reason) => {
+])("the log says why a service's response was rejected", async (rawResponse, reason) => {
   const log = new PassThrough();
-  const gateway = await startGateway({ services: { a: [await startFixedResponder(answer)] } }, { log });
+  const gateway = await startGateway({ services: { a: [await startFixedResponder(rawResponse)] } }, { log });
   expect((await fetch(`${gateway.url}/a`)).status).toBe(502);
   await gateway.close();
   log.end();

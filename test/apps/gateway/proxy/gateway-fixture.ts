@@ -122,8 +122,8 @@ export async function startInstance(
 }
 
 /** Starts an instance that responds to each request with the same bytes. */
-export async function startFixedResponder(answer: string): Promise<string> {
-  return startPlainServer((socket) => socket.on('data', () => socket.write(answer, 'latin1')));
+export async function startFixedResponder(rawResponse: string): Promise<string> {
+  return startPlainServer((socket) => socket.on('data', () => socket.write(rawResponse, 'latin1')));
 }
 
 /** Starts a raw TCP server that passes each connection to a callback. */

@@ -78,12 +78,12 @@ test('no call fails during a rolling replacement of the instances', async () => 
   const settings = new ChangingSettings(routed([first.url]));
   const gateway = await startGateway(settings);
   const { ask } = clientOf(gateway.url);
-  const answers = new Set<string>();
+  const responders = new Set<string>();
   const callers = Array.from({ length: 20 }, async () => {
-    while (answers.size < 4) answers.add((await ask('say')('x')).split(' ')[0] ?? '');
+    while (responders.size < 4) responders.add((await ask('say')('x')).split(' ')[0] ?? '');
   });
   const untilReceived = async (name: string): Promise<void> => {
-    while (!answers.has(name)) await new Promise((resolve) => setTimeout(resolve, 5));
+    while (!responders.has(name)) await new Promise((resolve) => setTimeout(resolve, 5));
   };
   await untilReceived('one');
   let last = first;
@@ -95,5 +95,5 @@ test('no call fails during a rolling replacement of the instances', async () => 
     last = next;
   }
   await Promise.all(callers);
-  expect([...answers]).toEqual(['one', 'two', 'three', 'four']);
+  expect([...responders]).toEqual(['one', 'two', 'three', 'four']);
 });

@@ -15,9 +15,9 @@ test('an HTTP/2 service gets requests with their bodies, and its responses reach
   });
   const gateway = await startGateway({ services: { a: [url] }, service: { protocol: 'h2' } });
   const body = 'hello'.repeat(500_000);
-  const answer = await fetch(`${gateway.url}/a?b=c`, { method: 'POST', body });
-  expect(answer.status).toBe(201);
-  expect(JSON.parse(answer.headers.get('x-asked') ?? '')).toMatchObject({
+  const response = await fetch(`${gateway.url}/a?b=c`, { method: 'POST', body });
+  expect(response.status).toBe(201);
+  expect(JSON.parse(response.headers.get('x-asked') ?? '')).toMatchObject({
     ':method': 'POST',
     ':path': '/a?b=c',
     ':scheme': 'http',
@@ -26,7 +26,7 @@ test('an HTTP/2 service gets requests with their bodies, and its responses reach
     'x-forwarded-proto': 'http',
     te: 'trailers',
   });
-  expect(await answer.text()).toBe(body);
+  expect(await response.text()).toBe(body);
 });
 
 test('request and response trailers are forwarded', async () => {
@@ -62,11 +62,11 @@ test("calls share a connection, and another is opened when the service's stream 
   const gateway = await startGateway({ services: { a: [url] }, service: { protocol: 'h2' } });
   for (let at = 0; at < 5; at++) expect((await fetch(`${gateway.url}/a`)).status).toBe(204);
   expect(sessions).toHaveLength(1);
-  const answers = Array.from({ length: 25 }, () => fetch(`${gateway.url}/a/wait`));
+  const responses = Array.from({ length: 25 }, () => fetch(`${gateway.url}/a/wait`));
   await expect.poll(() => waiting.length).toBe(25);
   expect(sessions).toHaveLength(3);
   for (const stream of waiting) stream.respond({ ':status': 204 }, { endStream: true });
-  expect(new Set((await Promise.all(answers)).map(({ status }) => status))).toEqual(new Set([204]));
+  expect(new Set((await Promise.all(responses)).map(({ status }) => status))).toEqual(new Set([204]));
 });
 
 test('no call fails while a service closes its connections, not even a POST', async () => {
@@ -118,9 +118,9 @@ test('a call that an instance refuses is retried on another, and calls are balan
 test('a call that its instance resets gets 502', async () => {
   const { url } = await startHttp2((stream) => stream.close(constants.NGHTTP2_INTERNAL_ERROR));
   const gateway = await startGateway({ services: { a: [url] }, service: { protocol: 'h2' } });
-  const answer = await fetch(`${gateway.url}/a`, { method: 'POST', body: 'x' });
-  expect(answer.status).toBe(502);
-  expect(await answer.json()).toMatchObject({ code: 'no-answer' });
+  const response = await fetch(`${gateway.url}/a`, { method: 'POST', body: 'x' });
+  expect(response.status).toBe(502);
+  expect(await response.json()).toMatchObject({ code: 'no-answer' });
 });
 
 test.each([
@@ -129,7 +129,7 @@ test.each([
 ] as const)(
   'instances that use %s are health-checked with that protocol',
   async (protocol, health, fault) => {
-    const asked: string[] = [];
+    const requests: string[] = [];
     const instances = await Promise.all(
       [true, false].map((isWell) =>
         startHttp2((stream, { ':path': path }) => {
@@ -137,7 +137,7 @@ test.each([
           const chunks: Buffer[] = [];
           stream.on('data', (chunk: Buffer) => chunks.push(chunk));
           stream.on('end', () => {
-            asked.push(`${String(path)} ${Buffer.concat(chunks).toString('latin1', 7)}`);
+            requests.push(`${String(path)} ${Buffer.concat(chunks).toString('latin1', 7)}`);
             stream.respond(
               { ':status': isWell || protocol === 'grpc' ? 200 : 500 },
               { waitForTrailers: true },
@@ -155,7 +155,9 @@ test.each([
     const report = async (): Promise<string> => (await fetch(`${gateway.url}/_kvorum/gateway`)).text();
     await expect.poll(report).toContain(fault);
     for (let at = 0; at < 10; at++) expect((await fetch(`${gateway.url}/a`)).status).toBe(204);
-    expect(asked).toContain(protocol === 'grpc' ? '/grpc.health.v1.Health/Check shop.Orders' : '/healthz ');
+    expect(requests).toContain(
+      protocol === 'grpc' ? '/grpc.health.v1.Health/Check shop.Orders' : '/healthz ',
+    );
   },
 );
 
@@ -201,10 +203,10 @@ test('calls to a dead host are soon retried on another instance', async () => {
     services: { a: [`http://127.0.0.1:${await instance.start()}`, alive.url] },
     service: { protocol: 'h2' },
   });
-  const asked = instance.nextOutput();
-  const answers: Promise<number>[] = [];
-  do answers.push(fetch(`${gateway.url}/a`).then(({ status }) => status));
-  while ((await Promise.race([asked, sleep(5, 'silent')])) === 'silent');
+  const requestArrived = instance.nextOutput();
+  const statuses: Promise<number>[] = [];
+  do statuses.push(fetch(`${gateway.url}/a`).then(({ status }) => status));
+  while ((await Promise.race([requestArrived, sleep(5, 'silent')])) === 'silent');
   await instance.vanish();
-  expect(new Set(await Promise.all(answers))).toEqual(new Set([204]));
+  expect(new Set(await Promise.all(statuses))).toEqual(new Set([204]));
 });

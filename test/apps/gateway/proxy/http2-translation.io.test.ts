@@ -65,11 +65,11 @@ test.each([
   ['an answer to HEAD', 'HEAD', 'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n'],
   ['an answer to HEAD in chunks', 'HEAD', 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n'],
   ['an empty answer in chunks', 'GET', 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n'],
-])('%s completes cleanly for HTTP/2 callers', async (_, method, answer) => {
-  const session = await openTo(await startFixedResponder(answer));
+])('%s completes cleanly for HTTP/2 callers', async (_, method, rawResponse) => {
+  const session = await openTo(await startFixedResponder(rawResponse));
   for (let times = 0; times < 3; times++) {
     const stream = session.request({ ':method': method, ':path': '/a' });
-    expect((await headOf(stream))[':status']).toBe(Number(answer.slice(9, 12)));
+    expect((await headOf(stream))[':status']).toBe(Number(rawResponse.slice(9, 12)));
     expect(await text(stream)).toBe('');
     expect(stream.rstCode).toBe(constants.NGHTTP2_NO_ERROR);
   }

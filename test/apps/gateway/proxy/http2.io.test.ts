@@ -12,7 +12,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../support/until.ts';
 import { startGateway, startInstance, untilIdle } from './gateway-fixture.ts';
 
-interface Answer {
+interface ReceivedResponse {
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
 }
@@ -30,7 +30,7 @@ async function ask(
   session: ClientHttp2Session,
   headers: OutgoingHttpHeaders,
   body?: Buffer,
-): Promise<Answer> {
+): Promise<ReceivedResponse> {
   const stream = session.request(headers, { endStream: body === undefined });
   if (body !== undefined) stream.end(body);
   const head = new Promise<IncomingHttpHeaders>((resolve, reject) =>
@@ -52,15 +52,15 @@ test('HTTP/2 callers get the same responses as HTTP/1 callers', async () => {
   const session = open(gateway.url);
   const body = randomBytes(1_000_000);
   const headers = { ':method': 'POST', ':path': '/a/x?y=1', cookie: ['c=3', 'd=4'] };
-  const answer = await ask(session, headers, body);
-  expect(answer.headers).toMatchObject({
+  const response = await ask(session, headers, body);
+  expect(response.headers).toMatchObject({
     ':status': 201,
     'x-method': 'POST',
     'x-cookie': 'c=3; d=4',
     'set-cookie': ['a=1', 'b=2'],
   });
-  expect(answer.headers).not.toHaveProperty('connection');
-  expect(answer.body.equals(body)).toBe(true);
+  expect(response.headers).not.toHaveProperty('connection');
+  expect(response.body.equals(body)).toBe(true);
   const head = await ask(session, { ':method': 'HEAD', ':path': '/a' });
   expect([head.headers[':status'], head.body.length]).toEqual([201, 0]);
   expect((await ask(session, { ':path': '/unknown' })).headers[':status']).toBe(404);
@@ -77,8 +77,8 @@ test('many requests share a connection, and an unread response blocks no other',
   const slow = session.request({ ':path': '/a/big' });
   await new Promise((resolve) => slow.once('response', resolve));
   const paths = Array.from({ length: 300 }, (_, at) => `/a/${at}`);
-  const answers = await Promise.all(paths.map((path) => ask(session, { ':path': path })));
-  expect(answers.map(({ body }) => body.toString())).toEqual(paths);
+  const responses = await Promise.all(paths.map((path) => ask(session, { ':path': path })));
+  expect(responses.map(({ body }) => body.toString())).toEqual(paths);
   expect((await buffer(slow)).length).toBe(30_000_000);
 });
 
@@ -105,12 +105,12 @@ test('a graceful shutdown loses no HTTP/2 request', async () => {
   const gateway = await startGateway({ services: { a: [url] } }, { limits: { drainMs: 60_000 } });
   const session = open(gateway.url);
   await ask(session, { ':path': '/livez' });
-  const answers = Promise.all(Array.from({ length: 20 }, () => ask(session, { ':path': '/a' })));
+  const responses = Promise.all(Array.from({ length: 20 }, () => ask(session, { ':path': '/a' })));
   await until('the requests', () => held.length === 20);
   const closing = gateway.close();
   await once(session, 'goaway');
   for (const response of held) response.end('late');
   await closing;
-  expect((await answers).map(({ body }) => body.toString())).toEqual(Array(20).fill('late'));
+  expect((await responses).map(({ body }) => body.toString())).toEqual(Array(20).fill('late'));
   expect(session.closed).toBe(true);
 });

@@ -45,6 +45,6 @@ test('only a GET reuses an older connection of an instance that announces no kee
   const pool = openPool(url, { idleConnectionMs: 3_600_000, idleConnectionSureMs: 0 });
   for (const method of ['POST', 'GET', 'POST', 'GET'] as const)
     expect(await ask(pool, method)).toBe('answered');
-  const places = used.map((socket) => used.indexOf(socket));
-  expect(places).toEqual([0, 0, 2, 2]);
+  const firstUses = used.map((socket) => used.indexOf(socket));
+  expect(firstUses).toEqual([0, 0, 2, 2]);
 });

@@ -10,12 +10,12 @@ test('requests to a dead host are soon retried on another instance', async () =>
   const gateway = await startGateway({
     services: { a: [`http://127.0.0.1:${await instance.start()}`, alive] },
   });
-  const asked = instance.nextOutput();
-  const answers: Promise<string>[] = [];
-  do answers.push(fetch(`${gateway.url}/a`).then((answer) => answer.text()));
-  while ((await Promise.race([asked, sleep(5, 'silent')])) === 'silent');
+  const requestArrived = instance.nextOutput();
+  const responses: Promise<string>[] = [];
+  do responses.push(fetch(`${gateway.url}/a`).then((response) => response.text()));
+  while ((await Promise.race([requestArrived, sleep(5, 'silent')])) === 'silent');
   await instance.vanish();
-  expect(new Set(await Promise.all(answers))).toEqual(new Set(['alive']));
+  expect(new Set(await Promise.all(responses))).toEqual(new Set(['alive']));
 });
 
 test('a slow response is accepted while its host is reachable', async () => {
@@ -26,6 +26,6 @@ test('a slow response is accepted while its host is reachable', async () => {
     (server) => server.on('connection', (socket) => socket.on('close', () => held.pop()?.end('slow'))),
   );
   const gateway = await startGateway({ services: { a: [slow] } });
-  const answer = await fetch(`${gateway.url}/a`, { method: 'POST', body: 'pay' });
-  expect(await answer.text()).toBe('slow');
+  const response = await fetch(`${gateway.url}/a`, { method: 'POST', body: 'pay' });
+  expect(await response.text()).toBe('slow');
 });

@@ -27,11 +27,11 @@ test('every gateway problem links to its row on the API page', async () => {
   const { url } = await startGateway({ services, route: { bodyBytesMax: 10 } });
   const page = docsPage('API', openApi({ title: 'API', version: '1', description: '' }, []));
   for (const [code, request] of REFUSED) {
-    const answer = await new PlainClient(url).send(request).until('}\n');
-    const body = JSON.parse(answer.slice(answer.indexOf('{'))) as object;
+    const response = await new PlainClient(url).send(request).until('}\n');
+    const body = JSON.parse(response.slice(response.indexOf('{'))) as object;
     const { status, title, advice } = PROBLEMS[code];
     expect(body).toMatchObject({ type: `/docs#${code}`, code, status, title, advice });
-    expect(answer).toContain(`HTTP/1.1 ${status} `);
+    expect(response).toContain(`HTTP/1.1 ${status} `);
     expect(page).toContain(`id="${code}"`);
   }
 });

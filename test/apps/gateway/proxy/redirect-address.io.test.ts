@@ -48,11 +48,11 @@ test('the configuration sets the status of a redirect', async () => {
       { path: '/c', redirect: '/a', status: 308 },
     ],
   });
-  const answers = ['/a', '/b', '/c'].map(async (path) => {
+  const responses = ['/a', '/b', '/c'].map(async (path) => {
     const { status, headers } = await fetch(`${url}${path}`, { redirect: 'manual' });
     return [status, headers.get('location')];
   });
-  expect(await Promise.all(answers)).toEqual([
+  expect(await Promise.all(responses)).toEqual([
     [307, '/b'],
     [301, 'https://example.com/b'],
     [308, '/a'],

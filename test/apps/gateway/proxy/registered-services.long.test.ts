@@ -32,9 +32,9 @@ test('no request fails while instances join and leave the registry', async () =>
   const first = await start('one');
   const load = Array.from({ length: 8 }, async (_, at) => {
     while (!over.signal.aborted) {
-      const answer = await fetch(`${gateway.url}/a`, { method: at % 2 === 0 ? 'POST' : 'GET' });
-      statuses.add(answer.status);
-      seen.add(await answer.text());
+      const response = await fetch(`${gateway.url}/a`, { method: at % 2 === 0 ? 'POST' : 'GET' });
+      statuses.add(response.status);
+      seen.add(await response.text());
     }
   });
   let last = first;

@@ -34,13 +34,13 @@ test('forwarding headers from untrusted clients are ignored', async () => {
     x_request_id: 'mine',
     content_length: '1',
   };
-  const answer = await fetch(`${gateway.url}/a`, { headers: forged });
-  const { headers, names } = (await answer.json()) as Echo;
+  const response = await fetch(`${gateway.url}/a`, { headers: forged });
+  const { headers, names } = (await response.json()) as Echo;
   expect(headers).toMatchObject({
     'x-forwarded-for': '127.0.0.1',
     'x-forwarded-proto': 'http',
     'x-forwarded-host': gateway.url.slice('http://'.length),
-    'x-request-id': answer.headers.get('x-request-id'),
+    'x-request-id': response.headers.get('x-request-id'),
   });
   const left = names.filter((name) => /real|kvorum|port|_|^forwarded/i.test(name));
   expect(left).toEqual(['X-Kvorum-Span']);
@@ -51,8 +51,8 @@ test('a trace continues through the gateway, and the log contains its id', async
   const gateway = await startGateway({ services: { a: [await startEcho()] } }, { log });
   const trace = '0af7651916cd43dd8448eb211c80319c';
   const traceparent = `00-${trace}-b7ad6b7169203331-01`;
-  const answer = await fetch(`${gateway.url}/a`, { headers: { traceparent, tracestate: 'a=1' } });
-  expect(((await answer.json()) as Echo).headers).toMatchObject({ traceparent, tracestate: 'a=1' });
+  const response = await fetch(`${gateway.url}/a`, { headers: { traceparent, tracestate: 'a=1' } });
+  expect(((await response.json()) as Echo).headers).toMatchObject({ traceparent, tracestate: 'a=1' });
   await (await fetch(`${gateway.url}/a`, { headers: { traceparent: '"forged"' } })).text();
   await gateway.close();
   log.end();
@@ -64,16 +64,19 @@ test('a trace continues through the gateway, and the log contains its id', async
 });
 
 test("a trace that the gateway starts does not inherit another trace's state", async () => {
-  const place = { url: 'http://127.0.0.1:1', headers: {}, service: undefined, attributes: {} };
-  const tracer = new Tracer({ ...place, sampler: () => false, delayMs: 1, timeoutMs: 1 }, () => undefined);
+  const destination = { url: 'http://127.0.0.1:1', headers: {}, service: undefined, attributes: {} };
+  const tracer = new Tracer(
+    { ...destination, sampler: () => false, delayMs: 1, timeoutMs: 1 },
+    () => undefined,
+  );
   const gateway = await startGateway({ services: { a: [await startEcho()] } }, { tracer });
   const known = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00';
   for (const [traceparent, state] of [
     [known, 'a=1'],
     [`${known}-more`, undefined],
   ] as const) {
-    const answer = await fetch(`${gateway.url}/a`, { headers: { traceparent, tracestate: 'a=1' } });
-    expect(((await answer.json()) as Echo).headers['tracestate']).toBe(state);
+    const response = await fetch(`${gateway.url}/a`, { headers: { traceparent, tracestate: 'a=1' } });
+    expect(((await response.json()) as Echo).headers['tracestate']).toBe(state);
   }
 });
 
@@ -85,9 +88,9 @@ test("the client's address is the nearest one that is not a trusted proxy", asyn
     'x-forwarded-proto': 'https',
     'x-request-id': 'from-the-front',
   };
-  const answer = await fetch(`${gateway.url}/a`, { headers });
-  expect(answer.headers.get('x-request-id')).toBe('from-the-front');
-  expect(((await answer.json()) as Echo).headers).toMatchObject({
+  const response = await fetch(`${gateway.url}/a`, { headers });
+  expect(response.headers.get('x-request-id')).toBe('from-the-front');
+  expect(((await response.json()) as Echo).headers).toMatchObject({
     'x-forwarded-for': '1.1.1.1, 8.8.8.8, 10.1.2.3, 127.0.0.1',
     'x-forwarded-proto': 'https',
   });
@@ -98,8 +101,8 @@ test('a trusted proxy may set forwarding headers, but not the caller', async () 
   const gateway = await startGateway(settings);
   const forwarded = { 'x-forwarded-port': '8443', 'x-forwarded-prefix': '/shop' };
   const forged = { x_forwarded_port: '1', 'x-kvorum-caller': 'admin' };
-  const answer = await fetch(`${gateway.url}/a`, { headers: { ...forwarded, ...forged } });
-  const { headers } = (await answer.json()) as Echo;
+  const response = await fetch(`${gateway.url}/a`, { headers: { ...forwarded, ...forged } });
+  const { headers } = (await response.json()) as Echo;
   expect(headers).toMatchObject(forwarded);
   for (const name of Object.keys(forged)) expect(headers).not.toHaveProperty(name);
 });
@@ -108,8 +111,8 @@ test('a trusted proxy may set forwarding headers, but not the caller', async () 
 test.each(['https, http', 'HTTPS', 'wss'])('%s in X-Forwarded-Proto means https', async (proto) => {
   const settings = { services: { a: [await startEcho()] }, trustedProxies: ['127.0.0.1'] };
   const gateway = await startGateway(settings);
-  const answer = await fetch(`${gateway.url}/a`, { headers: { 'x-forwarded-proto': proto } });
-  expect(((await answer.json()) as Echo).headers).toMatchObject({ 'x-forwarded-proto': 'https' });
+  const response = await fetch(`${gateway.url}/a`, { headers: { 'x-forwarded-proto': proto } });
+  expect(((await response.json()) as Echo).headers).toMatchObject({ 'x-forwarded-proto': 'https' });
 });
 
 test('hop-by-hop headers are not forwarded, and Connection cannot remove essential headers', async () => {

@@ -24,7 +24,7 @@ type End = 'client closes' | 'client resets' | 'instance breaks off';
 async function failedRequest(path: string, end: End, isRetried: boolean): Promise<[Line, string]> {
   let arrivals = isRetried ? 0 : 1;
   const service = new EventEmitter<{ answering: [ServerResponse] }>();
-  const answering = once(service, 'answering') as Promise<[ServerResponse]>;
+  const responding = once(service, 'answering') as Promise<[ServerResponse]>;
   const instance = (): Promise<string> =>
     startInstance((request, response) => {
       if (arrivals++ === 0) return void request.socket.destroy();
@@ -34,11 +34,11 @@ async function failedRequest(path: string, end: End, isRetried: boolean): Promis
   const log = new PassThrough();
   const gateway = await startGateway({ services: { a: [await instance(), await instance()] } }, { log });
   const client = new PlainClient(gateway.url).send(`GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`);
-  const [answer] = await answering;
+  const [serviceResponse] = await responding;
   if (path === '/a/half') await client.until('half');
   if (end === 'client closes') client.socket.destroy();
   else if (end === 'client resets') client.socket.resetAndDestroy();
-  else answer.destroy();
+  else serviceResponse.destroy();
   const [line] = (await once(createInterface(log), 'line')) as [string];
   return [JSON.parse(line) as Line, await (await fetch(`${gateway.url}/metrics`)).text()];
 }

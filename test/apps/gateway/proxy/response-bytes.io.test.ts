@@ -4,8 +4,8 @@ import { PlainClient, startGateway, startPlainServer, startFixedResponder } from
 const GET = 'GET /a HTTP/1.1\r\nHost: a\r\n\r\n';
 
 /** Returns what the client receives of a response, up to a given part. */
-async function passOn(answer: string, until: string | RegExp): Promise<string> {
-  const gateway = await startGateway({ services: { a: [await startFixedResponder(answer)] } });
+async function passOn(rawResponse: string, until: string | RegExp): Promise<string> {
+  const gateway = await startGateway({ services: { a: [await startFixedResponder(rawResponse)] } });
   return new PlainClient(gateway.url).send(GET).until(until);
 }
 
@@ -30,8 +30,8 @@ test.each(['\u00C3\u00A0', '\u00C5\u0085', '\u00E0\u00A0'])(
   'a header keeps a last byte that looks like a space: %j',
   async (letter) => {
     const line = `Location: /caf${letter}\r\n`;
-    const answer = await passOn(`HTTP/1.1 302 Found\r\n${line}Content-Length: 0\r\n\r\n`, '\r\n\r\n');
-    expect(answer).toContain(line);
+    const response = await passOn(`HTTP/1.1 302 Found\r\n${line}Content-Length: 0\r\n\r\n`, '\r\n\r\n');
+    expect(response).toContain(line);
   },
 );
 
@@ -52,21 +52,21 @@ test.each(['Content-Length: 4\u00A0', 'Transfer-Encoding: chunked\u00A0'])(
 test('early hints reach the client with all their links', async () => {
   const links = '</a.css>; rel=preload; as=style, </b.png>; rel=preload; imagesizes="(width < 9px) 1px"';
   const hints = `HTTP/1.1 103 Early Hints\r\nLink: ${links}\r\n\r\n`;
-  const answer = await passOn(`${hints}HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\npage`, 'page');
-  expect(answer).toContain(`${hints}HTTP/1.1 200 OK\r\n`);
+  const response = await passOn(`${hints}HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\npage`, 'page');
+  expect(response).toContain(`${hints}HTTP/1.1 200 OK\r\n`);
 });
 
 test.each(['Content-Length: 4\r\nContent-Length: 4', 'Content-Length: 4, 4'])(
   'equal repeated lengths count as one: %j',
   async (lines) => {
-    const answer = await passOn(`HTTP/1.1 200 OK\r\n${lines}\r\n\r\npage`, /page|\}\n/);
-    expect(answer).toMatch(/^HTTP\/1\.1 200 OK\r\nContent-Length: 4\r\n(?!Content-Length)[^]*page$/);
+    const response = await passOn(`HTTP/1.1 200 OK\r\n${lines}\r\n\r\npage`, /page|\}\n/);
+    expect(response).toMatch(/^HTTP\/1\.1 200 OK\r\nContent-Length: 4\r\n(?!Content-Length)[^]*page$/);
   },
 );
 
 test('the lines of response headers may end with a bare LF', async () => {
-  const answer = await passOn('HTTP/1.1 200 OK\nX-One: 1\nContent-Length: 6\n\n\r\n\r\nab', /ab$|\}\n/);
-  expect(answer).toMatch(/^HTTP\/1\.1 200 OK\r\nX-One: 1\r\nContent-Length: 6\r\n[^]*\r\n\r\n\r\n\r\nab$/);
+  const response = await passOn('HTTP/1.1 200 OK\nX-One: 1\nContent-Length: 6\n\n\r\n\r\nab', /ab$|\}\n/);
+  expect(response).toMatch(/^HTTP\/1\.1 200 OK\r\nX-One: 1\r\nContent-Length: 6\r\n[^]*\r\n\r\n\r\n\r\nab$/);
 });
 
 test('a Content-Length of several zeros means an empty body', async () => {

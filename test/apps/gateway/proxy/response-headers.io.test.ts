@@ -14,23 +14,28 @@ test('only the configuration decides which origins may read a response', () => {
     'Access-Control-Expose-Headers': 'X-Total',
     Vary: 'Accept',
   };
-  const answered = Object.entries(service).flat();
-  expect(addHeadersWithCors(answered, { vary: 'Origin' })).toEqual(['Vary', 'Accept', 'vary', 'Origin']);
+  const serviceHeaders = Object.entries(service).flat();
+  expect(addHeadersWithCors(serviceHeaders, { vary: 'Origin' })).toEqual([
+    'Vary',
+    'Accept',
+    'vary',
+    'Origin',
+  ]);
   const allowed = { 'access-control-allow-origin': PAGE, 'access-control-expose-headers': 'etag' };
   const all = { Vary: 'Accept', ...allowed, 'access-control-expose-headers': 'etag, X-Total' };
-  expect(addHeadersWithCors(answered, allowed)).toEqual(Object.entries(all).flat());
+  expect(addHeadersWithCors(serviceHeaders, allowed)).toEqual(Object.entries(all).flat());
 });
 
 test('if a route lists no origins, the service decides which origins may read its responses', async () => {
   const url = await startInstance((_, response) =>
     response.setHeader('access-control-allow-origin', '*').end(),
   );
-  const answerOf = async (origins: readonly string[]): Promise<string | null> => {
+  const allowedOriginOf = async (origins: readonly string[]): Promise<string | null> => {
     const guards = { auth: [], roles: [], scopes: [], limits: [], origins };
     const gateway = await startGateway({ services: { a: [url] }, route: { guards } });
     return (await fetch(`${gateway.url}/a`)).headers.get('access-control-allow-origin');
   };
-  expect([await answerOf([]), await answerOf([PAGE])]).toEqual(['*', null]);
+  expect([await allowedOriginOf([]), await allowedOriginOf([PAGE])]).toEqual(['*', null]);
 });
 
 test("a response's Vary header names the cookie or header that selected its route", async () => {
@@ -49,8 +54,8 @@ test("a response's Vary header names the cookie or header that selected its rout
     services: { now: { urls: [now] }, next: { urls: [next] } },
   });
   const ask = async (path: string, headers = {}): Promise<readonly unknown[]> => {
-    const answer = await fetch(`${url}${path}`, { headers });
-    return [answer.status, (await answer.text()).slice(0, 4), answer.headers.get('vary')];
+    const response = await fetch(`${url}${path}`, { headers });
+    return [response.status, (await response.text()).slice(0, 4), response.headers.get('vary')];
   };
   const cookie = 'beta=yes';
   expect(await ask('/search/a')).toEqual([200, 'now', 'x-beta, cookie']);
@@ -81,8 +86,8 @@ test("a service's redirect to its own address is rewritten to go through the gat
     route: { strip: '/a' },
   });
   const locationFor = async (to: string): Promise<string | null> => {
-    const answer = await fetch(`${gateway.url}/a/b`, { headers: { 'x-to': to }, redirect: 'manual' });
-    return answer.headers.get('location');
+    const response = await fetch(`${gateway.url}/a/b`, { headers: { 'x-to': to }, redirect: 'manual' });
+    return response.headers.get('location');
   };
   expect(await locationFor('http://HOST/login?next=/b')).toBe('/a/login?next=/b');
   expect(await locationFor('http://HOST')).toBe('/a/');

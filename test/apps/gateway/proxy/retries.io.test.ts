@@ -37,9 +37,9 @@ test('a POST without an idempotency key is not retried if an instance may have r
   const requests: string[] = [];
   const urls = [await startClosingInstance(requests), await startClosingInstance(requests)];
   const gateway = await startGateway({ services: { a: urls } });
-  const answer = await fetch(`${gateway.url}/a`, { method: 'POST', body: 'pay' });
-  expect(answer.status).toBe(502);
-  expect(await answer.json()).toMatchObject({ outcome: 'unknown', retryable: false });
+  const response = await fetch(`${gateway.url}/a`, { method: 'POST', body: 'pay' });
+  expect(response.status).toBe(502);
+  expect(await response.json()).toMatchObject({ outcome: 'unknown', retryable: false });
   expect(requests).toEqual(['POST']);
   // The idempotency key makes the retry safe.
   await fetch(`${gateway.url}/a`, { method: 'POST', body: 'pay', headers: { 'idempotency-key': '1' } });
@@ -68,11 +68,11 @@ test('a GET is retried on an instance from the latest configuration if its insta
   const next = await startInstance((_, response) => response.end('next'));
   const settings = new ChangingSettings({ services: { a: [former] } });
   const gateway = await startGateway(settings);
-  const answer = fetch(`${gateway.url}/a`);
+  const response = fetch(`${gateway.url}/a`);
   const [socket] = (await once(held, 'request')) as [Socket];
   settings.change({ services: { a: [next] }, revision: 2 });
   socket.destroy();
-  expect(await (await answer).text()).toBe('next');
+  expect(await (await response).text()).toBe('next');
 });
 
 test('a GET succeeds even if the only instance has closed its idle connection', async () => {
@@ -86,8 +86,8 @@ test('a GET succeeds even if the only instance has closed its idle connection', 
   const gateway = await startGateway({ services: { a: [await listen(server)] } });
   // The first round leaves several idle connections in the pool for the later requests.
   for (const count of [3, 1, 1, 1]) {
-    const answers = await Promise.all(Array.from({ length: count }, () => fetch(`${gateway.url}/a`)));
-    expect(answers.map(({ status }) => status)).toEqual(answers.map(() => 200));
+    const responses = await Promise.all(Array.from({ length: count }, () => fetch(`${gateway.url}/a`)));
+    expect(responses.map(({ status }) => status)).toEqual(responses.map(() => 200));
   }
 });
 
@@ -104,8 +104,8 @@ test('an unreachable instance fails no request, and the circuit breaker soon eje
   });
   const gateway = await startGateway({ services: { a: [await unreachableUrl(), alive] } });
   for (let at = 0; at < 30; at++) {
-    const answer = await fetch(`${gateway.url}/a`, { method: 'POST', body: `order ${at}` });
-    expect(answer.status).toBe(200);
+    const response = await fetch(`${gateway.url}/a`, { method: 'POST', body: `order ${at}` });
+    expect(response.status).toBe(200);
   }
   expect(bodies).toEqual(Array.from({ length: 30 }, (_, at) => `order ${at}`));
   const metrics = await (await fetch(`${gateway.url}/metrics`)).text();
@@ -119,8 +119,8 @@ test('a request that gets 503 is retried on another instance with the same body'
   const alive = await startInstance((request, response) => void request.pipe(response));
   const gateway = await startGateway({ services: { a: [busy, alive] } });
   for (let at = 0; at < 10; at++) {
-    const answer = await fetch(`${gateway.url}/a`, { method: 'PUT', body: `text ${at}` });
-    expect(await answer.text()).toBe(`text ${at}`);
+    const response = await fetch(`${gateway.url}/a`, { method: 'PUT', body: `text ${at}` });
+    expect(await response.text()).toBe(`text ${at}`);
   }
 });
 
@@ -131,9 +131,9 @@ test('the gateway responds with 503 if a service has no instances, and with 504 
   expect(late.status).toBe(504);
   expect(await late.json()).toMatchObject({ code: 'too-late', retryable: true });
   const none = await startGateway({ services: { a: [] } });
-  const answer = await fetch(`${none.url}/a`);
-  expect(answer.status).toBe(503);
-  expect(answer.headers.get('retry-after')).toBe('1');
+  const response = await fetch(`${none.url}/a`);
+  expect(response.status).toBe(503);
+  expect(response.headers.get('retry-after')).toBe('1');
 });
 
 test('a client disconnect aborts the upstream request and does not count as a failure of the instance', async () => {
@@ -162,11 +162,11 @@ test("the gateway's error responses include CORS headers", async () => {
     { guard: { admit: () => ({ kind: 'admitted', headers }) } },
   );
   const ask = async (path: string, body?: string): Promise<unknown> => {
-    const answer = await fetch(`${gateway.url}/${path}`, {
+    const response = await fetch(`${gateway.url}/${path}`, {
       method: 'POST',
       ...(body !== undefined && { body }),
     });
-    return [answer.status, answer.headers.get('access-control-allow-origin')];
+    return [response.status, response.headers.get('access-control-allow-origin')];
   };
   const origin = headers['access-control-allow-origin'];
   expect(await ask('closed')).toEqual([502, origin]);

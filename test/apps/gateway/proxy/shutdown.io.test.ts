@@ -16,9 +16,9 @@ async function untilRefusing(url: string): Promise<void> {
 }
 
 test('during graceful shutdown, a gateway reports that it is not ready and completes in-flight requests', async () => {
-  let slowAnswer: ServerResponse | undefined;
+  let slowResponse: ServerResponse | undefined;
   const url = await startInstance(({ url }, response) => {
-    if (url === '/a/slow') slowAnswer = response;
+    if (url === '/a/slow') slowResponse = response;
     else response.end();
   });
   // The notice period is long enough that clients on a busy host also see the readiness change.
@@ -38,7 +38,7 @@ test('during graceful shutdown, a gateway reports that it is not ready and compl
   expect([...statuses]).toEqual([200]);
   await untilRefusing(gateway.url);
   expect(await late.send('Host: a\r\n\r\n').until('}\n')).toMatch(/^HTTP\/1\.1 404 [^]*Connection: close/i);
-  slowAnswer?.end('done');
+  slowResponse?.end('done');
   expect(await slow.untilClosed()).toMatch(/^HTTP\/1\.1 200 OK[^]*Connection: close[^]*done/i);
   await closing;
   await gateway.closed;
@@ -84,7 +84,7 @@ test('during shutdown, a gateway responds to all pipelined requests', async () =
   const closing = gateway.close();
   await untilRefusing(gateway.url);
   isStopping = true;
-  for (const answer of waiting) answer.end('done');
+  for (const response of waiting) response.end('done');
   expect((await client.untilClosed()).match(/done/g)).toHaveLength(3);
   await closing;
 });
@@ -101,19 +101,19 @@ test('an endless stream does not block shutdown', async () => {
 });
 
 test('during shutdown, a client that is still uploading gets its complete response', async () => {
-  let answer: ServerResponse | undefined;
+  let serviceResponse: ServerResponse | undefined;
   const url = await startInstance((_, response) => {
-    answer = response;
+    serviceResponse = response;
   });
   const gateway = await startGateway({ services: { a: [url] } }, { limits: { drainMs: 20_000 } });
   const { hostname: host, port } = new URL(gateway.url);
   const socket = connect({ host, port: Number(port), allowHalfOpen: true }).resume();
   const length = 8_000_000;
   socket.write(`POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: ${length}\r\n\r\n`);
-  await until('the request', () => answer);
+  await until('the request', () => serviceResponse);
   const closing = gateway.close();
   await untilRefusing(gateway.url);
-  answer?.writeHead(413).end('too much');
+  serviceResponse?.writeHead(413).end('too much');
   await once(socket, 'end');
   // `once` rejects on a socket error, so a connection reset fails the test.
   for (let sent = 0; sent < length; sent += 80_000)

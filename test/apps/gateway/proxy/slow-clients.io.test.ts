@@ -7,12 +7,12 @@ import { ask, openPool } from './pool-fixture.ts';
 const UPLOAD = 'POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nx';
 
 /** Waits until the gateway counts the given number of in-flight requests for the service. */
-async function untilInFlight(url: string, places: number): Promise<void> {
-  await until(`${places} places that are taken`, async () => {
+async function untilInFlight(url: string, count: number): Promise<void> {
+  await until(`${count} places that are taken`, async () => {
     const report = (await (await fetch(`${url}/_kvorum/gateway`)).json()) as {
       readonly states: readonly { readonly inFlight: number }[];
     };
-    return report.states[0]?.inFlight === places;
+    return report.states[0]?.inFlight === count;
   });
 }
 
@@ -21,11 +21,11 @@ function stall(timeMs: number): void {
 }
 
 test('an upload counts as in flight only while the service is processing it', async () => {
-  const answers: (() => void)[] = [];
+  const responders: (() => void)[] = [];
   let arrived = 0;
   const url = await startInstance((request, response) => {
     arrived++;
-    request.resume().on('end', () => answers.push(() => response.end('stored')));
+    request.resume().on('end', () => responders.push(() => response.end('stored')));
   });
   const gateway = await startGateway({ services: { a: [url] } });
   const clients = [1, 2, 3].map(() => new PlainClient(gateway.url).send(UPLOAD));
@@ -33,7 +33,7 @@ test('an upload counts as in flight only while the service is processing it', as
   await untilInFlight(gateway.url, 0);
   clients[0]?.send('y');
   await untilInFlight(gateway.url, 1);
-  answers[0]?.();
+  responders[0]?.();
   expect(await clients[0]?.until('stored')).toContain(' 200 ');
   await untilInFlight(gateway.url, 0);
 });
@@ -113,8 +113,8 @@ test('slow transfers are limited per client, and other clients are still served'
   const upload = UPLOAD.replace('Host', 'X-Forwarded-For: 192.0.2.1\r\nHost');
   const uploads = [1, 2].map(() => new PlainClient(gateway.url).send(upload));
   const refused = await until('a refusal', async () => {
-    const answer = await askAs('192.0.2.1');
-    return answer.status === 200 ? undefined : answer;
+    const response = await askAs('192.0.2.1');
+    return response.status === 200 ? undefined : response;
   });
   expect(refused.status).toBe(503);
   expect(refused.headers.get('retry-after')).toBe('1');

@@ -10,7 +10,7 @@ function stall(ms: number): void {
 
 test('a connect timeout caused by a stalled gateway does not count as a failure of the instance', async () => {
   const pool = openPool(await startInstance((_, response) => response.end('fine')), { connectMs: 50 });
-  const answer = ask(pool);
+  const response = ask(pool);
   setImmediate(() => stall(200));
-  expect(await answer).toBe('answered');
+  expect(await response).toBe('answered');
 });

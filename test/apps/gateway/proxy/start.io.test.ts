@@ -14,8 +14,8 @@ test('a request that arrives right after the port opens gets a response', async 
   const [port = 0] = await freePorts(1);
   const starting = startGateway({ services: {} }, { keep, port });
   const status = await until('an open port', async () => {
-    const answer = fetch(`http://127.0.0.1:${port}/livez`, { signal: AbortSignal.timeout(TIMEOUT_MS / 2) });
-    return answer.then(
+    const response = fetch(`http://127.0.0.1:${port}/livez`, { signal: AbortSignal.timeout(TIMEOUT_MS / 2) });
+    return response.then(
       (response) => response.status,
       (error: Error) => (error.name === 'TimeoutError' ? 0 : undefined),
     );
@@ -24,8 +24,8 @@ test('a request that arrives right after the port opens gets a response', async 
   await starting;
 });
 
-async function statusAt(place: string, path: string): Promise<number> {
-  return (await fetch(`${place}${path}`)).status;
+async function statusAt(origin: string, path: string): Promise<number> {
+  return (await fetch(`${origin}${path}`)).status;
 }
 
 test('metrics can be served on a separate port instead of the main port', async () => {

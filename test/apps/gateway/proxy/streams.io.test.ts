@@ -146,13 +146,13 @@ test('backpressure limits the memory used by a large response to a slow client',
     write();
   });
   const gateway = await startGateway({ services: { a: [url] } });
-  const answer = await new Promise<IncomingMessage>((resolve) => {
+  const response = await new Promise<IncomingMessage>((resolve) => {
     sendRequest(`${gateway.url}/a`, resolve).end();
   });
   await untilStable(() => written);
   expect(written).toBeLessThan(CHUNKS / 4);
   let bytes = 0;
-  for await (const chunk of answer) bytes += (chunk as Buffer).length;
+  for await (const chunk of response) bytes += (chunk as Buffer).length;
   expect(bytes).toBe(CHUNKS * CHUNK.length);
 });
 
@@ -167,7 +167,7 @@ test('backpressure limits the memory used by a large request body for a slow ser
   });
   const gateway = await startGateway({ services: { a: [url] } });
   let written = 0;
-  const answered = new Promise<IncomingMessage>((resolve) => {
+  const responded = new Promise<IncomingMessage>((resolve) => {
     const request = sendRequest(`${gateway.url}/a`, { method: 'POST' }, resolve);
     const write = (): void => {
       while (written < CHUNKS) {
@@ -182,7 +182,7 @@ test('backpressure limits the memory used by a large request body for a slow ser
   await untilStable(() => written);
   expect(written).toBeLessThan(CHUNKS / 4);
   read?.();
-  expect((await answered).statusCode).toBe(200);
+  expect((await responded).statusCode).toBe(200);
   expect(bytes).toBe(CHUNKS * CHUNK.length);
 });
 

@@ -72,9 +72,9 @@ test('a service may reject an upload early and close the connection', async () =
     const [path, end] = at % 2 === 0 ? ['/a', 'too much'] : ['/a/plain', '\r\ntoo much\r\n0\r\n\r\n'];
     const client = new PlainClient(gateway.url);
     client.send(`POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
-    const answer = await client.until(end);
-    expect(answer).toMatch(/^HTTP\/1\.1 413 /);
-    expect(answer).toContain(end);
+    const response = await client.until(end);
+    expect(response).toMatch(/^HTTP\/1\.1 413 /);
+    expect(response).toContain(end);
   }
 });
 

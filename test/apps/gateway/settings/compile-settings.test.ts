@@ -95,12 +95,12 @@ test('HEAD matches the GET route, and a preflight request matches the route of t
 
 test('an explicit HEAD or OPTIONS route takes precedence, regardless of route order', () => {
   const routes = [{ method: 'GET' }, { method: 'HEAD' }, { method: 'OPTIONS' }];
-  const asked = { 'access-control-request-method': 'GET' };
+  const preflightHeaders = { 'access-control-request-method': 'GET' };
   for (const [at, ordered] of [routes, routes.toReversed()].entries()) {
-    const places = ['GET any/', 'HEAD any/', 'OPTIONS any/'].map((text) =>
-      matchedRouteName(ordered, text, asked),
+    const routeNames = ['GET any/', 'HEAD any/', 'OPTIONS any/'].map((text) =>
+      matchedRouteName(ordered, text, preflightHeaders),
     );
-    expect(places).toEqual(at === 0 ? ['0', '1', '2'] : ['2', '1', '0']);
+    expect(routeNames).toEqual(at === 0 ? ['0', '1', '2'] : ['2', '1', '0']);
   }
 });
 

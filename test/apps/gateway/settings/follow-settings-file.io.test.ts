@@ -7,14 +7,14 @@ import { until } from '../../../support/until.ts';
 
 const WAIT = 'the new settings';
 
-let folder: string;
+let directory: string;
 
 beforeEach(async () => {
-  folder = temporaryDirectory();
+  directory = temporaryDirectory();
 });
 
 test('the gateway reloads its configuration file on change, and ignores an invalid configuration', async () => {
-  const file = join(folder, 'gateway.yaml');
+  const file = join(directory, 'gateway.yaml');
   await writeFile(file, 'shop: false\nroutes: [{ path: /a, to: a }]');
   const live = await followSettingsFile(file);
   try {
@@ -38,7 +38,7 @@ test('the gateway reloads its configuration file on change, and ignores an inval
 });
 
 test('the gateway also reloads a module that exports the configuration', async () => {
-  const file = join(folder, 'gateway.mjs');
+  const file = join(directory, 'gateway.mjs');
   await writeFile(
     file,
     'export default { shop: false, routes: [{ path: `/${1 + 1}`, to: "a", host: undefined }] }',
@@ -47,13 +47,13 @@ test('the gateway also reloads a module that exports the configuration', async (
   try {
     expect(live.table.routes[0]?.name).toBe('/2');
     // A reload also picks up changes in imported modules.
-    await writeFile(join(folder, 'path.mjs'), 'export const path = "/a"');
+    await writeFile(join(directory, 'path.mjs'), 'export const path = "/a"');
     await writeFile(
       file,
       'import { path } from "./path.mjs"; export default { shop: false, routes: [{ path, to: "a" }] }',
     );
     await until(WAIT, () => live.table.routes[0]?.name === '/a');
-    await writeFile(join(folder, 'path.mjs'), 'export const path = "/b"');
+    await writeFile(join(directory, 'path.mjs'), 'export const path = "/b"');
     await appendFile(file, '\n');
     await until(WAIT, () => live.table.routes[0]?.name === '/b');
   } finally {
@@ -62,7 +62,7 @@ test('the gateway also reloads a module that exports the configuration', async (
 });
 
 test('a configuration module that calls process.exit is reported as an error', async () => {
-  const file = join(folder, 'gateway.mjs');
+  const file = join(directory, 'gateway.mjs');
   await writeFile(file, 'export default { shop: false, routes: [] }');
   const live = await followSettingsFile(file);
   try {
@@ -75,7 +75,7 @@ test('a configuration module that calls process.exit is reported as an error', a
 });
 
 test('a gateway does not start with a missing or invalid configuration file', async () => {
-  const file = join(folder, 'gateway.mjs');
+  const file = join(directory, 'gateway.mjs');
   await expect(followSettingsFile(file)).rejects.toThrow('there is no such file');
   await writeFile(file, 'export const settings = {}');
   await expect(followSettingsFile(file)).rejects.toThrow('export default defineGateway');

@@ -4,19 +4,19 @@ import { beforeEach, expect, test } from 'vitest';
 import { loadSettings } from '../../../../src/apps/gateway/settings/reading/load-settings.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
-let folder: string;
+let directory: string;
 
 beforeEach(async () => {
-  folder = temporaryDirectory();
+  directory = temporaryDirectory();
 });
 
 /** Writes a file and loads it. Returns the configuration, or the error message if it is invalid. */
 async function load(name: string, text: string | Uint8Array): Promise<unknown> {
-  const file = join(folder, name);
+  const file = join(directory, name);
   await writeFile(file, text);
   return loadSettings(file).catch((error: unknown) => {
     expect(error).toMatchObject({ code: 'CONFIG_INVALID' });
-    return (error as Error).message.slice(folder.length + 1);
+    return (error as Error).message.slice(directory.length + 1);
   });
 }
 
@@ -27,8 +27,8 @@ test('a configuration module may be ESM or CommonJS, and is reloaded each time',
 });
 
 test('a module behind a link, in a path with a space, is reloaded, and its error names the line', async () => {
-  await mkdir(join(folder, 'my site'));
-  await symlink('my site', join(folder, 'current'));
+  await mkdir(join(directory, 'my site'));
+  await symlink('my site', join(directory, 'current'));
   for (const shop of [false, true])
     expect(await load('current/a.cjs', `module.exports = { shop: ${shop} }`)).toEqual({ shop });
   for (const name of ['current/b.mjs', 'current/b.cjs'])
@@ -53,8 +53,8 @@ test('a module that does not export a valid configuration is rejected with a rea
     'throws.mjs': '\nthrow new Error("no key")',
     'missing.mjs': 'import "kvorum-that-is-not-there"',
   };
-  const said = await Promise.all(Object.entries(modules).map(([name, text]) => load(name, text)));
-  expect(said.map((each) => String(each).replace(/ imported from .*/, ''))).toMatchInlineSnapshot(`
+  const results = await Promise.all(Object.entries(modules).map(([name, text]) => load(name, text)));
+  expect(results.map((each) => String(each).replace(/ imported from .*/, ''))).toMatchInlineSnapshot(`
     [
       "nothing.mjs: exports no configuration; write \`export default defineGateway({ … })\`",
       "function.mjs: exports a function; call it, and use its result",
@@ -69,8 +69,8 @@ test('a module that does not export a valid configuration is rejected with a rea
 });
 
 test('error pages in files next to the configuration are inlined into it', async () => {
-  await writeFile(join(folder, 'lost.html'), '<p>lost');
-  await writeFile(join(folder, 'text.html'), 'no page');
+  await writeFile(join(directory, 'lost.html'), '<p>lost');
+  await writeFile(join(directory, 'text.html'), 'no page');
   const inline = { errorPages: { 503: '<p>sorry' }, maintenance: true };
   const settings = { errorPages: { '4xx': 'lost.html' }, policies: { a: inline }, routes: [] };
   expect(await load('a.json', JSON.stringify(settings))).toEqual({

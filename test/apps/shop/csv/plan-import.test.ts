@@ -4,8 +4,15 @@ import type { ListedProduct } from '../../../../src/apps/shop/csv/read-products.
 import type { Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
 
 function product(productId: number, fields: Partial<Product>): Product {
-  const pieces = { stock: 5, reserved: 1, sold: 2, supplied: 8 };
-  return { productId, name: `Product ${productId}`, description: '', priceMinor: 100, ...pieces, ...fields };
+  const quantities = { stock: 5, reserved: 1, sold: 2, supplied: 8 };
+  return {
+    productId,
+    name: `Product ${productId}`,
+    description: '',
+    priceMinor: 100,
+    ...quantities,
+    ...fields,
+  };
 }
 
 function faultsOf(listed: readonly ListedProduct[], products: readonly Product[]): readonly string[] {

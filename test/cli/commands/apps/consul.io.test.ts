@@ -35,10 +35,10 @@ test('an import from Consul lists the values that it would replace, and asks for
   writeFileSync(file, JSON.stringify(exported));
   await client.kv.put('a', 'newer');
   await client.kv.put('b', 'b of Consul');
-  for (const answer of ['no\n', '']) {
-    const asked = await runAtTerminal(['consul', 'import', file], answer, { endpoints });
-    expect(asked.stderr).toMatch(/a: newer becomes a of Consul\n.*Overwrite this value\?/);
-    expect(asked.status).toBe(1);
+  for (const input of ['no\n', '']) {
+    const result = await runAtTerminal(['consul', 'import', file], input, { endpoints });
+    expect(result.stderr).toMatch(/a: newer becomes a of Consul\n.*Overwrite this value\?/);
+    expect(result.status).toBe(1);
   }
   const kept = await run(['consul', 'import', file, '--keep', '--json'], { endpoints });
   expect(JSON.parse(kept.stdout)).toEqual({ keys: 1, kept: 2, replaced: 0, services: 0 });

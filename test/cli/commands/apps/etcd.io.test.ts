@@ -15,7 +15,7 @@ test('kvorum etcd serves until it is stopped, and its member keeps the URL after
   const server = start(['etcd', '--listen', '127.0.0.1:0'], { endpoints });
   await until('its address', () => server.stdout().includes('put hello world'));
   const [, url = ''] = /reach the cluster at (\S+);/.exec(server.stdout()) ?? [];
-  await expect(fetch(`${url}/health`).then((answer) => answer.json())).resolves.toMatchObject({
+  await expect(fetch(`${url}/health`).then((response) => response.json())).resolves.toMatchObject({
     health: 'true',
   });
   await expect.poll(() => listEdges(client.registry)).toEqual(new Map([[1, [url]]]));

@@ -42,8 +42,8 @@ test('a configuration can be planned, applied, compared and rolled back', async 
 test('a user sees what a configuration would change in the gateways, and can decline', async () => {
   const { client, gateway, atTerminal, write } = await createSettingsFixture();
   const file = await write(FIRST);
-  for (const answer of ['no\n', '']) {
-    const { status, stdout, stderr } = await atTerminal(answer, 'apply', file);
+  for (const input of ['no\n', '']) {
+    const { status, stdout, stderr } = await atTerminal(input, 'apply', file);
     expect(stdout).toMatch(/added +\/a\/\*/);
     expect([status, stderr]).toEqual([1, expect.stringContaining('Apply these changes to all gateways?')]);
   }

@@ -176,8 +176,8 @@ test('a user is asked to confirm before a lock is broken, and a script is not', 
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
   const held = await client.locks.mutex('m').lock({ program: 'backup.sh' });
-  for (const answer of ['n\n', '']) {
-    const { status, stderr } = await runAtTerminal(['lock', 'break', 'm'], answer, { endpoints });
+  for (const input of ['n\n', '']) {
+    const { status, stderr } = await runAtTerminal(['lock', 'break', 'm'], input, { endpoints });
     expect(stderr).toMatch(/backup\.sh on .* must stop.*\n.*Force-release m\? \[y\/N\]/);
     expect([status, held.signal.aborted]).toEqual([1, false]);
   }
@@ -195,15 +195,15 @@ test('elections are listed with their leaders, and an election may be named like
   const { endpoints } = cluster;
   await client.locks.mutex('no-election').lock();
   await client.locks.election('e').campaign('one:80');
-  const leading = start(['elect', 'lead', 'list'], { endpoints });
-  await until('the leader', () => leading.stdout().startsWith('leading token='));
+  const leader = start(['elect', 'lead', 'list'], { endpoints });
+  await until('the leader', () => leader.stdout().startsWith('leading token='));
   const { stdout } = await run(['elect', 'list'], { endpoints });
   expect(stdout).toMatch(/^ELECTION .*\ne +one:80 .*Z +0\nlist +- .*Z +0\n$/);
   const shown = await run(['elect', 'show', 'e', '--json'], { endpoints });
   expect(JSON.parse(shown.stdout)).toMatchObject({ name: 'e', leader: { value: 'one:80' }, waiting: 0 });
   expect(await run(['elect', 'show', 'other'], { endpoints })).toMatchObject({ status: 1 });
   expect(await run(['elect', 'rm', 'list'], { endpoints })).toMatchObject({ status: 0 });
-  expect(await leading.ended).toMatchObject({ status: 6 });
+  expect(await leader.ended).toMatchObject({ status: 6 });
 });
 
 test('a user sees a message before it is deleted or redriven', async () => {

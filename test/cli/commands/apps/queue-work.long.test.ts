@@ -5,7 +5,7 @@ import { until } from '../../../support/until.ts';
 import { run, type Running, start } from '../../run-cli.ts';
 
 /** Starts a worker that runs a script for each message of the queue `mails`. */
-function work(endpoints: readonly string[], script: string, ...flags: readonly string[]): Running {
+function startWorker(endpoints: readonly string[], script: string, ...flags: readonly string[]): Running {
   return start(['queue', 'work', 'mails', ...flags, '--', 'sh', '-c', script], { endpoints });
 }
 
@@ -20,7 +20,7 @@ test('a command gets each message on its input, and status 0 acknowledges it', a
   const id = await client.queue('mails').send('$(exit 3) hello\n');
   await client.queue('mails').send(bytes);
   const script = 'echo "$KVORUM_QUEUE $KVORUM_MESSAGE_ID $KVORUM_ATTEMPT $KVORUM_DUE_AT"; cat';
-  const worker = work(cluster.endpoints, script);
+  const worker = startWorker(cluster.endpoints, script);
   await until('both', () => worker.stdout().endsWith('\0\u00ff\n'));
   expect(worker.stdout()).toMatch(new RegExp(`^mails ${id} 1 \\S+Z\n\\$\\(exit 3\\) hello\nmails \\d+ 1 `));
   while ((await countOf(client)) > 0);
@@ -34,7 +34,10 @@ test('a command gets each message on its input, and status 0 acknowledges it', a
 test('a failed command is retried later, with the last line of its stderr as the reason', async () => {
   const { cluster, client } = await setUp(1);
   const id = await client.queue('mails').send('hello');
-  const worker = work(cluster.endpoints, 'echo oh; echo "no paper" >&2; echo "    at tray 2" >&2; exit 3');
+  const worker = startWorker(
+    cluster.endpoints,
+    'echo oh; echo "no paper" >&2; echo "    at tray 2" >&2; exit 3',
+  );
   await until('the failure', () => worker.stderr().includes('failed'));
   expect(worker.stderr()).toContain(`mails ${id} failed: no paper\n`);
   const get = () => client.queue('mails').get(id);
@@ -45,7 +48,7 @@ test('a failed command is retried later, with the last line of its stderr as the
 test('a command that times out is terminated together with its child processes', async () => {
   const { cluster, client } = await setUp(1);
   const id = await client.queue('mails').send('hello');
-  const worker = work(cluster.endpoints, 'sleep 60 & wait', '--timeout', '300ms', '--json');
+  const worker = startWorker(cluster.endpoints, 'sleep 60 & wait', '--timeout', '300ms', '--json');
   await until('the failure', () => worker.stdout().includes('failed'));
   const [started, failed] = worker
     .stdout()
@@ -59,13 +62,13 @@ test('a stopped worker gives a running command its grace period, and then releas
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
   const id = await client.queue('mails').send('hello');
-  const patient = work(endpoints, 'echo started; sleep 0.5; echo done');
+  const patient = startWorker(endpoints, 'echo started; sleep 0.5; echo done');
   await until('the start', () => patient.stdout() === 'started\n');
   patient.process.kill('SIGTERM');
   expect(await patient.ended).toMatchObject({ status: 0, stdout: 'started\ndone\n' });
   expect(await client.queue('mails').get(id)).toBeUndefined();
   const next = await client.queue('mails').send('hello');
-  const hasty = work(endpoints, 'echo started; sleep 60 & wait', '--notice', '0');
+  const hasty = startWorker(endpoints, 'echo started; sleep 60 & wait', '--notice', '0');
   await until('the start', () => hasty.stdout() === 'started\n');
   hasty.process.kill('SIGTERM');
   expect(await hasty.ended).toMatchObject({ status: 0, stderr: expect.stringContaining('is requeued') });

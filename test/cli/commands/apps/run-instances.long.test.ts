@@ -58,17 +58,17 @@ async function load(
   stop: AbortSignal,
   { path = '/slow', visitors = 6, pauseMs = 0 } = {},
 ): Promise<readonly unknown[]> {
-  const answers: unknown[] = [];
-  const visit = async (visitor: number): Promise<void> => {
+  const responses: unknown[] = [];
+  const runVisitor = async (visitor: number): Promise<void> => {
     while (!stop.aborted) {
       const open = await ports();
       const port = open[visitor % open.length];
-      if (port !== undefined) answers.push(await ask(port, path));
+      if (port !== undefined) responses.push(await ask(port, path));
       if (pauseMs > 0) await setTimeout(pauseMs);
     }
   };
-  await Promise.all(Array.from({ length: visitors }, (_, visitor) => visit(visitor)));
-  return answers;
+  await Promise.all(Array.from({ length: visitors }, (_, visitor) => runVisitor(visitor)));
+  return responses;
 }
 
 const ask = (port: number, path: string): Promise<unknown> =>
@@ -85,7 +85,7 @@ test('instances are started under load, and shut down gracefully afterwards', as
   await open(group, 2);
   expect(program.stderr()).toMatch(/busy starts 1 more, alongside 1: busy for \d+ % of the last 10 s\n/);
   over.abort();
-  expect((await loading).filter((answer) => typeof answer !== 'string')).toEqual([]);
+  expect((await loading).filter((response) => typeof response !== 'string')).toEqual([]);
 
   const events: RegistryEvent[] = [];
   const watching = (async () => {
@@ -98,7 +98,7 @@ test('instances are started under load, and shut down gracefully afterwards', as
     events.some(({ kind }) => kind === 'deregister'),
   );
   later.abort();
-  expect((await light).filter((answer) => typeof answer !== 'string')).toEqual([]);
+  expect((await light).filter((response) => typeof response !== 'string')).toEqual([]);
   expect(events.map(({ kind }) => kind).slice(-2)).toEqual(['draining', 'deregister']);
   const acts = (await client.alerts.events()).map(({ name, subject }) => [name, subject]);
   expect(acts).toEqual([

@@ -122,13 +122,13 @@ test('a user must confirm before an instance is removed or replaced, or the last
   await client.registry.registerOnce({ service: 'api', id: 'one', address: '10.0.0.1', port: 80 });
   const lost = 'api/one at 10.0.0.1:80 (passing)';
   const end = '; no instance of api will then accept requests';
-  const asked = await Promise.all([
+  const results = await Promise.all([
     ask('delete api one', 'no\n'),
     ask('drain api one', ''),
     ask('add api 10.0.0.2:80 --id one', 'n\n'),
   ]);
-  expect(asked.map(({ status }) => status)).toEqual([1, 1, 1]);
-  expect(asked.map(({ stderr }) => stderr.split('\n', 1)[0]?.trim())).toEqual([
+  expect(results.map(({ status }) => status)).toEqual([1, 1, 1]);
+  expect(results.map(({ stderr }) => stderr.split('\n', 1)[0]?.trim())).toEqual([
     `${lost}${end}`,
     `${lost}${end}`,
     lost,

@@ -48,11 +48,13 @@ test('erase reports its end, and restoring keys from an earlier backup then warn
 
 test('a restore also warns of an erasure in a cluster that was restored from the same one', async () => {
   const { client } = await openCluster(1);
-  const [folder, directory] = [temporaryDirectory(), temporaryDirectory()];
+  const [backupDirectory, directory] = [temporaryDirectory(), temporaryDirectory()];
   await client.kv.put('person/1', 'ann');
   const clock = new FastForwardClock('2026-01-01T12:00Z');
-  const report = await createScheduler(client, folder, clock).scheduler.runOnce(new AbortController().signal);
-  const backup = join(folder, report!.file);
+  const report = await createScheduler(client, backupDirectory, clock).scheduler.runOnce(
+    new AbortController().signal,
+  );
+  const backup = join(backupDirectory, report!.file);
   await using successor = await DrillCluster.start(storedBackup(backup), undefined);
   await using later = connect(successor.address);
   await later.kv.delete('person/1');
@@ -65,11 +67,13 @@ test('a restore also warns of an erasure in a cluster that was restored from the
   const endpoints = [successor.address];
   expect(await run(['backup', 'restore', backup, '--prefix', 'none/'], { endpoints })).toMatchObject(warned);
 
-  const clean = await createScheduler(later, folder, clock).scheduler.runOnce(new AbortController().signal);
+  const clean = await createScheduler(later, backupDirectory, clock).scheduler.runOnce(
+    new AbortController().signal,
+  );
   expect(
     await Promise.all([
       run(['backup', 'restore', backup, join(directory, 'old')]),
-      run(['backup', 'restore', join(folder, clean!.file), join(directory, 'new')]),
+      run(['backup', 'restore', join(backupDirectory, clean!.file), join(directory, 'new')]),
     ]),
   ).toMatchObject([warned, { status: 0, stderr: expect.stringMatching(/^restored revision/) }]);
 });

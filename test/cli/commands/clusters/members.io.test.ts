@@ -44,8 +44,8 @@ test.each(['', '0', 'n0', 'a b', 'http://kv1'])('%j is not a valid node name', (
   expect(() => parseNode(text)).toThrow('It must be a node');
 });
 
-/** Returns voters, of which the first `silent` do not respond. */
-function voters(count: number, silent = 0): readonly MemberReport[] {
+/** Returns voters, of which the first `unresponsiveCount` do not respond. */
+function voters(count: number, unresponsiveCount = 0): readonly MemberReport[] {
   return Array.from({ length: count }, (_, at) => ({
     id: at + 1,
     address: `h:${at + 1}`,
@@ -54,7 +54,7 @@ function voters(count: number, silent = 0): readonly MemberReport[] {
     progress: {
       state: 'replicate',
       matchIndex: 1,
-      recentlyActive: at >= silent,
+      recentlyActive: at >= unresponsiveCount,
       entriesBehind: 0,
       bytesBehind: 0,
       snapshotPercent: undefined,

@@ -29,7 +29,7 @@ test('backups, silences and recoveries replace nothing without confirmation', as
   ]);
   const options = { cwd, endpoints: [address], env: { KVORUM_TIMEOUT: '60s' } };
   const kvorum = (line: string): Promise<Ended> => run(line.split(' '), options);
-  const answer = (line: string, typed: string): Promise<Ended> =>
+  const runWithInput = (line: string, typed: string): Promise<Ended> =>
     runAtTerminal(line.split(' '), typed, options);
   const client = clientOf([address], { timeoutMs: 60_000 });
 
@@ -40,10 +40,10 @@ test('backups, silences and recoveries replace nothing without confirmation', as
   await backups.plan(schedule);
   const [refused, silenceNone, silenceAll, silenceNode, unplanNone] = await Promise.all([
     kvorum('backup save notes.txt'),
-    answer('alert silence all', 'n\n'),
-    answer('alert silence all', 'y\n'),
+    runWithInput('alert silence all', 'n\n'),
+    runWithInput('alert silence all', 'y\n'),
     kvorum(`alert silence node-down ${address} --json`),
-    answer('backup unplan', 'n\n'),
+    runWithInput('backup unplan', 'n\n'),
   ]);
   expect(unplanNone).toMatchObject({
     status: 1,
@@ -56,7 +56,7 @@ test('backups, silences and recoveries replace nothing without confirmation', as
   expect(JSON.parse(silenceNode.stdout)).toMatchObject({ name: 'node-down', subject: 'n1' });
   const [saved, unplanned] = await Promise.all([
     kvorum('backup save notes.txt --force'),
-    answer('backup unplan', 'y\n'),
+    runWithInput('backup unplan', 'y\n'),
   ]);
   expect([saved.status, unplanned.status]).toEqual([0, 0]);
   expect(unplanned.stderr).toContain('removed the backup plan main');
@@ -65,23 +65,23 @@ test('backups, silences and recoveries replace nothing without confirmation', as
   await client.kv.put('user/1', 'new');
   const restore = 'backup restore notes.txt --prefix user/ --overwrite';
   const [no, none, shown] = await Promise.all([
-    answer(restore, 'n\n'),
-    answer(restore, ''),
+    runWithInput(restore, 'n\n'),
+    runWithInput(restore, ''),
     kvorum(`${restore} --dry-run`),
   ]);
   expect([no.status, none.status, shown.status]).toEqual([1, 1, 0]);
   expect(shown.stdout).toContain('"user/": up to 1');
   expect((await client.kv.get('user/1'))?.text()).toBe('new');
-  expect(await answer(restore, 'y\n')).toMatchObject({ status: 0 });
+  expect(await runWithInput(restore, 'y\n')).toMatchObject({ status: 0 });
   expect((await client.kv.get('user/1'))?.text()).toBe('old');
 
   node.process.kill('SIGTERM');
   await once(node.process, 'exit');
   const identity = (): string => readFileSync(join(cwd, 'n1', 'identity.json'), 'utf8');
   const before = identity();
-  expect(await answer('recover n1', 'n\n')).toMatchObject({ status: 2 });
+  expect(await runWithInput('recover n1', 'n\n')).toMatchObject({ status: 2 });
   expect(await kvorum('recover n1 --dry-run')).toMatchObject({ status: 0 });
   expect(identity()).toBe(before);
-  expect(await answer('recover n1', 'y\n')).toMatchObject({ status: 0 });
+  expect(await runWithInput('recover n1', 'y\n')).toMatchObject({ status: 0 });
   expect(identity()).not.toBe(before);
 });

@@ -184,8 +184,8 @@ test('an import can skip existing keys, and an export overwrites a file only on 
   await run(['export', file, '--prefix', 'a'], { endpoints });
   expect((await readFile(file, 'utf8')).trimEnd().split('\n')).toHaveLength(1);
   expect(await run(['export', file], { endpoints })).toMatchObject({ status: 2 });
-  for (const place of [`${file}-missing/keys.jsonl`, `${file}/keys.jsonl`]) {
-    const refused = await run(['export', place], { endpoints });
+  for (const path of [`${file}-missing/keys.jsonl`, `${file}/keys.jsonl`]) {
+    const refused = await run(['export', path], { endpoints });
     expect(refused).toMatchObject({ status: 2, stdout: '' });
     expect(refused.stderr).toMatch(/^error: .* cannot be written: its directory does not exist/);
   }

@@ -4,10 +4,10 @@ import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { run } from '../../run-cli.ts';
 
-const folder = temporaryDirectory();
+const directory = temporaryDirectory();
 
 function moduleWith(name: string, text: string): string {
-  const file = join(folder, name);
+  const file = join(directory, name);
   writeFileSync(file, text);
   return file;
 }
@@ -17,7 +17,7 @@ test.each([
   ['sim', ['sim', '--seed', '1', '--test']],
   ['gateway explain', ['gateway', 'explain', 'GET', '/', '--file']],
 ] as const)('`%s` rejects a module that loops forever while loading', async (_, words) => {
-  const ended = await run([...words, moduleWith('loops.mjs', 'while (true) {}')], { cwd: folder });
+  const ended = await run([...words, moduleWith('loops.mjs', 'while (true) {}')], { cwd: directory });
   expect(ended).toMatchObject({
     status: 2,
     stdout: '',

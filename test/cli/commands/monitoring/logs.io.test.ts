@@ -17,15 +17,15 @@ function json(second: number, event: string, more: object = {}): string {
 async function logsWith(
   files: Readonly<Record<string, string>>,
 ): Promise<{ folder: string; logs: OpenLogs }> {
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   for (const [name, text] of Object.entries(files)) {
-    await mkdir(dirname(join(folder, name)), { recursive: true });
-    await writeFile(join(folder, name), text, 'latin1');
+    await mkdir(dirname(join(directory, name)), { recursive: true });
+    await writeFile(join(directory, name), text, 'latin1');
   }
-  const logs = new OpenLogs([folder]);
+  const logs = new OpenLogs([directory]);
   await logs.open();
   onTestFinished(() => logs[Symbol.asyncDispose]());
-  return { folder, logs };
+  return { folder: directory, logs };
 }
 
 async function linesOf(logs: OpenLogs): Promise<SourcedLogLine[]> {
@@ -88,8 +88,8 @@ test('lines in a long log are found without reading it from the beginning', asyn
 });
 
 test('a log is still followed after it grows, is truncated, or is replaced by a new file', async () => {
-  const { folder, logs } = await logsWith({ 'a/a.log': json(1, 'one') });
-  const path = join(folder, 'a/a.log');
+  const { folder: directory, logs } = await logsWith({ 'a/a.log': json(1, 'one') });
+  const path = join(directory, 'a/a.log');
   expect(messages(await linesOf(logs))).toEqual(['a: one']);
   await appendFile(path, json(2, 'two').slice(0, 20));
   await logs.follow();
@@ -106,19 +106,19 @@ test('a log is still followed after it grows, is truncated, or is replaced by a 
   await truncate(path);
   await logs.follow();
   await appendFile(path, json(5, 'five'));
-  await mkdir(join(folder, 'b'));
-  await writeFile(join(folder, 'b/b.log'), json(6, 'six'));
+  await mkdir(join(directory, 'b'));
+  await writeFile(join(directory, 'b/b.log'), json(6, 'six'));
   await logs.follow();
   expect(messages(await linesOf(logs))).toEqual(['a: five', 'b: six']);
 });
 
 test('no line is lost or repeated when logs are rotated, even twice between two reads', async () => {
-  const { folder, logs } = await logsWith({
+  const { folder: directory, logs } = await logsWith({
     'a.log-20260131': json(0, 'zero'),
     'a.log.1': json(1, 'one'),
     'a.log': json(2, 'two'),
   });
-  const path = join(folder, 'a.log');
+  const path = join(directory, 'a.log');
   const begin = async (text: string): Promise<void> => {
     for (const [from, to] of [
       ['.2', '.3'],
@@ -208,9 +208,11 @@ test('each line in the common format has its time, level and process name', () =
 });
 
 test('the command shows the last lines of a time range', async () => {
-  const { folder } = await logsWith({ 'a.log': [1, 2, 3, 4].map((at) => json(at, `line ${at}`)).join('') });
+  const { folder: directory } = await logsWith({
+    'a.log': [1, 2, 3, 4].map((at) => json(at, `line ${at}`)).join(''),
+  });
   const lines = async (...flags: string[]): Promise<readonly string[]> => {
-    const { stdout } = await run(['logs', '--dir', folder, '--json', ...flags], { cwd: folder });
+    const { stdout } = await run(['logs', '--dir', directory, '--json', ...flags], { cwd: directory });
     return stdout.match(/line \d/g) ?? [];
   };
   const until = '2026-01-31T12:00:03Z';

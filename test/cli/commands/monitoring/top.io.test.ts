@@ -41,8 +41,14 @@ test('a sparkline shows each part of the hour, and periods without data stay bla
 });
 
 test('the tables list processes without metrics, and user-supplied names cannot manipulate the terminal', () => {
-  const figures = metricsOf(['shop', 'a\u001B[2Jb', '<b>bold</b>'], [30, 60]);
-  const source = { kind: 'gateway', services: [], name: 'g', address: 'gate:8080', figures } as const;
+  const metrics = metricsOf(['shop', 'a\u001B[2Jb', '<b>bold</b>'], [30, 60]);
+  const source = {
+    kind: 'gateway',
+    services: [],
+    name: 'g',
+    address: 'gate:8080',
+    figures: metrics,
+  } as const;
   const silent = {
     kind: 'instance',
     services: ['x\n'],

@@ -6,15 +6,23 @@ import { barOf, requestTree } from '../../../../src/service/requests/request-tre
 function handled(
   service: string,
   startMs: number,
-  tookMs: number,
+  durationMs: number,
   more: Partial<HandledRequest>,
 ): HandledRequest {
-  const summary = { id: 'r1', service, instance: `${service}-1`, startMs, tookMs, method: 'GET', path: '/7' };
+  const summary = {
+    id: 'r1',
+    service,
+    instance: `${service}-1`,
+    startMs,
+    tookMs: durationMs,
+    method: 'GET',
+    path: '/7',
+  };
   return { ...summary, route: 'all', status: 200, state: 'good', parts: [], ...more };
 }
 
-function call(name: string, startMs: number, tookMs: number, span: string): RequestPart {
-  return { kind: 'call', name, instance: `${name}-1`, span, startMs, tookMs, outcome: '200' };
+function call(name: string, startMs: number, durationMs: number, span: string): RequestPart {
+  return { kind: 'call', name, instance: `${name}-1`, span, startMs, tookMs: durationMs, outcome: '200' };
 }
 
 test("the spans of a request form one tree, even if the hosts' clocks differ", () => {

@@ -126,8 +126,8 @@ test.each([
 });
 
 test('an instance that a gateway has ejected is named with the reason', () => {
-  const place = { service: 'web', id: 'a', address: '10.0.0.1', port: 80 } as const;
-  const instance = { ...place, status: 'passing', meta: {} } as const;
+  const registration = { service: 'web', id: 'a', address: '10.0.0.1', port: 80 } as const;
+  const instance = { ...registration, status: 'passing', meta: {} } as const;
   const view = { gateway: '10.0.0.9:80', instance: 'a', isUsed: false, note: 'ejected for another 9 s' };
   expect(explainRotation('web', [instance as unknown as ServiceInstance], [view])).toMatchObject({
     answer: 'The gateway 10.0.0.9:80 sends no requests to a of web: ejected for another 9 s.',

@@ -25,7 +25,7 @@ test('a CA signs certificates for a node, a user and a server', async () => {
       name.endsWith('-key.pem') ? 0o600 : 0o644,
     ]);
 
-  const shown = await cert(
+  const result = await cert(
     'show',
     'node-1.pem',
     '--ca',
@@ -35,9 +35,9 @@ test('a CA signs certificates for a node, a user and a server', async () => {
     '--host',
     'a.example',
   );
-  expect(shown.status).toBe(0);
-  expect(shown.stdout).toMatch(/^holder     node 1 of cluster demo\nhosts      127.0.0.1, a.example\n/);
-  expect(shown.stdout).toMatch(/\nverdict    good\n$/);
+  expect(result.status).toBe(0);
+  expect(result.stdout).toMatch(/^holder     node 1 of cluster demo\nhosts      127.0.0.1, a.example\n/);
+  expect(result.stdout).toMatch(/\nverdict    good\n$/);
   const refusals = [
     [['_._ann.pem', '--as', 'server'], 'is valid for a client, not for a server'],
     [['node-1.pem', '--key', 'ca-key.pem'], 'does not fit the key in ca-key.pem'],

@@ -21,8 +21,10 @@ async function setUp() {
 
 test("commands warn of custom roles that can read or replace the gateways' keys", async () => {
   const { client, warnedBy } = await setUp();
-  const rights = [{ machine: 'kv', may: 'read', from: 'a', to: 'z' }];
-  await client.machine('kvorum-auth').command({ kind: 'put-role', name: 'range', isNew: true, rights });
+  const permissions = [{ machine: 'kv', may: 'read', from: 'a', to: 'z' }];
+  await client
+    .machine('kvorum-auth')
+    .command({ kind: 'put-role', name: 'range', isNew: true, rights: permissions });
   const expected = {
     'role add all --read kv': ['all'],
     'role add acme --own kv:kvorum/gateway/secrets/acme/': ['acme'],

@@ -100,8 +100,8 @@ test("an erasure waits until all of a deleted user's orders have lost their addr
   store.run('shop', { kind: 'add-product', sku: 'mug', name: 'Mug', priceMinor: 1, stock: 9 });
   for (let at = 0; at < 2_500; at++) {
     const lines = [{ sku: 'mug', quantity: 1 }];
-    const place = { kind: 'place-order', userId, lines, address: { street: SECRET } };
-    const { order } = store.run<{ order: { orderId: number } }>('shop', place);
+    const orderCommand = { kind: 'place-order', userId, lines, address: { street: SECRET } };
+    const { order } = store.run<{ order: { orderId: number } }>('shop', orderCommand);
     store.run('shop', { kind: 'cancel-order', orderId: order.orderId });
   }
   store.run('shop', { kind: 'delete-user', userId });

@@ -12,7 +12,7 @@ import { PROTOCOL_11, PROTOCOL_12 } from '../../../support/protocols.ts';
 import { all, Store } from '../store.ts';
 
 /** Returns a state machine that fails in the way that its command specifies. */
-function machine(name: string, parts: Partial<AnyMachine> = {}): AnyMachine {
+function machine(name: string, overrides: Partial<AnyMachine> = {}): AnyMachine {
   return {
     name,
     parseCommand: (value) => ({ kind: 'parsed', value }),
@@ -41,7 +41,7 @@ function machine(name: string, parts: Partial<AnyMachine> = {}): AnyMachine {
       if (query === 'error') throw new Error('no luck');
       return query;
     },
-    ...parts,
+    ...overrides,
   };
 }
 

@@ -175,10 +175,10 @@ test('many small commands on a large document are applied over several turns', (
 function repliesByTurn(cluster: ReplicaCluster, machine: string, bodies: readonly unknown[]): number[][] {
   const [{ leader }, id] = [cluster, cluster.open()];
   const turn = leader.replica.turn.bind(leader.replica);
-  const answered: number[][] = [];
+  const callersByTurn: number[][] = [];
   leader.replica.turn = (...input) => {
     const output = turn(...input);
-    if (output.replies.length > 0) answered.push(output.replies.map(({ caller }) => caller - 1_000));
+    if (output.replies.length > 0) callersByTurn.push(output.replies.map(({ caller }) => caller - 1_000));
     return output;
   };
   const commands = bodies.map((body, at) => {
@@ -186,7 +186,7 @@ function repliesByTurn(cluster: ReplicaCluster, machine: string, bodies: readonl
     return { kind: 'command', caller: 1_000 + at, command, by: 'internal' } as const;
   });
   cluster.give(leader, ...commands);
-  return answered;
+  return callersByTurn;
 }
 
 const remove = (prefix: string) => ({ kind: 'delete-prefix', prefix });
@@ -194,8 +194,8 @@ const remove = (prefix: string) => ({ kind: 'delete-prefix', prefix });
 test('earlier replies leave before a heavy entry is applied, and no turn applies two of them', () => {
   const { cluster, write } = startedAt(1);
   for (let at = 0; at < 600; at++) write(put(`${at % 2}/${at}`));
-  const answered = repliesByTurn(cluster, 'kv', [put('a'), remove('a'), remove('0/'), remove('1/')]);
-  expect(answered).toEqual([[0, 1], [2], [3]]);
+  const callersByTurn = repliesByTurn(cluster, 'kv', [put('a'), remove('a'), remove('0/'), remove('1/')]);
+  expect(callersByTurn).toEqual([[0, 1], [2], [3]]);
 });
 
 test('a full step of deleteMany is a heavy entry, but a small or refused one is not', () => {

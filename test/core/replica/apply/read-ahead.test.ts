@@ -14,9 +14,10 @@ function command(machine: string, body: unknown): LoggedCommand {
   return { timeMs: 1, wallMs: 1, session: machine === CLOCK ? undefined : STAMP, machine, body };
 }
 
-function entry(index: number, said: LoggedCommand | 'noop' | 'unknown'): Entry {
-  if (said === 'noop') return { index, term: 1, kind: 'noop', data: new Uint8Array() };
-  const data = said === 'unknown' ? msgpackCodec.encode('a later format') : encodeLogged(msgpackCodec, said);
+function entry(index: number, content: LoggedCommand | 'noop' | 'unknown'): Entry {
+  if (content === 'noop') return { index, term: 1, kind: 'noop', data: new Uint8Array() };
+  const data =
+    content === 'unknown' ? msgpackCodec.encode('a later format') : encodeLogged(msgpackCodec, content);
   return { index, term: 1, kind: 'command', data };
 }
 
@@ -24,7 +25,7 @@ test('entries are decoded in advance, but only up to the next clock command', ()
   const first = command('kv', 'first');
   const clock = command(CLOCK, { version: 3 });
   const entries = [first, 'noop', clock, 'unknown'] as const;
-  const log = entries.map((said, at) => entry(at + 1, said));
+  const log = entries.map((content, at) => entry(at + 1, content));
   expect(readAhead(msgpackCodec, new RecordTree(), log, 0, unknown)).toEqual([first, undefined, clock]);
   expect(readAhead(msgpackCodec, new RecordTree(), log, 2, unknown)).toEqual([clock]);
   expect(() => readAhead(msgpackCodec, new RecordTree(), log, 3, unknown)).toThrow(

@@ -45,19 +45,22 @@ test.for([
   ['expired by their TTL', 'follower', { ttlMs: 1_000 }],
   ['expired with their lease', 'leader', { lease: LEASE }],
   ['expired with their lease', 'follower', { lease: LEASE }],
-] as const)('values that are %s are not stored again by a %s without space for them', ([how, role, life]) => {
-  const cluster = started();
-  const send = sender(cluster);
-  send('kvorum-lease', { kind: 'grant', id: LEASE, ttlMs: 1_000 });
-  for (const key of KEYS) send('kv', { kind: 'put', key, value: VALUE, ...life });
-  cluster.tick(10);
-  const node = role === 'leader' ? cluster.leader : follower(cluster);
-  expect(storedKeys(node, 'kv')).toBe(KEYS.length);
-  setSpace(cluster, node, 'tight', 60_000);
-  if (how === 'deleted') send('kv', { kind: 'delete-prefix', prefix: 'file/' });
-  expect(mostDeletedValues(cluster, node)).toBe(0);
-  expect(storedKeys(node, 'kv')).toBe(0);
-});
+] as const)(
+  'values that are %s are not stored again by a %s without space for them',
+  ([how, role, expiry]) => {
+    const cluster = started();
+    const send = sender(cluster);
+    send('kvorum-lease', { kind: 'grant', id: LEASE, ttlMs: 1_000 });
+    for (const key of KEYS) send('kv', { kind: 'put', key, value: VALUE, ...expiry });
+    cluster.tick(10);
+    const node = role === 'leader' ? cluster.leader : follower(cluster);
+    expect(storedKeys(node, 'kv')).toBe(KEYS.length);
+    setSpace(cluster, node, 'tight', 60_000);
+    if (how === 'deleted') send('kv', { kind: 'delete-prefix', prefix: 'file/' });
+    expect(mostDeletedValues(cluster, node)).toBe(0);
+    expect(storedKeys(node, 'kv')).toBe(0);
+  },
+);
 
 test.for([
   ['low', 1_000_000],

@@ -164,22 +164,22 @@ test('a voter that responds just as its replacement is decided stays a voter', (
   const spares = new SpareCluster();
   const { cluster } = spares;
   spares.offer(4);
-  const silent = spares.silence();
+  const unresponsive = spares.silence();
   while (spares.state.replacement === undefined) cluster.tick(1);
   const { leader } = cluster;
   // The voter's response arrives before the leader's next poll.
-  cluster.cut.delete(silent);
+  cluster.cut.delete(unresponsive);
   const { term } = leader.replica.raftStatus();
-  const answer = {
+  const response = {
     kind: 'heartbeat-response',
-    from: silent,
+    from: unresponsive,
     term,
     readRound: 0,
     sentMs: 0,
     clockMs: 0,
     promiseMs: 0,
   } as const;
-  cluster.give(leader, { kind: 'message', message: { ...answer, to: spares.members.leader } });
+  cluster.give(leader, { kind: 'message', message: { ...response, to: spares.members.leader } });
   cluster.tick(2 * FIFTH);
   expect(spares.members.voters).toEqual([1, 2, 3]);
   expect(spares.state).toEqual({ spares: [{ member: 4, afterMs: 1_000, dryRun: false }], silent: [] });

@@ -106,9 +106,9 @@ test('removing an unavailable node with an old version lets the others use the n
   cluster.tick(60);
   expect(version(cluster.leader)).toBe(PROTOCOL_2);
   const change = { changes: [{ kind: 'remove', id: gone }], transition: 'auto' } as const;
-  const asked = cluster.ask(cluster.leader, (caller) => ({ kind: 'change-members', caller, change }));
+  const replies = cluster.ask(cluster.leader, (caller) => ({ kind: 'change-members', caller, change }));
   cluster.tick(10);
-  expect(asked().map(({ kind }) => kind)).toEqual(['result']);
+  expect(replies().map(({ kind }) => kind)).toEqual(['result']);
   expect(version(cluster.leader)).toBe(PROTOCOL_VERSION);
 });
 

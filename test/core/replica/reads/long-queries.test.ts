@@ -60,18 +60,18 @@ class QueryFixture {
     readonly turns: number;
     readonly answers: CompletedQuery[];
   } {
-    const answers: CompletedQuery[] = [];
+    const completed: CompletedQuery[] = [];
     let turns = 0;
     for (; this.long.size > 0; turns++) {
-      answers.push(...this.turn());
+      completed.push(...this.turn());
       between();
     }
-    return { turns, answers };
+    return { turns, answers: completed };
   }
 }
 
-const callers = (answers: readonly CompletedQuery[]): readonly number[] =>
-  answers.map(({ due }) => due.query.caller);
+const callers = (completed: readonly CompletedQuery[]): readonly number[] =>
+  completed.map(({ due }) => due.query.caller);
 
 test('a long query takes several turns, and returns the state as it was when the query started', () => {
   const turns = new QueryFixture();
@@ -79,13 +79,13 @@ test('a long query takes several turns, and returns the state as it was when the
   const { index, revision } = turns.store;
   turns.ask(ALL);
   let key = 0;
-  const { turns: count, answers } = turns.finish(() => {
+  const { turns: count, answers: completed } = turns.finish(() => {
     turns.put(`k${key}`, 2);
     turns.put(`new${key}`);
     turns.store.run('kv', { kind: 'delete', key: `k${99 - key++}` });
   });
   expect(count).toBeGreaterThanOrEqual((2 * 100) / (2 * LIMITS.queryWorkPerTurn));
-  expect(answers).toEqual([
+  expect(completed).toEqual([
     expect.objectContaining({
       outcome: expect.objectContaining({ kind: 'answered', result: expected, revision }) as unknown,
       index,
@@ -144,8 +144,8 @@ test('a query restarts if a snapshot replaces the state meanwhile', () => {
   turns.store.tree = new QueryFixture().store.tree;
   turns.store.run('kv', { kind: 'delete-prefix', prefix: 'k1' });
   turns.long.stateReplaced();
-  const [answer] = turns.finish().answers;
-  expect(answer?.outcome).toMatchObject({ result: { count: 89 } });
+  const [completed] = turns.finish().answers;
+  expect(completed?.outcome).toMatchObject({ result: { count: 89 } });
 });
 
 test('a replica serves short queries while a long query runs', () => {
@@ -171,8 +171,8 @@ test('a small get overtakes postponed gets of a large value', () => {
   store.run('kv', { kind: 'put', key: 'large', value: new Uint8Array(100_000) });
   replica.records.space('kv').put('large', store.tree.space('kv').get('large'));
   const keys = ['large', 'large', 'large', 'large', 'small'];
-  const asked = keys.map((key, caller) => staleQuery(caller, { kind: 'get', key }));
-  const { replies } = replica.turn(asked, { monotonicMs: 10_000, wallMs: 0 });
+  const queries = keys.map((key, caller) => staleQuery(caller, { kind: 'get', key }));
+  const { replies } = replica.turn(queries, { monotonicMs: 10_000, wallMs: 0 });
   expect(replies.map(({ caller }) => caller)).toEqual([0, 4, 1]);
 });
 
@@ -194,10 +194,10 @@ test('large queries of custom state machines are served in separate turns', () =
   leader.machines = [reader];
   leader.restart();
   const now = { monotonicMs: 10_000, wallMs: 0 };
-  const asked = [1, 2, 3].map((caller) => ({ ...staleQuery(caller, null), machine: 'reader' }));
-  const answered = [leader.replica.turn(asked, now).replies.length];
-  while (leader.replica.hasMore) answered.push(leader.replica.turn([], now).replies.length);
-  expect(answered.filter((count) => count > 0)).toEqual([2, 1]);
+  const queries = [1, 2, 3].map((caller) => ({ ...staleQuery(caller, null), machine: 'reader' }));
+  const replyCounts = [leader.replica.turn(queries, now).replies.length];
+  while (leader.replica.hasMore) replyCounts.push(leader.replica.turn([], now).replies.length);
+  expect(replyCounts.filter((count) => count > 0)).toEqual([2, 1]);
 });
 
 test('a query of an unknown state machine is rejected immediately, even at a busy node', () => {
@@ -205,8 +205,8 @@ test('a query of an unknown state machine is rejected immediately, even at a bus
   const { leader } = cluster;
   leader.machines = [reader];
   leader.restart();
-  const asked = ['reader', 'missing'].map((machine, at) => ({ ...staleQuery(at + 1, null), machine }));
-  const { replies } = leader.replica.turn(asked, { monotonicMs: 10_000, wallMs: 0 });
+  const queries = ['reader', 'missing'].map((machine, at) => ({ ...staleQuery(at + 1, null), machine }));
+  const { replies } = leader.replica.turn(queries, { monotonicMs: 10_000, wallMs: 0 });
   expect(replies).toMatchObject([
     { caller: 2, kind: 'error', code: 'UNKNOWN_MACHINE' },
     { caller: 1, kind: 'result' },

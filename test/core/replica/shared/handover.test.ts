@@ -37,8 +37,8 @@ test('a leader transfers the leadership on request, and replies with the next le
   const cluster = started();
   const to = successorOf(cluster);
   const old = cluster.leader;
-  const asked = cluster.ask(old, (caller) => ({ kind: 'transfer', caller, to: idOf(to) }));
-  expect(asked()).toMatchObject([{ kind: 'result', result: idOf(to) }]);
+  const replies = cluster.ask(old, (caller) => ({ kind: 'transfer', caller, to: idOf(to) }));
+  expect(replies()).toMatchObject([{ kind: 'result', result: idOf(to) }]);
   expect(cluster.leader).toBe(to);
   const twice = cluster.ask(to, (caller) => ({ kind: 'transfer', caller, to: idOf(to) }));
   expect(twice()).toMatchObject([{ kind: 'result', result: idOf(to) }]);
@@ -56,10 +56,10 @@ test('an impossible or failed transfer returns an error, and the leader stays', 
   const nobody = cluster.ask(leader, (caller) => ({ kind: 'transfer', caller, to: 9 }));
   expect(nobody()).toMatchObject([{ code: 'MEMBER_UNKNOWN' }]);
   cluster.cut.add(idOf(follower));
-  const asked = cluster.ask(leader, (caller) => ({ kind: 'transfer', caller, to: idOf(follower) }));
-  expect(asked()).toEqual([]);
+  const replies = cluster.ask(leader, (caller) => ({ kind: 'transfer', caller, to: idOf(follower) }));
+  expect(replies()).toEqual([]);
   cluster.tick(11);
-  expect(asked()).toMatchObject([{ code: 'TRANSFER_FAILED' }]);
+  expect(replies()).toMatchObject([{ code: 'TRANSFER_FAILED' }]);
   expect(cluster.leader).toBe(leader);
 });
 
@@ -70,10 +70,10 @@ test('commands during a transfer wait, and are applied here if the transfer fail
   const follower = successorOf(cluster);
   cluster.cut.add(idOf(follower));
   cluster.ask(leader, (caller) => ({ kind: 'transfer', caller, to: idOf(follower) }));
-  const asked = ask(cluster, leader, session, 1);
-  expect(asked()).toEqual([]);
+  const replies = ask(cluster, leader, session, 1);
+  expect(replies()).toEqual([]);
   cluster.tick(12);
-  expect(asked()).toMatchObject([{ kind: 'result', revision: 2 }]);
+  expect(replies()).toMatchObject([{ kind: 'result', revision: 2 }]);
 });
 
 test('no command fails in a transfer, since each is applied or safely sent to the next leader', () => {
@@ -128,10 +128,10 @@ test('commands that wait after a failed transfer get an error in time', () => {
   // The target dies before it learns that it is elected.
   for (const message of requests) cluster.turn(cluster.node(message.to), { kind: 'message', message });
   for (const { replica } of cluster.nodes.values()) cluster.cut.add(replica.status().id);
-  const asked = ask(cluster, old, session, 1);
-  expect(asked()).toEqual([]);
+  const replies = ask(cluster, old, session, 1);
+  expect(replies()).toEqual([]);
   cluster.tick(11);
-  expect(asked()).toMatchObject([{ code: 'NO_LEADER' }]);
+  expect(replies()).toMatchObject([{ code: 'NO_LEADER' }]);
   cluster.tick(30);
   expect(old.replies.filter(({ caller }) => caller === 901)).toMatchObject([{ code: 'TRANSFER_FAILED' }]);
 });

@@ -89,7 +89,7 @@ test('during a snapshot, stale reads wait and watches move to the leader', () =>
 test('long queries during a snapshot are served from a complete state, or not at all', () => {
   const range = { from: 'k', to: 'l', limit: 1000, reverse: false, keysOnly: true, countOnly: false };
   let caller = 1_000_000;
-  const asked = (): Input => {
+  const createQuery = (): Input => {
     const body = { kind: 'range', ...range };
     return { kind: 'query', caller: caller++, machine: 'kv', body, consistency: 'stale', by: 'internal' };
   };
@@ -99,16 +99,21 @@ test('long queries during a snapshot are served from a complete state, or not at
       const hasChunk = inputs.some(
         (each) => each.kind === 'message' && each.message.kind === 'snapshot-request',
       );
-      return run(hasChunk ? [...inputs, asked(), asked(), asked(), asked(), asked()] : inputs, nowMs);
+      return run(
+        hasChunk
+          ? [...inputs, createQuery(), createQuery(), createQuery(), createQuery(), createQuery()]
+          : inputs,
+        nowMs,
+      );
     };
   });
   cluster.tick(100);
   const replies = behind.replies.filter((reply) => reply.caller >= 1_000_000);
   expect(replies).toHaveLength(caller - 1_000_000);
-  const answers = replies.flatMap((reply) =>
+  const results = replies.flatMap((reply) =>
     reply.kind === 'result' ? [reply.result as KvQueryResult] : [],
   );
-  expect(answers.map((result) => 'count' in result && result.count >= 20)).not.toContain(false);
+  expect(results.map((result) => 'count' in result && result.count >= 20)).not.toContain(false);
 });
 
 test('an interrupted snapshot is resumed by the next leader', () => {

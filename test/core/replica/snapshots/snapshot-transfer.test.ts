@@ -17,7 +17,7 @@ import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../../../../src/lib/codec/sha256-digest.ts';
 import { PACKING } from '../../../node/storage/contract/stored-records.ts';
 
-const parts = { codec: msgpackCodec, digest: sha256Digest };
+const dependencies = { codec: msgpackCodec, digest: sha256Digest };
 
 interface SenderSettings {
   readonly from?: NodeId;
@@ -35,7 +35,7 @@ function sender(
 ): SnapshotSender {
   const { from = 1, term = 3, stream = 1, index = 7, chunkBytes = 40, windowChunks = 4 } = settings;
   return new SnapshotSender({
-    ...parts,
+    ...dependencies,
     from,
     to: 2,
     term,
@@ -56,7 +56,7 @@ class Follower {
   complete: Received['complete'];
 
   constructor(bytesMax = 1_000_000) {
-    this.#receiver = new SnapshotReceiver({ ...parts, packing: PACKING, bytesMax });
+    this.#receiver = new SnapshotReceiver({ ...dependencies, packing: PACKING, bytesMax });
   }
 
   get progress(): SnapshotReceiver['progress'] {
@@ -182,7 +182,7 @@ test('several chunks are sent before the first acknowledgement, up to the send w
 });
 
 test('a chunk is acknowledged after it is stored, so a slow disk slows the leader down', () => {
-  const receiver = new SnapshotReceiver({ ...parts, packing: PACKING, bytesMax: 1e6 });
+  const receiver = new SnapshotReceiver({ ...dependencies, packing: PACKING, bytesMax: 1e6 });
   const from = sender(numbered(100), { windowChunks: 3 });
   from.onResponse(receiver.receive(from.next()!.message).response!);
   const sent = [1, 2, 3].map(() => receiver.receive(from.next()!.message));

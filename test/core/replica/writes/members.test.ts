@@ -122,12 +122,12 @@ test('a rejected change gets an immediate reply with the reason', () => {
     { kind: 'error', code: 'MEMBER_UNKNOWN' },
   ]);
   const [follower] = others(cluster);
-  const asked = cluster.ask(follower!, (caller) => ({
+  const replies = cluster.ask(follower!, (caller) => ({
     kind: 'change-members',
     caller,
     change: { changes: [{ kind: 'remove', id: 1 }], transition: 'auto' },
   }));
-  expect(asked()).toMatchObject([{ code: 'NOT_LEADER', leader: idOf(cluster.leader) }]);
+  expect(replies()).toMatchObject([{ code: 'NOT_LEADER', leader: idOf(cluster.leader) }]);
   const left = cluster.ask(cluster.leader, (caller) => ({ kind: 'leave-joint', caller }));
   expect(left()).toMatchObject([{ code: 'CHANGE_INVALID' }]);
 });
@@ -151,10 +151,10 @@ test('a change has an unknown outcome if its leader is partitioned', () => {
   const cluster = started();
   const old = cluster.leader;
   cluster.cut.add(idOf(old));
-  const asked = change(cluster, [{ kind: 'remove', id: idOf(others(cluster)[0]!) }]);
-  expect(asked()).toEqual([]);
+  const replies = change(cluster, [{ kind: 'remove', id: idOf(others(cluster)[0]!) }]);
+  expect(replies()).toEqual([]);
   cluster.tick(60);
-  expect(asked()).toMatchObject([{ kind: 'error', code: 'LEADERSHIP_LOST' }]);
+  expect(replies()).toMatchObject([{ kind: 'error', code: 'LEADERSHIP_LOST' }]);
   expect(old.replica.configuration.voters).toHaveLength(2);
   cluster.cut.clear();
   cluster.tick(20);
@@ -168,8 +168,8 @@ test('a removed node is notified and stops, and a removed leader stops after tra
   cluster.tick(2);
   expect(follower!.removed).toBe(true);
   const { leader } = cluster;
-  const answered = change(cluster, [{ kind: 'remove', id: idOf(leader) }]);
-  expect(answered()).toMatchObject([{ kind: 'result' }]);
+  const replies = change(cluster, [{ kind: 'remove', id: idOf(leader) }]);
+  expect(replies()).toMatchObject([{ kind: 'result' }]);
   cluster.tick(2);
   expect(leader.removed).toBe(true);
   expect(cluster.leader).not.toBe(leader);

@@ -13,21 +13,21 @@ export interface StateBackend {
 }
 
 /** Contract tests for the guarantees of every StateStorage. */
-export function stateStorageContract(name: string, makePlace: () => Promise<StateBackend>): void {
-  const contract = (claim: string, body: (place: StateBackend) => Promise<void>): void => {
+export function stateStorageContract(name: string, createBackend: () => Promise<StateBackend>): void {
+  const contract = (claim: string, body: (backend: StateBackend) => Promise<void>): void => {
     test(`${name}: ${claim}`, async () => {
-      const place = await makePlace();
+      const backend = await createBackend();
       try {
-        await body(place);
+        await body(backend);
       } finally {
-        await place.remove();
+        await backend.remove();
       }
     });
   };
 
-  contract('a new state is empty, and stays so', async (place) => {
+  contract('a new state is empty, and stays so', async (backend) => {
     for (let times = 0; times < 2; times++) {
-      expect(await contentsOf(place)).toStrictEqual({
+      expect(await contentsOf(backend)).toStrictEqual({
         records: [],
         applied: { index: 0, term: 0 },
         setAside: undefined,
@@ -35,9 +35,9 @@ export function stateStorageContract(name: string, makePlace: () => Promise<Stat
     }
   });
 
-  contract('what was written comes back, ordered by byte, with the place it reflects', async (place) => {
+  contract('what was written comes back, ordered by byte, with the place it reflects', async (backend) => {
     const stored = new StoredRecords();
-    const state = place.state();
+    const state = backend.state();
     await state.open();
     const value = { text: 'ü', bytes: Uint8Array.of(0, 255), list: [1, 2.5, null, true], none: undefined };
     await state.write(
@@ -52,7 +52,7 @@ export function stateStorageContract(name: string, makePlace: () => Promise<Stat
       { index: 7, term: 2 },
     );
     await state.close();
-    const { records, applied } = await contentsOf(place);
+    const { records, applied } = await contentsOf(backend);
     expect(applied).toStrictEqual({ index: 7, term: 2 });
     expect(records).toStrictEqual([
       ['m/', 'empty'],
@@ -64,9 +64,9 @@ export function stateStorageContract(name: string, makePlace: () => Promise<Stat
     ]);
   });
 
-  contract('overlapping writes take effect in the order of the calls', async (place) => {
+  contract('overlapping writes take effect in the order of the calls', async (backend) => {
     const stored = new StoredRecords();
-    const state = place.state();
+    const state = backend.state();
     await state.open();
     const writes = Array.from({ length: 300 }, (_, at) =>
       state.write(
@@ -82,14 +82,14 @@ export function stateStorageContract(name: string, makePlace: () => Promise<Stat
       if (at % 3 === 0) expected.delete(`m/k${at % 7}`);
       else expected.set(`m/k${at % 7}`, at);
     }
-    const { records, applied } = await contentsOf(place);
+    const { records, applied } = await contentsOf(backend);
     expect(records).toStrictEqual([...expected].toSorted(([a], [b]) => (a < b ? -1 : 1)));
     expect(applied).toStrictEqual({ index: 300, term: 1 });
   });
 
-  contract('a replacement leaves nothing of what was, and later writes follow it', async (place) => {
+  contract('a replacement leaves nothing of what was, and later writes follow it', async (backend) => {
     const stored = new StoredRecords();
-    const state = place.state();
+    const state = backend.state();
     await state.open();
     const before = state.write([stored.change('m/old', 1)], { index: 1, term: 1 });
     const next = new StoredRecords();
@@ -101,15 +101,15 @@ export function stateStorageContract(name: string, makePlace: () => Promise<Stat
     const after = state.write([next.change(key(3), undefined)], { index: 51, term: 3 });
     await Promise.all([before, ...steps, between, replaced, after]);
     await state.close();
-    const { records, applied } = await contentsOf(place);
+    const { records, applied } = await contentsOf(backend);
     const expected: RecordEntry<number>[] = Array.from({ length: 2500 }, (_, at) => [key(at), at]);
     expect(records).toStrictEqual(expected.filter(([, at]) => at !== 3));
     expect(applied).toStrictEqual({ index: 51, term: 3 });
-    const again = place.state();
+    const again = backend.state();
     await again.open();
     await again.replace({ index: 60, term: 4 });
     await again.close();
-    expect(await contentsOf(place)).toStrictEqual({
+    expect(await contentsOf(backend)).toStrictEqual({
       records: [],
       applied: { index: 60, term: 4 },
       setAside: undefined,
@@ -118,35 +118,35 @@ export function stateStorageContract(name: string, makePlace: () => Promise<Stat
 
   contract(
     'what was staged and did not take the place of the state is gone after a restart',
-    async (place) => {
+    async (backend) => {
       const stored = new StoredRecords();
-      const state = place.state();
+      const state = backend.state();
       await state.open();
       await state.write([stored.change('m/old', 1)], { index: 1, term: 1 });
       await state.stage(stagedFrom(new StoredRecords(), 0, 10));
       await state.close();
-      expect((await contentsOf(place)).records).toStrictEqual([['m/old', 1]]);
-      const again = place.state();
+      expect((await contentsOf(backend)).records).toStrictEqual([['m/old', 1]]);
+      const again = backend.state();
       await again.open();
       await again.stage(stagedFrom(new StoredRecords(), 5, 7));
       await again.replace({ index: 9, term: 1 });
       await again.close();
-      expect((await contentsOf(place)).records).toStrictEqual([
+      expect((await contentsOf(backend)).records).toStrictEqual([
         [key(5), 5],
         [key(6), 6],
       ]);
     },
   );
 
-  contract('a closed state takes nothing, and closing waits for what was begun', async (place) => {
+  contract('a closed state takes nothing, and closing waits for what was begun', async (backend) => {
     const stored = new StoredRecords();
-    const state = place.state();
+    const state = backend.state();
     await state.open();
     const write = state.write([stored.change('m/a', 1)], { index: 1, term: 1 });
     await state.close();
     await write;
     await expect(state.sync()).rejects.toMatchObject({ code: 'CLOSED' });
-    expect((await contentsOf(place)).records).toStrictEqual([['m/a', 1]]);
+    expect((await contentsOf(backend)).records).toStrictEqual([['m/a', 1]]);
   });
 }
 
@@ -164,8 +164,8 @@ interface Found {
   readonly setAside: StateContents['setAside'];
 }
 
-async function contentsOf(place: StateBackend): Promise<Found> {
-  const state = place.state();
+async function contentsOf(backend: StateBackend): Promise<Found> {
+  const state = backend.state();
   const { tree, applied, setAside } = await state.open();
   await state.close();
   return { records: recordsOf(tree), applied, setAside };

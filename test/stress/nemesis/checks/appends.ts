@@ -14,8 +14,9 @@ export function checkAppends(evidence: Evidence): readonly string[] {
 
 function checkList(list: readonly string[], operations: readonly Operation[]): readonly string[] {
   const wrong: string[] = [];
-  const place = new Map(list.map((element, at) => [element, at]));
-  if (place.size < list.length) wrong.push(`${operations[0]?.key} holds an element twice: ${list.join(' ')}`);
+  const positions = new Map(list.map((element, at) => [element, at]));
+  if (positions.size < list.length)
+    wrong.push(`${operations[0]?.key} holds an element twice: ${list.join(' ')}`);
   const tried = new Set(operations.filter(({ op }) => op === 'append').map(({ value }) => value));
   for (const element of list) if (!tried.has(element)) wrong.push(`nobody appended ${element}`);
   for (const operation of operations) {
@@ -28,18 +29,18 @@ function checkList(list: readonly string[], operations: readonly Operation[]): r
         );
       continue;
     }
-    const held = place.has(String(operation.value));
+    const held = positions.has(String(operation.value));
     if (operation.outcome === 'ok' && !held)
       wrong.push(`${describeOperation(operation)} was acknowledged, and is lost`);
     if (operation.outcome === 'fail' && held)
       wrong.push(`${describeOperation(operation)} failed, and is there`);
   }
-  const answered = operations.filter(({ outcome }) => outcome === 'ok');
-  for (const [earlier, later] of afterReturn(answered, (each) => reach(each, place))) {
+  const acknowledged = operations.filter(({ outcome }) => outcome === 'ok');
+  for (const [earlier, later] of afterReturn(acknowledged, (each) => reach(each, positions))) {
     const ordered =
       later.op === 'append'
-        ? reach(earlier, place) < reach(later, place)
-        : reach(earlier, place) <= reach(later, place);
+        ? reach(earlier, positions) < reach(later, positions)
+        : reach(earlier, positions) <= reach(later, positions);
     if (!ordered)
       wrong.push(
         `${describeOperation(later)} does not know of ${describeOperation(earlier)}, which had returned before`,
@@ -49,9 +50,9 @@ function checkList(list: readonly string[], operations: readonly Operation[]): r
 }
 
 /** Returns the length of the list after this append, or as this read saw it. */
-function reach(operation: Operation, place: ReadonlyMap<string, number>): number {
+function reach(operation: Operation, positions: ReadonlyMap<string, number>): number {
   if (operation.op === 'list') return elementsOf(String(operation.output)).length;
-  return (place.get(String(operation.value)) ?? -1) + 1;
+  return (positions.get(String(operation.value)) ?? -1) + 1;
 }
 
 function elementsOf(text: string): readonly string[] {

@@ -11,26 +11,26 @@ const CLOCK_RATE_MAX = 1.6;
  */
 export function checkRegistry(evidence: Evidence): readonly string[] {
   const operations = operationsOf(evidence, 'registry');
-  const lives = byKey(operations.filter(({ op }) => op !== 'lookup'));
+  const histories = byKey(operations.filter(({ op }) => op !== 'lookup'));
   const wrong: string[] = [];
   for (const lookup of operations.filter(({ op, outcome }) => op === 'lookup' && outcome === 'ok')) {
     const seen = new Set(lookup.output as readonly string[]);
-    for (const [id, life] of lives) {
-      if (!isNear(life, lookup)) continue;
-      if (mustLive(life, lookup) && !seen.has(`${id} passing`))
+    for (const [id, history] of histories) {
+      if (!isNear(history, lookup)) continue;
+      if (mustLive(history, lookup) && !seen.has(`${id} passing`))
         wrong.push(`${describeOperation(lookup)} did not see ${id}, which had just been acknowledged`);
     }
     for (const each of seen) {
-      const life = lives.get(each.split(' ')[0] ?? '');
-      const begun = life?.some(
+      const history = histories.get(each.split(' ')[0] ?? '');
+      const begun = history?.some(
         ({ op, outcome, callNs }) => op === 'register' && outcome !== 'fail' && callNs < lookup.returnNs,
       );
       if (begun !== true) wrong.push(`${describeOperation(lookup)} saw ${each}, which nobody had registered`);
     }
   }
-  for (const life of lives.values()) {
-    for (const beat of life) {
-      if (beat.op === 'heartbeat' && beat.output === false && mustLive(life, beat))
+  for (const history of histories.values()) {
+    for (const beat of history) {
+      if (beat.op === 'heartbeat' && beat.output === false && mustLive(history, beat))
         wrong.push(
           `${describeOperation(beat)} was told that it is not registered, though it had just been acknowledged`,
         );
@@ -44,8 +44,8 @@ export function checkRegistry(evidence: Evidence): readonly string[] {
 /**
  * Whether an instance's heartbeats are close to a lookup in time. This cheap test comes first, since there are many of both.
  */
-function isNear(life: readonly Operation[], { callNs, returnNs }: Operation): boolean {
-  const [first, last] = [life[0], life.at(-1)];
+function isNear(history: readonly Operation[], { callNs, returnNs }: Operation): boolean {
+  const [first, last] = [history[0], history.at(-1)];
   if (first === undefined || last === undefined) return false;
   return first.callNs < returnNs && last.returnNs > callNs - TTL_MS * 1e6;
 }
@@ -54,11 +54,11 @@ function isNear(life: readonly Operation[], { callNs, returnNs }: Operation): bo
  * Whether an instance must still be registered when `look` returns, because an acknowledged heartbeat is younger than
  * its TTL.
  */
-function mustLive(life: readonly Operation[], look: Operation): boolean {
+function mustLive(history: readonly Operation[], look: Operation): boolean {
   const ageNsMax = (TTL_MS * 1e6) / CLOCK_RATE_MAX;
-  const ends = life.filter(({ op, outcome }) => op === 'deregister' && outcome !== 'fail');
+  const ends = history.filter(({ op, outcome }) => op === 'deregister' && outcome !== 'fail');
   if (ends.some(({ callNs }) => callNs < look.returnNs)) return false;
-  return life.some(
+  return history.some(
     (sign) =>
       sign !== look &&
       sign.outcome === 'ok' &&

@@ -38,15 +38,16 @@ function checkProduct(
   const what = `product ${productId}: stock ${stock}, reserved ${reserved}, sold ${sold}, supplied ${supplied}`;
   const wrong: string[] = [];
   if (stock < 0 || supplied !== stock + reserved + sold) wrong.push(what);
-  const pieces = (...states: readonly OrderState[]): number =>
+  const quantityIn = (...states: readonly OrderState[]): number =>
     orders
       .filter(({ state }) => states.includes(state))
       .flatMap((order) => order.lines ?? [order])
       .filter((line) => line.productId === productId)
       .reduce((sum, { quantity }) => sum + quantity, 0);
-  if (pieces('created', 'paid') !== reserved)
-    wrong.push(`${what}, but open orders hold ${pieces('created', 'paid')}`);
-  if (pieces('confirmed') !== sold) wrong.push(`${what}, but confirmed orders hold ${pieces('confirmed')}`);
+  if (quantityIn('created', 'paid') !== reserved)
+    wrong.push(`${what}, but open orders hold ${quantityIn('created', 'paid')}`);
+  if (quantityIn('confirmed') !== sold)
+    wrong.push(`${what}, but confirmed orders hold ${quantityIn('confirmed')}`);
   const restocks = operations.filter(({ op, key }) => op === 'restock' && key === `product/${productId}`);
   const came = (outcome: Operation['outcome']): number =>
     restocks.filter((each) => each.outcome === outcome).reduce((sum, { value }) => sum + Number(value), 0);

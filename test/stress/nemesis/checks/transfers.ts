@@ -37,13 +37,13 @@ export function checkTransfers({ final, ...evidence }: Evidence): readonly strin
     const found = Number(final.keys.get(key)?.text ?? 0);
     if (found !== due) wrong.push(`${key} is ${found}, where all transfers make ${due}`);
   }
-  const answered = operations.filter(({ outcome }) => outcome === 'ok');
-  for (const operation of answered)
+  const acknowledged = operations.filter(({ outcome }) => outcome === 'ok');
+  for (const operation of acknowledged)
     if (operation.op === 'balances' && (operation.output as Balances).sum !== 0)
       wrong.push(
         `${describeOperation(operation)} saw a part of a transfer: all accounts together had ${sumIn(operation)}`,
       );
-  for (const [earlier, later] of afterReturn(answered, movesIn)) {
+  for (const [earlier, later] of afterReturn(acknowledged, movesIn)) {
     const isLate = movesIn(later) < movesIn(earlier) + (later.op === 'transfer' ? 1 : 0);
     if (isLate)
       wrong.push(

@@ -9,15 +9,15 @@ import type { Evidence } from './evidence.ts';
 export function checkWatches(evidence: Evidence): readonly string[] {
   const { watches, final } = evidence;
   const wrong: string[] = [];
-  const truth = new Map<string, SeenEvent>();
+  const eventsById = new Map<string, SeenEvent>();
   for (const event of watches.flat().flatMap(({ events }) => events)) {
-    const known = truth.get(eventIdOf(event));
+    const known = eventsById.get(eventIdOf(event));
     if (known !== undefined && !equal(known, event))
       wrong.push(`two watches differ: ${describeEvent(known)}, ${describeEvent(event)}`);
-    truth.set(eventIdOf(event), event);
+    eventsById.set(eventIdOf(event), event);
   }
   // The sort is stable, so events of the same revision keep their order.
-  const all = [...truth.values()].toSorted((a, b) => a.revision - b.revision);
+  const all = [...eventsById.values()].toSorted((a, b) => a.revision - b.revision);
   const last = all.at(-1)?.revision ?? 0;
   for (const [at, runs] of watches.entries()) {
     for (const [number, { fromRevision, events }] of runs.entries()) {

@@ -106,10 +106,10 @@ function nameOfMachine(at: number): string {
 
 /** Writes the module of a state machine, as a user would, and returns its path. */
 function writeMachine({ directory }: LocalCluster, name: string): string {
-  const folder = join(directory.path, 'machines');
-  const path = join(folder, `${name}.mjs`);
+  const machinesDirectory = join(directory.path, 'machines');
+  const path = join(machinesDirectory, `${name}.mjs`);
   const kvorum = pathToFileURL(createRequire(import.meta.url).resolve('kvorum')).href;
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(machinesDirectory, { recursive: true });
   writeFileSync(
     path,
     `import { command, defineMachine, field, query } from '${kvorum}';

@@ -79,9 +79,9 @@ class Overload {
     const due = this.#rate.due(this.#acknowledged, performance.now());
     const count = Math.min(due, IN_FLIGHT_MAX - this.#inFlight.size);
     for (let put = 0; put < count; put++) {
-      const answered = this.#put().catch((error: unknown) => void this.#failures.push(error));
-      this.#inFlight.add(answered);
-      void answered.then(() => this.#inFlight.delete(answered));
+      const settled = this.#put().catch((error: unknown) => void this.#failures.push(error));
+      this.#inFlight.add(settled);
+      void settled.then(() => this.#inFlight.delete(settled));
     }
   }
 

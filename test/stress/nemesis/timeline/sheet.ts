@@ -8,7 +8,7 @@ export const FAINT = '#999';
 export class Sheet {
   readonly width: number;
   readonly #durationMs: number;
-  readonly #parts: string[] = [];
+  readonly #elements: string[] = [];
   #y = 0;
 
   constructor(width: number, durationMs: number) {
@@ -27,9 +27,9 @@ export class Sheet {
     return this.#durationMs;
   }
 
-  heading(title: string, verdict: string): void {
+  heading(title: string, outcome: string): void {
     this.#y += 24;
-    this.text(10, this.#y, `${verdict} — ${title}`, { size: 14 });
+    this.text(10, this.#y, `${outcome} — ${title}`, { size: 14 });
     this.#y += 8;
   }
 
@@ -55,20 +55,20 @@ export class Sheet {
 
   rect(x: number, y: number, width: number, height: number, color: string, tip?: string): void {
     const title = tip === undefined ? '' : `<title>${escaped(tip)}</title>`;
-    this.#parts.push(
+    this.#elements.push(
       `<rect x="${x.toFixed(1)}" y="${y.toFixed(1)}" width="${Math.max(0.8, width).toFixed(1)}" height="${height.toFixed(1)}" fill="${color}">${title}</rect>`,
     );
   }
 
   line(x1: number, y1: number, x2: number, y2: number, color: string): void {
-    this.#parts.push(
+    this.#elements.push(
       `<line x1="${x1.toFixed(1)}" y1="${y1.toFixed(1)}" x2="${x2.toFixed(1)}" y2="${y2.toFixed(1)}" stroke="${color}"/>`,
     );
   }
 
   path(points: readonly (readonly [x: number, y: number])[], color: string): void {
     const line = points.map(([x, y]) => `${x.toFixed(1)},${y.toFixed(1)}`).join(' ');
-    this.#parts.push(`<polyline points="${line}" fill="none" stroke="${color}" stroke-width="1.3"/>`);
+    this.#elements.push(`<polyline points="${line}" fill="none" stroke="${color}" stroke-width="1.3"/>`);
   }
 
   text(
@@ -77,7 +77,7 @@ export class Sheet {
     text: string,
     { size = 10, color = INK, anchor = 'start' }: { size?: number; color?: string; anchor?: string } = {},
   ): void {
-    this.#parts.push(
+    this.#elements.push(
       `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" font-size="${size}" fill="${color}" text-anchor="${anchor}">${escaped(text)}</text>`,
     );
   }
@@ -97,7 +97,7 @@ export class Sheet {
     return [
       `<svg xmlns="http://www.w3.org/2000/svg" width="${this.width}" height="${height}" viewBox="0 0 ${this.width} ${height}" font-family="sans-serif">`,
       `<rect width="100%" height="100%" fill="white"/>`,
-      ...this.#parts,
+      ...this.#elements,
       '</svg>',
       '',
     ].join('\n');

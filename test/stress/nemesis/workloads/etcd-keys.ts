@@ -93,8 +93,8 @@ export class EtcdKeys implements Keys, Disposable {
 
   async delete(key: string): ReturnType<Keys['delete']> {
     const fields = { key: Buffer.from(key) };
-    const answer = await this.#call('DeleteRange', 'DeleteRangeRequest', fields, 'DeleteRangeResponse');
-    return { ...replyOf(answer.header), existed: answer.deleted > 0 };
+    const response = await this.#call('DeleteRange', 'DeleteRangeRequest', fields, 'DeleteRangeResponse');
+    return { ...replyOf(response.header), existed: response.deleted > 0 };
   }
 
   [Symbol.dispose](): void {
@@ -105,10 +105,10 @@ export class EtcdKeys implements Keys, Disposable {
     call: string,
     request: Request,
     fields: Draft<Request>,
-    answer: Answer,
+    responseName: Answer,
   ): Promise<Message<Answer>> {
     return this.#caller
-      .ask(`/etcdserverpb.KV/${call}`, request, fields, answer)
+      .ask(`/etcdserverpb.KV/${call}`, request, fields, responseName)
       .catch((error: ServiceError) => Promise.reject(new EtcdFailure(error)));
   }
 }

@@ -17,7 +17,8 @@ export function leaseWorkload(seats: number): Workload {
     name: 'lease',
     seats,
     async run(seat: WorkloadClient): Promise<void> {
-      for (let life = 0; !seat.stopped; life++) await runLease(seat, `${LEASED}${seat.name}.${life}`);
+      for (let generation = 0; !seat.stopped; generation++)
+        await runLease(seat, `${LEASED}${seat.name}.${generation}`);
     },
   };
 }

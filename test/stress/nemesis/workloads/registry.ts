@@ -12,7 +12,8 @@ export function registryWorkload(seats: number): Workload {
     name: 'registry',
     seats,
     async run(seat: WorkloadClient): Promise<void> {
-      for (let life = 0; !seat.stopped; life++) await runInstance(seat, `${seat.name}.${life}`);
+      for (let generation = 0; !seat.stopped; generation++)
+        await runInstance(seat, `${seat.name}.${generation}`);
     },
   };
 }

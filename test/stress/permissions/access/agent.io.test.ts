@@ -71,8 +71,14 @@ async function setUp({ hasToken = true, nodes = 1, protocol = undefined as numbe
     connect(cluster.nodes.address(1), cluster.serverOptions(token));
   const onNote = (note: string) => void notes.push(note);
   const start = async () => {
-    const [client, place] = [connectAs(own), { address: '127.0.0.1', port: 0 }];
-    const host = { http: place, dns: { place }, node: 'one', address: place.address, directory };
+    const [client, hostPort] = [connectAs(own), { address: '127.0.0.1', port: 0 }];
+    const host = {
+      http: hostPort,
+      dns: { place: hostPort },
+      node: 'one',
+      address: hostPort.address,
+      directory,
+    };
     const agent = await serveConsul({
       ...host,
       client,

@@ -84,7 +84,7 @@ export async function createCallers(admin: Client, authority: TestAuthority): Pr
 }
 
 /** Creates an administrator, and returns callers who present what is public about it, or what a backup shows. */
-async function createImpostors(admin: Client, neighbour: Caller): Promise<readonly Caller[]> {
+async function createImpostors(admin: Client, otherCaller: Caller): Promise<readonly Caller[]> {
   const user = 'impersonated';
   const { index: since } = await admin
     .machine('kvorum-auth')
@@ -102,8 +102,8 @@ async function createImpostors(admin: Client, neighbour: Caller): Promise<readon
     'foreign operator token': operatorToken(otherSecret),
     'foreign login': loginToken(otherSecret, { user, since, endsWallMs: Date.now() + 3_600_000 }),
     'anonymous delegation': delegatedToken(user, ''),
-    'unentitled delegation': delegatedToken(user, neighbour.token!),
-    'delegation for a node': delegatedToken('*node-1', neighbour.token!),
+    'unentitled delegation': delegatedToken(user, otherCaller.token!),
+    'delegation for a node': delegatedToken('*node-1', otherCaller.token!),
   };
   return Object.entries(tokens).map(([name, each]) => ({
     name: `impostor with ${name}`,

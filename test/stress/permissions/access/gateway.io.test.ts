@@ -127,10 +127,10 @@ async function setUp(protocol?: number, nodes = 1) {
       { base },
     );
   await configure([...FORMER, 'valid'], 0);
-  const [folder, notes] = [temporaryDirectory(), [] as string[]];
+  const [directory, notes] = [temporaryDirectory(), [] as string[]];
   const start = (startMs = 60_000) =>
     startGuardedGateway(clientOf([cluster.nodes.address(1)], cluster.serverOptions(token)), {
-      folder,
+      folder: directory,
       startMs,
       certificate: { cert, key },
       onCertificateFault: (note) => void notes.push(note),
@@ -141,7 +141,7 @@ async function setUp(protocol?: number, nodes = 1) {
     token,
     canaries,
     configure,
-    folder,
+    folder: directory,
     notes,
     start,
     tls: { clientCa, cert, key },
@@ -333,12 +333,12 @@ test('a route admits only callers with one of its roles, and nothing public pass
 });
 
 test('a gateway that may not read its configuration serves no default routes, also after a restart in an outage', async () => {
-  const { cluster, start, folder } = await setUp();
+  const { cluster, start, folder: directory } = await setUp();
   await cluster.admin.auth.updateUser('server', { roles: ['service'] });
   const denied = await start(0);
   expect(await until('the denial', () => denied.settings.problem)).toContain('server may not read gateway');
-  await until('the cache', () => existsSync(`${folder}/settings`));
-  writeFileSync(`${folder}/instances`, '{}');
+  await until('the cache', () => existsSync(`${directory}/settings`));
+  writeFileSync(`${directory}/instances`, '{}');
   await cluster.stop(1);
   for (const { port } of [denied, await start(0)])
     for (const path of ['/readyz', '/docs'])

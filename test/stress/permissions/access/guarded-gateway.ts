@@ -14,25 +14,25 @@ export function consumersOf(names: readonly string[]): Record<string, { key: str
   return Object.fromEntries(names.map((name) => [name, { key: `sha256:${digestOf(name)}` }]));
 }
 
-/** Starts a gateway as the command does, with its caches in `folder`. */
+/** Starts a gateway as the command does, with its caches in `directory`. */
 export async function startGuardedGateway(
   client: Client,
   options: Partial<GatewayOptions> & { folder?: string; startMs?: number } = {},
 ): Promise<{ url: string; port: number; settings: SettingsSource }> {
-  const { folder = temporaryDirectory(), startMs = 60_000, ...rest } = options;
+  const { folder: directory = temporaryDirectory(), startMs = 60_000, ...rest } = options;
   const settings = await followSettings(client, {
-    keep: `${folder}/settings`,
-    keepInstances: `${folder}/instances`,
+    keep: `${directory}/settings`,
+    keepInstances: `${directory}/instances`,
     startMs,
   });
-  const guard = createGuard({ client, settings, keep: `${folder}/keys` });
+  const guard = createGuard({ client, settings, keep: `${directory}/keys` });
   const gateway = await serveGateway({
     client,
     settings,
     guard,
     signals: false,
     limits: { noticeMs: 0 },
-    keepRevocations: `${folder}/revocations`,
+    keepRevocations: `${directory}/revocations`,
     ...rest,
   });
   onTestFinished(async () => {

@@ -77,22 +77,22 @@ async function startCluster() {
 
 /** Starts a gateway with automatic certificates, which accepts the cluster's certificates from its clients. */
 async function startGateway(client: Client, clientCa: string) {
-  const [folder, ca] = [temporaryDirectory(), join(temporaryDirectory(), 'ca.pem')];
+  const [cacheDirectory, ca] = [temporaryDirectory(), join(temporaryDirectory(), 'ca.pem')];
   writeFileSync(ca, CA.cert);
   let port = 0;
   const { directory } = await new AcmeAuthority(() => String(port)).start();
   const urls = [await startInstance((_, response) => response.end())];
   const gateway = await startGuardedGateway(client, {
-    folder,
-    keepCertificates: join(folder, 'certificates'),
+    folder: cacheDirectory,
+    keepCertificates: join(cacheDirectory, 'certificates'),
     pollIntervalMs: 50,
   });
   port = gateway.port;
   const https = { acme: { hosts: [HOST], directory, ca }, clientCa };
   const routing = { routes: [{ to: 'app', use: 'known' }], policies: { known: { auth: 'certificate' } } };
   await client.gateway.apply({ ...routing, shop: false, services: { app: { urls } }, https }, { base: 0 });
-  await until('the cached keys', () => secretsIn(folder).size === 2);
-  return { folder, port };
+  await until('the cached keys', () => secretsIn(cacheDirectory).size === 2);
+  return { folder: cacheDirectory, port };
 }
 
 /** Returns the text of each file with a secret. A node's log and state hold the records, which a backup has too. */

@@ -12,10 +12,10 @@ import { GUEST } from './guest.ts';
 const CONCURRENCY = 4;
 
 let guarded: GuardedCluster;
-const folder = temporaryDirectory();
+const directory = temporaryDirectory();
 beforeAll(async () => {
   guarded = await GuardedCluster.start(1, GUEST, {}, [notes]);
-  for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
+  for (const [name, text] of Object.entries(FILES)) writeFileSync(join(directory, name), text);
 });
 afterAll(async () => {
   await guarded[Symbol.asyncDispose]();
@@ -29,18 +29,18 @@ test('a command is denied without its required permission, and the error names t
   const address = guarded.cluster.address(1);
   const port = address.slice(address.lastIndexOf(':') + 1);
   const open: string[] = [];
-  const work = async (): Promise<void> => {
-    for (let words = left.shift(); words !== undefined; words = left.shift()) {
-      const typed = words.map((word) => (word === PORT ? port : word));
+  const runWorker = async (): Promise<void> => {
+    for (let args = left.shift(); args !== undefined; args = left.shift()) {
+      const typed = args.map((word) => (word === PORT ? port : word));
       const { status, stdout, stderr } = await runAsProcess(typed, {
-        cwd: folder,
+        cwd: directory,
         endpoints: [address],
         env: { KVORUM_PASSWORD: 'a long password' },
       });
       if (status !== 5 || !stderr.includes('anonymous may not'))
-        open.push(`${words.join(' ')}: ${status} ${stdout}${stderr}`);
+        open.push(`${args.join(' ')}: ${status} ${stdout}${stderr}`);
     }
   };
-  await Promise.all(Array.from({ length: CONCURRENCY }, work));
+  await Promise.all(Array.from({ length: CONCURRENCY }, runWorker));
   expect(open).toEqual([]);
 });

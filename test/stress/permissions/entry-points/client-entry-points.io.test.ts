@@ -43,8 +43,9 @@ function methodsOf(part: object): readonly string[] {
 }
 
 /** Returns the first item of a stream, or the result of a promise. */
-async function resultOf(answer: unknown): Promise<unknown> {
-  if (typeof answer !== 'object' || answer === null || !(Symbol.asyncIterator in answer)) return answer;
-  const stream = answer as AsyncIterable<unknown>;
+async function resultOf(returned: unknown): Promise<unknown> {
+  if (typeof returned !== 'object' || returned === null || !(Symbol.asyncIterator in returned))
+    return returned;
+  const stream = returned as AsyncIterable<unknown>;
   return stream[Symbol.asyncIterator]().next();
 }

@@ -87,10 +87,10 @@ test('dig reads responses with and without EDNS, and over TCP', async () => {
     return (await promisify(execFile)('dig', [...common, ...words])).stdout;
   };
   for (const words of [['+noedns'], ['+bufsize=4096'], ['+tcp']]) {
-    const answer = await dig(...words);
-    expect(answer).toContain('status: NOERROR');
-    expect(answer).toContain('ANSWER: 40');
-    expect(answer).not.toMatch(/bad packet|malformed|parse error/i);
+    const response = await dig(...words);
+    expect(response).toContain('status: NOERROR');
+    expect(response).toContain('ANSWER: 40');
+    expect(response).not.toMatch(/bad packet|malformed|parse error/i);
   }
   expect(await dig('+noedns', '+ignore')).toMatch(/flags: qr aa tc/);
 });

@@ -64,14 +64,14 @@ async function startProxy(
   const file = join(directory, 'haproxy.cfg');
   await writeFile(file, settings + page);
   const proxy = spawn('haproxy', ['-db', '-f', file], { stdio: ['ignore', 'ignore', 'pipe'] });
-  let said = '';
-  proxy.stderr.on('data', (text: Buffer) => (said += text.toString()));
+  let stderr = '';
+  proxy.stderr.on('data', (text: Buffer) => (stderr += text.toString()));
   const ended = once(proxy, 'exit');
   onTestFinished(async () => {
     proxy.kill();
     await ended;
   });
-  return { port, stats, said: () => said };
+  return { port, stats, said: () => stderr };
 }
 
 /**
@@ -113,7 +113,7 @@ test.each([
     const agent = await fixture.agent({ dns: { place: { address: '127.0.0.1', port: 0 } } });
     const servers = await startInstances(agent);
     const { address = '', port: dnsPort = 0 } = agent.server.dns ?? {};
-    const { port, stats, said } = await startProxy(`${kind}${address}:${dnsPort}`, bytes);
+    const { port, stats, said: readStderr } = await startProxy(`${kind}${address}:${dnsPort}`, bytes);
     await until('all instances in HAProxy', async () => (await portsInUse(stats))?.size === INSTANCES);
     const statuses = new Map<number, number>();
     const connections = new Agent({ keepAlive: true, maxSockets: CALLERS });
@@ -138,7 +138,7 @@ test.each([
     await Promise.all(calls);
     connections.destroy();
     expect([...statuses.keys()]).toEqual([200]);
-    expect(said()).not.toContain('No IP for server');
+    expect(readStderr()).not.toContain('No IP for server');
     for (const [each] of servers) await agent.put(`/v1/agent/service/deregister/web:${each}`);
   },
 );

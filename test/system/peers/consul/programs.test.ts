@@ -116,9 +116,9 @@ test('Traefik discovers services, and forwards requests to them', async () => {
     '--providers.consulcatalog.refreshinterval=1s',
     `--providers.consulcatalog.endpoint.address=${new URL(agent.server.url).host}`,
   ]);
-  const answer = await until('an answer through Traefik', async () => {
+  const body = await until('an answer through Traefik', async () => {
     const response = await fetch(`http://127.0.0.1:${port}/`).catch(() => undefined);
     return response?.ok === true ? response.text() : undefined;
   });
-  expect(answer).toBe('hello');
+  expect(body).toBe('hello');
 });

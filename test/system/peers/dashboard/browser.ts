@@ -44,7 +44,7 @@ const FLAGS = [
 export class Browser implements AsyncDisposable {
   readonly #process: ChildProcess;
   readonly #directory: string;
-  readonly #waiting = new Map<number, (answer: DevToolsMessage) => void>();
+  readonly #waiting = new Map<number, (response: DevToolsMessage) => void>();
   #lastId = 0;
   #session: string | undefined;
   /** The page's console messages and unhandled errors. */
@@ -94,12 +94,12 @@ export class Browser implements AsyncDisposable {
   async send(method: string, params: object = {}): Promise<any> {
     const id = ++this.#lastId;
     const message = { id, method, params, ...(this.#session !== undefined && { sessionId: this.#session }) };
-    const answer = await new Promise<DevToolsMessage>((resolve) => {
+    const response = await new Promise<DevToolsMessage>((resolve) => {
       this.#waiting.set(id, resolve);
       (this.#process.stdio[3] as Writable).write(`${JSON.stringify(message)}\0`);
     });
-    if (answer.error !== undefined) throw new Error(`${method}: ${answer.error.message}`);
-    return answer.result;
+    if (response.error !== undefined) throw new Error(`${method}: ${response.error.message}`);
+    return response.result;
   }
 
   async goTo(url: string): Promise<void> {
@@ -145,9 +145,9 @@ export class Browser implements AsyncDisposable {
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
   }
 
-  #onMessage({ id, method, params, ...answer }: DevToolsMessage): void {
+  #onMessage({ id, method, params, ...response }: DevToolsMessage): void {
     if (id !== undefined) {
-      this.#waiting.get(id)?.(answer);
+      this.#waiting.get(id)?.(response);
       this.#waiting.delete(id);
     }
     if (method === 'Page.javascriptDialogOpening') {

@@ -147,9 +147,9 @@ const VIEWS: readonly (readonly [address: string, selector: string, text: RegExp
 
 test.each(VIEWS)(
   'axe finds no violation at a width of 360 px, in light and dark mode, at %s',
-  async (address, ...said) => {
+  async (address, ...expected) => {
     await browser.goTo(new URL(address, dashboard.url).href);
-    await untilText(...said);
+    await untilText(...expected);
     const size = { width: 360, height: 700, deviceScaleFactor: 1, mobile: false };
     await browser.send('Emulation.setDeviceMetricsOverride', size);
     await browser.evaluate(`${axe.source}; 0`);
@@ -321,8 +321,8 @@ test('a user can retry failed jobs by keyboard', async () => {
 });
 
 test("the page's headline changes after the leader stops, and the limits allow that within 3 s", async () => {
-  const { pollMs, answerMs, collectMs } = DASHBOARD_LIMITS;
-  expect(pollMs + answerMs + collectMs).toBeLessThan(3_000);
+  const { pollMs, answerMs: responseTimeoutMs, collectMs } = DASHBOARD_LIMITS;
+  expect(pollMs + responseTimeoutMs + collectMs).toBeLessThan(3_000);
   const leader = await cluster.leader();
   void cluster.stop(leader);
   await untilText('h1', new RegExp(`2 of 3 nodes respond, and n${leader} does not respond`));

@@ -136,8 +136,8 @@ test('axe finds no violation at a width of 360 px, in light and dark mode', asyn
 });
 
 test('a user can cut a link by keyboard, and restore it', async () => {
-  const cable = 'document.querySelector(".cable[aria-label$=\\"node 1 and node 2\\"]")';
-  await browser.evaluate(`${cable}.focus()`);
+  const link = 'document.querySelector(".cable[aria-label$=\\"node 1 and node 2\\"]")';
+  await browser.evaluate(`${link}.focus()`);
   for (const [key, text, state] of [
     ['Enter', '\r', 'true'],
     [' ', ' ', 'false'],
@@ -145,7 +145,7 @@ test('a user can cut a link by keyboard, and restore it', async () => {
     await browser.press(key, text);
     await until(
       `${state} after ${key}`,
-      async () => (await browser.evaluate(`${cable}.ariaPressed`)) === state,
+      async () => (await browser.evaluate(`${link}.ariaPressed`)) === state,
     );
   }
 });
@@ -174,9 +174,9 @@ test('a mutant is announced, and the page says which invariant it violated', asy
   await untilText('.side', /Start/);
   await browser.evaluate(TO_THE_END);
   await press('Start');
-  const said = await untilText('.failure', /You have found the planted bug/);
+  const message = await untilText('.failure', /You have found the planted bug/);
   expect(await topOf('.failure')).toBeGreaterThanOrEqual(0);
-  expect(said).toMatch(/Invariant violated: A node lost state.*What led to it.*You: start 1/);
+  expect(message).toMatch(/Invariant violated: A node lost state.*What led to it.*You: start 1/);
 });
 
 /** A partitioned leader receives one write, and the next leader receives another. */

@@ -6,7 +6,7 @@ import { Browser } from './browser.ts';
 test("the tutorial's page submits and approves a claim, and shows each change", async () => {
   const { url } = await startDev(createTutorialProject());
   await using browser = await Browser.open();
-  const shown = (text: string): Promise<boolean> =>
+  const untilShown = (text: string): Promise<boolean> =>
     until(text, () => browser.evaluate<boolean>(`document.body.innerText.includes(${JSON.stringify(text)})`));
   await browser.goTo(url);
   await until('the script', () => browser.evaluate<boolean>('Boolean(document.forms[0]?.onsubmit)'));
@@ -15,8 +15,8 @@ test("the tutorial's page submits and approves a claim, and shows each change", 
     [person.value, purpose.value, cents.value] = ['ann', '<b>Taxi</b>', 2350];
     document.forms[0].requestSubmit();
   }`);
-  await shown('ann: <b>Taxi</b>, 23.50, waiting');
+  await untilShown('ann: <b>Taxi</b>, 23.50, waiting');
   await browser.evaluate("document.querySelector('li button').click()");
-  await shown('23.50, approved');
+  await untilShown('23.50, approved');
   expect(await browser.evaluate("document.querySelectorAll('li button').length")).toBe(0);
 });

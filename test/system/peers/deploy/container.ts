@@ -93,11 +93,11 @@ export class Container {
   /** Runs another command in the container, as `docker exec` does, and returns its output. */
   async run(command: readonly string[], input?: Uint8Array): Promise<string> {
     const pid = this.#first;
-    const { environment, folder } = this.#image;
+    const { environment, folder: workingDirectory } = this.#image;
     const [uid = '0', gid = '0'] = this.#options.user.split(':');
     const variables = { ...environment, ...this.#options.environment };
     const entered = ['--all', '--target', String(pid), '--root', `--setuid=${uid}`, `--setgid=${gid}`];
-    const words = ['env', '-i', `--chdir=${folder}`, ...assignments(variables), ...command];
+    const words = ['env', '-i', `--chdir=${workingDirectory}`, ...assignments(variables), ...command];
     const running = promisify(execFile)('nsenter', [...entered, ...words]);
     running.child.stdin?.end(input);
     return (await running).stdout;
@@ -131,9 +131,9 @@ export class Container {
       volumes,
       isReadOnly = false,
     } = this.#options;
-    const { root, environment: preset, folder } = this.#image;
+    const { root, environment: preset, folder: workingDirectory } = this.#image;
     const mounts = Object.entries(volumes).flat();
-    const script = `hostname "$HOST"\n${ASSEMBLE}\nexec chroot --userspec=${user} "$0/root" env -i --chdir=${folder} "$@"`;
+    const script = `hostname "$HOST"\n${ASSEMBLE}\nexec chroot --userspec=${user} "$0/root" env -i --chdir=${workingDirectory} "$@"`;
     const variables = assignments({ ...preset, HOSTNAME: name, ...environment, ...marks });
     const args = [files, root, names, String(isReadOnly), ...mounts, '--', ...variables, ...command];
     const own = ['--mount', '--uts', '--ipc', '--pid', '--fork', '--kill-child', 'bash', '-c', script];

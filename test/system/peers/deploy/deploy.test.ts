@@ -33,7 +33,7 @@ afterAll(() => sweeper[Symbol.asyncDispose]());
 
 /** Returns the pods for a directory of manifests, running in their own network. */
 async function podsOf(
-  folder: string,
+  manifestsDirectory: string,
   { onTestFinished }: TestContext,
   family: PodsOptions['family'] = 'IPv4',
 ): Promise<Pods> {
@@ -47,7 +47,7 @@ async function podsOf(
     names,
     directory: files,
     marks: sweeper.variables,
-    manifests: readManifests(folder),
+    manifests: readManifests(manifestsDirectory),
   });
   onTestFinished(async () => {
     await pods.kill();
@@ -97,10 +97,12 @@ test.concurrent('nodes survive an upgrade, new addresses, and the loss of a volu
 test.concurrent.for(['IPv4', 'IPv6'] as const)(
   'a site with TLS and only %s serves its shop through the gateway, and every health check passes',
   async (family, context) => {
-    const folder = join(directory, family);
-    cpSync(join(ROOT, 'cluster/deploy'), folder, { recursive: true });
-    expect(await run(['cert', 'ca'], { cwd: join(folder, 'kubernetes-tls') })).toMatchObject({ status: 0 });
-    const pods = await podsOf(join(folder, 'kubernetes-tls'), context, family);
+    const manifestsDirectory = join(directory, family);
+    cpSync(join(ROOT, 'cluster/deploy'), manifestsDirectory, { recursive: true });
+    expect(await run(['cert', 'ca'], { cwd: join(manifestsDirectory, 'kubernetes-tls') })).toMatchObject({
+      status: 0,
+    });
+    const pods = await podsOf(join(manifestsDirectory, 'kubernetes-tls'), context, family);
     await pods.apply(['kvorum']);
     await pods.start('shop-0');
     await pods.start('gateway-0');
@@ -115,7 +117,7 @@ test.concurrent.for(['IPv4', 'IPv6'] as const)(
       if (path !== '/_kvorum/') expect(await pods.call(urlAt(9090))).toMatch(/^200 /);
     }
     expect(await pods.run('gateway-0', 'kvorum gateway top --once --json')).toContain('"routes"');
-    for (const [name, place] of [
+    for (const [name, probeTarget] of [
       ['kvorum-0', '7401/health'],
       ['gateway-0', '8080/readyz'],
       ['shop-0', '7450/readyz'],
@@ -123,7 +125,7 @@ test.concurrent.for(['IPv4', 'IPv6'] as const)(
       const [{ startupProbe, livenessProbe }] = pods.pod(name).spec.containers;
       for (const probe of [startupProbe ?? livenessProbe, livenessProbe])
         expect(await pods.passes(name, probe)).toBe(true);
-      await pods.run(name, 'node /srv/kvorum/healthy.mjs', place);
+      await pods.run(name, 'node /srv/kvorum/healthy.mjs', probeTarget);
       await pods.run(name, 'mktemp');
     }
     await pods.run('kvorum-0', 'node /srv/kvorum/healthy.mjs');

@@ -111,11 +111,11 @@ function add(manifest: Manifest, { op, path, value }: Addition): void {
   if (op !== 'add') throw new Error(`the test does not know the operation ${String(op)}`);
   const names = path.split('/').slice(1);
   const last = names.pop() ?? '';
-  let place: unknown = manifest;
-  for (const name of names) place = (place as Record<string, unknown>)[name];
-  if (typeof place !== 'object' || place === null) throw new Error(`there is nothing at ${path}`);
-  if (last === '-') (place as unknown[]).push(value);
-  else (place as Record<string, unknown>)[last] = value;
+  let nested: unknown = manifest;
+  for (const name of names) nested = (nested as Record<string, unknown>)[name];
+  if (typeof nested !== 'object' || nested === null) throw new Error(`there is nothing at ${path}`);
+  if (last === '-') (nested as unknown[]).push(value);
+  else (nested as Record<string, unknown>)[last] = value;
 }
 
 /** Returns a container's environment variables. `$(…)` refers to an earlier variable. */

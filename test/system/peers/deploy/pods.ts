@@ -124,8 +124,8 @@ export class Pods {
   async passes(name: string, { httpGet }: ProbeSpec): Promise<boolean> {
     const { address, spec } = this.pod(name);
     const { path, port, scheme = 'HTTP' } = httpGet;
-    const place = spec.containers[0].ports.find((each) => each.name === port);
-    const { containerPort } = present(place, `there is a port ${port}`);
+    const portSpec = spec.containers[0].ports.find((each) => each.name === port);
+    const { containerPort } = present(portSpec, `there is a port ${port}`);
     const url = `${scheme.toLowerCase()}://${formatHostPort(address, containerPort)}${path}`;
     return (await this.call(url)).startsWith('2');
   }
@@ -146,8 +146,8 @@ export class Pods {
       '--write-out',
       '%{stderr}%{http_code} ',
     ];
-    const asked = promisify(execFile)('ip', ['netns', 'exec', this.#outside, ...curl, url]);
-    return asked.then(
+    const request = promisify(execFile)('ip', ['netns', 'exec', this.#outside, ...curl, url]);
+    return request.then(
       ({ stdout, stderr }) => `${stderr}${stdout}`,
       () => '0',
     );
@@ -177,7 +177,7 @@ export class Pods {
 
   #volumesOf(name: string, namespace: string, spec: PodSpec): Readonly<Record<string, string>> {
     const { containers, volumes = [], securityContext } = spec;
-    const place = (volume: string): string => {
+    const pathOf = (volume: string): string => {
       const own = volumes.find((each) => each.name === volume);
       // A volume that the pod does not list comes from a claim template.
       const claim = own === undefined ? `${volume}-${name}` : own.persistentVolumeClaim?.claimName;
@@ -189,7 +189,7 @@ export class Pods {
       return path;
     };
     return Object.fromEntries(
-      containers[0].volumeMounts.map((mount) => [mount.mountPath, place(mount.name)]),
+      containers[0].volumeMounts.map((mount) => [mount.mountPath, pathOf(mount.name)]),
     );
   }
 

@@ -79,8 +79,8 @@ async function etcdctl(address: string, words: string, input = ''): Promise<Etcd
 }
 
 /** Masks what differs between runs: ids, revisions, times and addresses. */
-function plain(said: string): string {
-  return said
+function plain(output: string): string {
+  return output
     .replaceAll(/127\.0\.0\.1:\d+/g, 'ADDRESS')
     .replaceAll(/took = \S+/g, 'took = TIME')
     .replaceAll(/"(ClusterID|MemberID|Revision|RaftTerm)" : \d+/g, '"$1" : NUMBER')
@@ -235,7 +235,7 @@ function preflight(endpoint: string): Promise<string> {
     },
   ];
   writeFileSync(file, documents.map((each) => JSON.stringify(each)).join('\n---\n'));
-  const words = [
+  const args = [
     'init',
     'phase',
     'preflight',
@@ -247,7 +247,7 @@ function preflight(endpoint: string): Promise<string> {
   ];
   const env = { ...process.env, KUBEADM_INIT_DRYRUN_DIR: directory };
   return new Promise((resolve) => {
-    execFile('kubeadm', words, { env }, (_, stdout, stderr) => resolve(stdout + stderr));
+    execFile('kubeadm', args, { env }, (_, stdout, stderr) => resolve(stdout + stderr));
   });
 }
 

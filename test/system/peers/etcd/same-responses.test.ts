@@ -132,10 +132,15 @@ interface Call {
 function of(
   path: string,
   request: MessageName,
-  answer: MessageName,
+  responseName: MessageName,
   payload: fc.Arbitrary<Payload>,
 ): fc.Arbitrary<Call> {
-  return payload.map((each) => ({ path: `/etcdserverpb.${path}`, request, answer, wish: each }));
+  return payload.map((each) => ({
+    path: `/etcdserverpb.${path}`,
+    request,
+    answer: responseName,
+    wish: each,
+  }));
 }
 
 function comparator(): fc.Arbitrary<string> {
@@ -167,14 +172,14 @@ class ServerUnderTest {
   }
 
   /** Sends a call, and returns the normalized response, with revisions counted from the start of the test case. */
-  async send({ path, request, answer, wish: payload }: Call): Promise<unknown> {
+  async send({ path, request, answer: responseName, wish: payload }: Call): Promise<unknown> {
     const draft = this.#withAbsoluteRevisions(payload) as Draft<'PutRequest'>;
     try {
-      const found = await this.#caller.ask(path, request as 'PutRequest', draft, answer);
+      const found = await this.#caller.ask(path, request as 'PutRequest', draft, responseName);
       const { header } = found as Message<'EmptyResponse'>;
       // A lease operation advances the revision on only one of the two servers.
       if (!path.includes('Lease')) this.#revision = header!.revision;
-      const json = (MESSAGES[answer] as { toJson(message: unknown): unknown }).toJson(found);
+      const json = (MESSAGES[responseName] as { toJson(message: unknown): unknown }).toJson(found);
       // The history of a deleted key does not record its lease.
       return this.#normalize(json, { hasLeases: payload['revision'] === undefined });
     } catch (error) {

@@ -14,17 +14,17 @@ const INSTANCES = 3;
 /** The instances of a service. The oldest is replaced each time they have sent a certain number of responses. */
 class Fleet {
   readonly #start: StartInstance;
-  readonly #answersEach: number;
+  readonly #responsesPerChange: number;
   readonly #onChange: () => Promise<unknown>;
   #instances: readonly Instance[] = [];
-  #answers = 0;
+  #responses = 0;
   #replacing: Promise<void> | undefined;
   /** Number of instances that were replaced. */
   replaced = 0;
 
-  constructor(start: StartInstance, answersEach: number, onChange: () => Promise<unknown>) {
+  constructor(start: StartInstance, responsesPerChange: number, onChange: () => Promise<unknown>) {
     this.#start = start;
-    this.#answersEach = answersEach;
+    this.#responsesPerChange = responsesPerChange;
     this.#onChange = onChange;
   }
 
@@ -33,14 +33,14 @@ class Fleet {
   }
 
   async open(): Promise<this> {
-    const onAnswer = (): void => {
-      if (++this.#answers < this.#answersEach) return;
-      this.#replacing ??= this.#replace(onAnswer).then(() => {
+    const onResponse = (): void => {
+      if (++this.#responses < this.#responsesPerChange) return;
+      this.#replacing ??= this.#replace(onResponse).then(() => {
         this.#replacing = undefined;
-        this.#answers = 0;
+        this.#responses = 0;
       });
     };
-    this.#instances = await Promise.all(Array.from({ length: INSTANCES }, () => this.#start(onAnswer)));
+    this.#instances = await Promise.all(Array.from({ length: INSTANCES }, () => this.#start(onResponse)));
     return this;
   }
 
@@ -49,8 +49,8 @@ class Fleet {
     await Promise.all(this.#instances.map((instance) => instance.end()));
   }
 
-  async #replace(onAnswer: () => void): Promise<void> {
-    const next = await this.#start(onAnswer);
+  async #replace(onResponse: () => void): Promise<void> {
+    const next = await this.#start(onResponse);
     const [oldest, ...others] = this.#instances;
     this.#instances = [...others, next];
     // The gateway learns of a crash only from its failed requests.
@@ -78,10 +78,10 @@ export class ChangingServices implements AsyncDisposable {
 
   static async open(): Promise<ChangingServices> {
     const services = new ChangingServices();
-    const { folder, ca } = services;
+    const { folder: directory, ca } = services;
     const authority = createAuthority({ name: 'Test CA' });
     const issued = issueCertificate(authority, { hosts: ['127.0.0.1'] });
-    const certificate = { cert: join(folder, 'gateway.pem'), key: join(folder, 'gateway-key.pem') };
+    const certificate = { cert: join(directory, 'gateway.pem'), key: join(directory, 'gateway-key.pem') };
     writeFileSync(ca, authority.cert);
     writeFileSync(certificate.cert, issued.cert);
     writeFileSync(certificate.key, issued.key);

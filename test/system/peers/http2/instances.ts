@@ -17,8 +17,8 @@ export interface Instance {
   end(): Promise<void>;
 }
 
-/** Starts an instance that calls `onAnswer` for each response. */
-export type StartInstance = (onAnswer: () => void) => Promise<Instance>;
+/** Starts an instance that calls `onResponse` for each response. */
+export type StartInstance = (onResponse: () => void) => Promise<Instance>;
 
 const PICTURE = Buffer.from('R0lGODlhAQABAIAAAAAAAP///yH5BAEAAAAALAAAAAABAAEAAAIBRAA7', 'base64');
 /** Browsers open at most six connections in HTTP/1.1, and each of these streams would take one. */
@@ -36,10 +36,10 @@ const CONNECTIONS_MAX = 500;
  * Starts an instance that serves a page. It stops with a graceful shutdown, as in a deployment, after responding to all
  * requests.
  */
-export const startWeb: StartInstance = async (onAnswer) => {
+export const startWeb: StartInstance = async (onResponse) => {
   const streams = new Set<ServerResponse>();
   const { url, server } = await listen((request, response) => {
-    onAnswer();
+    onResponse();
     const path = request.url?.split('?')[0];
     response.setHeader('cache-control', 'no-store');
     if (path === '/web/page') response.setHeader('content-type', 'text/html').end(PAGE);
@@ -65,9 +65,9 @@ export const startWeb: StartInstance = async (onAnswer) => {
 };
 
 /** Starts an instance that stops as if it were killed, with requests in flight. */
-export const startCrashing: StartInstance = async (onAnswer) => {
+export const startCrashing: StartInstance = async (onResponse) => {
   const { url, server } = await listen((_, response) => {
-    onAnswer();
+    onResponse();
     response.end('ok');
   });
   const end = async (): Promise<void> => {
@@ -99,14 +99,14 @@ const refuse: handleBidiStreamingCall<Buffer, Buffer> = (call) =>
   void call.emit('error', { code: status.PERMISSION_DENIED, details: 'not you' });
 
 /** Starts a gRPC instance that echoes all messages. */
-export const startEcho: StartInstance = async (onAnswer) => {
+export const startEcho: StartInstance = async (onResponse) => {
   const server = new Server();
   const say: handleUnaryCall<Buffer, Buffer> = ({ request }, done) => {
-    onAnswer();
+    onResponse();
     done(null, request);
   };
   const talk: handleBidiStreamingCall<Buffer, Buffer> = (call) => {
-    onAnswer();
+    onResponse();
     call.on('data', (word: Buffer) => call.write(word)).on('end', () => call.end());
   };
   server.addService(

@@ -155,7 +155,7 @@ export class ControlPlane implements AsyncDisposable {
   async ask(method: string, path: string, body?: object): Promise<Reply> {
     const response = await this.open(method, path, body);
     let text = '';
-    for await (const piece of response.setEncoding('utf8')) text += piece;
+    for await (const chunk of response.setEncoding('utf8')) text += chunk;
     return { status: response.statusCode ?? 0, body: text.startsWith('{') ? JSON.parse(text) : text };
   }
 

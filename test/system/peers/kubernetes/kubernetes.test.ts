@@ -26,21 +26,21 @@ test('objects survive a leader failure, and each watcher sees each change once',
   const watches = await Promise.all(
     Array.from({ length: WATCHERS }, () => new ObjectWatch(plane, ObjectWorkload.path).begin()),
   );
-  const work = new ObjectWorkload(plane, OBJECTS);
-  const making = work.make();
+  const workload = new ObjectWorkload(plane, OBJECTS);
+  const making = workload.make();
   const leader = await store.cluster.leader();
   await until({ what: 'the first objects', timeoutMs: TIMEOUT_MS }, () => watches[0]!.changes.length > 20);
   await local.kill(leader);
   await making;
   await local.start([leader]);
-  const changing = work.change('changed');
+  const changing = workload.change('changed');
   if (HAS_RESTARTS) for (const id of local.ids) await local.restart(id);
   await changing;
-  const objects = await work.list();
+  const objects = await workload.list();
   expect(objects).toHaveLength(OBJECTS);
   expect(await restored(store, plane.directory, OBJECTS)).toEqual(objects);
-  await work.remove();
-  expect(await work.list()).toEqual([]);
+  await workload.remove();
+  expect(await workload.list()).toEqual([]);
 
   const count = 3 * OBJECTS;
   await until({ what: `${count} changes`, timeoutMs: TIMEOUT_MS }, () =>
@@ -60,13 +60,13 @@ async function restored(
   directory: string,
   count: number,
 ): Promise<readonly string[]> {
-  const [file, place] = [join(directory, 'all.backup'), join(directory, 'restored')];
+  const [file, restoredDirectory] = [join(directory, 'all.backup'), join(directory, 'restored')];
   const saved = await kvorum('backup', 'save', file, '--endpoints', cluster.endpoints.join(','));
   expect(saved).toMatchObject({ status: 0 });
-  expect(await kvorum('backup', 'restore', file, place)).toMatchObject({ status: 0 });
+  expect(await kvorum('backup', 'restore', file, restoredDirectory)).toMatchObject({ status: 0 });
   const [port] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
-  await using _node = new LoneNode(['--dir', place, '--address', address]);
+  await using _node = new LoneNode(['--dir', restoredDirectory, '--address', address]);
   await using edges = await EtcdApiServers.start([address], directory);
   await using plane = await ControlPlane.start(edges.urls);
   // Await here, so that the listing finishes before the control plane is disposed of.
@@ -107,18 +107,18 @@ test('an API server moves from etcd with `import --follow`, and an informer miss
   const source = `http://${etcd.address}`;
   await using plane = await ControlPlane.start([source]);
   const informer = await new ObjectWatch(plane, ObjectWorkload.path).begin();
-  const work = new ObjectWorkload(plane, 50);
+  const workload = new ObjectWorkload(plane, 50);
   const cached = (): readonly string[] =>
     [...informer.objects].flatMap(([name, version]) => (name.startsWith('map-') ? `${name} ${version}` : []));
   const expectCached = async (): Promise<void> => {
-    const objects = new Set(await work.list());
+    const objects = new Set(await workload.list());
     await expect.poll(() => new Set(cached()), { timeout: TIMEOUT_MS }).toEqual(objects);
   };
-  await work.make();
+  await workload.make();
   const importing = start(['etcd', 'import', source, '--follow'], { endpoints: store.cluster.endpoints });
   await until('the copy', () => importing.stderr().includes('following etcd'));
-  await work.change('during the import');
-  const before = await work.list();
+  await workload.change('during the import');
+  const before = await workload.list();
   await plane.moveTo(store.urls, async () => {
     importing.process.kill('SIGINT');
     expect(await importing.ended).toMatchObject({
@@ -126,11 +126,11 @@ test('an API server moves from etcd with `import --follow`, and an informer miss
       stderr: expect.not.stringContaining('warning'),
     });
   });
-  expect(await work.list()).toEqual(before);
-  await work.change('after the move');
-  expect(Math.min(...versions(await work.list()))).toBeGreaterThan(Math.max(...versions(before)));
+  expect(await workload.list()).toEqual(before);
+  await workload.change('after the move');
+  expect(Math.min(...versions(await workload.list()))).toBeGreaterThan(Math.max(...versions(before)));
   await expectCached();
-  await work.remove();
+  await workload.remove();
   await expectCached();
   await informer.end();
 });

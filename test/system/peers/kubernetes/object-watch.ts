@@ -55,8 +55,8 @@ export class ObjectWatch {
     const leave = (): void => void stream.destroy();
     this.#over.signal.addEventListener('abort', leave);
     let rest = '';
-    for await (const piece of stream.setEncoding('utf8')) {
-      const lines = `${rest}${piece}`.split('\n');
+    for await (const chunk of stream.setEncoding('utf8')) {
+      const lines = `${rest}${chunk}`.split('\n');
       rest = lines.pop() ?? '';
       for (const line of lines) this.#take(JSON.parse(line) as Change);
     }

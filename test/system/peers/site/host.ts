@@ -16,7 +16,9 @@ const PRIVATE_DIRECTORIES = ['/etc', '/srv', '/var/lib', '/home', '/run', '/usr'
  * Mounts a host's directories, which are below $0, over those of the test machine. The mounts are invisible outside the
  * host's namespace.
  */
-const MOUNTS = PRIVATE_DIRECTORIES.map((folder) => `mount --rbind "$0${folder}" ${folder}`).join(' && ');
+const MOUNTS = PRIVATE_DIRECTORIES.map((directory) => `mount --rbind "$0${directory}" ${directory}`).join(
+  ' && ',
+);
 
 /** Where systemd looks for programs. */
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -41,13 +43,13 @@ interface HostOptions {
 export class Host {
   /** Name and ports of the host. They change when the host moves. */
   place: HostAddress;
-  readonly #places: SiteAddresses;
+  readonly #addresses: SiteAddresses;
   readonly #files: string;
   readonly #variables: Readonly<Record<string, string>>;
 
-  constructor({ place, places, files, variables, like }: HostOptions) {
-    this.place = place;
-    this.#places = places;
+  constructor({ place: address, places: addresses, files, variables, like }: HostOptions) {
+    this.place = address;
+    this.#addresses = addresses;
     this.#files = files;
     this.#variables = variables;
     for (const directory of ['/srv', '/var/lib', HOME, '/run', '/usr']) {
@@ -57,7 +59,7 @@ export class Host {
     // Disable DNS lookups.
     writeFileSync(this.path('/etc/nsswitch.conf'), 'passwd: files\ngroup: files\nhosts: files\n');
     this.setNameResolution(true);
-    writeFileSync(this.path(`${HOME}/.curlrc`), places.curlSettings(place));
+    writeFileSync(this.path(`${HOME}/.curlrc`), addresses.curlSettings(address));
     this.#mountPrograms(like);
   }
 
@@ -68,13 +70,13 @@ export class Host {
 
   /** Enables or disables name resolution of the other hosts, to simulate a network that is not up yet. */
   setNameResolution(isUp: boolean): void {
-    const names = isUp ? this.#places.names : [];
+    const names = isUp ? this.#addresses.names : [];
     writeFileSync(this.path('/etc/hosts'), `127.0.0.1 ${['localhost', ...names].join(' ')}\n`);
   }
 
   /** Runs shell lines as the operator would type them, and returns their output. */
   async type(lines: string, variables: Readonly<Record<string, string>> = {}): Promise<string> {
-    const script = `set -e\n${SUDO}\ncd ${HOME}\n${this.#places.substitute(lines)}`;
+    const script = `set -e\n${SUDO}\ncd ${HOME}\n${this.#addresses.substitute(lines)}`;
     const [file, ...args] = this.enter(['bash', '-c', script]);
     const env = { PATH, HOME, npm_config_offline: 'true', ...this.#variables, ...variables };
     const { stdout } = await promisify(execFile)(file, args, { env });
@@ -84,7 +86,7 @@ export class Host {
   /** Starts a process in its own session. Its output goes to the file descriptor `log`. */
   spawn(command: readonly string[], variables: Readonly<Record<string, string>>, log: number): ChildProcess {
     const [file, ...args] = this.enter(command);
-    const env = { PATH, ...this.#variables, ...this.#places.variables(this.place), ...variables };
+    const env = { PATH, ...this.#variables, ...this.#addresses.variables(this.place), ...variables };
     return spawn(file, args, { cwd: '/', env, detached: true, stdio: ['ignore', log, log] });
   }
 

@@ -35,8 +35,8 @@ export class Load implements Disposable {
   }
 
   /** Sets the timeouts of later calls. */
-  async setTimeouts(patience: ClientTimeouts): Promise<void> {
-    await this.#ask({ kind: 'patience', patience });
+  async setTimeouts(timeouts: ClientTimeouts): Promise<void> {
+    await this.#ask({ kind: 'patience', patience: timeouts });
   }
 
   /** Returns the metrics of the calls started since the last report, once all of them have finished. */
@@ -64,9 +64,9 @@ export class Load implements Disposable {
   }
 
   async #ask(request: LoadRequest): Promise<unknown> {
-    const answer = once(this.#process, 'message');
+    const response = once(this.#process, 'message');
     this.#process.send(request);
-    const [message] = await answer;
+    const [message] = await response;
     return message;
   }
 

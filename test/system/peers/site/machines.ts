@@ -22,18 +22,18 @@ export interface SiteHost {
 export class Machines implements AsyncDisposable {
   readonly hosts: SiteHost[] = [];
   readonly #sweeper = new Sweeper('site');
-  #places: SiteAddresses | undefined;
+  #addresses: SiteAddresses | undefined;
   /** Numbers of the hosts that have no power. */
   readonly #down = new Set<number>();
 
   async open(): Promise<void> {
     // The disks of all hosts are in memory, because one real disk shared by three nodes stalls all of them while it is busy.
     await shell('mount', '-t', 'tmpfs', 'tmpfs', this.#sweeper.folder);
-    this.#places = await SiteAddresses.find();
+    this.#addresses = await SiteAddresses.find();
   }
 
   get places(): SiteAddresses {
-    return present(this.#places, 'the machines are open');
+    return present(this.#addresses, 'the machines are open');
   }
 
   /**
@@ -42,10 +42,10 @@ export class Machines implements AsyncDisposable {
    */
   async add(): Promise<SiteHost> {
     const [first] = this.hosts;
-    const place = this.places.of(this.hosts.length + 1);
-    const files = join(this.#sweeper.folder, place.name);
+    const address = this.places.of(this.hosts.length + 1);
+    const files = join(this.#sweeper.folder, address.name);
     const host = new Host({
-      place,
+      place: address,
       places: this.places,
       files,
       variables: this.#sweeper.variables,

@@ -21,8 +21,8 @@ const ADDRESS = /10\.0\.0\.(\d)/g;
 export class SiteAddresses {
   readonly #addresses: readonly HostAddress[];
 
-  private constructor(places: readonly HostAddress[]) {
-    this.#addresses = places;
+  private constructor(addresses: readonly HostAddress[]) {
+    this.#addresses = addresses;
   }
 
   static async find(): Promise<SiteAddresses> {
@@ -55,19 +55,19 @@ export class SiteAddresses {
   }
 
   /** Returns environment variables that make a host's processes use its test ports instead of those in its files. */
-  variables(place: HostAddress): Readonly<Record<string, string>> {
+  variables(address: HostAddress): Readonly<Record<string, string>> {
     const host = '127.0.0.1';
     return {
-      KVORUM_HOST: place.name,
-      KVORUM_LISTEN: `${host}:${place.node}`,
+      KVORUM_HOST: address.name,
+      KVORUM_LISTEN: `${host}:${address.node}`,
       KVORUM_GATEWAY_HOST: host,
-      KVORUM_GATEWAY_PORT: String(place.gateway),
-      KVORUM_GATEWAY_HTTP_PORT: String(place.http),
+      KVORUM_GATEWAY_PORT: String(address.gateway),
+      KVORUM_GATEWAY_HTTP_PORT: String(address.http),
       // The test's clients fail over to the next gateway themselves, so no load balancer needs the usual notice period.
       KVORUM_GATEWAY_NOTICE: '1s',
       KVORUM_SHOP_HOST: host,
-      KVORUM_SHOP_PORT: String(place.shop),
-      KVORUM_RUN_PORT: String(place.service),
+      KVORUM_SHOP_PORT: String(address.shop),
+      KVORUM_RUN_PORT: String(address.service),
     };
   }
 

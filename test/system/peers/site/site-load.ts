@@ -25,7 +25,7 @@ const ORDER_INTERVAL_MS = 250;
 /** Expected number of instances of each service. */
 const INSTANCES: Readonly<Record<string, number>> = { 'kvorum-gateway': 3, products: 3, search: 3 };
 /** Current timeouts. The test changes them with a request. */
-let patience: ClientTimeouts = LONG_TIMEOUTS;
+let timeouts: ClientTimeouts = LONG_TIMEOUTS;
 
 /** Calls that started since the last report. */
 class Calls {
@@ -127,10 +127,10 @@ function askOne(
     'Idempotency-Key': key,
     'Content-Type': 'application/json',
   };
-  const place = { host: '127.0.0.1', port, servername: 'app.example.org', agent, secureContext };
-  const timeout = patience.gatewayMs;
+  const destination = { host: '127.0.0.1', port, servername: 'app.example.org', agent, secureContext };
+  const timeout = timeouts.gatewayMs;
   return new Promise((resolve, reject) => {
-    const asked = request({ ...place, method, path, headers, timeout }, (response) => {
+    const outgoing = request({ ...destination, method, path, headers, timeout }, (response) => {
       let text = '';
       response.setEncoding('utf8').on('data', (part: string) => (text += part));
       response.on('error', reject);
@@ -139,13 +139,13 @@ function askOne(
         else reject(new Error(`${method} ${path}: ${response.statusCode} ${text}`));
       });
     });
-    asked.on('timeout', () => asked.destroy(new Error(`no answer in ${timeout} ms from ${port}`)));
-    asked.on('error', (error: NodeJS.ErrnoException) => {
-      const isConnected = (asked.socket as TLSSocket | null)?.authorized === true;
+    outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer in ${timeout} ms from ${port}`)));
+    outgoing.on('error', (error: NodeJS.ErrnoException) => {
+      const isConnected = (outgoing.socket as TLSSocket | null)?.authorized === true;
       const isUnreachable = !isConnected && (error.code === 'ECONNREFUSED' || error.code === 'ECONNRESET');
       reject(isUnreachable ? new Unreachable(error.message) : error);
     });
-    asked.end(body && JSON.stringify(body));
+    outgoing.end(body && JSON.stringify(body));
   });
 }
 
@@ -175,8 +175,8 @@ async function stateOfOrder(id: string): Promise<string> {
 
 const client = connect(site.endpoints, { tls: site.tls });
 const product = `/v1/products/${site.productId}`;
-repeat('store: put', () => client.kv.put('load', randomUUID(), { timeoutMs: patience.storeMs }));
-repeat('store: get', () => client.kv.get('load', { timeoutMs: patience.storeMs }));
+repeat('store: put', () => client.kv.put('load', randomUUID(), { timeoutMs: timeouts.storeMs }));
+repeat('store: get', () => client.kv.get('load', { timeoutMs: timeouts.storeMs }));
 repeat('gateway: GET search', () => ask({ method: 'GET', path: '/search/shoes' }));
 repeat('gateway: GET product', () => ask({ method: 'GET', path: product }));
 repeat('gateway: POST stock', () =>
@@ -184,13 +184,13 @@ repeat('gateway: POST stock', () =>
 );
 repeat('gateway: POST order', order, ORDER_INTERVAL_MS);
 
-async function answer(request: LoadRequest): Promise<string | LoadMetrics | PaidOrders | SiteState> {
+async function respond(request: LoadRequest): Promise<string | LoadMetrics | PaidOrders | SiteState> {
   switch (request.kind) {
     case 'count':
       await sleep(request.count * CALL_INTERVAL_MS);
       return 'begun';
     case 'patience':
-      ({ patience } = request);
+      ({ patience: timeouts } = request);
       return 'set';
     case 'figures': {
       const ended = calls;
@@ -216,6 +216,6 @@ async function answer(request: LoadRequest): Promise<string | LoadMetrics | Paid
 }
 
 process.on('message', (request: LoadRequest) => {
-  void answer(request).then((text) => process.send?.(text));
+  void respond(request).then((text) => process.send?.(text));
 });
 process.on('disconnect', () => process.exit());

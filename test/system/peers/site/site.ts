@@ -51,10 +51,10 @@ export class Site implements AsyncDisposable {
     const product = JSON.parse(await this.type('kvorum shop product list --json')).products[0];
     const file = (name: string): string =>
       readFileSync(this.machines.host(1).host.path(join(HOME, name)), 'utf8');
-    const places = this.machines.hosts.map(({ host }) => host.place);
+    const addresses = this.machines.hosts.map(({ host }) => host.place);
     this.#load = Load.start(this.machines.host(1).host, {
-      endpoints: places.map(nodeOf),
-      gateways: places.map(({ gateway }) => gateway),
+      endpoints: addresses.map(nodeOf),
+      gateways: addresses.map(({ gateway }) => gateway),
       sku: 'mug-1',
       customer: { name: 'ada', password: 'correct horse' },
       productId: String(product.productId),

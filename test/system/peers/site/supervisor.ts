@@ -71,8 +71,8 @@ export class Supervisor {
       const words = (await text(request)).split(' ');
       if (request.url === '/systemctl') await this.#systemctl(words);
       else {
-        const [, directory = '', place = ''] = /^-r (\S+) (\S+):$/.exec(words.join(' ')) ?? [];
-        this.#copy(directory, place);
+        const [, directory = '', destination = ''] = /^-r (\S+) (\S+):$/.exec(words.join(' ')) ?? [];
+        this.#copy(directory, destination);
       }
       response.end();
     } catch (error) {

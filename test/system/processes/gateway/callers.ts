@@ -35,10 +35,10 @@ export class Callers {
   async #loop(url: string, request: RequestInit | undefined): Promise<void> {
     while (!this.#isFinished) {
       try {
-        const answer = await fetch(url, request);
-        const text = await answer.text();
-        if (answer.ok) this.answers.set(text, (this.answers.get(text) ?? 0) + 1);
-        else this.failures.push(`${answer.status} ${text}`);
+        const response = await fetch(url, request);
+        const text = await response.text();
+        if (response.ok) this.answers.set(text, (this.answers.get(text) ?? 0) + 1);
+        else this.failures.push(`${response.status} ${text}`);
       } catch (error) {
         this.failures.push(error);
       }

@@ -12,10 +12,13 @@ const shared = useGatewayDeployment();
 
 // "Sticky sessions stick to dead instances": traefik#1299, #2192, #5177; kong#7169
 test('with sticky sessions, a client gets another instance as soon as its own is killed', async () => {
-  const { place } = shared;
-  const instances = await startInstances(place, 'sticky', ['one', 'two', 'three']);
-  await place.apply({ routes: [{ path: '/sticky', to: 'sticky' }], services: { sticky: { sticky: true } } });
-  const url = `${place.url}/sticky`;
+  const { place: deployment } = shared;
+  const instances = await startInstances(deployment, 'sticky', ['one', 'two', 'three']);
+  await deployment.apply({
+    routes: [{ path: '/sticky', to: 'sticky' }],
+    services: { sticky: { sticky: true } },
+  });
+  const url = `${deployment.url}/sticky`;
   const first = await fetch(url);
   const cookie = first.headers.get('set-cookie')?.split(';', 1)[0] ?? '';
   const id = await first.text();
@@ -36,16 +39,16 @@ const RETRYABLE: readonly RequestInit[] = [
 
 // "Dead instances stay in the list": traefik#2552, #8207; apisix#11144, #12283
 test('without the store, the circuit breaker ejects a dead instance after at most 5 errors', async () => {
-  await using place = await GatewayDeployment.start();
-  const { url, first: gateway, cluster } = place;
-  const instances = await startInstances(place, 'a', ['one', 'two', 'three']);
+  await using deployment = await GatewayDeployment.start();
+  const { url, first: gateway, cluster } = deployment;
+  const instances = await startInstances(deployment, 'a', ['one', 'two', 'three']);
   // Round-robin makes sure that every instance gets requests, including the failing one.
-  await place.apply({ routes: [{ path: '/a', to: 'a' }], services: { a: { balance: 'round-robin' } } });
+  await deployment.apply({ routes: [{ path: '/a', to: 'a' }], services: { a: { balance: 'round-robin' } } });
   const seen = new Set<string>();
   const ask = async (request: RequestInit = {}): Promise<void> => {
-    const answer = await fetch(`${url}/a`, request);
-    expect(answer.status).toBe(200);
-    seen.add(await answer.text());
+    const response = await fetch(`${url}/a`, request);
+    expect(response.status).toBe(200);
+    seen.add(await response.text());
   };
   await Promise.all(cluster.living.map((id) => cluster.kill(id)));
   await until({ what: 'all instances, without the store', timeoutMs: TIMEOUT_MS }, async () => {

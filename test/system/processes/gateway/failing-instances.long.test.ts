@@ -9,7 +9,7 @@ const shared = useGatewayDeployment();
 
 // "A retried POST takes effect twice": traefik#1104, #8990, #4578
 test('a POST is not retried if the connection broke after it was sent', async () => {
-  const { place } = shared;
+  const { place: deployment } = shared;
   const written: string[] = [];
   const start = (): Promise<string> =>
     startInstance((request) => {
@@ -21,19 +21,19 @@ test('a POST is not retried if the connection broke after it was sent', async ()
       });
     });
   const urls = [await start(), await start()];
-  await place.apply({ routes: [{ path: '/pay', to: 'payments' }], services: { payments: { urls } } });
+  await deployment.apply({ routes: [{ path: '/pay', to: 'payments' }], services: { payments: { urls } } });
   const payments = Array.from({ length: 20 }, () => randomUUID());
   for (const body of payments) {
-    const answer = await fetch(`${place.url}/pay`, { method: 'POST', body });
-    expect(answer.status).toBe(502);
-    expect(await answer.json()).toMatchObject({ outcome: 'unknown', retryable: false });
+    const response = await fetch(`${deployment.url}/pay`, { method: 'POST', body });
+    expect(response.status).toBe(502);
+    expect(await response.json()).toMatchObject({ outcome: 'unknown', retryable: false });
   }
   expect(written).toEqual(payments);
 });
 
 // "The instance that fails fast gets the traffic": ingress-nginx#5540; envoy#20907; haproxy#1570; traefik#11840
 test('an instance that fails fast gets at most a tenth of the requests', async () => {
-  const { place } = shared;
+  const { place: deployment } = shared;
   let failures = 0;
   const failing = await startInstance((_, response) => {
     failures++;
@@ -41,10 +41,10 @@ test('an instance that fails fast gets at most a tenth of the requests', async (
   });
   const slow = [1, 2, 3].map(() => startInstance((_, response) => void setTimeout(() => response.end(), 20)));
   const urls = [failing, ...(await Promise.all(slow))];
-  await place.apply({ routes: [{ path: '/mixed', to: 'mixed' }], services: { mixed: { urls } } });
+  await deployment.apply({ routes: [{ path: '/mixed', to: 'mixed' }], services: { mixed: { urls } } });
   const [callers, each] = [8, 100];
   const load = Array.from({ length: callers }, async () => {
-    for (let at = 0; at < each; at++) await (await fetch(`${place.url}/mixed`)).text();
+    for (let at = 0; at < each; at++) await (await fetch(`${deployment.url}/mixed`)).text();
   });
   await Promise.all(load);
   expect(failures).toBeLessThanOrEqual((callers * each) / 10);

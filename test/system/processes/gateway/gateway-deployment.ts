@@ -34,16 +34,16 @@ export class GatewayDeployment implements AsyncDisposable {
   static async start(gateways = 1): Promise<GatewayDeployment> {
     const path = mkdtempSync(join(tmpdir(), 'kvorum-gateways-'));
     const cluster = await LocalCluster.create({ path, size: 3, firstPort: clusterPort() });
-    const place = new GatewayDeployment(cluster);
+    const deployment = new GatewayDeployment(cluster);
     try {
       await cluster.start();
       await cluster.readiness.waitUntilLed(TIMEOUT_MS);
       for (let at = 0; at < gateways; at++)
-        place.gateways.push(await GatewayProcess.start(cluster.endpoints));
-      await place.untilRegistered('kvorum-gateway', gateways);
-      return place;
+        deployment.gateways.push(await GatewayProcess.start(cluster.endpoints));
+      await deployment.untilRegistered('kvorum-gateway', gateways);
+      return deployment;
     } catch (error) {
-      await place[Symbol.asyncDispose]();
+      await deployment[Symbol.asyncDispose]();
       throw error;
     }
   }

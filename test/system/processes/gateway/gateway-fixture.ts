@@ -7,15 +7,15 @@ export const TIMEOUT_MS = 90_000;
 
 /** Shares one cluster and its gateways among all tests of a file. Each test has its own services and configuration. */
 export function useGatewayDeployment(gateways = 1): { readonly place: GatewayDeployment } {
-  let place: GatewayDeployment | undefined;
+  let deployment: GatewayDeployment | undefined;
   beforeAll(async () => {
-    place = await GatewayDeployment.start(gateways);
+    deployment = await GatewayDeployment.start(gateways);
   });
-  afterAll(() => place?.[Symbol.asyncDispose]());
+  afterAll(() => deployment?.[Symbol.asyncDispose]());
   return {
     get place() {
-      if (place === undefined) throw new Error('it has started before the first test');
-      return place;
+      if (deployment === undefined) throw new Error('it has started before the first test');
+      return deployment;
     },
   };
 }
@@ -25,13 +25,13 @@ export function useGatewayDeployment(gateways = 1): { readonly place: GatewayDep
  * registered. They are killed at the end of the test.
  */
 export async function startInstances(
-  place: GatewayDeployment,
+  deployment: GatewayDeployment,
   service: string,
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, ChildProcess>> {
-  const before = (await place.client.registry.lookup(service)).length;
-  const { endpoints } = place.cluster;
+  const before = (await deployment.client.registry.lookup(service)).length;
+  const { endpoints } = deployment.cluster;
   const started = new Map(ids.map((id) => [id, spawnService(endpoints, { service, id })]));
-  await place.untilRegistered(service, before + ids.length);
+  await deployment.untilRegistered(service, before + ids.length);
   return started;
 }

@@ -114,9 +114,9 @@ export class GatewayProcess implements AsyncDisposable {
 
   /** Collects garbage in the process, and measures what is left. */
   async holdings(): Promise<ProcessResourceUsage> {
-    const answer = once(this.#child, 'message') as Promise<[ProcessResourceUsage]>;
+    const response = once(this.#child, 'message') as Promise<[ProcessResourceUsage]>;
     this.#child.send('measure');
-    return (await answer)[0];
+    return (await response)[0];
   }
 
   /** Fetches the report that `kvorum gateway top` shows. */

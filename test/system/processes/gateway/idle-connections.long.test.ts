@@ -51,15 +51,15 @@ function startPlain(): Promise<string> {
 
 // nodejs/node#20256, #59193; taskcluster#6692; growthbook-proxy#134; twentyhq/twenty#22327
 test('connections that are idle for 5 s get no error, for either GET or POST', async () => {
-  const { place } = shared;
+  const { place: deployment } = shared;
   const seed = Number(process.env['SEED']);
   const urls = [await startPlain(), await startPlain()];
-  await startInstances(place, 'joined', ['one', 'two']);
+  await startInstances(deployment, 'joined', ['one', 'two']);
   const routes = ['plain', 'joined'].map((to) => ({ path: `/${to}`, to }));
-  await place.apply({ routes, services: { plain: { urls } } });
+  await deployment.apply({ routes, services: { plain: { urls } } });
   const ends = await Promise.all(
     Array.from({ length: 2 * CONNECTIONS }, (_, at) =>
-      ask(`${place.url}/${at % 2 === 0 ? 'plain' : 'joined'}`, new SeededRandom(seed + at)),
+      ask(`${deployment.url}/${at % 2 === 0 ? 'plain' : 'joined'}`, new SeededRandom(seed + at)),
     ),
   );
   expect(ends.flat().length).toBeGreaterThan(2 * CONNECTIONS);

@@ -9,23 +9,23 @@ const shared = useGatewayDeployment();
 
 // "There is no discovery of instances": http-proxy-middleware#883; fastify-reply-from#208
 test('the gateway discovers two instances without an address in its configuration', async () => {
-  const { place } = shared;
-  await startInstances(place, 'search', ['one', 'two']);
-  await place.apply({ routes: [{ path: '/search/*', to: 'search' }] });
-  const callers = new Callers(`${place.url}/search/shoes`, [{}]);
+  const { place: deployment } = shared;
+  await startInstances(deployment, 'search', ['one', 'two']);
+  await deployment.apply({ routes: [{ path: '/search/*', to: 'search' }] });
+  const callers = new Callers(`${deployment.url}/search/shoes`, [{}]);
   await Promise.all([callers.more('one'), callers.more('two')]);
   expect(await callers.stop()).toEqual([]);
 });
 
 // "A rolling update causes 502": traefik#41, #1480, #4452, #7373
 test('no request fails while three instances are replaced under load', async () => {
-  const { place } = shared;
-  const old = await startInstances(place, 'rolling', ['old-0', 'old-1', 'old-2']);
-  await place.apply({ routes: [{ path: '/rolling', to: 'rolling' }] });
-  const callers = new Callers(`${place.url}/rolling`, [{}, { method: 'POST', body: 'x' }]);
+  const { place: deployment } = shared;
+  const old = await startInstances(deployment, 'rolling', ['old-0', 'old-1', 'old-2']);
+  await deployment.apply({ routes: [{ path: '/rolling', to: 'rolling' }] });
+  const callers = new Callers(`${deployment.url}/rolling`, [{}, { method: 'POST', body: 'x' }]);
   for (const [at, instance] of [...old.values()].entries()) {
     await callers.more(`old-${at}`);
-    await startInstances(place, 'rolling', [`new-${at}`]);
+    await startInstances(deployment, 'rolling', [`new-${at}`]);
     await callers.more(`new-${at}`);
     const ended = once(instance, 'exit');
     instance.kill('SIGTERM');

@@ -69,12 +69,12 @@ function startClients(urls: readonly string[]): () => Promise<readonly Latencies
 }
 
 test('clients of one service are unaffected while 3,000 instances of another are replaced', async () => {
-  const { place } = shared;
+  const { place: deployment } = shared;
   const shop = await startInstance((_, response) => void response.end('shop'));
   const crowd = await Promise.all(
     Array.from({ length: 50 }, () => startInstance((_, response) => void response.end('crowd'))),
   );
-  const { registry } = place.client;
+  const { registry } = deployment.client;
   const register = (id: number): Promise<unknown> => {
     const port = Number(new URL(crowd[id % crowd.length] ?? '').port);
     return registry.registerOnce({
@@ -94,26 +94,32 @@ test('clients of one service are unaffected while 3,000 instances of another are
     await Promise.all(Array.from({ length: CONCURRENCY }, work));
   };
   await forEach(register);
-  await place.apply({
+  await deployment.apply({
     routes: ['shop', 'crowd'].map((to) => ({ path: `/${to}`, to })),
     services: { shop: { urls: [shop] } },
   });
-  const endVisits = startClients([`${place.url}/shop`, `${place.url}/crowd`, shop]);
-  const before = await place.first.holdings();
+  const endVisits = startClients([`${deployment.url}/shop`, `${deployment.url}/crowd`, shop]);
+  const before = await deployment.first.holdings();
   const startMs = performance.now();
   await forEach(async (at) => {
     await register(at + INSTANCES);
     await registry.deregister('crowd', `crowd-${at}`);
   });
-  const tookMs = Math.round(performance.now() - startMs);
+  const durationMs = Math.round(performance.now() - startMs);
   await until({ what: 'the end of the news', timeoutMs: TIMEOUT_MS }, async () => {
-    const { states } = await place.first.report();
+    const { states } = await deployment.first.report();
     const ids = new Set(states.map(({ instance }) => instance));
     const isFinished = ids.has(`crowd-${2 * INSTANCES - 1}`) && !ids.has(`crowd-${INSTANCES - 1}`);
     return isFinished || undefined;
   });
-  const workMs = Math.round((await place.first.holdings()).processorMs - before.processorMs);
+  const workMs = Math.round((await deployment.first.holdings()).processorMs - before.processorMs);
   const [visitors, ofCrowd, direct] = await endVisits();
-  console.info(`${INSTANCES} instances were replaced`, { tookMs, workMs, visitors, ofCrowd, direct });
+  console.info(`${INSTANCES} instances were replaced`, {
+    tookMs: durationMs,
+    workMs,
+    visitors,
+    ofCrowd,
+    direct,
+  });
   expect([visitors?.failures, ofCrowd?.failures]).toEqual([[], []]);
 });

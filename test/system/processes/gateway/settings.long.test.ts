@@ -18,16 +18,19 @@ function numbered(number: number): GatewaySettings {
 
 /** Reads the number from a gateway's {@link numbered} route, without following the redirect. */
 async function numberAt(url: string): Promise<number> {
-  const answer = await fetch(`${url}/number`, { redirect: 'manual' });
-  return Number(/\d+$/.exec(answer.headers.get('location') ?? '')?.[0]);
+  const response = await fetch(`${url}/number`, { redirect: 'manual' });
+  return Number(/\d+$/.exec(response.headers.get('location') ?? '')?.[0]);
 }
 
 // "Settings are not checked before they are live": traefik#6451, #6694, #9916, #10804, #11602
 test('plan reports a shadowed route, an unknown service and an unauthenticated route', async () => {
-  const { place } = shared;
-  await startInstances(place, 'orders', ['one']);
-  const before = await place.apply(numbered(1));
-  const wrong = await place.command('plan', place.write({ routes: [{ path: '/orders/*', to: 'ordres' }] }));
+  const { place: deployment } = shared;
+  await startInstances(deployment, 'orders', ['one']);
+  const before = await deployment.apply(numbered(1));
+  const wrong = await deployment.command(
+    'plan',
+    deployment.write({ routes: [{ path: '/orders/*', to: 'ordres' }] }),
+  );
   expect(wrong).toMatchObject({ status: 2, stderr: expect.stringContaining('did you mean `orders`?') });
   const draft: GatewaySettings = {
     routes: [
@@ -36,54 +39,54 @@ test('plan reports a shadowed route, an unknown service and an unauthenticated r
     ],
     policies: { staff: { auth: 'session' } },
   };
-  const { status, stderr } = await place.command('plan', place.write(draft));
+  const { status, stderr } = await deployment.command('plan', deployment.write(draft));
   expect(status).toBe(0);
   expect(stderr).toMatch(/^shadowed: \/orders\/\* loses requests to .+, which is more specific$/m);
   expect(stderr).toMatch(/^open without authentication: \/orders\/\*$/m);
   expect(stderr).toMatch(/^no running instance of: .*\bmissing\b/m);
   expect(stderr).not.toMatch(/^no running instance of: .*\borders\b/m);
-  expect((await place.client.gateway.read())?.revision).toBe(before);
-  expect(await numberAt(place.url)).toBe(1);
+  expect((await deployment.client.gateway.read())?.revision).toBe(before);
+  expect(await numberAt(deployment.url)).toBe(1);
 });
 
 // "There is no way back to earlier settings": apisix#4408; apisix-dashboard#1099, #2537
 test('rollback restores the routes of an earlier revision', async () => {
-  const { place } = shared;
-  const wanted = await place.apply({
+  const { place: deployment } = shared;
+  const wanted = await deployment.apply({
     ...numbered(12),
     routes: [...(numbered(12).routes ?? []), { path: '/old', to: 'old' }],
   });
-  const { stdout: shown } = await place.command('show');
-  for (const number of [13, 14, 15]) await place.change(numbered(number));
-  expect(await numberAt(place.url)).toBe(15);
-  expect(await place.command('rollback', String(wanted))).toMatchObject({ status: 0 });
-  expect((await place.command('show')).stdout).toBe(shown);
-  for (const { url } of place.gateways) expect(await numberAt(url)).toBe(12);
-  expect((await place.command('explain', 'GET', '/old')).stdout).toMatch(/^to +old$/m);
+  const { stdout: shown } = await deployment.command('show');
+  for (const number of [13, 14, 15]) await deployment.change(numbered(number));
+  expect(await numberAt(deployment.url)).toBe(15);
+  expect(await deployment.command('rollback', String(wanted))).toMatchObject({ status: 0 });
+  expect((await deployment.command('show')).stdout).toBe(shown);
+  for (const { url } of deployment.gateways) expect(await numberAt(url)).toBe(12);
+  expect((await deployment.command('explain', 'GET', '/old')).stdout).toMatch(/^to +old$/m);
 });
 
 // "Each change needs a restart": krakend-ce#223, #535, #787; lura#108
 test('apply updates all running gateways before it exits', async () => {
-  const { place } = shared;
+  const { place: deployment } = shared;
   for (let number = 1; number <= 3; number++) {
-    const applied = await place.command('apply', place.write(numbered(number)));
+    const applied = await deployment.command('apply', deployment.write(numbered(number)));
     expect(applied.stdout).toContain('2 of 2 gateways');
-    for (const { url } of place.gateways) expect(await numberAt(url)).toBe(number);
+    for (const { url } of deployment.gateways) expect(await numberAt(url)).toBe(number);
   }
-  expect(place.gateways.map(({ isRunning }) => isRunning)).toEqual([true, true]);
+  expect(deployment.gateways.map(({ isRunning }) => isRunning)).toEqual([true, true]);
 });
 
 // "Changing a route costs latency": kong#4974, #8318; apisix PR#13073
 test('requests continue through 20 changes of 1,000 routes', async () => {
-  const { place } = shared;
-  await startInstances(place, 'steady', ['one', 'two']);
+  const { place: deployment } = shared;
+  await startInstances(deployment, 'steady', ['one', 'two']);
   const routes = Array.from({ length: 1_000 }, (_, at) => ({ path: `/steady/${at}/*`, to: 'steady' }));
-  await place.change({ routes });
-  const callers = new Callers(`${place.url}/steady/500/x`, [{}, { method: 'POST', body: 'x' }]);
+  await deployment.change({ routes });
+  const callers = new Callers(`${deployment.url}/steady/500/x`, [{}, { method: 'POST', body: 'x' }]);
   await callers.more('one');
   for (let number = 0; number < 20; number++) {
-    await place.change({ routes: [...routes, ...(numbered(number).routes ?? [])] });
-    expect(await numberAt(place.url)).toBe(number);
+    await deployment.change({ routes: [...routes, ...(numbered(number).routes ?? [])] });
+    expect(await numberAt(deployment.url)).toBe(number);
   }
   await callers.more('two');
   expect(await callers.stop()).toEqual([]);
@@ -91,7 +94,7 @@ test('requests continue through 20 changes of 1,000 routes', async () => {
 
 // "A reload closes WebSockets": caddy#5471, #6420, #7222
 test('a WebSocket and an event stream stay open through 100 configuration changes', async () => {
-  const { place } = shared;
+  const { place: deployment } = shared;
   let stream: ServerResponse | undefined;
   const instance = await startInstance(
     (_, response) => {
@@ -104,15 +107,18 @@ test('a WebSocket and an event stream stay open through 100 configuration change
       sockets.on('connection', (socket) => socket.on('message', (data) => socket.send(data)));
     },
   );
-  await place.change({ routes: [{ path: '/open', to: 'open' }], services: { open: { urls: [instance] } } });
-  const socket = new WebSocket(`${place.url.replace('http', 'ws')}/open`);
+  await deployment.change({
+    routes: [{ path: '/open', to: 'open' }],
+    services: { open: { urls: [instance] } },
+  });
+  const socket = new WebSocket(`${deployment.url.replace('http', 'ws')}/open`);
   await once(socket, 'open');
-  const events = new PlainClient(place.url).send('GET /open HTTP/1.1\r\nHost: a\r\n\r\n');
+  const events = new PlainClient(deployment.url).send('GET /open HTTP/1.1\r\nHost: a\r\n\r\n');
   await events.until('data: first');
   // The route is alternately removed and added again.
   const others = [numbered(1), { routes: [{ path: '/open', to: 'other' }] }];
   for (let number = 0; number < 100; number++) {
-    await place.change(others[number % 2] ?? {});
+    await deployment.change(others[number % 2] ?? {});
     const echo = once(socket, 'message') as Promise<[Buffer]>;
     socket.send(`message ${number}`);
     expect(String((await echo)[0])).toBe(`message ${number}`);

@@ -21,25 +21,28 @@ function* chunks(): Generator<Buffer> {
 
 // "Streams of events stall": traefik#9319, #11323; tyk#3214; moleculer-web#228
 test('the first event of a stream arrives before the second one is sent', async () => {
-  const { place } = shared;
+  const { place: deployment } = shared;
   const url = await startInstance((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: 1\n\n');
   });
-  await place.apply({ routes: [{ path: '/events', to: 'events' }], services: { events: { urls: [url] } } });
-  const client = new PlainClient(place.url).send('GET /events HTTP/1.1\r\nHost: a\r\n\r\n');
+  await deployment.apply({
+    routes: [{ path: '/events', to: 'events' }],
+    services: { events: { urls: [url] } },
+  });
+  const client = new PlainClient(deployment.url).send('GET /events HTTP/1.1\r\nHost: a\r\n\r\n');
   expect(await client.until('data: 1\n\n')).toContain('data: 1\n\n');
   expect(client.isClosed).toBe(false);
 });
 
 test('a response of 1 GiB needs less than 50 MiB of memory', async () => {
-  const { place } = shared;
+  const { place: deployment } = shared;
   const url = await startInstance((_, response) => void Readable.from(chunks()).pipe(response));
-  await place.apply({ routes: [{ path: '/large', to: 'large' }], services: { large: { urls: [url] } } });
-  const before = await place.first.holdings();
-  const [answer] = (await once(get(`${place.url}/large`), 'response')) as [IncomingMessage];
+  await deployment.apply({ routes: [{ path: '/large', to: 'large' }], services: { large: { urls: [url] } } });
+  const before = await deployment.first.holdings();
+  const [response] = (await once(get(`${deployment.url}/large`), 'response')) as [IncomingMessage];
   let bytes = 0;
-  for await (const part of answer) bytes += (part as Buffer).length;
+  for await (const part of response) bytes += (part as Buffer).length;
   expect(bytes).toBe(CHUNKS * CHUNK.length);
-  const { residentBytesMax } = await place.first.holdings();
+  const { residentBytesMax } = await deployment.first.holdings();
   expect((residentBytesMax - before.residentBytes) / MEBIBYTE).toBeLessThan(50);
 });

@@ -24,7 +24,7 @@ import {
 } from '../../../../src/testing/simulation/workloads/collection/tickets.ts';
 import { PlainLog } from './plain-log.ts';
 
-const marks = new CoverageMarks();
+const coverage = new CoverageMarks();
 
 const ticket = (id: number, fields: object = {}): Ticket => ({
   id,
@@ -55,10 +55,10 @@ function logOf(tickets: number, ...commands: readonly object[]): PlainLog {
 
 /** Returns the check of a log in which the last command seems to have been another one. */
 function withLastBody(log: PlainLog, body: object): () => unknown {
-  expect(() => checkCollectionHistory(log, marks)).not.toThrow();
+  expect(() => checkCollectionHistory(log, coverage)).not.toThrow();
   const last = present(log.entries.get(log.entries.size), 'the log has entries');
   log.entries.set(last.index, { ...last, logged: { ...last.logged, body } });
-  return () => checkCollectionHistory(log, marks);
+  return () => checkCollectionHistory(log, coverage);
 }
 
 /** Returns the check of a log's records after a change of them. */
@@ -144,13 +144,13 @@ test('the model detects a wrong TTL, and a document that expires early', () => {
   expired.pass(5);
   const last = present(expired.entries.get(expired.entries.size), 'the log has entries');
   expired.entries.set(last.index, { ...last, logged: { ...last.logged, timeMs: 4 } });
-  expect(() => checkCollectionHistory(expired, marks)).toThrow('before its time');
+  expect(() => checkCollectionHistory(expired, coverage)).toThrow('before its time');
 });
 
 test('the model detects an index that fails for documents that never violated it', () => {
   const log = logOf(40, write(ticket(2, { email: 'u1' })), DEPLOY);
   for (let step = 0; step < 5; step++) log.pass(STEP_PAUSE_MS);
-  expect(() => checkCollectionHistory(log, marks)).not.toThrow();
+  expect(() => checkCollectionHistory(log, coverage)).not.toThrow();
   const changesOf: PlainLog['changesOf'] = (index) =>
     log.changesOf(index).map((change) => {
       if (!change.key.endsWith(`/c${TICKETS}`)) return change;
@@ -160,15 +160,15 @@ test('the model detects an index that fails for documents that never violated it
       };
     });
   const reference = { entries: log.entries, changesOf, eventsOf: (index: number) => log.eventsOf(index) };
-  expect(() => checkCollectionHistory(reference, marks)).toThrow('the index byEmail failed for');
+  expect(() => checkCollectionHistory(reference, coverage)).toThrow('the index byEmail failed for');
 });
 
 test('a page that skips or repeats a document, or ends the query early, is detected', () => {
-  const history = checkCollectionHistory(logOf(4), marks);
+  const history = checkCollectionHistory(logOf(4), coverage);
   const check = (id: number, last?: string) => (): void => {
     const result = { kind: 'page', documents: JSON.stringify([ticket(id)]), ...(last && { last }) } as const;
     const read = { view: OPEN_TICKETS, limit: 1, reverse: false, after: ticket(1), index: 100, result };
-    checkCollectionReads([read], history, marks);
+    checkCollectionReads([read], history, coverage);
   };
   expect(check(2, 'more')).not.toThrow();
   for (const wrong of [check(1, 'more'), check(3, 'more'), check(2)])
@@ -198,9 +198,9 @@ const race = (definition: object): PlainLog =>
 
 test('racing inserts with two winners, or with none, are detected', () => {
   const [right, unguarded] = [race(ACCOUNTS_DEFINITION), race(OLD_DEFINITION)];
-  expect(() => checkRacingInserts(right.calls, right.tree, marks)).not.toThrow();
-  expect(() => checkRacingInserts(unguarded.calls, unguarded.tree, marks)).toThrow('has the address of 1');
-  expect(() => checkRacingInserts(unguarded.calls, right.tree, marks)).toThrow('belongs to 1');
+  expect(() => checkRacingInserts(right.calls, right.tree, coverage)).not.toThrow();
+  expect(() => checkRacingInserts(unguarded.calls, unguarded.tree, coverage)).toThrow('has the address of 1');
+  expect(() => checkRacingInserts(unguarded.calls, right.tree, coverage)).toThrow('belongs to 1');
   for (const call of right.calls)
-    expect(() => checkRacingInserts([call], logOf(0).tree, marks)).toThrow('belongs to undefined');
+    expect(() => checkRacingInserts([call], logOf(0).tree, coverage)).toThrow('belongs to undefined');
 });

@@ -51,10 +51,10 @@ export function command(
   machine: string,
   body: unknown,
   sequence: number,
-  answer: SimulatedAnswer,
+  response: SimulatedAnswer,
 ): CallRecord {
   const call = { kind: 'command', machine, body } as const;
-  return { client: 1, call, stamp: stamp(sequence), callUs: 0, returnUs: 1, answer };
+  return { client: 1, call, stamp: stamp(sequence), callUs: 0, returnUs: 1, answer: response };
 }
 
 /** Returns the record of a client's linearizable query with its result at this log index. */

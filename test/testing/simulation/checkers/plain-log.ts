@@ -48,9 +48,9 @@ export class PlainLog implements CommittedHistory {
   }
 
   submit(call: SimulatedCall): SimulatedAnswer {
-    const answer = call.kind === 'command' ? this.#run(call.machine, call.body) : this.#query(call);
-    this.calls.push({ client: 1, call, stamp: undefined, callUs: 0, returnUs: 0, answer });
-    return answer;
+    const response = call.kind === 'command' ? this.#run(call.machine, call.body) : this.#query(call);
+    this.calls.push({ client: 1, call, stamp: undefined, callUs: 0, returnUs: 0, answer: response });
+    return response;
   }
 
   effectOf(_: number, sequence: number): ReferenceEntry | undefined {

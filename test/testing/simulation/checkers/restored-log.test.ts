@@ -29,8 +29,8 @@ test('a restored log must not reuse the session ids that clients already have', 
   check(root);
   const numbered: Root = {
     ...root,
-    apply: (tree, { body, ...logged }, place) =>
-      root.apply(tree, { ...logged, body: { ...(body as object), drawnId: undefined } }, place),
+    apply: (tree, { body, ...logged }, position) =>
+      root.apply(tree, { ...logged, body: { ...(body as object), drawnId: undefined } }, position),
   };
   expect(() => check(numbered)).toThrow('opens session 6, which a client has already');
 });

@@ -21,7 +21,7 @@ const PRODUCT = 4;
 const ORDER = 5;
 
 const line = { productId: PRODUCT, quantity: 2 };
-const place = { kind: 'place-order', userId: USER, lines: [line], reserveMs: 1000 } as const;
+const orderCommand = { kind: 'place-order', userId: USER, lines: [line], reserveMs: 1000 } as const;
 const pay = { kind: 'pay-order', orderId: ORDER } as const;
 const confirm = { kind: 'confirm-order', orderId: ORDER } as const;
 const cancel = { kind: 'cancel-order', orderId: ORDER } as const;
@@ -76,50 +76,54 @@ function misled(change: (command: ShopCommand) => ShopCommand): Partial<Shop> {
 const BUGS: Readonly<Record<string, readonly [string, readonly ShopCommand[], Partial<Shop>]>> = {
   'a lost piece': [
     'stock 4, reserved 0, sold 0 of 5',
-    [place, cancel],
+    [orderCommand, cancel],
     spoiled('cancel-order', 'p', (product: { stock: number }) => ({ ...product, stock: 4 })),
   ],
   'an order that is confirmed unpaid': [
     'made order 5 confirmed after created',
-    [place, confirm],
+    [orderCommand, confirm],
     spoiled('confirm-order', 'o', (order: Order) => ({ ...order, state: 'confirmed' })),
   ],
   'a wrong total': [
     'order 5 costs 1, by the books 200',
-    [place],
+    [orderCommand],
     spoiled('place-order', 'o', (order: Order) => ({ ...order, totalMinor: 1 })),
   ],
   'another quantity': [
     'the order holds 1 of 4, and was to hold 2 of 4',
-    [place],
+    [orderCommand],
     misled((command) =>
       command.kind === 'place-order' ? { ...command, lines: [{ ...line, quantity: 1 }] } : command,
     ),
   ],
   'a payment that is forgotten': [
     'order 5 knows 0 of 300',
-    [place, report],
+    [orderCommand, report],
     spoiled('record-payment', 'o', (order: Order) => ({ ...order, payments: [] })),
   ],
   'money that is not paid back': [
     'the shop keeps money that nothing was sold for',
-    [place, report],
+    [orderCommand, report],
     spoiled('record-payment', 'o', ({ refundDueMinor: _, ...order }: Order) => order),
   ],
   'a report that counts twice': [
     'a second report of payment r changed order 5',
-    [place, report, report],
+    [orderCommand, report, report],
     spoiled('record-payment', 'o', ({ payments = [], ...order }: Order) => ({
       ...order,
       payments: payments.map((payment) => ({ ...payment, recordedWallMs: payment.recordedWallMs + 1 })),
     })),
   ],
-  'a reservation without an end': ['order 5 holds its pieces beyond its time', [place], { expire: () => [] }],
+  'a reservation without an end': [
+    'order 5 holds its pieces beyond its time',
+    [orderCommand],
+    { expire: () => [] },
+  ],
   'a key that works twice': [
     'entry 6: time made order 6 created after none',
     [
-      { ...place, idempotencyKey: 'k' },
-      { ...place, idempotencyKey: 'k' },
+      { ...orderCommand, idempotencyKey: 'k' },
+      { ...orderCommand, idempotencyKey: 'k' },
     ],
     misled(({ idempotencyKey: _, ...command }) => command),
   ],
@@ -130,7 +134,7 @@ const BUGS: Readonly<Record<string, readonly [string, readonly ShopCommand[], Pa
   ],
   'an event that is not noted': [
     'the shop notes [order-created order/5,stock-changed product/4], but watchers get [order-created order/5]',
-    [place],
+    [orderCommand],
     {
       apply: (records, command, at) => {
         const { result, events } = shop.apply(records, command, at);
@@ -151,9 +155,16 @@ const BUGS: Readonly<Record<string, readonly [string, readonly ShopCommand[], Pa
 };
 
 test('correct orders, payments and logins are accepted', () => {
-  check([place, pay, confirm]);
-  check([place, report, report, logIn, { ...place, idempotencyKey: 'k' }, { ...place, idempotencyKey: 'k' }]);
-  check([place, { kind: 'delete-user', userId: USER }]);
+  check([orderCommand, pay, confirm]);
+  check([
+    orderCommand,
+    report,
+    report,
+    logIn,
+    { ...orderCommand, idempotencyKey: 'k' },
+    { ...orderCommand, idempotencyKey: 'k' },
+  ]);
+  check([orderCommand, { kind: 'delete-user', userId: USER }]);
 });
 
 for (const [name, [message, commands, bug]] of Object.entries(BUGS)) {

@@ -9,7 +9,7 @@ const event = (revision: number, key: string, machine = 'kv'): StoreEvent => ({
   key,
   value: { value: Uint8Array.of(revision) },
 });
-const truth = [
+const expected = [
   event(1, 'a'),
   event(2, 'ab'),
   event(3, 'b'),
@@ -26,10 +26,10 @@ const prefix: WatchRecord = {
 };
 
 test('a watch that got all selected events in order is accepted', () => {
-  checkWatch(prefix, truth);
+  checkWatch(prefix, expected);
   checkWatch(
     { ...prefix, selection: { machine: 'kv', key: 'a', prefix: false }, events: [event(5, 'a')] },
-    truth,
+    expected,
   );
 });
 
@@ -46,6 +46,6 @@ test('a missing, duplicated, reordered, altered or unselected event is detected'
   ];
   for (const events of wrong) {
     const seen = events.filter((each) => each !== undefined);
-    expect(() => checkWatch({ ...prefix, events: seen }, truth)).toThrow('w saw');
+    expect(() => checkWatch({ ...prefix, events: seen }, expected)).toThrow('w saw');
   }
 });

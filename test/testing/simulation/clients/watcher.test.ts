@@ -9,7 +9,7 @@ import { CoverageMarks } from '../../../../src/testing/simulation/reports/covera
 function sentInputKinds(seed: number, isCalm: boolean): readonly Input['kind'][] {
   const inputs: Input['kind'][] = [];
   const events = new EventQueue();
-  const around = {
+  const dependencies = {
     events,
     marks: new CoverageMarks(),
     endpoints: [1],
@@ -19,7 +19,7 @@ function sentInputKinds(seed: number, isCalm: boolean): readonly Input['kind'][]
     calmed: isCalm,
   };
   const selection = { machine: 'kv', key: '', prefix: true };
-  new Watcher('watch', selection, around, new SeededRandom(seed)).connect();
+  new Watcher('watch', selection, dependencies, new SeededRandom(seed)).connect();
   while (events.step(60e6));
   return inputs;
 }

@@ -59,7 +59,7 @@ const question = fc.oneof(
 export const reads: fc.Arbitrary<SimulatedCall> = level.chain(readsAt);
 
 export function readsAt(kind: ReadKind): fc.Arbitrary<SimulatedCall> {
-  return question.map((asked) => ({ kind: 'query', ...asked, ...kind }));
+  return question.map((query) => ({ kind: 'query', ...query, ...kind }));
 }
 
 /** Adds the customer and the product of the orders. */

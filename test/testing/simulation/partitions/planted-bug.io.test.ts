@@ -6,8 +6,8 @@ import { applyMutant } from '../../../stress/mutants/apply-mutant.ts';
 import { ROOT } from '../../../system/manual/pages.ts';
 import type { Report } from './check-schedules.ts';
 
-const FOLDER = 'dist/test/testing/simulation/partitions';
-const PROGRAM = `import { checkSchedules } from './${FOLDER}/check-schedules.js';
+const BUILD_DIRECTORY = 'dist/test/testing/simulation/partitions';
+const PROGRAM = `import { checkSchedules } from './${BUILD_DIRECTORY}/check-schedules.js';
 console.log(JSON.stringify(checkSchedules(parseInt(process.argv[1]), process.env)));`;
 
 async function checkIn(cwd: string, name: string, env: Record<string, string>): Promise<Report> {
@@ -20,7 +20,7 @@ async function checkIn(cwd: string, name: string, env: Record<string, string>): 
 test('a planted Raft bug is found, shrunk and replayed', async ({ annotate }) => {
   const planted = await applyMutant(ROOT, 'no-truncation-on-conflict');
   onTestFinished(() => rmSync(planted, { recursive: true }));
-  for (const directory of [FOLDER, 'dist/test/support'])
+  for (const directory of [BUILD_DIRECTORY, 'dist/test/support'])
     cpSync(join(ROOT, directory), join(planted, directory), { recursive: true });
 
   const { failure = '' } = await checkIn(planted, '3 nodes', {

@@ -178,14 +178,14 @@ export class ScheduleRunner {
 
   #read(call: SimulatedCall & { readonly kind: 'query' }, node: NodeId): void {
     const { requests, calls, events } = this.#world;
-    const asked = { client: 0, call, stamp: undefined, callUs: events.nowUs };
+    const invocation = { client: 0, call, stamp: undefined, callUs: events.nowUs };
     requests.ask(
       node,
       call,
       (caller) => ({ ...call, caller, by: READER }),
       (reply) => {
         if (reply.kind === 'result')
-          calls.push({ ...asked, returnUs: events.nowUs, answer: { ...reply, kind: 'ok' } });
+          calls.push({ ...invocation, returnUs: events.nowUs, answer: { ...reply, kind: 'ok' } });
       },
     );
   }

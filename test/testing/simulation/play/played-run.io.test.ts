@@ -142,8 +142,8 @@ test('a lock can be released, and only a minority may lose its disks', () => {
   pass(run, 5);
   run.do('unlock 2 door');
   pass(run, 3);
-  const answers = viewOf(run).calls.map(({ answer }) => answer);
-  expect(answers).toEqual([expect.stringMatching(/^held/), expect.stringMatching(/^held/), 'released']);
+  const results = viewOf(run).calls.map(({ answer }) => answer);
+  expect(results).toEqual([expect.stringMatching(/^held/), expect.stringMatching(/^held/), 'released']);
   expect(run.verdict()).toBeUndefined();
 });
 

@@ -7,7 +7,7 @@ function accepting(id: number, term: number, matchIndex: number) {
   return turn(raft(id, { term }), { output: { send: [accepted] } });
 }
 
-const leading = (commitIndex: number) =>
+const leaderTurn = (commitIndex: number) =>
   turn(raft(1, { role: 'leader', term: 4, entries: log(1, 4, 4), commitIndex }));
 
 const believing = (matchIndex: number) =>
@@ -22,17 +22,17 @@ const believing = (matchIndex: number) =>
 
 test('an entry may be committed after two of three nodes have it', () => {
   const property = new CommittedByAcknowledgement();
-  property.afterTurn(leading(1));
+  property.afterTurn(leaderTurn(1));
   property.afterTurn(accepting(2, 4, 3));
-  property.afterTurn(leading(3));
+  property.afterTurn(leaderTurn(3));
 });
 
 test('acknowledgements of an earlier term or of fewer entries do not count', () => {
   for (const short of [accepting(2, 3, 3), accepting(2, 4, 2)]) {
     const property = new CommittedByAcknowledgement();
-    property.afterTurn(leading(1));
+    property.afterTurn(leaderTurn(1));
     property.afterTurn(short);
-    expect(() => property.afterTurn(leading(3))).toThrow('acknowledged to it only by 1');
+    expect(() => property.afterTurn(leaderTurn(3))).toThrow('acknowledged to it only by 1');
   }
 });
 

@@ -8,13 +8,13 @@ function voting(id: number, to: number, term: number, granted = true) {
   });
 }
 
-const leading = turn(raft(1, { role: 'leader', term: 3 }));
+const leaderTurn = turn(raft(1, { role: 'leader', term: 3 }));
 
 test('a candidate with two of three votes may lead', () => {
   const property = new ElectedByMajority();
   property.afterTurn(voting(2, 1, 3));
-  property.afterTurn(leading);
-  property.afterTurn(leading);
+  property.afterTurn(leaderTurn);
+  property.afterTurn(leaderTurn);
 });
 
 test("a leader without a majority of the term's votes is detected", () => {
@@ -23,6 +23,6 @@ test("a leader without a majority of the term's votes is detected", () => {
     const property = new ElectedByMajority();
     property.afterTurn(vote);
     property.afterTurn(vote);
-    expect(() => property.afterTurn(leading)).toThrow('node 1 leads term 3 with the votes of 1 of 3');
+    expect(() => property.afterTurn(leaderTurn)).toThrow('node 1 leads term 3 with the votes of 1 of 3');
   }
 });

@@ -6,7 +6,7 @@ import { Ledger } from '../../../../src/testing/simulation/properties/property.t
 import { ReadsAreConfirmed } from '../../../../src/testing/simulation/properties/reads-are-confirmed.ts';
 import { entry, log, raft, turn } from './synthetic.ts';
 
-const leading: RaftInspection = raft(1, { role: 'leader', term: 4, entries: log(1, 4), commitIndex: 2 });
+const leader: RaftInspection = raft(1, { role: 'leader', term: 4, entries: log(1, 4), commitIndex: 2 });
 const query: Input = {
   kind: 'query',
   caller: 7,
@@ -23,7 +23,7 @@ const round = (readRound: number): Message => ({
   readRound,
   sentMs: 0,
 });
-const answered = (readRound: number): Input => {
+const heartbeatResponse = (readRound: number): Input => {
   const clock = { sentMs: 0, clockMs: 0, promiseMs: 0 };
   return {
     kind: 'message',
@@ -42,33 +42,35 @@ function replying(view: RaftInspection, inputs: readonly Input[] = [], index = 2
 
 test('a read that a majority confirmed is accepted', () => {
   const property = new ReadsAreConfirmed(new Ledger());
-  property.afterTurn(taking(leading, [query], round(1)));
-  property.afterTurn(taking(leading, [answered(1)]));
-  property.afterTurn(replying(leading));
+  property.afterTurn(taking(leader, [query], round(1)));
+  property.afterTurn(taking(leader, [heartbeatResponse(1)]));
+  property.afterTurn(replying(leader));
 });
 
 test('a read that no majority confirmed after its arrival is detected', () => {
-  for (const inputs of [[], [answered(1)]]) {
+  for (const inputs of [[], [heartbeatResponse(1)]]) {
     const property = new ReadsAreConfirmed(new Ledger());
-    property.afterTurn(taking(leading, [], round(1)));
-    property.afterTurn(taking(leading, [query], round(2)));
-    expect(() => property.afterTurn(replying(leading, inputs))).toThrow('that only 1 confirmed');
+    property.afterTurn(taking(leader, [], round(1)));
+    property.afterTurn(taking(leader, [query], round(2)));
+    expect(() => property.afterTurn(replying(leader, inputs))).toThrow('that only 1 confirmed');
   }
 });
 
 test('a read before the leader has committed an entry of its current term is detected', () => {
   const property = new ReadsAreConfirmed(new Ledger());
-  const early = { ...leading, commitIndex: 1 };
+  const early = { ...leader, commitIndex: 1 };
   property.afterTurn(taking(early, [query], round(1)));
-  expect(() => property.afterTurn(replying(early, [answered(1)]))).toThrow('it has committed nothing');
+  expect(() => property.afterTurn(replying(early, [heartbeatResponse(1)]))).toThrow(
+    'it has committed nothing',
+  );
 });
 
 test("a response to a follower's ReadIndex request needs the same confirmation", () => {
-  const asked = { kind: 'read-index-request', from: 3, to: 1, term: 4, id: 9, lease: false } as const;
+  const request = { kind: 'read-index-request', from: 3, to: 1, term: 4, id: 9, lease: false } as const;
   const response: Message = { kind: 'read-index-response', from: 1, to: 3, term: 4, id: 9, index: 2 };
   const property = new ReadsAreConfirmed(new Ledger());
-  property.afterTurn(taking(leading, [{ kind: 'message', message: asked }], round(1)));
-  expect(() => property.afterTurn(taking(leading, [], response))).toThrow('that only 1 confirmed');
+  property.afterTurn(taking(leader, [{ kind: 'message', message: request }], round(1)));
+  expect(() => property.afterTurn(taking(leader, [], response))).toThrow('that only 1 confirmed');
 });
 
 test('a read that misses an entry committed before its arrival is detected', () => {

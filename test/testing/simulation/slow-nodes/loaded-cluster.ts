@@ -92,10 +92,10 @@ export class LoadedCluster {
   }
 
   command(machine: string, body: object): void {
-    const answers: string[] = [];
-    this.world.clients[0]!.submit({ kind: 'command', machine, body }, ({ kind }) => answers.push(kind));
-    this.world.runUntil(() => answers.length > 0, 10_000);
-    expect(answers).toEqual(['ok']);
+    const responseKinds: string[] = [];
+    this.world.clients[0]!.submit({ kind: 'command', machine, body }, ({ kind }) => responseKinds.push(kind));
+    this.world.runUntil(() => responseKinds.length > 0, 10_000);
+    expect(responseKinds).toEqual(['ok']);
   }
 
   transfer(to: NodeId): void {

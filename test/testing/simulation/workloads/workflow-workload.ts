@@ -47,7 +47,7 @@ export class WorkflowWorkload implements Workload {
   #named = 0;
   #sent = 0;
   /** Sends that have got a response. */
-  #answered = 0;
+  #responded = 0;
   /** Whether the store is full, or some nodes run a release without steps. */
   #isBlocked = false;
 
@@ -74,7 +74,7 @@ export class WorkflowWorkload implements Workload {
     submit(
       command({ kind: 'send', queue: QUEUE, body: EMPTY, attempts: 1_000_000, customId }),
       (response) => {
-        this.#answered++;
+        this.#responded++;
         if (response.kind !== 'ok') return;
         const { id } = response.result as QueueResult & { kind: 'sent' };
         claim(id === (this.#ids.get(customId) ?? id), NAME, () => `${customId} has started a second run`);
@@ -104,7 +104,7 @@ export class WorkflowWorkload implements Workload {
     for (let worker = 0; worker < WORKERS; worker++) poll();
     const isEmpty = (): boolean =>
       machineRecords(world.safety.reference.tree, QUEUES).get(`n${QUEUE}`) === undefined;
-    const isDone = (): boolean => this.#isBlocked || (this.#answered === this.#sent && isEmpty());
+    const isDone = (): boolean => this.#isBlocked || (this.#responded === this.#sent && isEmpty());
     world.chores.push({
       name: 'all workflows have ended',
       get isDone() {

@@ -177,7 +177,7 @@ test('an export imports into an equal collection, and control characters never r
     defineCollection('source', { schema: z.looseObject({ id: z.number() }), key: 'id' }),
   );
   await Promise.all(documents.map((document) => source.insert(document)));
-  const [exported, missing, ...shown] = await Promise.all([
+  const [exported, missing, ...printed] = await Promise.all([
     kvorum('collection export source all.jsonl'),
     kvorum('collection export nothing nothing.jsonl'),
     atTerminal('collection get source -1'),
@@ -188,7 +188,7 @@ test('an export imports into an equal collection, and control characters never r
     { status: 1 },
   ]);
   expect(existsSync(join(cwd, 'nothing.jsonl'))).toBe(false);
-  for (const text of [...shown.map(({ stdout }) => stdout), readFileSync(join(cwd, 'all.jsonl'), 'utf8')])
+  for (const text of [...printed.map(({ stdout }) => stdout), readFileSync(join(cwd, 'all.jsonl'), 'utf8')])
     expect(text).toContain(String.raw`\u001b[2J\u009b2J`);
   const imported = await kvorum('collection import copy all.jsonl --key-field id --json');
   expect(JSON.parse(imported.stdout)).toEqual({ collection: 'copy', imported: 1_101, replaced: 0, kept: 0 });

@@ -49,12 +49,12 @@ test("the manual's three steps put a custom service behind the gateway", async (
     stdout: expect.stringMatching(/revision 1 is live\n1 of 1 gateways/),
   });
 
-  const answer = await until('the service', async () => {
+  const body = await until('the service', async () => {
     const response = await fetch(`${url}/search/shoes`);
     const text = await response.text();
     return response.ok ? text : undefined;
   });
-  expect(answer).toBe('found by /search/shoes');
+  expect(body).toBe('found by /search/shoes');
   for (const { process: child } of [service, gateway]) child.kill('SIGTERM');
   expect((await gateway.ended).status).toBe(0);
   await service.ended;

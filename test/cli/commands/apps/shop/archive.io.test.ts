@@ -50,17 +50,17 @@ function archiveAll(client: Client, directory: string): Promise<ArchiveReport> {
   return archiveOrders({ client, call: {}, directory, beforeWallMs: Number.MAX_SAFE_INTEGER - 1 });
 }
 
-/** Connects a client whose first archive command runs inside `around`, which may change orders or fail. */
+/** Connects a client whose first archive command runs inside `intercept`, which may change orders or fail. */
 function interceptedClient(
   endpoints: readonly string[],
-  around: (send: () => Promise<unknown>) => Promise<unknown>,
+  intercept: (send: () => Promise<unknown>) => Promise<unknown>,
 ): Client {
   const client = clientOf(endpoints);
   const { orders } = client.shop;
   const send: ShopOrders['archive'] = orders.archive.bind(orders);
   orders.archive = async (...args) => {
     orders.archive = send;
-    await around(() => send(...args));
+    await intercept(() => send(...args));
     return send(...args);
   };
   return client;
@@ -163,11 +163,11 @@ test('a run completes an interrupted one, and archives each order once in its la
   ];
   const sold: number[] = [];
   const failures: boolean[] = [];
-  for (const around of cases) {
+  for (const intercept of cases) {
     const orderId = await sell();
     sold.push(orderId, await sell());
     const interrupted = archiveAll(
-      interceptedClient(endpoints, (send) => around(send, orderId)),
+      interceptedClient(endpoints, (send) => intercept(send, orderId)),
       directory,
     );
     failures.push(

@@ -18,13 +18,13 @@ async function setUpShop(): Promise<{
   readonly product: (...args: string[]) => Promise<Ended>;
 }> {
   const { cluster, client } = await setUp(1);
-  const folder = temporaryDirectory();
+  const directory = temporaryDirectory();
   const { endpoints } = cluster;
   return {
     cluster,
     client,
-    folder,
-    product: (...args) => run(['shop', 'product', ...args], { endpoints, cwd: folder }),
+    folder: directory,
+    product: (...args) => run(['shop', 'product', ...args], { endpoints, cwd: directory }),
   };
 }
 
@@ -35,11 +35,11 @@ async function productsOf(client: Client): Promise<readonly Product[]> {
 }
 
 test('a product list can be previewed and imported, and a second import changes nothing', async () => {
-  const { client, folder, product } = await setUpShop();
+  const { client, folder: directory, product } = await setUpShop();
   await client.shop.products.add({ name: 'Blue mug', priceMinor: 1250, stock: 40, sku: 'M-1' });
   await client.shop.products.add({ name: 'Old cup', priceMinor: 300, stock: 1 });
   writeFileSync(
-    join(folder, 'list.csv'),
+    join(directory, 'list.csv'),
     'Artikelnummer;Bezeichnung;Preis;Bestand;Farbe\nm-1;Blue mug;12,50;45;blau\nC-1;Old cup;3;1;\nK-7;Kanne;1.234,50 €;7;rot\n',
   );
   const shown = await product('import', 'list.csv', '--dry-run');
@@ -73,8 +73,8 @@ test('a product list can be previewed and imported, and a second import changes 
 });
 
 test('a product list with an error changes nothing', async () => {
-  const { client, folder, product } = await setUpShop();
-  writeFileSync(join(folder, 'list.csv'), 'sku,name,price\nA,Mug,5\nB,Cup,"1,234"\nC,,2\n');
+  const { client, folder: directory, product } = await setUpShop();
+  writeFileSync(join(directory, 'list.csv'), 'sku,name,price\nA,Mug,5\nB,Cup,"1,234"\nC,,2\n');
   const { status, stdout, stderr } = await product('import', 'list.csv', '--yes');
   expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
   expect(stderr).toBe(
@@ -89,9 +89,12 @@ error: the list has 2 errors; nothing was imported (LIST_INVALID)
 });
 
 test('a failed import lists the imported lines, and the next import adds the rest', async () => {
-  const { cluster, client, folder, product } = await setUpShop();
+  const { cluster, client, folder: directory, product } = await setUpShop();
   const skus = Array.from({ length: 300 }, (_, at) => `A${at}`);
-  writeFileSync(join(folder, 'list.csv'), `sku,name,price\n${skus.map((sku) => `${sku},Mug,5\n`).join('')}`);
+  writeFileSync(
+    join(directory, 'list.csv'),
+    `sku,name,price\n${skus.map((sku) => `${sku},Mug,5\n`).join('')}`,
+  );
   cluster.fault = (frame) => {
     if (frame.kind !== 'command') return undefined;
     const { sku } = frame.body as { readonly sku?: string };
@@ -151,7 +154,7 @@ test.each([[[]], [['--separator', ';']], [['--separator', 'tab', '--encoding', '
 );
 
 test('an import of an edited list changes only the edited cells, and reports conflicts before it writes', async () => {
-  const { client, folder, product } = await setUpShop();
+  const { client, folder: directory, product } = await setUpShop();
   const { products } = client.shop;
   for (const sku of ['vase', 'bowl']) await products.add({ sku, name: sku, priceMinor: 2000, stock: 1 });
   await product('export', 'list.csv');
@@ -159,8 +162,8 @@ test('an import of an edited list changes only the edited cells, and reports con
   await products.update(present(vase, 'it was added').productId, { name: 'Vase, recalled', active: false });
   const unedited = await product('import', 'list.csv', '--yes');
   expect(unedited.stderr).toContain('No cell was edited since the export.');
-  const list = readFileSync(join(folder, 'list.csv'), 'utf8').replaceAll('20.00', '22.00');
-  writeFileSync(join(folder, 'list.csv'), list);
+  const list = readFileSync(join(directory, 'list.csv'), 'utf8').replaceAll('20.00', '22.00');
+  writeFileSync(join(directory, 'list.csv'), list);
   await products.update(present(bowl, 'it was added').productId, { priceMinor: 2100 });
   const refused = await product('import', 'list.csv', '--yes');
   expect(refused).toMatchObject({ status: 6, stdout: '' });
@@ -175,10 +178,10 @@ test('an import of an edited list changes only the edited cells, and reports con
 });
 
 test('an export uses the requested encoding, or reports a character that the encoding lacks', async () => {
-  const { client, folder, product } = await setUpShop();
+  const { client, folder: directory, product } = await setUpShop();
   await client.shop.products.add({ name: 'Müller €', priceMinor: 100, stock: 1 });
   expect(await product('export', 'old.csv', '--encoding', 'windows-1252')).toMatchObject({ status: 0 });
-  expect(readFileSync(join(folder, 'old.csv'), 'latin1')).toContain('M\xfcller \x80');
+  expect(readFileSync(join(directory, 'old.csv'), 'latin1')).toContain('M\xfcller \x80');
   await client.shop.products.add({ name: '茶', priceMinor: 100, stock: 1 });
   const { status, stderr } = await product('export', '--encoding', 'windows-1252');
   expect({ status, stderr }).toMatchObject({

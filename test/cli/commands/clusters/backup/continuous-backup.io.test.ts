@@ -54,8 +54,8 @@ const pipeTo = (directory: string): PipeTarget =>
 
 test('a restore to the middle of a backfill completes the index, and no command omits collections silently', async () => {
   const { cluster, client } = await openCluster(1);
-  const [folder, directory] = [temporaryDirectory(), temporaryDirectory()];
-  const shipping = new Shipping(client, folder);
+  const [backupDirectory, directory] = [temporaryDirectory(), temporaryDirectory()];
+  const shipping = new Shipping(client, backupDirectory);
   await shipping.based(1);
   await fill(client.collection(plainTickets), 1_500);
   // This write adds the indexes, whose first step does not reach all documents.
@@ -67,7 +67,15 @@ test('a restore to the middle of a backfill completes the index, and no command 
   const file = join(directory, 'all.backup');
   await run(['backup', 'save', file], options);
   const [point, verified, drill, partial, exported] = await Promise.all([
-    run(['backup', 'restore', folder, join(directory, 'data'), '--revision', String(revision), '--json']),
+    run([
+      'backup',
+      'restore',
+      backupDirectory,
+      join(directory, 'data'),
+      '--revision',
+      String(revision),
+      '--json',
+    ]),
     run(['backup', 'verify', file]),
     run(['backup', 'drill', file, '--check', '--json']),
     run(['backup', 'restore', file, '--prefix', ''], options),

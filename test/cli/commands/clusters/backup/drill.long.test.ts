@@ -58,17 +58,17 @@ test("a drill's cluster has its own token, and leaves no files behind", async ()
   });
   await scheduler.runOnce(new AbortController().signal);
   const [name = ''] = backupsIn(directory);
-  let place: string;
+  let drillDirectory: string;
   {
     await using drill = await DrillCluster.start(storedBackup(join(directory, name)));
     expect(await drill.check()).toBe(1);
     const { tokenFile = '' } = drill;
-    place = dirname(tokenFile);
-    expect(existsSync(place)).toBe(true);
+    drillDirectory = dirname(tokenFile);
+    expect(existsSync(drillDirectory)).toBe(true);
     await using other = connect(drill.address, { tls: false, tokenFile });
     expect((await other.kv.get('a'))?.text()).toBe('old');
     await other.kv.put('a', 'new');
   }
-  expect(existsSync(place)).toBe(false);
+  expect(existsSync(drillDirectory)).toBe(false);
   expect((await client.kv.get('a'))?.text()).toBe('old');
 });

@@ -8,7 +8,7 @@ import { run } from '../../../run-cli.ts';
 
 test('`kvorum init` creates one directory for all hosts, and only its owner can read the secrets', async () => {
   const cwd = temporaryDirectory();
-  const words = [
+  const args = [
     'init',
     '--hosts',
     '10.0.0.1 kv2',
@@ -18,7 +18,7 @@ test('`kvorum init` creates one directory for all hosts, and only its owner can 
     '/mnt/backups',
     '--json',
   ];
-  const { status, stdout } = await run(words, { cwd });
+  const { status, stdout } = await run(args, { cwd });
   expect(status).toBe(0);
   const { files } = JSON.parse(stdout) as { readonly files: readonly string[] };
   const open = files.filter((file) => (statSync(join(cwd, file)).mode & 0o077) !== 0);
@@ -52,7 +52,7 @@ test('`kvorum init` creates one directory for all hosts, and only its owner can 
   // Every command on the host finds the cluster through this file.
   const known = JSON.parse(readFileSync(join(cwd, 'kvorum-site/clusters.json'), 'utf8'));
   expect(known.logins[0].endpoints).toEqual(['10.0.0.1:7401', 'kv2:7401']);
-  expect(await run(words, { cwd })).toMatchObject({
+  expect(await run(args, { cwd })).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('already exists, and is never overwritten'),
   });
@@ -60,16 +60,16 @@ test('`kvorum init` creates one directory for all hosts, and only its owner can 
 
 test('`kvorum init` generates a site with a service of its own user, and without the shop', async () => {
   const cwd = temporaryDirectory();
-  const words = ['init', '--hosts', 'kv1', '--names', '', '--backups', '', '--no-shop', '--service'];
+  const args = ['init', '--hosts', 'kv1', '--names', '', '--backups', '', '--no-shop', '--service'];
   for (const name of ['admin', 'site', 'node', 'kvorum', 'a.b', "a'b"])
-    expect({ name, ...(await run([...words, name], { cwd })) }).toMatchObject({ name, status: 2 });
-  expect(await run([...words, 'tasks'], { cwd })).toMatchObject({ status: 0 });
+    expect({ name, ...(await run([...args, name], { cwd })) }).toMatchObject({ name, status: 2 });
+  expect(await run([...args, 'tasks'], { cwd })).toMatchObject({ status: 0 });
   const { programs, certificates } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv1' });
   expect(programs.map(({ name }) => name)).toEqual(['node', 'gateway', 'alerts', 'tasks']);
   expect(programs.at(-1)?.words).toContain('--cert=/var/lib/kvorum/certificates/user-tasks.pem');
   expect(programs.at(-1)?.words).toContain('--health=/');
-  expect(await run([...words, 'tasks', '--health', '/a: b'], { cwd })).toMatchObject({ status: 2 });
-  const other = await run([...words, 'tasks', '--health', 'healthz', '--out', 'other'], { cwd });
+  expect(await run([...args, 'tasks', '--health', '/a: b'], { cwd })).toMatchObject({ status: 2 });
+  const other = await run([...args, 'tasks', '--health', 'healthz', '--out', 'other'], { cwd });
   expect(other.stderr).toContain('only while /healthz responds with 2xx');
   expect(readFileSync(join(cwd, 'other/roles.sh'), 'utf8')).toContain("--write 'collection:auth.*'");
   expect(certificates?.users).toEqual(['tasks']);

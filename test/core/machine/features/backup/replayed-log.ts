@@ -23,9 +23,9 @@ export class ReplayedLog {
     const { applied: position, records } = replica;
     const cluster = { clusterId: 'test', clusterNumber: readClusterNumber(records) ?? 0 };
     const header = { ...cluster, revision: replica.status().revision, position, takenMs: 0 };
-    const pieces: Uint8Array[] = [];
-    for await (const chunk of encodeBackup(() => ({ header, view: records.view() }))) pieces.push(chunk);
-    return new ReplayedLog(pieces, position.index);
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of encodeBackup(() => ({ header, view: records.view() }))) chunks.push(chunk);
+    return new ReplayedLog(chunks, position.index);
   }
 
   /** Reads the entries that the replica has applied since the last call. */

@@ -32,7 +32,12 @@ function texts(messages: readonly { readonly body: Uint8Array }[]): readonly str
   return messages.map(({ body }) => new TextDecoder().decode(body));
 }
 
-function act(store: Store, kind: string, { id, receipt }: ReceivedMessage, fields: object = {}): QueueResult {
+function runOnMessage(
+  store: Store,
+  kind: string,
+  { id, receipt }: ReceivedMessage,
+  fields: object = {},
+): QueueResult {
   return store.run(QUEUE, { kind, queue: 'q', id, receipt, ...fields });
 }
 
@@ -58,8 +63,8 @@ test('a message is delivered to one consumer, and deleted once that consumer ack
   const [first] = receive(store);
   expect(first).toMatchObject({ attempt: 1 });
   expect(receive(store)).toEqual([]);
-  expect(act(store, 'acknowledge', first!)).toEqual({ kind: 'done' });
-  expect(act(store, 'acknowledge', first!)).toEqual(GONE);
+  expect(runOnMessage(store, 'acknowledge', first!)).toEqual({ kind: 'done' });
+  expect(runOnMessage(store, 'acknowledge', first!)).toEqual(GONE);
   expect(all(store.tree).filter(([key]) => key.startsWith(`${QUEUE}/`))).toEqual([]);
 });
 
@@ -69,15 +74,15 @@ test('after the visibility timeout a message is redelivered, and only the new co
   const [slow] = receive(store);
   wait(store, 99);
   expect(receive(store)).toEqual([]);
-  expect(act(store, 'extend', slow!, { finishMs: 100 })).toEqual({ kind: 'done' });
+  expect(runOnMessage(store, 'extend', slow!, { finishMs: 100 })).toEqual({ kind: 'done' });
   wait(store, 99);
   expect(receive(store)).toEqual([]);
   wait(store, 1);
   const [next] = receive(store);
   expect(next).toMatchObject({ attempt: 2 });
-  for (const kind of ['acknowledge', 'give-back']) expect(act(store, kind, slow!)).toEqual(GONE);
-  expect(act(store, 'extend', slow!, { finishMs: 100 })).toEqual(GONE);
-  expect(act(store, 'acknowledge', next!)).toEqual({ kind: 'done' });
+  for (const kind of ['acknowledge', 'give-back']) expect(runOnMessage(store, kind, slow!)).toEqual(GONE);
+  expect(runOnMessage(store, 'extend', slow!, { finishMs: 100 })).toEqual(GONE);
+  expect(runOnMessage(store, 'acknowledge', next!)).toEqual({ kind: 'done' });
 });
 
 test('work in the same transaction as its acknowledgement is done exactly once per message', () => {
@@ -106,7 +111,7 @@ test('a late consumer can still acknowledge a message that has not been redelive
   send(store, 'a');
   const [slow] = receive(store);
   wait(store, 1000);
-  expect(act(store, 'acknowledge', slow!)).toEqual({ kind: 'done' });
+  expect(runOnMessage(store, 'acknowledge', slow!)).toEqual({ kind: 'done' });
   expect(receive(store)).toEqual([]);
 });
 
@@ -117,7 +122,7 @@ test('messages of a group are delivered one at a time, even after a failure', ()
   const [first, other] = receive(store, 10);
   expect(texts([first!, other!])).toEqual(['a1', 'b1']);
   expect(receive(store)).toEqual([]);
-  act(store, 'give-back', first!);
+  runOnMessage(store, 'give-back', first!);
   expect(counts(store)).toMatchObject({ failed: 1, ready: 1, behind: 1, received: 1 });
   const [second] = receive(store);
   expect(texts([second!])).toEqual(['a2']);
@@ -127,7 +132,7 @@ test('messages of a group are delivered one at a time, even after a failure', ()
     more: false,
   });
   expect(receive(store)).toEqual([]);
-  act(store, 'acknowledge', second!);
+  runOnMessage(store, 'acknowledge', second!);
   expect(texts(receive(store, 10))).toEqual(['a1']);
 });
 
@@ -146,7 +151,7 @@ test.each(['acknowledge', 'remove'])(
     const end = kind === 'remove' ? { kind, id } : { kind, id, receipt };
     expect(store.run(QUEUE, { queue: 'q', ...end })).toEqual({ kind: 'done' });
     expect(receive(store)).toEqual([]);
-    act(store, 'acknowledge', running!);
+    runOnMessage(store, 'acknowledge', running!);
     expect(texts(receive(store))).toEqual(['a']);
   },
 );
@@ -161,7 +166,7 @@ test('a delayed message is delivered when its delay has passed, and not before',
   const [event] = eventsFrom(store.tree, revision + 1, Infinity);
   expect(event).toMatchObject({ kind: 'ready', key: 'rq' });
   const [message] = receive(store);
-  act(store, 'give-back', message!, { delayMs: 50 });
+  runOnMessage(store, 'give-back', message!, { delayMs: 50 });
   expect(receive(store)).toEqual([]);
   wait(store, 50);
   expect(texts(receive(store))).toEqual(['later']);
@@ -173,7 +178,7 @@ test('after an outage, an overdue scheduled message is delivered promptly, but a
   const group = 'g';
   send(store, 'first', { group });
   send(store, 'next', { group, delayMs: 1_000, dueWallMs });
-  act(store, 'acknowledge', receive(store)[0]!);
+  runOnMessage(store, 'acknowledge', receive(store)[0]!);
   // An outage, during which log time stands still.
   store.aheadMs += 1_998;
   wait(store, 1);
@@ -181,11 +186,11 @@ test('after an outage, an overdue scheduled message is delivered promptly, but a
   wait(store, 1);
   const [message] = receive(store);
   expect(texts([message!])).toEqual(['next']);
-  act(store, 'give-back', message!, { unseen: true, delayMs: 50 });
+  runOnMessage(store, 'give-back', message!, { unseen: true, delayMs: 50 });
   wait(store, 49);
   expect(receive(store)).toEqual([]);
   wait(store, 1);
-  act(store, 'acknowledge', receive(store)[0]!);
+  runOnMessage(store, 'acknowledge', receive(store)[0]!);
   expect(all(store.tree).filter(([key]) => key.startsWith(`${QUEUE}/`))).toEqual([]);
 });
 
@@ -216,7 +221,7 @@ interface Model {
 }
 
 test('no message is lost, duplicated or delivered out of order, compared with a simple model', () => {
-  const place = fc.nat(4);
+  const position = fc.nat(4);
   const step = fc.oneof(
     {
       weight: 3,
@@ -232,7 +237,10 @@ test('no message is lost, duplicated or delivered out of order, compared with a 
     },
     {
       weight: 2,
-      arbitrary: fc.record({ kind: fc.constantFrom('acknowledge' as const, 'give-back' as const), place }),
+      arbitrary: fc.record({
+        kind: fc.constantFrom('acknowledge' as const, 'give-back' as const),
+        place: position,
+      }),
     },
     fc.record({ kind: fc.constant('wait' as const), ms: fc.nat(60) }),
     fc.constant({ kind: 'return' as const }),
@@ -303,7 +311,7 @@ test('no message is lost, duplicated or delivered out of order, compared with a 
           const at = model.findIndex(({ id, receipt }) => id === message.id && receipt === message.receipt);
           const known = model[at];
           const isKnown = known !== undefined && (each.kind === 'acknowledge' || known.state !== 'failed');
-          expect(act(store, each.kind, message)).toEqual(isKnown ? { kind: 'done' } : GONE);
+          expect(runOnMessage(store, each.kind, message)).toEqual(isKnown ? { kind: 'done' } : GONE);
           if (!isKnown) continue;
           if (each.kind === 'acknowledge') model.splice(at, 1);
           else {

@@ -134,9 +134,9 @@ test('orders are listed by state, in the order in which they reached it', () => 
   const shop = new ShopStore();
   const userId = shop.register('ada');
   shop.add('mug', 99);
-  const place = (): number =>
+  const createOrder = (): number =>
     shop.order({ kind: 'place-order', userId, lines: [{ sku: 'mug', quantity: 1 }] }).orderId;
-  const [first, second, third] = [place(), place(), place()];
+  const [first, second, third] = [createOrder(), createOrder(), createOrder()];
   for (const orderId of [third, first, second]) shop.do({ kind: 'pay-order', orderId });
   const seen: number[] = [];
   let after: { index: number; orderId: number } | undefined;
@@ -236,16 +236,16 @@ test.each([
 ])('at cluster version %i, a second checkout leaves these minutes: %j', (version, expected) => {
   const shop = new ShopStore(version);
   const [userId, productId] = [shop.register('ada'), shop.add('mug', 9)];
-  const place = (reserveMs: number) =>
+  const createOrder = (reserveMs: number) =>
     shop.order({ kind: 'place-order', userId, lines: [{ productId, quantity: 1 }], reserveMs });
   const minutesAfter = ({ orderId }: { orderId: number }, details = {}) => {
     const { deadlineMs } = shop.order({ kind: 'checkout', orderId, ...details });
     return deadlineMs && Math.round((deadlineMs - shop.timeMs) / 60_000);
   };
   expect([
-    minutesAfter(place(86_400_000)),
-    minutesAfter(place(60_000)),
+    minutesAfter(createOrder(86_400_000)),
+    minutesAfter(createOrder(60_000)),
     minutesAfter(shop.order({ kind: 'create-order', userId, productId, quantity: 1 })),
-    minutesAfter(place(86_400_000), { reserveMs: 60_000 }),
+    minutesAfter(createOrder(86_400_000), { reserveMs: 60_000 }),
   ]).toEqual(expected);
 });

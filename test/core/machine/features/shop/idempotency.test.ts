@@ -36,21 +36,24 @@ test('a retried command may have its fields in a different order', () => {
   const shop = new ShopStore(PROTOCOL_6);
   const userId = shop.register('ada');
   shop.add('mug', 9);
-  const place = (idempotencyKey: string, address: Readonly<Record<string, string>>): string | number => {
+  const createOrder = (
+    idempotencyKey: string,
+    address: Readonly<Record<string, string>>,
+  ): string | number => {
     const lines = [{ sku: 'mug', quantity: 1 }];
     const result = shop.do({ kind: 'place-order', userId, lines, address, idempotencyKey });
     return result.kind === 'order' ? result.order.orderId : result.kind;
   };
   const one = { street: 'Lane 1', city: 'Bath' };
   const other = { city: 'Bath', street: 'Lane 1' };
-  const early = place('early', one);
+  const early = createOrder('early', one);
   // Nodes of an earlier release would reject it, so all nodes must.
-  expect(place('early', other)).toBe('refused');
+  expect(createOrder('early', other)).toBe('refused');
   shop.raise(PROTOCOL_11);
-  expect(place('early', one)).toBe(early);
-  const later = place('later', one);
-  expect([place('later', other), place('later', one)]).toEqual([later, later]);
-  expect(place('later', { city: 'Lane 1', street: 'Bath' })).toBe('refused');
+  expect(createOrder('early', one)).toBe(early);
+  const later = createOrder('later', one);
+  expect([createOrder('later', other), createOrder('later', one)]).toEqual([later, later]);
+  expect(createOrder('later', { city: 'Lane 1', street: 'Bath' })).toBe('refused');
 });
 
 test('a refused command does not use up its idempotency key', () => {

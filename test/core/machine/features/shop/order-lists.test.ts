@@ -49,7 +49,7 @@ class BusyShop {
   expected(filter: OrderFilter, newest: boolean): readonly number[] {
     const { state, userId, fromWallMs = 0, untilWallMs = Infinity, refundDue } = filter;
     const isOnlyState = state !== undefined && Object.keys(filter).length === 1 && !newest;
-    const place = (order: Order): number =>
+    const sortKey = (order: Order): number =>
       isOnlyState ? (order.stateIndex ?? 0) : order.createdWallMs * 1_000_000 + order.orderId;
     const orders = this.ids
       .map((id) => this.store.readOrder(id))
@@ -58,7 +58,7 @@ class BusyShop {
       .filter((order) => userId === undefined || order.userId === userId)
       .filter(({ createdWallMs }) => createdWallMs >= fromWallMs && createdWallMs < untilWallMs)
       .filter((order) => refundDue === undefined || refundDue === (order.refundDueMinor !== undefined))
-      .toSorted((one, other) => place(one) - place(other))
+      .toSorted((one, other) => sortKey(one) - sortKey(other))
       .map(({ orderId }) => orderId);
     return newest ? orders.toReversed() : orders;
   }

@@ -13,7 +13,7 @@ import { PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
 import { eventsFrom } from '../../../../support/events-from.ts';
 import { Store } from '../../store.ts';
 
-type AnswerOf<Kind> = Extract<ShopQueryResult, { kind: Kind }>;
+type QueryResultOf<Kind> = Extract<ShopQueryResult, { kind: Kind }>;
 
 /** A shop without Raft. Each method applies one command, or sends one query. */
 export class ShopStore extends Store {
@@ -59,10 +59,10 @@ export class ShopStore extends Store {
     return result.kind === 'refused' ? result.reason : result.kind;
   }
 
-  find<Kind extends ShopQueryResult['kind']>(kind: Kind, query: ShopQueryRequest): AnswerOf<Kind> {
+  find<Kind extends ShopQueryResult['kind']>(kind: Kind, query: ShopQueryRequest): QueryResultOf<Kind> {
     const result = this.ask<ShopQueryResult>('shop', query);
     if (result.kind !== kind) throw new Error(`another answer: ${result.kind}`);
-    return result as AnswerOf<Kind>;
+    return result as QueryResultOf<Kind>;
   }
 
   register(name: string): number {

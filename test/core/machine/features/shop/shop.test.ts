@@ -283,13 +283,13 @@ test('random commands never lose stock, and produce equal records on every node'
       for (const productId of products) {
         const found = product(store, productId);
         if (found === undefined) continue;
-        const pieces = (...wanted: Order['state'][]): number =>
+        const quantityIn = (...wanted: Order['state'][]): number =>
           storedOrders.reduce((sum, order) => {
             const counts = order?.productId === productId && wanted.includes(order.state);
             return sum + (counts ? order.quantity : 0);
           }, 0);
-        expect(found.reserved).toBe(pieces('created', 'paid'));
-        expect(found.sold).toBe(pieces('confirmed'));
+        expect(found.reserved).toBe(quantityIn('created', 'paid'));
+        expect(found.sold).toBe(quantityIn('confirmed'));
         expect(found.stock).toBe(found.supplied - found.reserved - found.sold);
         expect(found.stock).toBeGreaterThanOrEqual(0);
       }

@@ -108,8 +108,8 @@ test('deleting a user keeps the orders, but no personal data', () => {
   start(shop, userId, 1);
   const address = { name: 'Countess Lovelace' };
   const lines = [{ sku: 'mug', quantity: 1 }];
-  const place = (): number => shop.order({ kind: 'place-order', userId, lines, address }).orderId;
-  const orders = Array.from({ length: 150 }, place);
+  const createOrder = (): number => shop.order({ kind: 'place-order', userId, lines, address }).orderId;
+  const orders = Array.from({ length: 150 }, createOrder);
   shop.order({ kind: 'open-cart', userId, lines });
   for (const orderId of orders) shop.do({ kind: 'pay-order', orderId });
   for (const orderId of orders.slice(1)) shop.do({ kind: 'confirm-order', orderId });

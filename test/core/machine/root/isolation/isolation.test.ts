@@ -22,7 +22,7 @@ class Runner {
   readonly store: MemoryStore;
   #code: Code = () => null;
 
-  constructor(parts: Partial<AnyMachine> = {}) {
+  constructor(overrides: Partial<AnyMachine> = {}) {
     const machine = defineMachine({
       name: 'user',
       commands: { run: command({ fields: {}, apply: (records, _, at) => this.#code(records, at) as never }) },
@@ -30,7 +30,7 @@ class Runner {
     });
     // The time limit is not the subject here, and a stack overflow takes over a second on a busy host.
     const options = { time: 'virtual', machineTimeMs: 600_000 } as const;
-    this.store = memoryStore({ machines: [{ ...machine, ...parts }], ...options });
+    this.store = memoryStore({ machines: [{ ...machine, ...overrides }], ...options });
     onTestFinished(() => this.store.close());
   }
 

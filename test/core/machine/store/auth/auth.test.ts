@@ -74,22 +74,22 @@ test('a command is authorized against the permissions at its position in the log
 
 test('a command that returns or compares a value requires read permission, also in a transaction', () => {
   const store = opened();
-  const lack = (machine: string, body: object): Permission | undefined => {
+  const missingFor = (machine: string, body: object): Permission | undefined => {
     const parsed = store.root.parseCommand(machine, body);
     if (parsed.kind !== 'parsed') throw new Error(parsed.message);
     return missingPermission(store.tree, 'ada', { kind: 'command', machine, body: parsed.value });
   };
   const put = { kind: 'put', key: 'config/a', value };
   const reading = { machine: 'kv', may: 'read', from: 'config/a', to: 'config/a\0' };
-  expect(lack('kv', put)).toBeUndefined();
-  expect(lack('kv', { ...put, previous: true })).toEqual(reading);
-  expect(lack('kv', { ...put, expect: { version: 1 } })).toEqual(reading);
-  expect(lack('kvorum-txn', txn({ success: [put] }))).toBeUndefined();
+  expect(missingFor('kv', put)).toBeUndefined();
+  expect(missingFor('kv', { ...put, previous: true })).toEqual(reading);
+  expect(missingFor('kv', { ...put, expect: { version: 1 } })).toEqual(reading);
+  expect(missingFor('kvorum-txn', txn({ success: [put] }))).toBeUndefined();
   expect(
-    lack('kvorum-txn', txn({ failure: [txn({ failure: [{ kind: 'get', key: 'config/a' }] })] })),
+    missingFor('kvorum-txn', txn({ failure: [txn({ failure: [{ kind: 'get', key: 'config/a' }] })] })),
   ).toEqual(reading);
   const compare = [{ target: 'version', is: '=', than: 0, key: 'config/a' }];
-  expect(lack('kvorum-txn', txn({ compare, success: [put] }))).toEqual(reading);
+  expect(missingFor('kvorum-txn', txn({ compare, success: [put] }))).toEqual(reading);
 });
 
 test('from version 12, services may read caller keys, and gateways may watch and renew sessions', () => {
@@ -99,15 +99,15 @@ test('from version 12, services may read caller keys, and gateways may watch and
     store.run('kvorum-auth', { kind: 'put-user', name: `a-${role}`, roles: [role] });
   const may = (user: string, kind: 'query' | 'command', machine: string, body: object): boolean =>
     missingPermission(store.tree, user, { kind, machine, body }) === undefined;
-  const rights = (): readonly boolean[] => [
+  const decisions = (): readonly boolean[] => [
     ...TRUST_STORE_KEYS.map((key) => may('a-shop', 'query', 'kv', { kind: 'get', key })),
     may('a-gateway', 'query', 'shop', { kind: 'read-settings' }),
     may('a-gateway', 'command', 'shop', { kind: 'renew-session' }),
   ];
   // Before the upgrade, the permissions must match those that nodes of older releases enforce.
-  expect(rights()).toEqual([false, false, false, false, false]);
+  expect(decisions()).toEqual([false, false, false, false, false]);
   store.upgrade();
-  expect(rights()).toEqual([...TRUST_STORE_KEYS.map((key) => key === PUBLIC_KEYS_STORE_KEY), true, true]);
+  expect(decisions()).toEqual([...TRUST_STORE_KEYS.map((key) => key === PUBLIC_KEYS_STORE_KEY), true, true]);
 });
 
 test('a change that would leave no administrator is rejected', () => {

@@ -29,12 +29,12 @@ const steps = fc.oneof(
 );
 
 function current(store: Store, revision?: number): State {
-  const answer = store.ask<{ entries: readonly (KvRecord & { key: string })[] }>('kv', {
+  const result = store.ask<{ entries: readonly (KvRecord & { key: string })[] }>('kv', {
     kind: 'range',
     prefix: '',
     ...(revision !== undefined && { revision }),
   });
-  return new Map(answer.entries.map(({ key, ...record }) => [key, record]));
+  return new Map(result.entries.map(({ key, ...record }) => [key, record]));
 }
 
 function perform(store: Store, step: { kind: string; [field: string]: unknown }): void {

@@ -164,8 +164,8 @@ test('a range returns the same entries as a sorted list, page by page', () => {
           : key >= bound.from && (!('to' in bound) || key < bound.to),
       );
       const wanted = reverse ? within.toReversed() : within;
-      const answer = range(store, { ...bound, limit, reverse });
-      expect(answer).toEqual({
+      const result = range(store, { ...bound, limit, reverse });
+      expect(result).toEqual({
         kind: 'range',
         entries: wanted.slice(0, limit),
         count: Math.min(limit, wanted.length),

@@ -50,7 +50,7 @@ class Model {
     options: { lease?: string; ttlMs?: number },
   ): void {
     const [keys, versions, bytes] = shape;
-    const life = options.lease ?? (options.ttlMs && this.#store.timeMs + options.ttlMs);
+    const expiry = options.lease ?? (options.ttlMs && this.#store.timeMs + options.ttlMs);
     for (let at = 0; at < keys * versions; at++) {
       const [key, value] = [prefix + (at % keys), new Uint8Array(bytes).fill(at)];
       this.#store.run('kv', { kind: 'put', key, value, ...options });
@@ -59,7 +59,9 @@ class Model {
       const version = Math.abs(before) + 1;
       this.#keys.set(
         key,
-        life === undefined ? [created, revision, version, value] : [created, revision, -version, value, life],
+        expiry === undefined
+          ? [created, revision, version, value]
+          : [created, revision, -version, value, expiry],
       );
       this.#deletedAt.delete(key);
     }

@@ -178,10 +178,10 @@ test('keys expire exactly when a simple model says so, and leave no records behi
       const store = opened();
       const held = new Map<string, { ttlMs: number; endMs: number }>();
       const model = new Map<string, number | string | undefined>();
-      const endOf = (life: number | string | undefined): number =>
-        typeof life === 'string' ? (held.get(life)?.endMs ?? 0) : (life ?? Infinity);
+      const endOf = (expiry: number | string | undefined): number =>
+        typeof expiry === 'string' ? (held.get(expiry)?.endMs ?? 0) : (expiry ?? Infinity);
       const sweep = (): void => {
-        for (const [name, life] of model) if (endOf(life) <= store.timeMs) model.delete(name);
+        for (const [name, expiry] of model) if (endOf(expiry) <= store.timeMs) model.delete(name);
         for (const [name, { endMs }] of held) if (endMs <= store.timeMs) held.delete(name);
       };
       for (const each of steps as readonly unknown[] as readonly Step[]) {

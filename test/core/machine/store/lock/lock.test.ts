@@ -194,7 +194,7 @@ test('locks are granted in the same fair order as in a simple model, and leave n
           }
         }
       };
-      const drop = (isGone: (asked: ModelRequest) => boolean): void => {
+      const drop = (isGone: (request: ModelRequest) => boolean): void => {
         for (const [key, { held, line }] of model)
           model.set(key, {
             held: held.filter((each) => !isGone(each)),
@@ -207,19 +207,19 @@ test('locks are granted in the same fair order as in a simple model, and leave n
         else if (each.kind === 'end') {
           store.run('kvorum-lease', { kind: 'revoke', id: id(each.lease) });
           store.run('kvorum-lease', { kind: 'grant', id: id(each.lease), ttlMs: 1000 });
-          drop((asked) => asked.lease === each.lease);
+          drop((request) => request.lease === each.lease);
         } else if (each.kind === 'ask') {
           const result = ask(store, each.lease, { name: each.name, holders: each.allowed });
           const token = tokenOf(result);
           model.get(each.name)?.line.push({ token, lease: each.lease, allowed: each.allowed });
           serve();
-          const isHeld = model.get(each.name)?.held.some((asked) => asked.token === token) === true;
+          const isHeld = model.get(each.name)?.held.some((request) => request.token === token) === true;
           expect(result.kind).toBe(isHeld ? 'held' : 'waiting');
         } else {
           const { held = [], line = [] } = model.get(each.name) ?? {};
           const token = [...held, ...line][each.place]?.token ?? 0;
           store.run(LOCK, { kind: 'release', name: each.name, token });
-          drop((asked) => asked.token === token);
+          drop((request) => request.token === token);
         }
         for (const [key, { held }] of model)
           expect(holders(store, key)).toEqual(held.map(({ token }) => token).sort((a, b) => a - b));

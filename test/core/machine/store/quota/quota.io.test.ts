@@ -166,7 +166,7 @@ test('rate limits can be set only for users and roles that exist', () => {
 const key = fc.string({ unit: fc.constantFrom('a', 'b', '\u00ff'), minLength: 1, maxLength: 3 });
 const prefix = fc.string({ unit: fc.constantFrom('a', 'b', '\u00ff'), maxLength: 2 });
 const value = fc.uint8Array({ maxLength: 9 });
-const life = fc.constantFrom({}, {}, { ttlMs: 5 }, { lease: '12345678' }, { keepTtl: true });
+const expiry = fc.constantFrom({}, {}, { ttlMs: 5 }, { lease: '12345678' }, { keepTtl: true });
 const write = fc.oneof(
   fc.record({ kind: fc.constant('put'), key, value }),
   fc.record({ kind: fc.constant('delete'), key }),
@@ -175,7 +175,7 @@ const request = fc.oneof(
   {
     weight: 5,
     arbitrary: fc
-      .tuple(key, value, life)
+      .tuple(key, value, expiry)
       .map(([name, bytes, wanted]) => ['kv', { kind: 'put', key: name, value: bytes, ...wanted }] as const),
   },
   write.map((body) => ['kv', body] as const),

@@ -176,7 +176,7 @@ test('a session stays alive while its client sends commands or keep-alives', () 
   const store = new Store([journal]);
   const busy = store.open(1000);
   const renewed = store.open(1000);
-  const silent = store.open(1000);
+  const idle = store.open(1000);
   for (let sequence = 1; sequence <= 20; sequence++) {
     store.timeMs += 800;
     expect(codeOf(store.applyRaw('journal', 0, { id: busy, sequence, ackedBelow: sequence }))).toBe(
@@ -190,7 +190,7 @@ test('a session stays alive while its client sends commands or keep-alives', () 
   expect(list.kind === 'list' ? list.sessions.map(({ id }) => id) : []).toEqual([busy, renewed]);
   expect(store.ask('sessions', { kind: 'count' })).toEqual({ kind: 'count', count: 2 });
   expect(openSessions(store.tree)).toBe(2);
-  expect(silent).toBeGreaterThan(renewed);
+  expect(idle).toBeGreaterThan(renewed);
 });
 
 test('a command updates the deadline index only if the deadline moves far enough', () => {
