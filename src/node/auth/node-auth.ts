@@ -26,7 +26,10 @@ export interface NodeAuthOptions extends AuthenticatorOptions {
   readonly knowsPermissions: () => boolean;
 }
 
-/** Parts of the admin API that follow the stored state after a restart, since they diagnose a node that cannot recover. */
+/**
+ * Parts of the admin API that are authorized by the stored state even if, after a restart, that state may lack a
+ * revocation. Operators need these parts to diagnose a node that cannot recover.
+ */
 const DIAGNOSTIC_PARTS: readonly string[] = ['status', 'metrics'];
 
 /** Authentication and authorization (RBAC) at the entry points of one node. */
@@ -49,6 +52,7 @@ export class NodeAuth {
   /** Checks the state after each batch of inputs. Returns whether any user or permission has changed. */
   follow(tree: RecordTree): boolean {
     const authState = readAuth(tree.space(AUTH));
+    // `readAuth` returns the same cached object until the records change.
     if (authState === this.#authState) return false;
     this.#authState = authState;
     this.authenticator.follow(tree);
@@ -75,7 +79,10 @@ export class NodeAuth {
     return authentication instanceof Promise ? authentication.then(logged) : logged(authentication);
   }
 
-  /** Whether this node knows if a user may still have access. Operators need a node that cannot recover. */
+  /**
+   * Whether this node's state is current enough to authorize the user. Always true for the operator, who must be able
+   * to repair a node that cannot recover.
+   */
   canAuthorize({ user }: Principal): boolean {
     return user === OPERATOR || this.#knowsPermissions();
   }
@@ -143,9 +150,11 @@ export class OperatorFile {
   }
 
   async #write(token: string): Promise<void> {
+    // Skip this write if a newer token has been queued meanwhile.
     if (token !== this.#token) return;
     try {
-      // An equal file keeps its modification time, by which a local cluster finds the newest token.
+      // Do not rewrite a file that already has this token: a local cluster finds the newest token by the files'
+      // modification times.
       const text = `${token}\n`;
       if ((await readFile(this.#path, 'utf8').catch(() => '')) !== text) await replaceFile(this.#path, text);
     } catch (error) {

@@ -26,7 +26,7 @@ interface Credentials {
   readonly apiKey: string | undefined;
 }
 
-/** Authenticates requests. */
+/** Authenticates a gateway's requests by client certificate (mTLS), API key, shop session or OAuth access token. */
 export class CallerAuthenticator {
   readonly #sessions: ShopSessionCache;
   readonly #onProblem: (problem: string) => void;
@@ -54,7 +54,7 @@ export class CallerAuthenticator {
     return [...this.#consumers.problems, ...issuers];
   }
 
-  /** Applies the live configuration. An unchanged issuer keeps its cached keys, in case they cannot be fetched again now. */
+  /** Applies the live configuration. An unchanged issuer keeps its cached keys, since fetching them again may fail. */
   use(settings: CallerSettings): void {
     const { issuers, consumers } = this.#settings;
     this.#settings = settings;
@@ -91,6 +91,7 @@ export class CallerAuthenticator {
   ): Promise<AuthenticatedCaller> {
     const certificateResult = methods.includes('certificate') ? checkCertificate(request) : undefined;
     if (typeof certificateResult === 'object') return certificateResult;
+    // A certificate whose revocation cannot be checked may be valid, so report `unavailable` instead of a rejection.
     let failure =
       certificateResult?.endsWith(UNCHECKED) === true
         ? new Problem('unavailable', certificateResult)
@@ -110,7 +111,7 @@ export class CallerAuthenticator {
         if (typeof result === 'object') return result;
         reason = result ?? reason;
       } catch (error) {
-        // Another method may still succeed.
+        // This method could not check the credentials. Report that only if no other method succeeds.
         failure = sanitizedProblem(error);
       }
     }

@@ -24,7 +24,10 @@ import { RateLimits } from './limits/rate-limits.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
-/** The live configuration's issuers, consumers and `sharedKey`, and whether it can be trusted. A `SettingsSource` has both. */
+/**
+ * The live configuration's issuers, consumers and `sharedKey`, and whether that configuration can be trusted. A
+ * `SettingsSource` satisfies this interface.
+ */
 export interface GuardSettings extends Pick<SettingsSource, 'isUnknown' | 'isDenied'> {
   readonly table: CallerSettings;
 }
@@ -63,6 +66,7 @@ const NAME_HEADER = 'x-kvorum-certificate';
 /** The decision for every request on a route without rules. */
 const OPEN: Admitted = { kind: 'admitted', headers: {} };
 
+/** What the checks of a request have established so far. It is also needed if a later check rejects the request. */
 interface CheckResults {
   /** Headers for every response. */
   headers: Headers;
@@ -100,7 +104,7 @@ class RouteGuard implements GatewayGuard {
     return [this.#usage.metric];
   }
 
-  /** Names the keys in use, for `gateway rotate-keys`. */
+  /** Registry metadata with the ids of the signing keys in use, which `gateway rotate-keys` reads. */
   get metadata(): Headers {
     const { private: privateKey, shared = privateKey } = this.#keys.signing;
     return { signingKeys: `${privateKey.id},${shared.id}` };
@@ -158,6 +162,7 @@ class RouteGuard implements GatewayGuard {
       };
       const limitHeaders = await this.#check(request, route, address, results);
       const { identity, credential } = results.proof ?? {};
+      // Wait for the signing keys; otherwise services could not verify the caller's headers.
       if (identity !== undefined) await this.#keys.started;
       return {
         kind: 'admitted',
@@ -201,6 +206,7 @@ class RouteGuard implements GatewayGuard {
       // After the sunset date, ignore authentication errors: the caller is identified only for the metrics.
       if (!isRetired) {
         const isUnauthenticated = error instanceof Problem && error.status === 401;
+        // Count failed authentication against the address's rate limits, to slow down the guessing of tokens.
         if (isUnauthenticated) await this.#limits.takeRefused(route, address);
         throw error;
       }

@@ -5,7 +5,10 @@ import type { ShopSession } from '../../../core/machine/features/shop/shop-types
 import type { RevocableCredential, SessionCredential } from './authenticated-caller.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
-/** Time in ms for which a revoked session is remembered, for requests whose admission was in progress. */
+/**
+ * Time in ms for which a revoked session is remembered. A request that was being admitted during the revocation is
+ * watched only afterwards, and must still be found.
+ */
 const REMEMBERED_MS = 60_000;
 /** A session that ends within this many ms before its expiry counts as expired, since the clocks may differ. */
 const CLOCK_SKEW_MS = 1_000;
@@ -17,16 +20,17 @@ interface OpenRequest {
 }
 
 /**
- * Finds the open requests whose API key or session is revoked. It uses the watches that a gateway has anyway, and
- * looks sessions up only after their watch has missed events.
+ * Finds the open requests whose API key or session is revoked. It relies on the gateway's existing watches of the
+ * configuration and the sessions, and queries the store only if the session watch may have missed events.
  */
 export class CredentialRevocations implements SessionListener {
   readonly #client: Client;
   readonly #hasKey: (digest: Buffer) => boolean;
   readonly #requests = new Set<OpenRequest>();
-  /** When each session was revoked, by its id. Like `#missedMs`, on the clock of `performance.now()`. */
+  /** When each session was revoked, by session id, on the clock of `performance.now()`. */
   readonly #revoked = new Map<number, number>();
   readonly #timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
+  /** When the session watch last may have missed events, on the clock of `performance.now()`. */
   #missedMs = -Infinity;
   #isLookingUp = false;
 
@@ -43,6 +47,7 @@ export class CredentialRevocations implements SessionListener {
   }
 
   onEnded({ sessionId, expiresWallMs }: Pick<ShopSession, 'sessionId' | 'expiresWallMs'>): void {
+    // Only a session that ends before its expiry was revoked. Expiry alone does not close open requests.
     if (Date.now() + CLOCK_SKEW_MS < expiresWallMs) this.#revoked.set(sessionId, performance.now());
   }
 
@@ -71,7 +76,11 @@ export class CredentialRevocations implements SessionListener {
     if (!this.#isLookingUp) void this.#lookUp(unverified);
   }
 
-  /** After an outage, the next check continues. A gateway that may not read sessions cannot vouch for any. */
+  /**
+   * Looks up sessions whose revocation the watch may have missed. If the store is unavailable, the next check retries
+   * the remaining ones. If the nodes deny this gateway access, no session can be verified, so all open requests with a
+   * session count as revoked.
+   */
   async #lookUp(sessions: readonly SessionCredential[]): Promise<void> {
     this.#isLookingUp = true;
     const startMs = performance.now();
