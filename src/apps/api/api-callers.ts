@@ -9,11 +9,14 @@ import type { ApiLimits } from './api-limits.ts';
 
 type Access = { readonly token: string } | { readonly anonymous: true };
 
-/** Connects with a caller's credentials, and with none of the server's. */
+/** Creates a store client with a caller's credentials. The client must not carry the server's own credentials. */
 export type ConnectCaller = (access: Access & Pick<AccessOptions, 'learned'>) => Client;
 
 interface Caller extends PooledCaller {
-  /** Name of the token's user; undefined unless the nodes have accepted the token, or are being asked. */
+  /**
+   * Name of the token's user. Set while the nodes verify the token and after they have accepted it, otherwise
+   * undefined.
+   */
   user: Promise<string> | undefined;
 }
 
@@ -30,7 +33,8 @@ export class ApiCallers {
   }
 
   /**
-   * Authenticates a caller, and lends its client to `action`.
+   * Authenticates the bearer token, and runs `action` with that token's store client. Without a token, the caller is
+   * anonymous.
    *
    * @throws Problem `token-needed`, `too-busy`, `unavailable`, or what `action` throws
    */
@@ -55,10 +59,12 @@ export class ApiCallers {
       const cause = error instanceof Problem ? error.cause : error;
       if (!isDenied(cause)) throw error;
       if (token === '') throw new Problem('token-needed', cause.message);
-      // DENIED does not say whether the token was revoked, or lacks a permission.
+      // DENIED may mean a revoked token or a missing permission, which need different responses. Authenticating again
+      // throws if the token is no longer valid. Otherwise the original error stands.
       await this.#identify(caller);
       throw error;
     } finally {
+      // Close the client of a token that the nodes have not accepted, so that invalid tokens do not fill the pool.
       if (--caller.calls === 0 && caller.user === undefined) this.#pool.drop(token);
     }
   }
@@ -67,7 +73,10 @@ export class ApiCallers {
     return this.#pool.close();
   }
 
-  /** Asks all nodes, since one may be down, or may not know a new token yet. */
+  /**
+   * Returns the name of the token's user. Queries all nodes and takes the first acceptance, because a node may be down
+   * or may not have applied a new token yet.
+   */
   async #identify(caller: Caller): Promise<string> {
     const { client } = caller;
     const fetchUser = async (endpoint: string): Promise<string> => {
@@ -80,6 +89,7 @@ export class ApiCallers {
     return Promise.any(client.endpoints.map(fetchUser)).catch(
       ({ errors }: { readonly errors: readonly unknown[] }) => {
         const denial = errors.find(isDenied);
+        // Do not cache the failure: the next request with this token authenticates again.
         caller.user = undefined;
         if (denial === undefined && errors.every((each) => each instanceof StoreError && !each.retryable))
           throw errors[0];
@@ -91,7 +101,7 @@ export class ApiCallers {
   }
 }
 
-/** Returns the bearer token of a header (RFC 6750); empty if there is no header. */
+/** Returns the bearer token of an `Authorization` header (RFC 6750), or an empty string if there is no header. */
 function tokenIn(authorization: string | undefined): string {
   const token = authorization === undefined ? '' : /^bearer +([\w.~+/-]+=*)$/i.exec(authorization)?.[1];
   if (token === undefined) throw new Problem('token-needed', 'the Authorization header has no bearer token');

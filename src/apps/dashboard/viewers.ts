@@ -14,13 +14,17 @@ export type ViewerAccess =
   | { readonly user: string; readonly password: string }
   | { readonly token: string };
 
+/** The `ClusterView` that all pages with the same credentials share. */
 interface OpenView {
   readonly view: ClusterView;
+  /** Number of browser pages that are attached to the view. */
   pages: number;
+  /** Closes the view once it has had no page for `idleMs`. */
   timer: NodeJS.Timeout | undefined;
 }
 
 interface CachedLogin {
+  /** Resolves if the nodes accept the credentials, and otherwise rejects with a `Refusal`. */
   readonly accepted: Promise<void>;
   readonly untilMs: number;
 }
@@ -49,12 +53,13 @@ export class Viewers {
   }
 
   /**
-   * Authenticates a request.
+   * Authenticates a request, and returns the credentials with which the dashboard acts for its viewer.
    *
    * @throws Refusal
    */
   async admit(request: IncomingMessage): Promise<ViewerAccess> {
     if (!(await this.#needsLogin())) {
+      // With authentication disabled, the nodes restrict nobody, so a remote browser would get full access.
       if (isLocalRequest(request)) return { anonymous: true };
       throw new Refusal(
         403,
@@ -64,7 +69,8 @@ export class Viewers {
     }
     const access = accessIn(request.headers.authorization);
     if (access === undefined) throw new Refusal(401, 'Log in with the name and password of a cluster user.');
-    // An open view verifies its credentials with each poll, and keeps its viewer logged in during an outage.
+    // An open view verifies its credentials with each poll, so they need no check here until the cluster has refused
+    // them. Skipping the check keeps the viewer logged in while the cluster is unavailable.
     const open = this.#views.get(keyOf(access));
     if (open === undefined || open.view.wasRefused) await this.#check(access);
     return access;
@@ -110,6 +116,7 @@ export class Viewers {
       timer: undefined,
     };
     this.#views.set(key, open);
+    // If the cluster refuses this view later, `admit` must verify the login again, and not reuse a cached success.
     this.#logins.delete(key);
     void client.replaced.then(() => this.#drop(key, open));
     return open;
@@ -136,13 +143,14 @@ export class Viewers {
       const call = { consistency: 'stale', timeoutMs: this.#limits.answerMs } as const;
       return (await client.auth.mode(call)) === 'on';
     } catch (error) {
-      // Only a cluster with authentication enabled rejects this query.
+      // DENIED means that authentication is enabled, because only then does a cluster reject this anonymous query.
       return (error instanceof StoreError && error.code === 'DENIED') || before;
     }
   }
 
   /**
-   * Verifies credentials. The result is cached, so that the nodes hash the password once rather than for every file.
+   * Verifies credentials. The result is cached, so that the nodes hash the password once rather than for every file
+   * that a page loads.
    *
    * @throws Refusal if the nodes reject the credentials
    */
@@ -169,6 +177,7 @@ export class Viewers {
   }
 }
 
+/** Parses Bearer or Basic credentials. Returns undefined if the header is missing or malformed. */
 function accessIn(authorization = ''): ViewerAccess | undefined {
   const [, scheme = '', text = ''] = /^(\w+) +(\S+)$/.exec(authorization) ?? [];
   if (scheme.toLowerCase() === 'bearer') return /^[\x21-\x7e]+$/.test(text) ? { token: text } : undefined;
@@ -177,6 +186,9 @@ function accessIn(authorization = ''): ViewerAccess | undefined {
   return user === '' ? undefined : { user, password };
 }
 
+/**
+ * Returns the cache key of credentials. It covers the password, so a user's name alone never reaches that user's view.
+ */
 function keyOf(access: ViewerAccess): string {
   return createHash('sha256').update(JSON.stringify(access)).digest('base64');
 }

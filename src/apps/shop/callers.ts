@@ -10,10 +10,15 @@ import type { Gate } from '../shared/route.ts';
 
 /** Sender of a request. */
 export interface Caller {
-  /** Whether the caller is staff, an admin, or an application with the service key. */
+  /**
+   * Whether the caller is staff, an admin, an application with the service key, or a gateway consumer with such a role.
+   */
   readonly isStaff: boolean;
   readonly isAdmin: boolean;
-  /** Numeric id that scopes the caller's idempotency keys. Different callers have different ids. */
+  /**
+   * Numeric id that scopes the caller's idempotency keys. Each user and each gateway consumer has its own id. All
+   * anonymous callers share one, as do all applications with the service key.
+   */
   readonly keyOwner: number;
   /** Name of the user or the gateway consumer. Absent for anonymous callers and for the service key. */
   readonly name?: string;
@@ -31,12 +36,17 @@ export interface LoggedInCaller extends Caller {
 export interface Gates {
   /** Admits every caller and ignores any token, so that a caller with an invalid token can still log in. */
   readonly visitor: Gate<Caller>;
+  /** Admits anonymous callers too, but identifies a caller who sends a token, and rejects an invalid token. */
   readonly anyone: Gate<Caller>;
   /** Admits any logged-in user. */
   readonly person: Gate<LoggedInCaller>;
-  /** Admits any logged-in user, and applications with the service key. */
+  /** Admits any logged-in user, applications with the service key, and gateway consumers. */
   readonly known: Gate<Caller>;
+  /**
+   * Admits staff, admins, applications with the service key, and gateway consumers with the role `staff` or `admin`.
+   */
   readonly staff: Gate<Caller>;
+  /** Admits only logged-in users with the role `admin`. */
   readonly admin: Gate<LoggedInCaller>;
 }
 
@@ -66,10 +76,13 @@ export function createGates(sessions: ShopSessionCache, serviceKey: string | und
   const find = async (request: IncomingMessage, call: CallOptions): Promise<Caller> => {
     const { authorization } = request.headers;
     const signed = request.headers[CALLER_HEADER] === undefined ? undefined : await callerOf(request);
-    // Other token issuers are ignored, since their roles may mean something else.
+    // Trust the roles in a gateway's header only for a consumer (an API key). In a token of another issuer, a role such
+    // as `admin` may mean something else.
     if (signed?.kind === 'consumer') return consumerOf(signed);
     if (authorization === undefined) {
-      // A gateway removes the token of `tokenIn`. Only its private key counts, since any service may have the shared one.
+      // A gateway removes a token that arrived in a query parameter or cookie (`tokenIn`), so only its header names the
+      // user. Require the signature of the gateway's private key: any service may hold the shared secret, and could
+      // forge a header that has only the HMAC.
       if (signed?.kind !== 'user' || request.headers[SIGNATURE_HEADER] === undefined) return ANYONE;
       return userOf(await sessions.findVerified(Number(signed.id), signed.sessionId ?? 0, call));
     }
@@ -122,7 +135,7 @@ function userOf(cached: CachedSession | undefined): LoggedInCaller {
   return { isStaff, isAdmin, keyOwner: user.userId, name: user.name, user, sessionId: session.sessionId };
 }
 
-/** Returns the caller whose API key a gateway has verified. */
+/** Returns the caller whose API key a gateway has verified. A consumer with the role `admin` counts only as staff. */
 function consumerOf({ id, roles }: GatewayCaller): Caller {
   const isStaff = roles.includes('staff') || roles.includes('admin');
   const number = digest(id).readUIntBE(0, 6);
@@ -146,7 +159,7 @@ function checkedKey(key: string): string {
   });
 }
 
-/** Hashes a string to a fixed length, so that comparisons take constant time. */
+/** Hashes a string to a fixed length, because `timingSafeEqual` compares only buffers of equal length. */
 function digest(text: string): Buffer {
   return createHash('sha256').update(text).digest();
 }

@@ -18,13 +18,17 @@ export class CachedDecision {
     this.#fetchDecision = fetchDecision;
   }
 
+  /** Caches a decision for `CACHE_TTL_MS`. A query that is still in flight does not overwrite it. */
   set({ isAllowed }: { readonly isAllowed: boolean }): void {
     this.expire();
     this.isAllowed = isAllowed;
     this.#expiresMs = performance.now() + CACHE_TTL_MS;
   }
 
-  /** Makes the next read ask again. A grant that is on its way does not count. */
+  /**
+   * Makes the next read query the cluster. The result of a query in flight may predate a revocation, so it is not
+   * cached as a grant. The last known decision stays available to `readOrLastKnown`.
+   */
   expire(): void {
     this.#pending = undefined;
     this.#expiresMs = 0;
@@ -37,6 +41,9 @@ export class CachedDecision {
     const pending = (this.#pending ??= this.#fetchDecision());
     try {
       const isAllowed = await pending;
+      // If `#pending` has changed, `expire` or `set` ran during the query, and the result may be outdated. A grant is
+      // then read again, but only once, so that constant changes cannot block the request. A denial is safe to return,
+      // and becomes the last known decision unless a newer one is cached.
       if (this.#pending === pending) this.set({ isAllowed });
       else if (isAllowed) return isRetry || this.read({ isRetry: true });
       else if (this.#expiresMs === 0) this.isAllowed = false;
@@ -51,6 +58,7 @@ export class CachedDecision {
     if (this.isAllowed === undefined) return this.read();
     if (performance.now() < Math.max(this.#expiresMs, this.#backoffUntilMs)) return this.isAllowed;
     await Promise.race([this.read().catch(() => undefined), sleep(REFRESH_WAIT_MS, { ref: false })]);
+    // Without this backoff, every request during an outage would wait for `REFRESH_WAIT_MS`.
     this.#backoffUntilMs = performance.now() + CACHE_TTL_MS;
     return this.isAllowed;
   }

@@ -1,4 +1,7 @@
-/** The agent acts with its own credentials. So each endpoint declares its access, and only this module evaluates that. */
+/**
+ * Authorizes requests to the Consul API. Handlers use the agent's own credentials, so the nodes do not check the
+ * caller's permissions for them. Instead, each endpoint declares its `Access`, and only this module enforces it.
+ */
 
 import { isDeniedByNode } from '../../../client/connections/refused-client.ts';
 import { assert } from '../../../lib/base/assert.ts';
@@ -6,8 +9,10 @@ import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
 import type { Access, ConsulDependencies, ConsulResponse, Endpoint, Need } from './endpoint.ts';
 
+/** Access of an endpoint that lists services. Its handler must filter the list with `visibleServices`. */
 export const FILTERED: Access = { kind: 'services' };
 
+/** Declares the permissions that a request needs. If there are none, `ifNone` responds, or the request is denied. */
 export function requires(
   needs: Extract<Access, { kind: 'checked' }>['needs'],
   ifNone?: Endpoint['handle'],
@@ -15,6 +20,7 @@ export function requires(
   return { kind: 'checked', needs, ...(ifNone && { ifNone }) };
 }
 
+/** Returns the permissions that are needed to change these services. */
 export function toWrite(services: readonly string[]): readonly Need[] {
   return services.map((service) => ({ may: 'write', service }));
 }
@@ -41,10 +47,12 @@ export async function handleAuthorized(
     try {
       response = await endpoint.handle(request, dependencies);
     } catch (error) {
-      // The cluster has refused the agent. A caller who lacks the permission too would retry in vain.
+      // The cluster has refused the agent's own credentials, which is reported as 503 and invites a retry. If the
+      // caller lacks the permission too, no retry can succeed, so respond with 403 instead.
       if (isDeniedByNode(error)) await requireNamed();
       throw error;
     }
+    // A handler that neither names its services nor calls `visibleServices` would expose every service.
     assert(named().length > 0 || request.isFiltered, 'a list of services is filtered');
     await requireNamed();
     return response;
@@ -53,13 +61,17 @@ export async function handleAuthorized(
   if (needs.length === 0)
     return access.ifNone?.(request, dependencies) ?? { status: 403, raw: 'Permission denied' };
   const response = await endpoint.handle(request, dependencies);
-  // A read may have waited for minutes.
+  // A blocking query may have waited for minutes, during which the caller may have lost its permission. Check again
+  // before the data is sent.
   if (needs.every(({ may }) => may === 'read'))
     for (const need of needs) await requireNeed(need, request, dependencies);
   return response;
 }
 
-/** Returns the services that the caller may see. Call it after any wait. */
+/**
+ * Returns the services that the caller may see. Call it after a blocking query has waited, because permissions may
+ * change during the wait.
+ */
 export function visibleServices(
   request: ConsulRequest,
   { callers }: ConsulDependencies,
@@ -69,11 +81,16 @@ export function visibleServices(
   return callers.visible(request.token, [...new Set(services)], sourceOf(request));
 }
 
+/** A request whose data came from a consistent read needs a current decision. Others may use the last known one. */
 function sourceOf({ source }: ConsulRequest): { readonly needsNode: boolean } {
   return { needsNode: source !== undefined && source.consistency !== 'stale' };
 }
 
-/** Checks the needs until they are stable, since another service may take an id while the cluster decides. */
+/**
+ * Checks that the caller has every permission that `listNeeds` returns, and returns that list. While a check awaits the
+ * cluster, another service may register an id that this request would displace. So the list is computed again until it
+ * names no unchecked service.
+ */
 export async function requireAll(
   listNeeds: () => readonly Need[],
   request: ConsulRequest,

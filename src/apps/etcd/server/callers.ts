@@ -7,12 +7,13 @@ import { EtcdError } from '../calls/etcd-error.ts';
 import type { EtcdLimits } from './etcd-limits.ts';
 import { LoginRenewal, type RenewedTokens, type RenewLogin } from './login-renewals.ts';
 
+/** The credentials of an etcd client, and the store client that all calls with these credentials share. */
 export interface Caller extends CallerCredentials, PooledCaller {
   readonly login: LoginRenewal;
 }
 
 /**
- * Connects with a caller's token, or on behalf of the user of its certificate, or with neither.
+ * Creates a store client that uses a caller's token, acts for the user in its client certificate, or is anonymous.
  *
  * @param currentToken - returns the token after its latest renewal, which each new connection must present
  */
@@ -37,7 +38,8 @@ export class Callers {
     this.#renew = renew;
     this.#certifiedUser = certifiedUser;
     this.#connect = connect;
-    // An open stream is a use too, and needs a valid token to resume on another node.
+    // An open stream starts no new calls, but needs a valid token to resume on another node. So the pool's periodic
+    // scan renews the login of every caller that has a call in flight.
     this.#pool = new CallerPool(limits, ({ login }) => login.use());
   }
 
@@ -50,12 +52,15 @@ export class Callers {
     const user = socket && this.#certifiedUser?.(socket, token);
     const caller = this.#pool.obtain(keyOf({ token, user }), () => this.#create({ token, user }));
     if (caller === undefined) throw new EtcdError('resource-exhausted', 'too many requests');
+    // Nodes do not check a login's expiry on an open connection, so the pooled client would keep working without this
+    // check.
     if (!caller.login.use()) throw new EtcdError('unauthenticated', 'invalid auth token');
     caller.calls++;
     caller.isRecent = true;
     return caller;
   }
 
+  /** Releases a client that `enter` returned. The pool closes only clients without calls in flight. */
   leave(caller: Caller): void {
     caller.calls--;
   }
@@ -76,13 +81,17 @@ export class Callers {
         ? this.#connect(undefined, user)
         : this.#connect(login.token, user, () => login.token);
     } catch (error) {
+      // The client rejects a malformed token as a configuration error, but here the caller has supplied the token.
       if (!(error instanceof StoreError && error.code === 'CONFIG_INVALID')) throw error;
       throw new EtcdError('unauthenticated', 'invalid auth token', { cause: error });
     }
   }
 }
 
-/** The prefix keeps a token apart from a user with the same text. */
+/**
+ * Returns the key of a caller in the pool. Without the prefixes, a token that equals a user's name would get the client
+ * of that user's certificate.
+ */
 function keyOf({ token, user }: CallerCredentials): string {
   if (user !== undefined) return `u${user}`;
   return token === '' ? '' : `t${token}`;
