@@ -20,7 +20,7 @@ export interface EncryptedStream {
   readonly identities: Identities;
 }
 
-/** Ends the name of an encrypted file. */
+/** Suffix of the name of an encrypted file. */
 export const AGE_SUFFIX = '.age';
 
 /** What to do with keys and files that only the `age` program supports. */
@@ -47,7 +47,8 @@ export async function encryptStream(
   const encrypter = new Encrypter();
   for (const recipient of recipients) encrypter.addRecipient(recipient);
   const identities: Identity[] = [];
-  // This recipient adds nothing to the file. It keeps the file's random key in memory.
+  // This extra recipient adds nothing to the file. It captures the file's random key, with which the writer can decrypt
+  // and verify what it has stored.
   encrypter.addRecipient({
     wrapFileKey: (fileKey) => {
       identities.push({ unwrapFileKey: () => fileKey });
@@ -83,6 +84,7 @@ async function* decrypted(
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
+  // Remember an error of the source, so that a failed read is not reported as a corrupt file.
   let sourceError: unknown;
   async function* observed(): AsyncGenerator<Uint8Array> {
     try {
@@ -170,8 +172,9 @@ async function imported(identity: string | Identity): Promise<string | Identity 
   return crypto.subtle.importKey('pkcs8', key, 'X25519', false, ['deriveBits']).catch(() => identity);
 }
 
-/** None of the identities belongs to a recipient of the file. */
+/** Thrown if none of the identities belongs to a recipient of the file. */
 class NoMatch extends Error {
+  /** Whether the file has a recipient of a key type that Kvorum can decrypt without the `age` program. */
   readonly isNative: boolean;
 
   constructor(stanzas: readonly Stanza[]) {

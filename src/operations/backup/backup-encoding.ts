@@ -21,7 +21,7 @@ export interface Encoding {
 }
 
 const GZIP_MAGIC: Buffer = Buffer.from([0x1f, 0x8b]);
-/** Higher levels need twice the CPU time, and save a few percent. */
+/** The compression level. Higher levels need twice the CPU time, and save only a few percent. */
 const GZIP_LEVEL = 3;
 
 /** Compresses and encrypts a stream, with backpressure. */
@@ -35,7 +35,7 @@ export function encodeStream(
   );
 }
 
-/** Decrypts and decompresses a stream, as far as it needs either. It throws like `decryptStream`. */
+/** Decrypts a stream if it is encrypted, and decompresses it if it is compressed. Throws like `decryptStream`. */
 export async function* decodeStream(
   stored: AsyncIterable<Uint8Array>,
   identities: Identities,

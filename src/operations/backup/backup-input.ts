@@ -18,9 +18,9 @@ export interface CheckedBackup {
 export interface BackupReading {
   readonly storage: BackupStorage;
   readonly identities: Identities;
-  /** Receives a sentence on each file that is skipped. */
+  /** Receives a message for each file that is skipped. */
   readonly notify: (message: string) => void;
-  /** Receives a sentence on the progress, every `PROGRESS_INTERVAL_MS`. */
+  /** Receives a progress message every `PROGRESS_INTERVAL_MS`. */
   readonly onProgress: (message: string) => void;
 }
 

@@ -34,17 +34,27 @@ export class BackupsClient {
     return expectKind((await this.#machine.query({ kind: 'list' }, options)).result, 'list');
   }
 
-  /** Reads the lost files of all plans, and the known names of one. Needs cluster version 17, like the next three. */
+  /**
+   * Reads the lost files of all plans, and the backup names that one plan has used. Needs cluster version 17, as do
+   * `announce`, `recordLost` and `forgetLost`.
+   */
   async history(of: { readonly plan?: string }, options: ReadOptions = {}): Promise<BackupHistory> {
     return expectKind((await this.#machine.query({ kind: 'history', ...of }, options)).result, 'history');
   }
 
-  /** Reserves the name of a backup, so that a crash before its report is not mistaken for a rollback. */
+  /**
+   * Reserves the name of a backup before it is stored. Otherwise a crash before the report would leave a file that the
+   * cluster does not know, which looks like a rollback.
+   */
   async announce(plan: string, slotMs: number, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'announce', plan, slotMs }, options);
   }
 
-  /** Records files of a lost history. @throws StoreError TOO_BUSY beyond `LOST_FILES_MAX` */
+  /**
+   * Records files that hold changes which the cluster has lost in a rollback.
+   *
+   * @throws StoreError TOO_BUSY beyond `LOST_FILES_MAX`
+   */
   async recordLost(lost: LostFiles, options: CallOptions = {}): Promise<void> {
     const { result } = await this.#machine.command({ kind: 'record-lost', ...lost }, options);
     if (result.kind !== 'refused') return;
@@ -83,6 +93,7 @@ export class BackupsClient {
     await this.#machine.command({ kind: 'adopt', clusterId, clusterNumber }, options);
   }
 
+  /** Records the outcome of a backup run. */
   async report(report: BackupReport, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'report', ...report }, options);
   }
@@ -100,15 +111,20 @@ export class BackupsClient {
     return expectKind(result, 'logged').range !== undefined;
   }
 
-  /** Appends a log entry that changes nothing, and returns its index. Unlike a node's last index, it cannot be stale. */
+  /**
+   * Appends a log entry that changes nothing, and returns its index. The last index that a node reports may be stale,
+   * but this index is after every entry that was committed before the call.
+   */
   async appendBarrier(options: CallOptions = {}): Promise<number> {
     return (await this.#machine.command({ kind: 'extend-log', id: 0, lastIndex: 0 }, options)).index;
   }
 
+  /** Corrects what a range can restore, after its files were inspected. */
   async correctLog(correction: FieldsOf<'correct-log'>, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'correct-log', ...correction }, options);
   }
 
+  /** Records the result of comparing a range with the files at its destination. */
   async checkLog(check: FieldsOf<'check-log'>, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'check-log', ...check }, options);
   }
@@ -121,6 +137,7 @@ export class BackupsClient {
     return isOn;
   }
 
+  /** Records that the segments up to an index are deleted. */
   async pruneLog(pruned: FieldsOf<'prune-log'>, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'prune-log', ...pruned }, options);
   }

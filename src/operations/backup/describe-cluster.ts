@@ -38,14 +38,17 @@ export interface BackupClock {
   nowMs(): number;
   /** Sleeps. Resolves early if the signal is aborted. */
   sleep(ms: number, signal: AbortSignal): Promise<void>;
-  /** Sets the clock by the cluster's, if a node responds. */
+  /** Synchronizes this clock with the cluster's clock, if a node responds. */
   synchronize?(): Promise<void>;
 }
 
-/** Largest difference in ms between two clocks that is ignored, since a slow node may have caused it. */
+/** Largest clock skew in ms that is ignored, since a slow response from a node may explain it. */
 const SKEW_IGNORED_MS = 3_000;
 
-/** Returns a clock that shows the cluster's time, so that a host's wrong clock neither names nor prunes backups. */
+/**
+ * Returns a clock that shows the cluster's time, so that a wrong host clock cannot misname backups or affect their
+ * retention.
+ */
 export function clusterClock(client: Client): BackupClock {
   let offsetMs = 0;
   return {

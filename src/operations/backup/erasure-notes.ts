@@ -1,6 +1,6 @@
 /**
- * A restore must warn if it undoes an erasure, which the backup itself cannot know. So `backup run` notes the latest
- * erasure in a file beside the backups, which outlives the cluster.
+ * A restore must warn if it brings back erased data, but a backup cannot know of a later erasure. So `backup run`
+ * records the latest erasure in a file beside the backups, which is still there if the cluster is lost.
  */
 
 import type { Client } from '../../client/client.ts';
@@ -26,7 +26,8 @@ export function erasureNote(
   { revision, wallMs }: KnownErasure,
 ): { readonly name: string; readonly note: ErasureNote } {
   const note: ErasureNote = { revision, wallMs, clusterId, clusterNumber, ancestors, former };
-  // A restored cluster must not replace the note of its predecessor, whose number it keeps.
+  // A restored cluster keeps its predecessor's cluster number. The name therefore prefers the number in the cluster's
+  // id, so that the note does not replace the predecessor's.
   const name = `erasure-${(numberInId(clusterId) ?? clusterNumber).toString(16).padStart(8, '0')}.json`;
   return { name, note };
 }
@@ -81,6 +82,6 @@ function undoes(header: BackupHeader, cluster: ClusterLineage, erasure: KnownEra
       : numbers.includes(header.clusterNumber),
   );
   if (!isRelated) return false;
-  // Revisions of different clusters cannot be compared.
+  // Revisions of different clusters cannot be compared, so the times decide for a related cluster.
   return isSameId ? erasure.revision > header.revision : erasure.wallMs > header.takenMs;
 }

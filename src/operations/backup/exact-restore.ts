@@ -28,7 +28,7 @@ type KeyDifference = { readonly key: Uint8Array } & (
   | { readonly kind: 'added'; readonly saved: BackedUpKey }
   | { readonly kind: 'changed'; readonly saved: BackedUpKey; readonly modRevision: number }
   | { readonly kind: 'removed'; readonly modRevision: number }
-  /** A `leased` key has a lease, now or in the backup. It belongs to the lease's process, so a restore skips it. */
+  /** A `leased` key has a lease, in the cluster or in the backup. A restore skips it: the lease's holder owns it. */
   | { readonly kind: 'unchanged' | 'leased' }
 );
 
@@ -141,6 +141,8 @@ async function* comparePrefix(
   let current = await nextOf(cluster);
   for (;;) {
     const currentKey = current?.keyBytes;
+    // Merge the two sorted streams. `order` is negative if only the backup has the next key, positive if only the
+    // cluster has it, and 0 if both do.
     const order =
       saved === undefined ? 1 : currentKey === undefined ? -1 : Buffer.compare(saved.key, currentKey);
     const key = order <= 0 ? saved?.key : currentKey;

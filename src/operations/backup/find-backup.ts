@@ -9,8 +9,8 @@ import { childPath } from './storage/backup-storage.ts';
 import { openStorage } from './storage/open-storage.ts';
 
 /**
- * Finds the newest backup of the history that `--latest` would restore. A backup that cannot be read or decrypted counts
- * by its modification time, so that a drill fails on it instead of testing an older one.
+ * Finds the newest backup of the history that `--latest` would restore. A backup that cannot be read or decrypted is
+ * dated by its modification time, so that a drill fails on it instead of testing an older backup.
  *
  * @throws OperationError NOT_FOUND, AMBIGUOUS_HISTORY
  */

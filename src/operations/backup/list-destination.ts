@@ -12,12 +12,12 @@ import { isReadable, listBackups, type ListedBackup } from './read-backup-header
 export interface StoredFile {
   readonly file: string;
   readonly bytes: number;
-  /** Its state; undefined if it is encrypted and has no label, or is no backup. */
+  /** The state that the backup restores; undefined if the file is encrypted and has no label, or is not a backup. */
   readonly point: RecoveryPoint | undefined;
   readonly state: 'readable' | 'encrypted' | 'archived' | 'unreadable';
-  /** Its cluster, as `identityText` formats it; undefined if that is unknown. */
+  /** The backup's cluster, as `identityText` formats it; undefined if it is unknown. */
   readonly cluster: string | undefined;
-  /** When the last of the segments that follow it without a gap was stored; undefined if none follows. */
+  /** Modification time of the last segment that follows the backup without a gap; undefined if no segment follows. */
   readonly logUntilMs: number | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** Chooses the history that holds a moment, among those at a destination, or refuses to guess. */
+/**
+ * A destination may hold the backups of several clusters. This module chooses the history that contains the moment to
+ * restore, and fails if the choice is ambiguous.
+ */
 
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { clusterName } from '../../../lib/text/cluster-name.ts';
@@ -35,7 +38,11 @@ interface Destination {
 
 const CHOOSE = 'Choose one with --from-cluster:';
 
-/** @throws OperationError AMBIGUOUS_HISTORY, NOT_FOUND; the failure to read a backup, if none can be read */
+/**
+ * Chooses the history in a directory that contains the target.
+ *
+ * @throws OperationError AMBIGUOUS_HISTORY, NOT_FOUND; the failure to read a backup, if none can be read
+ */
 export async function chooseHistory(
   directory: string,
   target: RecoveryTarget,
@@ -49,7 +56,7 @@ export async function chooseHistory(
   const failures = listed.flatMap(({ header }) => (header instanceof Error ? [header] : []));
   if (histories.every(({ backups }) => backups.length === 0)) {
     const encrypted = listed.filter(({ header }) => header === 'encrypted');
-    // Opening an encrypted backup reports which key is missing.
+    // Return the encrypted backups instead of failing here: the caller opens one, and so reports the missing key.
     if (encrypted.length > 0)
       return {
         lineage: { clusterId: '' },
@@ -77,7 +84,11 @@ export async function chooseHistory(
   return { ...(await chooseUnambiguous(destination, target)), revisionMax: Infinity };
 }
 
-/** Among related histories, one that began after all others had ended is their successor. Revisions are never reused. */
+/**
+ * Chooses a history if the user has named no cluster: the last one that began at or before the target. Fails if another
+ * history could be meant too. Related histories never reuse a revision, so they conflict only if the target is a time,
+ * and they ran concurrently.
+ */
 async function chooseUnambiguous(destination: Destination, target: RecoveryTarget): Promise<History> {
   const [only, ...rest] = destination.histories;
   if (only !== undefined && rest.length === 0) return only;
@@ -91,6 +102,8 @@ async function chooseUnambiguous(destination: Destination, target: RecoveryTarge
   const competes = (one: TimedHistory, other: TimedHistory): boolean => {
     const hadBegun = other.beginMs <= target.wallMs;
     if (areRelated(one, other)) return !isByRevision && hadBegun && other.endMs > one.beginMs;
+    // An unrelated cluster is ruled out only if it has the same name, and began after both the target and the end of
+    // the chosen history.
     const hasSameName = clusterName(one.lineage.clusterId) === clusterName(other.lineage.clusterId);
     return hadBegun || !hasSameName || one.endMs > other.beginMs;
   };
@@ -102,6 +115,7 @@ async function chooseUnambiguous(destination: Destination, target: RecoveryTarge
   throw new OperationError('AMBIGUOUS_HISTORY', `${destination.directory} has backups of ${what}`, advice);
 }
 
+/** Chooses the history of the lineage's generation that contains the target. */
 async function chooseInLineage(
   destination: Destination,
   lineage: ClusterLineage,
@@ -116,6 +130,7 @@ async function chooseInLineage(
   );
   const history = generation && historyOf(generation);
   const end = generation?.end;
+  // An ancestor may have kept running after the fork. Its later changes are not part of this lineage.
   const isAbandoned =
     end !== undefined &&
     !isLatest &&
@@ -131,7 +146,7 @@ async function chooseInLineage(
   );
 }
 
-/** Accepts an identity, or a cluster's id if only one history has it. */
+/** Finds the lineage that `--from-cluster` names: by its identity, or by a cluster id that only one history has. */
 async function findNamed(destination: Destination, text: string): Promise<ClusterLineage> {
   const [found, ...others] = destination.histories.filter(({ lineage }) => {
     const { clusterId, numbers } = ownGeneration(lineage);
@@ -159,6 +174,7 @@ function findOrphans(segments: readonly SegmentFile[], histories: readonly Histo
   return prefixes.filter((files) => !generations.some((each) => hasFileName(each, files)));
 }
 
+/** Whether the lineages of two histories share a generation. */
 function areRelated(one: History, other: History): boolean {
   const generations = generationsOf(other.lineage);
   return generationsOf(one.lineage).some((own) => generations.some((each) => isSameGeneration(own, each)));

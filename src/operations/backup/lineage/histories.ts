@@ -20,9 +20,9 @@ export interface FullBackup extends BackupHeader {
 /** The files of one generation. */
 export interface History {
   readonly lineage: ClusterLineage;
-  /** Newest first. */
+  /** The full backups with a readable header, newest first. */
   readonly backups: readonly FullBackup[];
-  /** Backups whose header cannot be read, and which only their names assign to this history. */
+  /** Backups whose header cannot be read. They are assigned to this history by their file names. */
   readonly unread: readonly ListedBackup[];
   readonly segments: readonly SegmentFile[];
 }
@@ -34,7 +34,8 @@ export interface TimedHistory extends History {
 }
 
 /**
- * Returns the histories that have a full backup. One that cannot be read counts too, so that it is not passed over.
+ * Returns the histories that have a full backup. An unreadable backup counts too, so that a restore does not overlook
+ * its history.
  *
  * @param knownLineages - lineages from a running cluster, which may list more cluster numbers than the backups do
  */
@@ -47,7 +48,8 @@ export function historiesOf(
     .flatMap(({ path, bytes, header }) => (isReadable(header) ? [{ ...header, path, bytes }] : []))
     .sort((one, other) => other.takenMs - one.takenMs);
   const others = listed.filter(({ header }) => !isReadable(header));
-  // Of two descriptions of a generation, the later one knows more of its numbers.
+  // Several backups may describe one generation. The description with the most cluster numbers comes first, so that it
+  // claims all files of that generation. Each file is assigned only once.
   const described = [...knownLineages, ...all]
     .flatMap(withAncestors)
     .sort((one, other) => ownGeneration(other).numbers.length - ownGeneration(one).numbers.length);
@@ -73,13 +75,16 @@ function withAncestors(lineage: ClusterLineage): readonly ClusterLineage[] {
   return [lineage, ...ancestors.map((each, at) => ({ ...each, ancestors: ancestors.slice(0, at), former }))];
 }
 
-/** A name does not show where the cluster's id ends, so this id includes the plan. */
+/**
+ * Derives an identity from a backup's file name. The name does not show where the cluster id ends and the plan begins,
+ * so the resulting id includes the plan.
+ */
 function identityInName({ path }: ListedBackup): readonly ClusterLineage[] {
   const [, clusterId, digits = ''] = /^kvorum-(.+)-([0-9a-f]{8})-\d{8}T\d{6}Z\./.exec(basename(path)) ?? [];
   return clusterId === undefined ? [] : [{ clusterId, clusterNumber: Number.parseInt(digits, 16) }];
 }
 
-/** Adds the times. A file that cannot be read counts with its modification time. */
+/** Adds the times at which a history begins and ends. A file that cannot be read is dated by its modification time. */
 export async function withTimes(history: History, reading: BackupReading): Promise<TimedHistory> {
   const { lineage, backups, unread, segments } = history;
   const last = segments.at(-1);

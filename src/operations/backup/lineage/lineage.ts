@@ -1,6 +1,6 @@
 /**
- * A cluster's history passes through one generation for each restore or recovery. Each generation has an id of its own,
- * and several cluster numbers if a switch to version 12, 13 or 14 has drawn a new one.
+ * Each restore or recovery starts a new generation of a cluster, with a cluster id of its own. A generation has several
+ * cluster numbers if a switch to cluster version 12, 13 or 14 has assigned a new random number.
  */
 
 import type {
@@ -17,11 +17,11 @@ export type ClusterLineage = ClusterIdentity & Lineage;
 
 export interface Generation {
   readonly clusterId: string;
-  /** The latest number first; 0 stands for none. */
+  /** The generation's cluster numbers, the latest first; 0 means that it had no number. */
   readonly numbers: readonly number[];
-  /** Its first state; undefined if it has no known parent. */
+  /** The generation's first state; undefined if it has no known parent. */
   readonly begin?: RecoveryPoint | undefined;
-  /** Its last state that the next generation shares; undefined for the last one. */
+  /** The last state that this generation shares with the next; undefined for the last generation. */
   readonly end?: RecoveryPoint | undefined;
 }
 
@@ -62,8 +62,8 @@ export function isPast({ revision, wallMs }: RecoveryPoint, moment: RecoveryTarg
 }
 
 /**
- * Returns a running cluster's lineage. A number is a former one if the cluster has recorded that, if its records name a
- * file with that number, or if the operator adopts it.
+ * Returns a running cluster's lineage. It includes a former cluster number if the cluster has recorded that number, if
+ * a recorded backup or log range has it in its file name, or if the operator passes it with `--adopt`.
  *
  * @throws OperationError BAD_USAGE if an adopted identity has the id of another cluster
  */

@@ -1,6 +1,7 @@
 /**
- * Finds out why a destination has more of the log than the cluster has recorded. Either a shipper has crashed before its
- * report, or all nodes were rolled back to an earlier copy, so that those entries are of an abandoned history.
+ * Finds out why a destination has more of the log than the cluster has recorded. Either a shipper crashed between
+ * storing a segment and reporting it, which is harmless, or all nodes were rolled back to an earlier copy. In that
+ * case, the extra entries belong to a history that the cluster has lost.
  */
 
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
@@ -21,6 +22,7 @@ export interface Discrepancy {
   readonly path: string;
 }
 
+/** What is needed to compare the files of a plan with the cluster's log. */
 export interface Comparison {
   readonly inventory: Inventory;
   readonly names: BackupNames;
@@ -29,7 +31,10 @@ export interface Comparison {
   readonly signal: AbortSignal;
 }
 
-/** Resolves to undefined if all segments beyond the recorded index hold the cluster's own entries. */
+/**
+ * Compares the segments after the recorded index with the cluster's log. Resolves to undefined if they all hold the
+ * cluster's own entries, and no full backup is ahead of the log.
+ */
 export async function compareUnrecorded(
   recordedIndex: Index,
   comparison: Comparison,
@@ -44,7 +49,8 @@ export async function compareUnrecorded(
   const { bases } = await inventory.bases(
     (await inventory.backups(names)).filter(({ file }) => file.startsWith(names.prefix)),
   );
-  // No file has this entry, so it also keeps a restore from continuing unknown segments with those of a new range.
+  // The barrier is a new entry, so a file that reaches its index must belong to another history. No segment has the
+  // barrier, so it also leaves a gap that keeps a restore from joining unknown segments to those of a new range.
   const endIndex = await backups.appendBarrier(call);
   const full = bases.map(({ file, index }) => ({ path: childPath(inventory.place, file), lastIndex: index }));
   const beyond = [...segments, ...full].find(({ lastIndex }) => lastIndex >= endIndex);
@@ -54,7 +60,8 @@ export async function compareUnrecorded(
     const kind = await compareWithLog(segment, recordedIndex, comparison);
     if (kind === 'different') return { kind, path };
     if (kind !== 'same') unknown = { kind: 'unknown', path };
-    // The earlier segments are compacted too. At a destination that was moved, they are the whole retained log.
+    // Stop, because the nodes have compacted the entries of all earlier segments too. If the destination was moved,
+    // none of its segments is recorded, and the loop would read the whole retained log.
     if (kind === 'compacted') break;
   }
   return beyond === undefined ? unknown : { kind: 'different', path: beyond.path };

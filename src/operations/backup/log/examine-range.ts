@@ -14,11 +14,11 @@ import { type LogSpan, segmentName, unbrokenSpans } from './segment-names.ts';
 
 /** What the files of a range can restore. */
 export interface Finding {
-  /** Undefined if no full backup has its log. */
+  /** The oldest full backup from which the range can be replayed; undefined if there is none. */
   readonly from?: LogBase;
   /** The first entries that are missing after `from`, and the last full backup before them. */
   readonly missing?: LogSpan & { readonly intactTo: LogBase };
-  /** The index up to which the listings show the files that exist; undefined if they do not show the range's start. */
+  /** The index up to which the listings show all existing files; undefined if they do not show the range's start. */
   readonly listedIndex?: Index | undefined;
 }
 
@@ -39,8 +39,9 @@ export interface Survey extends BaseSearch {
 }
 
 /**
- * A listing may lag, so a recorded file counts as missing only after it was asked for. Resolves to the error if a backup
- * that the range may start from could not be examined.
+ * Finds what the files of a range can restore. A listing may lag behind writes, so a recorded file counts as missing
+ * only after a direct request for it. Resolves to an error if a backup from which the range may start could not be
+ * examined.
  */
 export async function examineRange(range: LogRange, survey: Survey): Promise<Finding | Error> {
   const { inventory, runs, listed, spans } = survey;
@@ -54,6 +55,8 @@ export async function examineRange(range: LogRange, survey: Survey): Promise<Fin
   const listedIndex = spans && Math.min(lastIndex, ...unlisted.map(({ afterIndex }) => afterIndex));
   const first = inspectRange(range, survey.bases, all);
   if (hasStart(first)) return { ...first, listedIndex };
+  // The listed backups do not reach back to the range's recorded start. Before concluding that its backup is missing,
+  // request the recorded backups that the listing lacks.
   const earlier = new Set(runs.filter(({ revision }) => revision < from.revision).map(({ file }) => file));
   const unlistedRuns = runs.filter(
     ({ file }) => file.startsWith(files) && !earlier.has(file) && listed.every((each) => each.file !== file),
@@ -69,7 +72,7 @@ export async function examineRange(range: LogRange, survey: Survey): Promise<Fin
   return finding.from === first.from ? { ...finding, listedIndex } : finding;
 }
 
-/** Finds the backups among these that have a label and can be read at once. */
+/** Selects the backups from which a replay can start: those that have a label, are intact, and are not archived. */
 export async function findBases(
   inventory: Inventory,
   backups: readonly { readonly file: string }[],
@@ -88,7 +91,10 @@ export async function findBases(
   return { bases, failures };
 }
 
-/** Asks for each recent segment of a range that the listing lacks, since a listing may lag. Returns those that exist. */
+/**
+ * Requests each recent segment of a range that the listing lacks, since a listing may lag. Returns the segments that
+ * exist.
+ */
 async function findUnlisted(
   { storage, logPlace: logDirectory }: Inventory,
   { files, afterIndex: firstIndex, unlisted = [] }: LogRange,
@@ -110,7 +116,8 @@ async function findUnlisted(
 }
 
 /**
- * Finds what a range can restore. Its oldest files may be gone without a gap, as after a lifecycle rule.
+ * Finds what a range can restore from these backups and segments. Missing files at the start of the range are not a
+ * gap, because a lifecycle rule may have deleted the oldest files.
  *
  * @param bases - in log order
  */
@@ -120,7 +127,8 @@ function inspectRange(range: LogRange, bases: readonly LogBase[], spans: readonl
     lastIndex,
     spans.find((span) => span.lastIndex > afterIndex)?.afterIndex ?? lastIndex,
   );
-  // A range's first full backup may be ahead of its segments.
+  // A backup after the last segment can still belong to the range, whose first full backup may be ahead of its
+  // segments.
   const rangeBases = bases.filter(
     ({ index, revision }) =>
       index >= Math.max(afterIndex, startIndex) &&
@@ -137,6 +145,7 @@ function inspectRange(range: LogRange, bases: readonly LogBase[], spans: readonl
   return { from, missing: { afterIndex: reached, lastIndex: resumed, intactTo } };
 }
 
+/** Whether the first point has a later revision or time than the second. False if either is undefined. */
 export function isLater(one: RecoveryPoint | undefined, other: RecoveryPoint | undefined): boolean {
   return (
     one !== undefined && other !== undefined && (one.revision > other.revision || one.wallMs > other.wallMs)

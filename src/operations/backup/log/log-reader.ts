@@ -9,10 +9,13 @@ import { Watchdog } from '../plan/watchdog.ts';
 
 /** Time in ms for a node to report its status. A node that needs longer is asked for its log last. */
 const STATUS_TIMEOUT_MS = 1_000;
-/** Time in ms for a node to send a chunk. It doubles after each round without a chunk, for slow links. */
+/** Timeout in ms for a node to send a chunk. It doubles whenever all nodes have failed, to allow for slow links. */
 const CHUNK_TIMEOUT_MS = { min: 2_000, max: 60_000 } as const;
 
-/** Reads applied log entries from the nodes. It prefers the leader, because a follower may be cut off without knowing. */
+/**
+ * Reads applied log entries from the nodes. It prefers the leader, because a partitioned follower would report no new
+ * entries.
+ */
 export class LogReader {
   readonly #client: Client;
   #leader: string | undefined;
@@ -33,6 +36,8 @@ export class LogReader {
       failures.find(({ code }) => code === 'REVISION_COMPACTED');
     for await (const address of this.#addresses()) {
       const chunk = await this.#request(address, after, signal);
+      // If a node has compacted the entries, they must exist. An empty chunk then comes from a node that lags, and
+      // would hide the gap.
       if (chunk instanceof StoreError) failures.push(chunk);
       else if (compacted() === undefined || chunk.header.lastIndex > chunk.header.afterIndex) {
         this.#leader = chunk.header.isLeader ? address : undefined;

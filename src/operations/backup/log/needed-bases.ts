@@ -8,7 +8,10 @@ interface Base {
   readonly wallMs: number;
 }
 
-/** Returns the backup from which the log is kept: the newest that is `keepMs` older than the latest, or else the oldest. */
+/**
+ * Returns the backup from which the log is retained: the newest backup that is at least `keepMs` older than the latest,
+ * or else the oldest backup.
+ */
 export function oldestBase<Backup extends Base>(
   backups: readonly Backup[],
   keepMs: number,
@@ -43,8 +46,8 @@ export function neededBases<Backup extends Base>(
 }
 
 /**
- * Returns what a lost log needs of the cluster's own history: the full backup from which it is replayed, and the segments
- * in between.
+ * Returns the files of the cluster's own history that are needed to restore the log of a lost history: the full backup
+ * from which that log is replayed, and the segments in between.
  *
  * @param backups - in log order
  */
@@ -61,7 +64,8 @@ export function neededForLostLog<Backup extends Base, Segment extends LogSpan>(
   for (const { afterIndex, lastIndex } of unbrokenSpans(lost)) {
     const fromIndex = all.findLast((span) => span.afterIndex <= afterIndex)?.afterIndex ?? afterIndex;
     const connected = backups.filter(({ index }) => fromIndex <= index && index <= lastIndex);
-    // A range's first full backup may be ahead of its recorded segments.
+    // Prefer the last backup before the lost log. There may be none, because a range's first full backup can be ahead
+    // of its recorded segments.
     const base = connected.findLast(({ index }) => index <= afterIndex) ?? connected[0];
     if (base === undefined) continue;
     bases.push(base);

@@ -1,4 +1,7 @@
-/** Keeps a restore from mixing, or choosing between, the two histories of a cluster that was rolled back. */
+/**
+ * A cluster that was rolled back has two histories with the same log indexes. These checks keep a restore from mixing
+ * them, or from silently choosing one.
+ */
 
 import type { Entry } from '../../../core/raft/entry.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
@@ -21,7 +24,8 @@ interface Conflict {
 }
 
 /**
- * Checks that a chunk that reaches a state's position has the history of that state.
+ * Checks that a chunk and a state belong to the same history, by comparing their command digests at the state's log
+ * position. Does nothing if the chunk is from another cluster, or does not cover that position.
  *
  * @param paths - the files that the state and the chunk come from
  * @throws OperationError AMBIGUOUS_HISTORY
@@ -43,7 +47,11 @@ export function requireSameHistory(
   if (digestsDiffer(state.commandDigest, digestInChunk(chunk, index))) throw twoHistories(paths, index);
 }
 
-/** Checks that full backups have the history of the segments. @throws OperationError AMBIGUOUS_HISTORY */
+/**
+ * Checks that full backups belong to the same history as the segments that cover their log positions.
+ *
+ * @throws OperationError AMBIGUOUS_HISTORY
+ */
 export async function requireMatchingBackups(
   backups: readonly FullBackup[],
   segments: readonly SegmentFile[],
@@ -58,8 +66,8 @@ export async function requireMatchingBackups(
 }
 
 /**
- * Checks that overlapping segments agree up to the moment that a replay has reached. They may differ before a full backup
- * that was taken after the rollback, since that belongs to the history which has continued.
+ * Checks that overlapping segments agree up to the moment that a replay has reached. Segments may differ before a full
+ * backup that was taken after the rollback, because that backup belongs to the history that has continued.
  *
  * @param base - the full backup from which the replay started
  * @throws OperationError AMBIGUOUS_HISTORY
@@ -70,11 +78,12 @@ export async function requireMatchingSegments(
   segments: readonly SegmentFile[],
   reader: SegmentReader,
 ): Promise<void> {
-  // If the replay has stopped at a time, the next entry of the other history may be earlier.
+  // If the replay has stopped at a time and not at a revision, check one more entry: in the other history, that entry
+  // may be before the target time.
   const upTo = header.position.index + (header.revision < target.revision ? 1 : 0);
   for (const [one, other] of overlappingPairs(segments.filter(({ afterIndex }) => afterIndex < upTo))) {
     const isBeforeBase = Math.min(one.lastIndex, other.lastIndex) <= base.position.index;
-    // The logs of two plans overlap from beginning to end.
+    // The logs of two plans overlap from beginning to end, so comparing them before the base would read both in full.
     if (isBeforeBase && one.files !== other.files) continue;
     const conflict = await findConflict(one, other, reader);
     if (conflict === undefined || conflict.index > upTo || Math.min(...conflict.wallMs) > target.wallMs)

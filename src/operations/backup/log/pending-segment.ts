@@ -36,11 +36,14 @@ export class PendingSegment {
   /** The latest state that the entries are known to reach. */
   get point(): RecoveryPoint | undefined {
     if (this.#revision === undefined || this.#wallMs === undefined) return undefined;
-    // Further commands may have the same time as the last one.
+    // Subtract 1 ms, because later commands that are not in this segment may have the same time as its last command.
     return { revision: this.#revision, wallMs: Math.max(0, Math.floor(this.#wallMs) - 1) };
   }
 
-  /** Whether the next chunk follows other entries than those that were read, because the cluster was rolled back meanwhile. */
+  /**
+   * Whether the next chunk continues a different history than the entries read so far, which means that the cluster was
+   * rolled back meanwhile.
+   */
   divergesFrom({ header }: LogChunk): boolean {
     return digestsDiffer(header.commandDigest, this.#commandDigest);
   }

@@ -1,7 +1,7 @@
 import type { BackupsClient } from '../backups-client.ts';
 import type { PendingSegment } from './pending-segment.ts';
 
-/** Time in ms for one report. If it fails, the next report covers its segment too. */
+/** Timeout in ms for one report. A failed report is not retried, because the next report covers its segment too. */
 const REPORT_TIMEOUT_MS = 10_000;
 
 /** Reports stored segments without waiting, so that the last entries are shipped even if the cluster has lost its quorum. */

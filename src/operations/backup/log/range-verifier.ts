@@ -26,7 +26,10 @@ export interface Gap {
   readonly previousTo?: RecoveryPoint;
 }
 
-/** A listing of the segments is followed by a pause of this many times its duration, since there may be very many. */
+/**
+ * The next listing of the segments is due after this many times the duration of the last, since listing very many
+ * segments is expensive.
+ */
 const LISTING_PAUSE_FACTOR = 100;
 
 /** Verifies the ranges of one plan at one destination, and corrects the cluster's record of them. */
@@ -35,7 +38,10 @@ export class RangeVerifier {
   readonly #inventory: Inventory;
   readonly #nowMs: () => number;
   #listingDueMs = -Infinity;
-  /** The open range as an earlier check saw it, while a lagging listing does not show all those segments. */
+  /**
+   * The open range as an earlier check saw it. A lagging listing may never catch up with a growing range, so this
+   * earlier state counts as verified once a listing shows all its segments.
+   */
   #awaited: LogRange | undefined;
 
   /** @param nowMs - a monotonic clock */
@@ -51,13 +57,14 @@ export class RangeVerifier {
   }
 
   /**
-   * Returns why the open range cannot be continued, if it cannot. Throws if the files could not be checked, since they may
-   * still be there. The cluster learns of either outcome.
+   * Returns a gap if the open range cannot be continued. Throws if the files could not be checked, since that does not
+   * prove that they are missing. Both outcomes are recorded in the cluster.
    */
   async verify(cluster: ClusterDescription, plan: string, signal: AbortSignal): Promise<Gap | undefined> {
     const call = { timeoutMs: Infinity, signal };
     const { version } = cluster;
-    // The cluster records a file after it is stored, and its pruning before it is deleted.
+    // The records are read before and after examining the files. The cluster records a file after it is stored, and its
+    // pruning before it is deleted. So a file that both reads include must exist.
     const before = await this.#backups.list(call);
     const names = new BackupNames(lineageOf(cluster, before), plan);
     const location = sanitizeText(this.#inventory.place);
@@ -73,6 +80,7 @@ export class RangeVerifier {
     for (const [range, finding] of findings) {
       const { id, from, afterIndex, isOpen } = range;
       const now = after.find((each) => each.id === id);
+      // Skip a range that was pruned or corrected meanwhile, because its finding is outdated.
       if (now?.afterIndex !== afterIndex || now.from?.wallMs !== from?.wallMs) continue;
       if (finding instanceof Error) await this.#reportFailure(range, finding, version, call);
       else await this.#report(range, finding, version, call);
@@ -93,6 +101,7 @@ export class RangeVerifier {
       ({ fault, place }) => fault === undefined && place === sanitizeText(inventory.place),
     );
     await inventory.check(() => Promise.resolve(list));
+    // The mount is checked before and after listing, because an unmounted disk would look as if all files were missing.
     const listed = await inventory.backups(names);
     const found = await findBases(inventory, listed, runs);
     const survey = { ...found, inventory, runs, listed, spans: await this.#listSpans(inventory, names) };
@@ -134,7 +143,7 @@ export class RangeVerifier {
       await this.#backups.checkLog({ id, fault: describeError(error) }, call);
   }
 
-  /** Returns undefined if no listing is due. */
+  /** Lists the segments, and merges them into spans. Returns undefined if no listing is due. */
   async #listSpans(inventory: Inventory, names: BackupNames): Promise<readonly LogSpan[] | undefined> {
     const beganMs = this.#nowMs();
     if (beganMs < this.#listingDueMs) return undefined;
@@ -144,7 +153,10 @@ export class RangeVerifier {
   }
 }
 
-/** Returns undefined if the range claims no more than was found. */
+/**
+ * Returns what a range can really restore; undefined if its record claims no more than was found. An empty result means
+ * that it can restore nothing.
+ */
 function correctionOf(
   range: LogRange,
   { from, missing }: Finding,

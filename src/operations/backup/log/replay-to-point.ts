@@ -24,7 +24,7 @@ export interface RestorePoint {
   readonly isLatest: boolean;
   /** Paths of the modules with custom state machines. */
   readonly modules: readonly string[];
-  /** By default, the destination must leave no doubt about the lineage. */
+  /** The lineage to restore. Without it, the restore fails if the files at the destination are ambiguous. */
   readonly cluster?: LineageChoice;
 }
 
@@ -113,7 +113,8 @@ export async function loadBase(
     });
     const bases = basesOf(source, history, before);
     const loaded = await loadFirstIntact(bases, before, { ...point, target }, options);
-    // A backup that is later in time but earlier in the log is the sign of a rollback.
+    // A backup that is later in time than the base, but earlier in the log, indicates a rollback. Check that such
+    // backups belong to the same history as the segments.
     const later = history.backups.filter(
       (each) => precedes(each, before) && each.takenMs > loaded.replay.header.takenMs,
     );
@@ -144,7 +145,7 @@ function basesOf(
   const usable = backups.filter((backup) => precedes(backup, moment));
   if (usable.length > 0)
     return usable.sort((one, other) => other.position.index - one.position.index).map(({ path }) => path);
-  // Opening a backup that could not be read reports why.
+  // Return the unreadable backups instead of failing here: the caller opens one, and so reports why it is unreadable.
   const others = unread.filter(({ header }) => header !== undefined).map(({ path }) => path);
   if (others.length > 0) return others.toSorted();
   const oldest = backups.at(-1);
@@ -174,7 +175,7 @@ async function loadFirstIntact(
   }
 }
 
-/** Refuses to call a state the latest if a backup that could not be read may have a later one. */
+/** For `--latest`: throws if a backup that could not be read may have a later state than the replay has reached. */
 async function requireLatest(
   { base, replay, skipped }: LoadedBase,
   { storage }: BackupReading,
@@ -211,11 +212,15 @@ export async function replaySegments(loaded: LoadedBase, options: BackupReading)
   try {
     await applySegments(loaded, options);
   } finally {
+    // This also runs after a failed replay. If two histories caused the failure, that error replaces it.
     await requireMatchingSegments(replay, base, segments, new SegmentReader(options));
   }
 }
 
-/** Segments may overlap, so another may replace one that is damaged or unreadable. */
+/**
+ * Applies the segments in order. A damaged or unreadable segment fails the replay only if no overlapping segment covers
+ * its entries.
+ */
 async function applySegments({ replay, base, segments }: LoadedBase, options: BackupReading): Promise<void> {
   let previous = base;
   const reader = new SegmentReader(options);

@@ -20,7 +20,7 @@ const NAME = /^(kvorum-.+-[0-9a-f]{8}-)(\d{16})-(\d{16})(?:-[0-9a-f]{12})?\.log(
 /**
  * Returns a segment's file name, which has the indexes of its first and last entry. Names sort in log order.
  *
- * @param digest - hexadecimal digits that tell it from another segment with the same indexes
+ * @param digest - hexadecimal digits that distinguish it from another segment with the same indexes
  */
 export function segmentName(
   { files, afterIndex, lastIndex }: Omit<SegmentFile, 'path'>,

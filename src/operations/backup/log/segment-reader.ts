@@ -37,7 +37,7 @@ export class SegmentReader {
     for (const next of following(bytes.length < LARGE_SEGMENT_BYTES ? READ_AHEAD : 1)) {
       if (this.#ahead.has(next)) continue;
       const loading = this.#load(next);
-      // A failure counts only if the segment is needed.
+      // Prevent an unhandled rejection. The failure is thrown later, if this segment is read.
       loading.catch(() => undefined);
       this.#ahead.set(next, loading);
     }

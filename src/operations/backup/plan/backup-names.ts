@@ -36,12 +36,16 @@ export class BackupNames {
     return this.#clusterNumberHex === undefined ? this.#prefix : `${this.#prefix}${this.#clusterNumberHex}-`;
   }
 
-  /** Whether this is the start of the plan's names, now or under a former cluster number. */
+  /** Whether `files` is the prefix of this plan's file names, under the current or a former cluster number. */
   hasPrefix(files: string): boolean {
     return files.slice(0, -'00000000-'.length) === this.#prefix && hasFileName(this.generation, files);
   }
 
-  /** @param slotMs - time at which the backup is due */
+  /**
+   * Returns the file name of a backup.
+   *
+   * @param slotMs - time at which the backup is due
+   */
   nameAt(slotMs: number): string {
     const stamp = new Date(slotMs).toISOString().replaceAll(/[:-]|\.\d+/g, '');
     return `${this.prefix}${stamp}${this.#suffix}`;

@@ -42,7 +42,7 @@ export interface BackupTarget {
   readonly place: string;
   /** Public keys to which everything at the destination is encrypted. */
   readonly recipients: Recipients;
-  /** See `fingerprintOf`. */
+  /** A hash of the destination and its recipients; see `fingerprintOf`. */
   readonly fingerprint: string;
   /** The files at the destination. Absent if it cannot be inspected. */
   readonly inventory?: Inventory;

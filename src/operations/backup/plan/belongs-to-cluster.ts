@@ -12,8 +12,9 @@ export type StoredRun = Pick<BackupReport, 'file' | 'bytes' | 'revision'>;
 
 /**
  * Whether a backup belongs to this cluster. A backup without a cluster number qualifies only if this cluster has a
- * record of it, because another cluster with the same id may have written the file. The header of an encrypted or archived
- * backup cannot be read here, so the cluster number in its name decides. Returns the error if any other cannot be read.
+ * record of it, because another cluster with the same id may have written the file. The header of an encrypted or
+ * archived backup cannot be read here, so the cluster number in its name decides. If the header is unreadable for
+ * another reason, returns that error.
  */
 export async function belongsToCluster(
   { storage, place: directory }: Inventory,

@@ -5,22 +5,25 @@ import type { Inventory } from './inventory.ts';
 
 /** What decides the name of a new backup. Times are in ms since 1970. */
 export interface SlotChoice {
-  /** Undefined for a backup outside the schedule. */
+  /** Time at which the backup was due; undefined for a backup outside the schedule. */
   readonly dueMs: number | undefined;
   readonly nowMs: number;
-  /** The times in the names that the cluster knows. */
+  /** The times in the backup names that the cluster has recorded or reserved. */
   readonly usedMs: ReadonlySet<number | undefined>;
   readonly names: BackupNames;
-  /** Undefined if the destination cannot be inspected. */
+  /** The files at the destination; undefined if it cannot be inspected. */
   readonly inventory: Inventory | undefined;
 }
 
-/** A backup that starts more than this many ms late may repeat one that the cluster has lost in a rollback. */
+/**
+ * A backup that starts more than this many ms late may repeat a backup whose record was lost in a rollback. If the
+ * destination cannot be inspected, it therefore gets a new name.
+ */
 const LATE_MS = 60_000;
 
 /**
- * Returns the time that names a new backup, so that it replaces none: the time at which it was due, or else the current
- * second, or the next free one.
+ * Returns the time for a new backup's name, such that no existing backup is overwritten: the time at which it was due,
+ * or else the first unused second from the current time on.
  */
 export async function chooseSlot(choice: SlotChoice): Promise<number> {
   const { dueMs, nowMs } = choice;
@@ -30,7 +33,10 @@ export async function chooseSlot(choice: SlotChoice): Promise<number> {
   return timeMs;
 }
 
-/** Asks for the file itself, since a listing may lag. Returns undefined if the destination does not say. */
+/**
+ * Whether a backup with this time exists, encrypted or not. Requests the file directly, since a listing may lag.
+ * Returns undefined if the destination cannot be inspected, or denies the request.
+ */
 async function isTaken(
   timeMs: number,
   { usedMs, names, inventory }: SlotChoice,

@@ -21,7 +21,7 @@ export class InputChannel {
   /** Returns undefined on Windows, which has no Unix domain sockets in Node.js. */
   static async open(): Promise<InputChannel | undefined> {
     if (!HAS_UNIX_SOCKETS) return undefined;
-    // Only this user can enter the directory, and so connect.
+    // `mkdtemp` creates a private directory, so no other user can connect to the socket.
     const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
     const path = join(directory, 'in');
     const server = createServer({ pauseOnConnect: true, allowHalfOpen: true });
@@ -36,10 +36,11 @@ export class InputChannel {
     }
   }
 
-  /** Call this after the writer was ended, and the child has exited. */
+  /** Whether the child has left input unread. Call this only after the writer was ended and the child has exited. */
   async hasUnread(): Promise<boolean> {
     if (this.writer.writableLength > 0) return true;
-    // The child has made the reading end blocking, so a read must find data or the end.
+    // The child has put the reading end into blocking mode. Close the writer first, so that the read finds data or the
+    // end of the stream, and does not block this process.
     if (!this.writer.writableFinished) await once(this.writer, 'finish');
     this.writer.destroy();
     return (await this.reader[Symbol.asyncIterator]().next()).done !== true;

@@ -13,7 +13,10 @@ import { type BackupStorage, childPath, isAccessFailure, placeOf } from '../stor
 import type { BackupNames } from './backup-names.ts';
 import { sanitizeText } from './report-text.ts';
 
-/** A full backup's position in the log. It has a file of its own, because an encrypted backup cannot be read here. */
+/**
+ * A full backup's position in the log. It is stored in a separate file, because the backup process has no private key
+ * to read an encrypted backup's header.
+ */
 export interface BackupLabel extends RecoveryPoint {
   readonly index: Index;
 }
@@ -64,7 +67,8 @@ export class Inventory {
     return this.storage.check(this.place, async () => {
       const { good, runs, retentions = [] } = await list();
       const [host, location] = [hostname(), this.place].map(sanitizeText);
-      // Releases that recorded no retention policy left no marker either, so their directory may be empty.
+      // A release that recorded no retention policy wrote no marker file either. Its directory may be empty although
+      // the disk is mounted, so its runs do not count.
       const isMarked = (plan: string): boolean => retentions.some((each) => each.plan === plan);
       return [...good, ...runs].some(
         (run) => run.fault === undefined && run.host === host && run.place === location && isMarked(run.plan),
@@ -89,7 +93,10 @@ export class Inventory {
     return segmentsAmong(this.logPlace, listed).filter(({ files }) => names.hasPrefix(files));
   }
 
-  /** Returns the labelled ones of these backups in log order, and those whose label is damaged or cannot be read. */
+  /**
+   * Reads the labels of these backups. Returns the labelled backups in log order, and a failure for each label that is
+   * damaged or unreadable.
+   */
   async bases(
     backups: readonly { readonly file: string }[],
   ): Promise<{ readonly bases: readonly LogBase[]; readonly failures: readonly FileFailure[] }> {
@@ -103,7 +110,10 @@ export class Inventory {
     return { bases: bases.sort((one, other) => one.index - other.index), failures };
   }
 
-  /** Asks for a backup. It is `broken` if it is missing, or its size is not the one that a good run has recorded. */
+  /**
+   * Checks a backup's file without reading it. The backup is `broken` if the file is missing, or its size differs from
+   * the size that a good run has recorded.
+   */
   async examine(
     file: string,
     runs: readonly Pick<BackupReport, 'file' | 'bytes'>[],
@@ -115,7 +125,7 @@ export class Inventory {
     return status.isArchived === true ? 'archived' : 'intact';
   }
 
-  /** Returns the error if the label is damaged or cannot be read. */
+  /** Reads a backup's label. Returns undefined if there is none, and an error if it is damaged or unreadable. */
   async readLabel(file: string): Promise<BackupLabel | Error | undefined> {
     const path = this.labelPath(file);
     const stored = await this.storage.readWhole(path).catch(returnAccessFailure);

@@ -21,7 +21,7 @@ export class PipeTarget implements BackupTarget {
   readonly recipients: Recipients;
   readonly fingerprint: string;
   readonly #command: UserCommand;
-  /** Keeps the name of an encrypted segment from revealing anything about its content. */
+  /** Random HMAC key for the digest in a segment's name, so that the name reveals nothing about encrypted content. */
   readonly #digestKey = randomBytes(32);
 
   constructor(command: UserCommand, recipients: Recipients = []) {
@@ -60,7 +60,10 @@ export class PipeTarget implements BackupTarget {
     });
   }
 
-  /** A rolled-back cluster repeats its indexes, and a pipe cannot be inspected. So only a retry may overwrite a segment. */
+  /**
+   * Pipes a segment to the command, under a name that includes a digest of its content. A rolled-back cluster reuses
+   * log indexes, and a pipe cannot be inspected. Without the digest, a new segment could overwrite the lost history.
+   */
   storeSegment(task: SegmentTask): Promise<void> {
     const { chunks, isCompressed, signal } = task;
     const digest = chunks

@@ -18,7 +18,7 @@ export const DEFAULT_RETENTION: RetentionPolicy = {
 export const DEFAULT_HOURLY = 24;
 
 /**
- * Returns a plan's policy. A rule that is given replaces the recorded one, and all others stay.
+ * Returns a plan's retention policy: the recorded or default rules, with the overrides applied.
  *
  * @param everyMs - the interval between the plan's backups
  */

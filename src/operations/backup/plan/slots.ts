@@ -58,6 +58,7 @@ export interface SlotRun {
  * @param sinceMs - when the schedule took effect; earlier slots need no backup
  */
 export function isDue({ slotMs, nextMs }: Slot, goodRuns: readonly SlotRun[], sinceMs: number): boolean {
+  // A schedule that took effect after this slot was stored under a clock that ran ahead, and must not delay backups.
   const wasAhead = sinceMs > nextMs;
   if (slotMs < sinceMs && !wasAhead) return false;
   let earliestMs = Infinity;

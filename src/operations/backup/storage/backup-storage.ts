@@ -39,11 +39,11 @@ export interface FileStatus {
 
 export interface WriteOptions {
   readonly signal: AbortSignal;
-  /** Receives what was stored. If it throws BACKUP_CORRUPT, the file does not stay. */
+  /** Receives the stored bytes, as they are read back. If it throws BACKUP_CORRUPT, the file is deleted. */
   readonly verify?: (stored: AsyncIterable<Uint8Array>) => Promise<void>;
 }
 
-/** Returns the one spelling of a directory by which the cluster records it. */
+/** Returns the canonical form of a directory or S3 address, under which the cluster records it. */
 export function placeOf(directory: string): string {
   return isS3Address(directory)
     ? `s3://${directory.slice('s3://'.length).replace(/\/+$/, '')}`
@@ -70,7 +70,10 @@ export function isDenial(error: unknown): boolean {
   return systemCode(error) === 'S3_DENIED' || systemCode(error) === 'EACCES';
 }
 
-/** Returns a failure with the code and the advice of a storage's failure, and another message. */
+/**
+ * Wraps a storage's error in an error with a new message. An OperationError keeps its code and advice; any other error
+ * becomes DISK_FAILED.
+ */
 export function accessFailure(cause: Error, message: string, advice = ''): Error {
   if (cause instanceof OperationError)
     return new OperationError(cause.code, message, `${cause.advice} ${advice}`.trim());

@@ -9,7 +9,7 @@ import { trySyncDirectory } from '../../../lib/platform/sync-directory.ts';
 import { writeSynced } from '../write-synced.ts';
 import { type BackupStorage, type FileStatus, isDamage, type WriteOptions } from './backup-storage.ts';
 
-/** Ends the name of a file that is still being written. */
+/** Suffix of the name of a file that is still being written. */
 export const DRAFT_SUFFIX = '.partial';
 
 /** Backups in a file system. Only complete files appear under their final name. */
@@ -69,12 +69,13 @@ export class DiskStorage implements BackupStorage {
       },
       {
         draft: path + DRAFT_SUFFIX,
-        // A backup that could not be read back may be good, and the cluster's last one. The next backup deletes it.
+        // Keep a complete draft that could not be read back: it may be intact, and the last backup that the cluster
+        // ever produces. The next backup deletes it.
         keepsDraft: (error) => isComplete && verify !== undefined && !isDamage(error),
         verify: async (draft) => {
           isComplete = true;
           await verify?.(this.read(draft, signal));
-          // Another process may have taken over the lock, so the file must not get its final name.
+          // If the signal is aborted, another process may hold the lock, so the file must not get its final name.
           signal.throwIfAborted();
         },
       },

@@ -23,7 +23,7 @@ export type S3Request<Result> = (
 ) => Promise<Result>;
 
 const CONNECT_TIMEOUT_MS = 5_000;
-/** Time in ms without a byte after which an attempt fails. Within these limits, it is the retry budget. */
+/** Bounds in ms of the socket idle timeout, after which an attempt fails. Within them, it equals the retry budget. */
 const IDLE_TIMEOUT_MS = { min: 1_000, max: 30_000 } as const;
 const BACKOFF_MS = { min: 100, max: 5_000 } as const;
 const SOCKETS_MAX = 50;
@@ -42,7 +42,7 @@ export class S3Connection {
 
   /** @throws OperationError CONFIG_INVALID */
   static async open(): Promise<S3Connection> {
-    // The SDK would take an empty variable, as Docker Compose sets for a missing one, for a value.
+    // Docker Compose sets a missing variable to an empty string, which the SDK would treat as a value.
     for (const [name, value] of Object.entries(process.env))
       if (name.startsWith('AWS_') && value === '') Reflect.deleteProperty(process.env, name);
     // The SDK is bundled, so its warning about the Node.js versions of its later releases does not concern users.
@@ -58,21 +58,23 @@ export class S3Connection {
       region: await config.region().catch(() => process.env['AWS_DEFAULT_REGION'] ?? 'us-east-1'),
       followRegionRedirects: true,
       forcePathStyle: addressing === undefined ? isCustom : addressing === 'path',
-      // Not every service knows the newer checksums, but all verify `Content-MD5`.
+      // Not every S3 service supports the SDK's newer checksums. Uploads send `Content-MD5` instead, which all verify.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       maxAttempts: 1,
       requestHandler: {
         connectionTimeout: CONNECT_TIMEOUT_MS,
         socketTimeout: Math.min(Math.max(retryBudgetMs, IDLE_TIMEOUT_MS.min), IDLE_TIMEOUT_MS.max),
-        // Given only an agent's options, the SDK would send large uploads without them.
+        // Pass an agent and not just its options, because the SDK would ignore the options for large uploads.
         ...(ca !== undefined && { httpsAgent: new Agent({ ca, keepAlive: true, maxSockets: SOCKETS_MAX }) }),
       },
     });
   }
 
   /**
-   * @param retries - those of earlier requests that belong to the same attempt, as when a download resumes
+   * Sends a request, and retries it after transient failures.
+   *
+   * @param retries - the retry budget, which requests share when a download resumes
    * @throws OperationError as `s3Error` returns it; the signal's reason
    */
   async send<Result>(
@@ -113,6 +115,7 @@ export class S3Connection {
 
   /** Reads the credentials again. Resolves to whether they differ from the rejected ones. */
   async #renew(rejected: S3Client): Promise<boolean> {
+    // A concurrent request has already renewed the credentials.
     if (rejected !== this.#client) return true;
     const fresh = new S3Client({ ...this.#config, systemClockOffset: rejected.config.systemClockOffset });
     const [before, now] = await Promise.all([rejected, fresh].map(describeCredentials));

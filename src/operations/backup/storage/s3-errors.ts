@@ -29,7 +29,7 @@ const KMS: Diagnosis = [
   'Check KVORUM_S3_SSE_KMS_KEY_ID, and the state and the policy of that KMS key.',
 ];
 
-/** By the code of S3's error, the name of the SDK's, or the code of Node.js's. */
+/** The diagnoses of known errors, by S3's error code, the SDK's error name, or the error code of Node.js. */
 const DIAGNOSES: ReadonlyMap<string, Diagnosis> = new Map(
   Object.entries<Diagnosis>({
     InvalidAccessKeyId: CREDENTIALS,
@@ -84,7 +84,7 @@ export type S3Action = keyof typeof DENIED;
 export function s3Error(action: S3Action, path: string, error: unknown): S3Error {
   const [code, advice] = diagnose(error, action);
   const { name = '' } = error as RequestError;
-  // The response to a HEAD request has no body, and so no message.
+  // The response to a HEAD request has no body, so the SDK's error has no useful message. Report the status instead.
   const reason = name.startsWith('Unknown') ? `HTTP status ${statusOf(error)}` : errorMessage(error) || name;
   return new S3Error(code, `${action} ${path} failed: ${reason}`, advice);
 }

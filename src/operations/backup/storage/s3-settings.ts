@@ -7,9 +7,9 @@ import { readDuration } from '../../../lib/text/duration.ts';
 export interface S3Settings {
   /** Time in ms for which a request is retried, counted from its first failure. */
   readonly retryBudgetMs: number;
-  /** Undefined chooses `path` for a custom endpoint, which seldom has a host name for each bucket. */
+  /** The addressing style. If undefined, a custom endpoint uses `path`, since it seldom has a host name per bucket. */
   readonly addressing: 'path' | 'virtual' | undefined;
-  /** Parameters of each upload. */
+  /** The server-side encryption parameters of each upload. */
   readonly encryption: {
     readonly ServerSideEncryption: 'AES256' | 'aws:kms' | 'aws:kms:dsse' | undefined;
     readonly SSEKMSKeyId: string | undefined;

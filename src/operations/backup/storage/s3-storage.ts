@@ -142,7 +142,8 @@ export class S3Storage implements BackupStorage {
     try {
       await verify?.(storage.read(path));
     } catch (error) {
-      // A file that could not be read back may be good. If the bucket forbids deletion, a restore skips a damaged one.
+      // Delete only a damaged file, since a file that could not be read back may be intact. If the bucket forbids
+      // deletion, the damaged file stays, and a restore skips it.
       if (isDamage(error)) await storage.remove(path).catch(() => undefined);
       throw error;
     }
@@ -155,13 +156,13 @@ export class S3Storage implements BackupStorage {
     );
   }
 
-  /** A bucket cannot be unmounted, so only the check that it exists sends a request. */
+  /** Checks that the bucket exists. With `wasUsed`, the caller asks for a mount check, which a bucket does not need. */
   async check(directory: string, wasUsed?: () => Promise<boolean>): Promise<void> {
     if (wasUsed === undefined) await this.isDirectory(directory);
   }
 
   /**
-   * Yields the pages of a listing, of which any may be empty. Only `IsTruncated` marks the last one.
+   * Yields the pages of a listing. Any page may be empty, so only `IsTruncated` shows whether another follows.
    *
    * @throws S3Error CONFIG_INVALID if the service does not lead to the last page
    */
@@ -210,7 +211,8 @@ export class S3Storage implements BackupStorage {
         s3
           .send(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts } }), call)
           .catch(async (error: unknown) => {
-            // An attempt whose response was lost may have completed the upload.
+            // An earlier attempt whose response was lost may have completed the upload. The retry then fails with
+            // NoSuchUpload, although the object exists with the right size.
             if ((error as Error).name !== 'NoSuchUpload' || (await this.stat(path))?.bytes !== bytes)
               throw error;
           }),

@@ -36,7 +36,7 @@ export class DocumentSubject implements UndoSubject {
   readonly #client: Client;
   readonly #call: CallOptions;
   readonly #name: string;
-  /** The definition as it was last seen: before the window, if it existed then. */
+  /** The collection's definition in the replayed state: from before the window, if the collection existed then. */
   #definition: CollectionDefinition | undefined;
   #wasDropped = false;
   /** The definition in the running cluster; undefined if the collection does not exist there. */
@@ -63,7 +63,7 @@ export class DocumentSubject implements UndoSubject {
     return readDocumentVersion(state, this.#name, keyOf(id));
   }
 
-  /** Writers store the same fields in different orders. */
+  /** Summarizes a document in its canonical form, because writers may store the same fields in different orders. */
   summarize(version: ItemVersion): VersionSummary {
     return summarizeVersion(version, Buffer.from(textOf(JSON.parse(Buffer.from(version.value).toString()))));
   }
@@ -86,6 +86,8 @@ export class DocumentSubject implements UndoSubject {
     const { result, revision } = await this.#client.machine(COLLECTION_REQUESTS).query(query, this.#call);
     const { document } = accepted<{ readonly document?: string }>(result);
     if (document === undefined) return undefined;
+    // The query does not return the document's own revision, so a transaction without writes checks whether the
+    // document is still at the known version.
     if (knownVersion !== undefined) {
       const txn = {
         kind: 'txn',

@@ -40,7 +40,7 @@ export function keySubject(kv: KvClient, call: CallOptions, prefix: string): Und
             }));
         return { kind: kind === 'condition-failed' ? 'changed' : 'done' };
       } catch (error) {
-        // The quota of one prefix must not stop the keys of the others.
+        // Refuse only this key, so that an exhausted quota of one prefix does not stop the undo for other prefixes.
         if (error instanceof StoreError && error.code === 'NO_SPACE')
           return { kind: 'refused', reason: error.message };
         throw error;

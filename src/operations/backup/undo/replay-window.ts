@@ -74,7 +74,10 @@ export async function replayWindow(options: WindowSource, changes: WindowChanges
   );
 }
 
-/** Loads a generation's oldest backup. The log before it was not shipped, so the subject must not have changed until then. */
+/**
+ * Loads a generation's oldest backup. The log between the generation's start and that backup was not shipped, so this
+ * throws unless the subject is unchanged in that period.
+ */
 async function loadFirst(
   load: (start: RecoveryTarget) => Promise<LoadedBase>,
   resumed: RecoveryPoint,

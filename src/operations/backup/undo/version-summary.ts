@@ -3,7 +3,7 @@ import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
 
 /** A version without its value, since the values of a window may not fit into memory. */
 export interface VersionSummary extends Omit<ItemVersion, 'value'> {
-  /** Two versions share it exactly if they have equal values. */
+  /** Hash of the value. Two versions have the same hash if and only if their values are equal. */
   readonly hash: string;
   /** Length of the value. */
   readonly bytes: number;
@@ -14,7 +14,11 @@ export interface StoredVersion extends VersionSummary {
   readonly read: () => Uint8Array;
 }
 
-/** @param content - the value in its canonical form */
+/**
+ * Replaces a version's value with its hash and length.
+ *
+ * @param content - the value in its canonical form
+ */
 export function summarizeVersion(
   { value, revision, expiresMs, isLeased = false }: ItemVersion,
   content: Uint8Array = value,

@@ -18,11 +18,16 @@ export class WindowChanges {
   readonly #subject: UndoSubject;
   readonly #after: RecoveryTarget;
   readonly #keepsVersions: boolean;
-  /** A window is one run of commands, even if the cluster's clock was set back. */
+  /**
+   * Whether the replay has entered the window. It is never reset, so the window stays contiguous even if the cluster's
+   * clock was set back.
+   */
   #hasBegun = false;
   /** A hash of each value that the window has written, followed by the item's id. */
   readonly #values = new Set<string>();
+  /** The ids of the items that the window has changed. */
   readonly ids: Set<string> = new Set();
+  /** Whether the window has removed all items at once, as dropping a collection does. */
   hasLostAll = false;
   /** Whether the window has changed the subject itself, such as the indexes of a collection. */
   hasOtherChanges = false;
@@ -56,6 +61,7 @@ export class WindowChanges {
     };
   }
 
+  /** Whether the window has written this value to this item at any point. */
   hasWritten(id: string, { hash }: VersionSummary): boolean {
     return this.#values.has(hash + id);
   }
