@@ -60,7 +60,7 @@ function readBinary(bytes: Buffer): ProxyHeader {
   if (command === LOCAL || (family !== TCP4 && family !== TCP6))
     return { kind: 'complete', bytes: size, address: undefined, isLocal: command === LOCAL };
   const addresses = bytes.subarray(BINARY_FIXED_BYTES, size);
-  // Two addresses and two ports.
+  // The block contains two addresses and two ports: 12 bytes for IPv4, and 36 for IPv6.
   if (addresses.length < (family === TCP4 ? 12 : 36)) return invalid('is truncated');
   const address =
     family === TCP4

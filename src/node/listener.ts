@@ -129,7 +129,8 @@ export class Listener {
       },
       (request, response) => boundary.run(request.socket, () => this.#onRequest(request, response)),
     );
-    // By default, Node.js drops the headers after the 1,000th, where a relay up to 0.20 names its caller.
+    // By default, Node.js drops all headers after the 1,000th. A relaying node of release 0.20 or earlier may put the
+    // headers that name its caller there.
     this.#server.maxHeadersCount = 0;
     this.#server.maxConnections = limits.socketsMax;
     options.tls?.share(this.#server, options, (plain, secured) => {
@@ -303,7 +304,7 @@ export class Listener {
     this.#clients.handleUpgrade(request, socket, head, (web) => {
       this.#options.onClient(web, request.socket, client);
       this.#guardFrames(web, socket);
-      // Early data takes the path of every other message, with all its checks.
+      // Early data is handled like every other message, so that it passes the same checks.
       const earlyData = headers[EARLY_DATA_HEADER];
       if (typeof earlyData === 'string') web.emit('message', Buffer.from(earlyData, 'base64'), true);
     });

@@ -115,7 +115,7 @@ export function messageRow(message: Message): FrameFields {
   const kind = MESSAGE_KINDS[message.kind];
   const head = [kind, from, to, term];
   switch (message.kind) {
-    // Every write sends these two, and spreading `head` is slow.
+    // The next two kinds list their fields without `head`, because every write sends them and spreading is slow.
     case 'append-request': {
       const { previous, commitIndex } = message;
       return [kind, from, to, term, previous.index, previous.term, commitIndex, flatEntries(message)];

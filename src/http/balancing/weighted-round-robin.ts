@@ -52,7 +52,7 @@ export class WeightedRoundRobin<T extends Instance> {
       // instance does not catch up on missed turns, and an instance whose weight has increased does not wait long.
       member.turn = Math.min(Math.max(turn, this.#now), this.#now + interval);
     }
-    // A sorted list is a heap.
+    // Build the heap by sorting, since a sorted list satisfies the heap property.
     this.#heap = candidates.members.map((_, position) => position);
     this.#heap.sort((one, other) => (isBefore(candidates, one, other) ? -1 : 1));
   }

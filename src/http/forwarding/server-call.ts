@@ -141,7 +141,7 @@ export class ServerCall implements BodyHandler, BodySink {
     if (this.isEnded) return;
     this.#exchange.reset('closed');
     const { socket } = this;
-    // An orderly close would look like the end of the body.
+    // Only the close delimits this body, so a graceful close would make the truncated body look complete.
     if (this.#isUntilClose && socket instanceof TLSSocket) socket.destroy();
     else if (this.#isUntilClose && !socket.destroyed) socket.resetAndDestroy();
     this.#close(status);

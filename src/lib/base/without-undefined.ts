@@ -6,7 +6,7 @@ export function withoutUndefined<const Fields extends object>(fields: Fields): D
   for (const name of Object.keys(fields)) {
     const value = (fields as Record<string, unknown>)[name];
     if (value === undefined) continue;
-    // An assignment to this name would set the prototype.
+    // Assigning to `__proto__` would set the prototype instead of creating a property.
     if (name === '__proto__') Object.defineProperty(defined, name, { value, enumerable: true });
     else defined[name] = value;
   }

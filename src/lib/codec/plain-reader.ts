@@ -55,7 +55,7 @@ export class PlainReader {
     this.#bytes = NO_BYTES;
     this.#copies?.end();
     if (value !== INVALID && this.#at === bytes.length) return value;
-    // This names the reason.
+    // If the encoding is malformed, `checkMsgpack` throws an error that says why.
     checkMsgpack(bytes);
     throw new RangeError('msgpack: the value is not plain');
   }

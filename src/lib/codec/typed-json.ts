@@ -114,7 +114,7 @@ export function fromTaggedValue(value: unknown): unknown {
   let count = 0;
   let tag = '';
   for (const name in fields) {
-    // Unlike `Object.hasOwn`, V8 removes this call from such a loop.
+    // V8 optimizes `hasOwnProperty` away in a `for…in` loop, but not `Object.hasOwn`.
     if (!Object.prototype.hasOwnProperty.call(fields, name)) continue;
     const field = fields[name];
     if (isObject(field)) fields[name] = fromTaggedValue(field);

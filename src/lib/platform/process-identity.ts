@@ -122,7 +122,7 @@ function observeByProc(pid: number): Observed | undefined {
 
 function observeByPs(pid: number, format: NodeJS.ProcessEnv): Observed | undefined {
   try {
-    // Loaded only now, since every client imports this module.
+    // `node:child_process` is loaded lazily, since every client imports this module.
     const { execFileSync } = process.getBuiltinModule('node:child_process');
     const options = { encoding: 'utf8', env: { ...process.env, ...format } } as const;
     const line = execFileSync('ps', ['-o', 'state=,lstart=', '-p', String(pid)], options).trim();

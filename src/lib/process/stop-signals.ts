@@ -106,7 +106,7 @@ function releaseClosedTerminalAtExit(): void {
       try {
         closeSync(file);
       } catch {
-        // The application has closed it.
+        // The application has already closed this file descriptor.
       }
     }
   });

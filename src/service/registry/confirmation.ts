@@ -72,14 +72,15 @@ function openSocket(
 }
 
 function sendHttp2(url: URL, protocol: 'h2' | 'grpc', socket: Socket, signal: AbortSignal): Readable {
-  // A session would close its socket gracefully, and so wait for a frozen instance.
+  // Destroy the socket directly: the HTTP/2 session would close it gracefully, and so wait for a frozen instance.
   signal.addEventListener('abort', () => socket.destroy());
   const session = process.getBuiltinModule('node:http2').connect(url, { createConnection: () => socket });
   const stream = session.request(
     { ':path': url.pathname, ...(protocol === 'grpc' && GRPC_HEADERS) },
     { signal },
   );
-  // The reader gets the errors that matter. The others follow the response.
+  // Errors up to the end of the response reach the code that reads the stream. Ignore later ones, which would otherwise
+  // crash the process.
   for (const emitter of [session, stream]) emitter.on('error', () => undefined);
   return protocol === 'grpc' ? stream.end(EMPTY_GRPC_MESSAGE) : stream;
 }

@@ -18,7 +18,7 @@ export class EventStreams {
     if (accept !== 'text/event-stream' || method !== 'GET') return;
     this.#open.add(response);
     response.once('close', () => this.#open.delete(response));
-    // The handler runs first, since it expects an open response.
+    // Close the stream only after the application's handler has run, since the handler expects an open response.
     if (this.#isFinished) setImmediate(() => response.destroy());
   }
 

@@ -10,7 +10,7 @@ interface ReceivedRequest extends Pick<IncomingMessage, 'headers'> {
 /** Whether a request may have come through a proxy, in which case its sender may be external. */
 export function isForwarded({ headers, rawHeaders = [], socket }: ReceivedRequest): boolean {
   if (headers['x-forwarded-for'] !== undefined || headers.forwarded !== undefined) return true;
-  // At its limit, the server may have dropped the proxy's headers.
+  // If a request reaches the server's limit on headers, the proxy's headers may have been dropped, so assume a proxy.
   const headersMax = socket.server?.maxHeadersCount ?? NODE_HEADERS_MAX;
   return headersMax > 0 && rawHeaders.length >= 2 * headersMax;
 }

@@ -46,7 +46,7 @@ export function mergeDocuments(
   for (const version of [undefined, ...new Set(table.routes.flatMap(({ api }) => api?.version ?? []))])
     for (const { service, document, operations, routes } of services) {
       const own = new Set(routes.filter(({ api }) => version === undefined || api?.version === version));
-      // One route for each way of mapping paths, since thousands of routes may share it.
+      // Keep one route for each distinct path mapping, since thousands of routes may share a mapping.
       const ways = [...new Map(Array.from(own, (each) => [each.rewrites ?? each.strip, each])).values()];
       for (const { path, method, operation } of operations)
         for (const outside of new Set(ways.flatMap((each) => clientPathsOf(each, path)))) {

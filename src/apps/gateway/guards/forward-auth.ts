@@ -97,7 +97,8 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     this.#onAdmitted = onAdmitted;
     new ForwardedCall(this.#call, this).start();
     this.#context.call.onClose(() => {
-      // A client that leaves says nothing about the instance.
+      // If the client disconnects, the instance of the authentication service has not failed, so record no result for
+      // it.
       this.#instanceId = undefined;
       this.#finish(0);
       this.#call.onReset();

@@ -88,7 +88,8 @@ function waitForGateways(
   let behind: readonly ServiceInstance[] = [];
   return poll({ delayMs: LOOKUP_INTERVAL_MS, signal: call.signal }, async () => {
     const gateways = await client.registry.lookup(GATEWAY_NAME, call);
-    // The registry removes a critical gateway after a while, although one that is cut off still runs.
+    // Keep waiting for a critical gateway that the registry has removed: it may only be cut off from the store, and
+    // still sign with the old keys.
     const expired = behind.filter(
       ({ id, status }) => status === 'critical' && !gateways.some((each) => each.id === id),
     );

@@ -102,7 +102,7 @@ function publicPath(
   const below = path.slice(inner.length);
   const isPrefixReplaced = route.rewrites === undefined || target.outer !== '' || target.inner !== '';
   const outer = isPrefixReplaced ? `${target.outer}${below}` : (clientPathsOf(route, below).at(-1) ?? below);
-  // What the gateway has not changed is for a proxy in front of it to map.
+  // Return an unchanged path without the outer prefix: mapping it is left to the proxy in front of the gateway.
   return outer === path ? path : `${outerPrefix}${outer}` || '/';
 }
 

@@ -35,7 +35,8 @@ export function requestFor(
   const rules = requestRulesOf(service, context, route);
   const url = urlAt(instance.basePath, target.url);
   const fields = serviceHeaders(call.head.fields, clientInfo, {
-    // Services prepend this prefix to their own paths, which is wrong if another one has replaced it.
+    // Services prepend the stripped prefix to their own paths. If the route has replaced the prefix with another one,
+    // the result would be wrong, so report none.
     strip: target.inner === '' ? target.outer : '',
     more: callerHeaders?.(method, url),
     revise: hideCredentials(tokenLocations, hiddenFrom(record, hidden, rules)),

@@ -82,7 +82,8 @@ function findBypassed(
 export function accessRulesOf({ name, guards: { auth, roles, scopes }, filters }: GatewayRoute): string {
   const { forwardAuth, addresses } = filters ?? {};
   if (auth.length === 0 && forwardAuth === undefined && addresses === undefined) return '';
-  // Address rules are not compared, so a route that has some differs from every other.
+  // Address rules are not compared. A route that has any includes its name instead, so it differs from every other
+  // route.
   return JSON.stringify([auth, roles, scopes, forwardAuth, addresses && name]);
 }
 
