@@ -55,7 +55,7 @@ async function commit(batch: readonly Waiting[]): Promise<void> {
     const isRefusal =
       !(error instanceof StoreError) ||
       (error.outcome === 'not-applied' && !error.retryable && error.code !== 'TIMEOUT');
-    // After a refusal each runs alone, so that it gets only its own error.
+    // If the batch was refused, retry each update alone, so that one invalid update does not fail the others.
     for (const each of batch)
       if (isRefusal && batch.length > 1) await commit([each]);
       else each.reject(error);

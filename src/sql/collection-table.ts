@@ -75,7 +75,8 @@ export class CollectionTable {
   /** Returns all columns, the key first. Its widest objects stay JSON until the table is narrow enough. */
   columns(): readonly Column[] {
     const { fields } = this.stored;
-    // No such name keeps its plain form, so that no statement gets the wrong one.
+    // SQL ignores case, so fields whose names differ only in case all get a number. If one kept its plain name, a
+    // statement that means another would silently read it.
     const usedNames = new Set(Array.from(fields.keys(), (field) => field.toLowerCase()));
     const numbered = new Map(
       [...unusableNames(fields)].sort().map((field) => [field, takeNumberedName(field, usedNames)]),
@@ -188,7 +189,8 @@ export class CollectionTable {
     const key = present(columns[0], 'a table has its key');
     const table = this.#table;
     const name = quoteName(key.name);
-    // A key that came and went may not fit the column, whose conversion would make it another key.
+    // A key that was inserted and deleted again may not fit the column's type. Skip it, since the conversion would turn
+    // it into another key.
     const values = this.stored.survey.field(key.field);
     const fitting = [...this.#changed].filter((each) =>
       values.has(typeof each === 'string' ? 'text' : Number.isSafeInteger(each) ? 'number' : 'fraction'),
@@ -208,7 +210,7 @@ function definitionOf(columns: readonly Column[]): string {
 
 /** Returns the query that converts the list of documents `$1`. */
 function selectFromList(columns: readonly Column[]): string {
-  // Only a map can have the fields of numbered columns.
+  // A numbered column has a field name that a STRUCT cannot hold, so such documents are parsed as a MAP.
   const isPlain = columns.every(({ name, field }) => name === field);
   const read = isPlain
     ? Object.fromEntries(columns.map(({ field, conversion }) => [field, conversion.read]))

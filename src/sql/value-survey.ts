@@ -188,7 +188,8 @@ export class ValueSurvey {
 
   #countFields(object: JsonObject, visit: Visit): void {
     for (const name in object) {
-      // After a skip, a new key may be one whose earlier values were not counted.
+      // Once a field has been skipped, admit no new ones: a new name may be a skipped field, whose counts would then be
+      // incomplete.
       const hasCapacity = !this.#hasSkippedFields && this.fields.size < SURVEYED_FIELDS_MAX;
       if (hasCapacity || this.fields.has(name) || visit.named.admit(name.toLowerCase()))
         this.field(name).#count(object[name], visit);

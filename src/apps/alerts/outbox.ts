@@ -80,7 +80,7 @@ export class Outbox {
   /** Removes a message that the receiver has not accepted. */
   drop(id: string): void {
     this.#waiting.delete(id);
-    // The caller may drop further messages, which must not be sent in between.
+    // Dispatch only after the caller has returned: it may drop further messages, which must not be sent first.
     queueMicrotask(() => this.#dispatch());
   }
 

@@ -20,6 +20,6 @@ export function writeStateFile(path: string | undefined, value: object | undefin
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     writeFileSync(path, JSON.stringify(value), { mode: 0o600 });
   } catch {
-    // The state is then lost at the next restart.
+    // A failed write is ignored. The state then lasts only until this process restarts.
   }
 }

@@ -30,7 +30,8 @@ export class CollectionSetup {
     const last = this.#attempts.get(client);
     const startMs = performance.now();
     if (last !== undefined && startMs < last.startMs + last.backoffMs) return last.defined;
-    // `ready()` also resolves for a user who may only read, so this write comes first.
+    // Write the definition first, to prove that this caller may build indexes. `ready()` also resolves for a read-only
+    // user, whose client would then be the one that runs the setup.
     const defined = new CollectionChannel(client.channel, this.#collection).define({ retry: true }).then(
       () => void this.#ready(client),
       () => undefined,

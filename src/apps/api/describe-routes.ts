@@ -74,7 +74,7 @@ function describe(route: ApiRoute, subject: Subject, all: readonly Subject[]): R
     JSON.parse(JSON.stringify(schema), (_, value: unknown) => {
       const name = isObject(value) ? (value[PAYLOAD_KEYWORD] as Payload | undefined) : undefined;
       if (name === undefined) return value;
-      // A transaction takes the values of every definition.
+      // A route that names no definition, such as the transaction route, accepts the payloads of all definitions.
       const owners = identifiers.length > 0 ? [subject] : all.filter(({ shapes }) => name in shapes);
       return unionOf(owners.map((owner) => payloadSchema(owner, name)));
     });

@@ -153,7 +153,7 @@ function validated(document: Fieldset, defined: DefinedCollection, { shape, warn
     warnOfDropped(document, pairItems(document, output, ANY).aligned, shape, warn);
     return output;
   } catch (error) {
-    // A column with another spelling explains a field that is missing.
+    // Warn about unknown columns even on failure, because a misspelled column may be why a field is missing.
     for (const name of Object.keys(document).filter((each) => fieldShape(shape, each).length === 0))
       warn(
         `dropped ${name}`,

@@ -67,7 +67,7 @@ export class TypeSurvey {
       if (value === null || value === '' || types.length === 0) continue;
       const isDeclared =
         this.#conversion.types.has(field) || has(fieldShape(this.#conversion.shape, field), 'text');
-      // Leading zeros show an id or a postal code.
+      // Digits with a leading zero are an id or a postal code, which must stay text.
       const mayConvert = typeof value === 'string' && !/^0\d+$/.test(value) && !isDeclared;
       this.#lookalikes.set(
         field,

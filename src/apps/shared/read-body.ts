@@ -61,7 +61,7 @@ function hasLoneSurrogate(value: unknown): boolean {
  * @throws Problem `body-too-large`
  */
 export async function readBytes(request: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  // An iterator costs more than the rest of a small request.
+  // Read a small, complete body directly, because an async iterator costs more than the rest of such a request.
   if (request.complete && request.readableLength <= bytesMax) return readBuffered(request);
   const body = request.iterator({ destroyOnReturn: false });
   const { chunks, isTooLong } = await readBounded<Uint8Array>(body, bytesMax, DRAIN_FACTOR * bytesMax);

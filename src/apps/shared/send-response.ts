@@ -34,7 +34,7 @@ function send(
   headers: Readonly<Record<string, string>>,
   text: string,
 ): void {
-  // On Node 20, a field after a spread costs microseconds.
+  // Use `Object.assign`, because on Node 20 an object literal with a field after a spread costs microseconds.
   response.writeHead(
     status,
     Object.assign({}, COMMON_HEADERS, headers, { 'content-length': Buffer.byteLength(text) }),

@@ -110,7 +110,8 @@ async function deliver(
       input: job.input.read(message.text()),
     };
   } catch (error) {
-    // If this fails too, the job returns after its visibility timeout, and the others must not wait for that.
+    // Ignore a failure to release the job: it is redelivered after its visibility timeout. Throwing would also delay
+    // the other jobs of this request until then.
     await message
       .giveBack(withoutUndefined({ reason: reasonOf(error), delayMs: retryAfterMs(attempt, error) }))
       .catch(() => undefined);
@@ -143,7 +144,8 @@ function cancelRoute(kind: 'job' | 'workflow'): ApiRoute {
           ? client.job(definitions.get(kind, name))
           : client.workflow(definitions.get(kind, name));
       const isAccepted = await runs.cancel(toJobId(id), { ...readFields(body), ...call });
-      // The read responds with 404 for an unknown ID. A caller who may not read gets the result alone.
+      // Read the run to respond with 404 if its ID is unknown. A caller without read permission gets only the result of
+      // the cancellation.
       if (!isAccepted)
         await read.handle(api).catch((error: unknown) => {
           if (error instanceof Problem) throw error;

@@ -123,7 +123,8 @@ function watchRoute(): ApiRoute {
       limits,
       waitSignal,
     }) {
-      // This read also checks the permission while a refusal can still have its status.
+      // This read also checks the permission before the stream starts. Afterwards, a denial could not set the HTTP
+      // status.
       const { revision } = await client.kv.range({ prefix }, { ...call, limit: 1, keysOnly: true });
       const after = Number(request.headers['last-event-id'] ?? requestedAfter ?? revision);
       if (after > revision) throw new Problem('revision-gone', `the store is only at revision ${revision}`);
@@ -171,7 +172,7 @@ async function sendChanges(
   }: { readonly prefix: string; readonly after: number; readonly heartbeatMs: number },
 ): Promise<void> {
   let sent = after;
-  // Some libraries deliver an event without data, and would call it `message`.
+  // Name the event: some client libraries deliver an event without data, and would report an unnamed one as `message`.
   const sendPosition = (): void => void stream.send([{ event: 'heartbeat', id: String(sent) }]);
   const heartbeat = setInterval(sendPosition, heartbeatMs);
   sendPosition();

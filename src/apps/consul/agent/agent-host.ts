@@ -27,7 +27,7 @@ export class AgentHost {
   async setMaintenance(reason: string | undefined): Promise<void> {
     await this.#persist(reason);
     this.#maintenance = reason;
-    // A concurrent write may have stored the former mode.
+    // Persist again: while the first write was pending, `leaveFormerNames` may have stored the previous mode.
     await this.#persist(reason).catch(() => undefined);
   }
 

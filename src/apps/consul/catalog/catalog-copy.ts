@@ -143,7 +143,7 @@ export class CatalogCopy {
 async function readCopy(file: string): Promise<Saved | undefined> {
   try {
     const saved = JSON.parse(await readFile(file, 'utf8')) as Saved;
-    // Damaged instances must throw here, and not in the catalog that is served.
+    // Fill a throwaway catalog first, so that damaged instances throw here and not in the catalog that is served.
     new Catalog().fill(saved.instances, saved.revision);
     return saved.version === VERSION && Array.isArray(saved.endpoints) ? saved : undefined;
   } catch {

@@ -109,7 +109,7 @@ export class Zone {
   async answer(name: string, type: string): Promise<DnsAnswer> {
     const { isLive } = this.#options.catalog;
     const response = await this.#buildResponse(name, type);
-    // Resolvers cache that a name does not exist, which the copy on disk cannot prove.
+    // The catalog on disk may lack names that exist. Respond with SERVFAIL, because resolvers would cache NXDOMAIN.
     if (!isLive && response.rcode === RCODES.noName) return { rcode: RCODES.failed, items: EMPTY };
     const record = response.items[0]?.record;
     if (record?.type !== 'CNAME' || !['A', 'AAAA', 'ANY'].includes(type)) return response;

@@ -71,7 +71,7 @@ async function register(request: ConsulRequest, dependencies: ConsulDependencies
   await scopes.admit('put', request, fields);
   const headers = warnOfMesh(objectIn(fields, 'service'), requested, dependencies);
   const definition = withChecksOf({ ...requested, checks: inherited }, requested);
-  // The inherited checks are known only now, and may displace others too.
+  // Authorize again: the inherited checks are known only now, and may displace checks of other services.
   await requireAll(() => toWrite(agent.changedBy(definition)), request, dependencies);
   await agent.register(definition);
   for (const { check, other } of foreign) await agent.addCheck(check, other.id, requested.node);

@@ -105,7 +105,8 @@ export async function blockingQuery(
   // The caller's index may come from another agent and exceed the topic's index here. Return the larger one,
   // because a decreasing index would make the caller start over.
   const seen = index !== undefined && index <= catalog.revision ? index : 1;
-  // An index from after the read could cover a change that the body lacks.
+  // Take the index before the read. A later index could cover a change that the body lacks, and the caller's next
+  // blocking query would miss that change.
   const latest = Math.max(seen, catalog.indexOf(topic));
   return {
     body: await read(await chooseCatalog(request, dependencies, /^service\/(.*)/s.exec(topic)?.[1])),

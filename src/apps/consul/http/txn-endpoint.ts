@@ -72,7 +72,8 @@ async function admitScopes(
   const bodies = operations.map(({ fields }) => fields);
   scopes.check(request, ...bodies);
   const writes = operations.filter(({ verb }) => !READS.has(verb));
-  // A put must not record the name for a delete beside it.
+  // Admit deletes first. A put records the first scope name that it sees, and a delete in the same transaction would
+  // otherwise pass the check against that new name.
   for (const kind of ['delete', 'put'] as const) {
     const some = writes.filter(({ verb }) => verb.startsWith('delete') === (kind === 'delete'));
     if (some.length > 0) await scopes.admit(kind, request, ...some.map(({ fields }) => fields));

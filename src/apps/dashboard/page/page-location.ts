@@ -75,7 +75,7 @@ export function followLocation(onChange: (location: PageLocation) => void): void
       event.button === 0 && !event.ctrlKey && !event.metaKey && !event.shiftKey && !event.altKey;
     if (!isPlain || !address.startsWith('?')) return;
     event.preventDefault();
-    // The content of a tab is right below it.
+    // Do not scroll for a tab's link, because the tab's content appears right below it.
     goTo(address, { scrolls: link?.closest('main nav') === null });
   });
 }

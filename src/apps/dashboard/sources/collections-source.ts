@@ -31,7 +31,7 @@ export const followCollections: ViewSource = async function* follow(context) {
   const keyJson = query.get('key');
   const unselected = { page: false, document: false, history: false, found: false } as const;
   const none = { collection: name, query: query.toString(), collections: [], total: 0, ...unselected };
-  // The source restarts after an error, which must also end the watch of the history.
+  // The source restarts after an error. This scope then cancels the history's watch, which would otherwise leak.
   using scope = new AbortScope();
   let history: DocumentHistory | undefined;
   const poll = async (): Promise<CollectionsData> => {

@@ -78,7 +78,7 @@ export async function findDocuments(
   const usable = indexes.filter(({ state }) => state === 'ready').map(({ name }) => name);
   for (const index of [key, ...usable]) {
     try {
-      // One query for each reading, since a cluster before version 14 has no `anyOf`.
+      // Send one query for each type that the text may stand for, since a cluster before version 14 has no `anyOf`.
       const pages = readingsOf(text).map((value) =>
         collection.query(index, { ...read, equal: [value], limit: 2 }),
       );

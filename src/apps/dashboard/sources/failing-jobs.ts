@@ -43,7 +43,7 @@ export function scanForFailingJobs(client: Client, queues: readonly QueueSummary
 }
 
 async function scanQueue(client: Client, { queue, counts }: QueueSummary): Promise<FailingJobs> {
-  // By ID, since a job may change its state during the scan.
+  // Collect by job ID, since a job that changes its state during the scan would otherwise be counted twice.
   const reasons = new Map<number, string>();
   for (const state of STATES)
     if (counts[state] > 0)
@@ -62,7 +62,8 @@ function repeatedFailureOf(job: ListedMessage): string | undefined {
   const { state, attempts, reason, steps = [], workflowVersion } = job;
   const step = steps.find((each) => each.state === 'retrying' && (each.attempts ?? 0) >= FAILURES_MIN);
   if (step !== undefined) return `${step.name}: ${step.error?.message ?? reason ?? 'failed'}`;
-  // The attempts of a run count its deliveries, and a job that waits has overcome its earlier failures.
+  // The attempt count shows no failure in these cases: a workflow run counts every delivery as an attempt, and a job
+  // that waits in a step has recovered from its earlier failures.
   if (workflowVersion !== undefined || steps.some((each) => each.state === 'waiting')) return undefined;
   return attempts - Number(state === 'received') >= FAILURES_MIN ? reason : undefined;
 }

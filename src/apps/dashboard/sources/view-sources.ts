@@ -42,7 +42,8 @@ export const VIEWS_OF_SERVICES: ReadonlySet<string> = new Set(['', 'services']);
 async function readTraffic({ client, query, signal }: SourceContext): Promise<TrafficReport> {
   const service = query.get('service') ?? '';
   const call = { signal, consistency: 'stale', timeoutMs: DASHBOARD_LIMITS.answerMs } as const;
-  // Instances report to any internal caller, and a collector remembers them after the registry has refused it.
+  // Check the viewer's permission here. Instances serve their metrics to any internal caller, and a collector remembers
+  // their addresses, so it would keep reading them after the registry has denied this viewer.
   if ((await ifAllowed(client.registry.services(call)).catch(() => [])) === undefined) {
     readers.get(client)?.close();
     readers.delete(client);

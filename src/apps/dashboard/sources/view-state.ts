@@ -27,7 +27,7 @@ export class ViewState {
     };
     void watchWithRetry(signal, follow, (error) => {
       const isDenied = error instanceof StoreError && error.code === 'DENIED';
-      // The last data outlasts an outage, but no page may receive it after a refusal.
+      // Keep the last data during an outage, but discard it after a denial, so that no page receives it any more.
       if (isDenied && this.parts['isDenied'] !== true) this.parts = {};
       this.#apply({ problem: truncateNote(rewordStored(errorMessage(error))), isDenied });
     });

@@ -50,7 +50,7 @@ export class SqlCopy {
 
   async #isValid(): Promise<boolean> {
     if (this.view.isClosed) return false;
-    // This fails once the user has lost a permission.
+    // `describe` throws if the user may no longer read a collection that the copy holds.
     for (const name of this.loader.names) await this.view.client.collections.describe(name);
     return !(await this.isErased({}));
   }

@@ -89,7 +89,7 @@ export class SqlPage {
         return send({ kind: 'result', note: mixedFieldsText(mixedFields), ...result });
       }
     } catch (error) {
-      // Only an error in the statement keeps the copy.
+      // Keep the loaded copy of the collections only if the statement itself was invalid.
       if (!(error instanceof StoreError && error.code === 'BAD_REQUEST')) close();
       throw error;
     } finally {

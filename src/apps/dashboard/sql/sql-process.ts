@@ -59,7 +59,7 @@ export class SqlProcess implements SqlMethods, Disposable {
     return (...values) =>
       this.#calls.run(async () => {
         const replied = new Promise<WorkerReply>((resolve) => void (this.#onReply = resolve));
-        // A failure to send ends in `#fail`.
+        // A failure to send is ignored here, because the child's exit or error then reaches `#fail`, which replies.
         this.#child.send({ method, values } satisfies WorkerCall, () => undefined);
         const reply = this.#exit ?? (await replied);
         if ('result' in reply) return reply.result as Result;

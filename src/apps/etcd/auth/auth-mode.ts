@@ -36,7 +36,7 @@ export async function enableAuth(context: CallContext): Promise<void> {
   const users = await auth.users(call);
   if ((await auth.mode(call)) === 'on') return;
   const root = users.find(({ name }) => name === ROOT);
-  // `etcdctl` matches these texts. After the second, it adds and grants the role, and tries again.
+  // `etcdctl` matches these texts. After the second error, it creates and grants the role `root`, and retries.
   if (root === undefined) throw refusal('root user does not exist');
   if (!root.roles.includes(ROOT)) throw refusal('root user does not have root role');
   await ensureRootRole(context);

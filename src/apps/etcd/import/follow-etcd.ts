@@ -69,7 +69,7 @@ export class EtcdFollower {
       await setTimeout(RETRY_DELAY_MS, undefined, { signal: over });
       if (this.pending > 0 || this.revision > revision) silentMs = 0;
     }
-    // Leases without keys appear in no change.
+    // Add leases from etcd's list, because a lease without keys appears in no watch event.
     for (const [id, seconds] of latest.leases) if (!this.#leases.has(id)) await this.#leases.add(id, seconds);
     await this.#leases.check(this.#etcd);
     return undefined;

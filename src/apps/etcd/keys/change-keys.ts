@@ -59,7 +59,7 @@ async function deleteInParts(request: Deletion, context: CallContext): Promise<D
       results.push(await deleteAtomically({ ...rest, range_end: key ?? request.range_end }, context));
     }
   } catch (error) {
-    // Clients take any other code to mean that nothing was deleted.
+    // Once some keys are deleted, report a timeout: clients take any other code to mean that nothing was deleted.
     throw results.length === 0 ? error : new EtcdError('unavailable', 'request timed out', { cause: error });
   }
   return {

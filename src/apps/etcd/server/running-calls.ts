@@ -44,7 +44,7 @@ export class RunningCalls {
   /**
    * Starts a call.
    *
-   * @param patience - the RPC's definition, or `NO_TIMEOUT` for a stream
+   * @param timeoutPolicy - the RPC's definition, or `NO_TIMEOUT` for a stream
    * @throws EtcdError
    */
   begin(metadata: CallMetadata, owner: CallOwner, { mayWait = false }: TimeoutPolicy): RunningCall {

@@ -61,7 +61,7 @@ function findSeparator(bytes: Buffer): string {
         on_record: count,
       });
     } catch {
-      // A quotation mark is not closed. The rows above it have been counted.
+      // Parsing fails at an unclosed quotation mark. The rows above it have been counted, which suffices.
     }
     return most;
   });

@@ -114,7 +114,8 @@ export function passwordResetRoutes(shop: ShopDependencies): readonly Route[] {
       handle: async ({ path, caller, call }) => {
         if (!caller.isAdmin) await requireCustomer(shop, path.id, call);
         const { token, expiresWallMs } = expectAccepted(await users.issueReset(path.id, call));
-        // A promotion just before the command has not revoked this token.
+        // Check the role again. A role change revokes only existing reset tokens, so a user who was promoted between
+        // the first check and `issueReset` has a valid token, which staff must not receive.
         if (!caller.isAdmin) await requireCustomer(shop, path.id, call);
         return {
           status: 200,

@@ -69,7 +69,8 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
         const { user } = expectAccepted(
           await passwords.run(call.signal, () => users.register(body, options)),
         );
-        // Anonymous callers share their idempotency keys, and the state machine cannot compare salted hashes.
+        // The result may be the replay of another caller's request: anonymous callers share their idempotency keys, and
+        // the state machine cannot compare salted password hashes. So verify the password here.
         const key = options.idempotencyKey;
         if (key !== undefined && !(await hasPassword(shop, user, body.password, call)))
           throw new Problem('key-reused', `the idempotency key ${key} was used for another command`);

@@ -16,7 +16,8 @@ export function NewKey({ prefix, onCreated }: NewKeyProps): JSX.Element {
   const isOpen = name !== undefined;
   useLayoutEffect(() => form.current?.querySelector('input')?.focus(), [isOpen]);
   const close = (): void => {
-    // Navigation asks about drafts, and the next render, which removes this one, comes too late for that.
+    // Clear the draft marker now. Navigation asks for confirmation while a draft exists, and happens before the next
+    // render removes this form.
     form.current?.removeAttribute('data-draft');
     setName(undefined);
     setValue('');

@@ -90,7 +90,7 @@ export function Overview({ shown: pageState, filter }: ViewProps): JSX.Element {
   );
 }
 
-/** @param figures - traffic of the last hour for each node that reports it */
+/** @param metrics - traffic of the last hour for each node that reports it */
 function nodeColumns(metrics: readonly NodeTraffic[]): readonly Column<NodeRow>[] {
   const trafficOf = ({ name }: NodeRow): NodeTraffic | undefined => metrics.find((row) => row.name === name);
   return [

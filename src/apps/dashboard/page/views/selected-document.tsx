@@ -180,7 +180,7 @@ interface FieldProps {
 function Field({ field, isKey, issues, onChange }: FieldProps): JSX.Element {
   const { name, type, text } = field;
   const lines = Math.max(text.split('\n').length, Math.ceil(text.length / LINE_LENGTH));
-  // A text area stays one while the viewer types, so that it keeps the focus.
+  // Choose between a text area and an input only once. Switching while the viewer types would lose the focus.
   const [isLong] = useState(lines > 1);
   const input = {
     'aria-label': `Value of ${name}`,

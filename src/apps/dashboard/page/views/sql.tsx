@@ -128,7 +128,7 @@ async function run(
       for (const line of lines) onEvent((last = JSON.parse(line) as SqlEvent));
     }
   } catch {
-    // The last event says whether the response was complete.
+    // The error is ignored, because the last event shows below whether the response was complete.
   }
   if (last.kind === 'progress')
     onEvent({ kind: 'failure', text: signal.aborted ? 'Cancelled.' : 'The dashboard is not responding.' });
