@@ -84,7 +84,8 @@ export class ClusterNetwork {
     const { directory, ids } = this.#cluster;
     const groups = directory.readPartition();
     await postCut(this.#cluster.listenOf(id), cutFrom(id, groups ?? [ids], ids), this.#cluster.tokenOf(id));
-    // This request may have arrived after that of a later command.
+    // If another command has changed the partition meanwhile, this request may have overwritten that command's. Send
+    // the current partition again.
     if (!isDeepStrictEqual(groups, directory.readPartition())) await this.#cutNode(id, signal);
   }
 

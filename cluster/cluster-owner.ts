@@ -17,7 +17,8 @@ export function hasOtherOwner(directory: string): boolean {
 export function refuseRoot(directory: string): void {
   if (process.getuid?.() !== 0 || !hasOtherOwner(directory)) return;
   const { uid } = statSync(join(directory, CLUSTER_FILE));
-  // Some mounts give all files one owner, regardless of their creator.
+  // Some mounts give all files one owner, regardless of their creator. Root does no harm there, so test for such a
+  // mount.
   const trial = mkdtempSync(join(directory, 'owner-'));
   const isMapped = statSync(trial).uid === uid;
   rmdirSync(trial);

@@ -21,7 +21,7 @@ export async function connectCallers(
     timeoutMs: flags.timeout,
     queueTimeoutMs: flags.queueTimeout,
     ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
-    // Responses report unavailable nodes to the callers themselves.
+    // Print no connection warnings: each caller learns of unavailable nodes from its own responses.
     onConnection: () => undefined,
   };
   const trial = await connectTo(flags.target, { ...options, anonymous: true });

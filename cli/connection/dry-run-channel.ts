@@ -105,7 +105,7 @@ export class DryRunChannel implements ClusterChannel {
     this.#isChecking = true;
     try {
       while (this.#waiting.length > 0) {
-        // The writes of one turn share a dry run.
+        // Wait for one turn of the event loop, so that concurrent writes share one dry run.
         await setImmediate();
         await this.#checkNext();
       }
@@ -117,7 +117,7 @@ export class DryRunChannel implements ClusterChannel {
 
   /** Settles at least the first waiting command, or throws. */
   async #checkNext(): Promise<void> {
-    // This also ends a loop that writes until its reads show the effect.
+    // The limit also stops a caller that writes until its reads show the effect, which never happens in a dry run.
     if (this.#checkedCount >= DRY_RUN_COMMANDS_MAX) throw this.#tooLarge();
     const commands = withinLimits([...this.#earlier, ...this.#waiting]);
     const query = (): DryRunQuery => ({ kind: 'dry-run', commands });

@@ -32,7 +32,7 @@ export async function readPassword(
   if (password === '') throw badUsage(emptyPassword(file ?? fromEnvironment));
   if (password === undefined || hasReplacementCharacters(password))
     throw badUsage('the password is not UTF-8: save its file in this encoding');
-  // Never trim it: a stored password may contain the space.
+  // Warn, but never trim the password: the stored password may contain the space.
   if (password !== password.trim())
     note(
       'The password starts or ends with a space, which is part of it. `echo` in cmd.exe adds one before `>`.',

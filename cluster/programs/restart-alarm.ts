@@ -66,7 +66,7 @@ export class RestartAlarm {
     try {
       await request(this.#connect().alerts);
     } catch {
-      // Supervision goes on without the cluster.
+      // The failure is ignored, because supervision must continue while the cluster is unavailable.
     }
   }
 

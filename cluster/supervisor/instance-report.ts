@@ -26,7 +26,7 @@ export interface ReplaceMessage {
 
 /** Sends a report to the supervisor, if there is one. */
 export function reportToSupervisor(report: InstanceReport): void {
-  // The callback takes the error of a channel that is just closing.
+  // The callback ignores the error of an IPC channel that is closing. Without it, the error would be uncaught.
   if (IS_SUPERVISED && process.connected) process.send?.(report, () => undefined);
 }
 

@@ -22,7 +22,8 @@ export function waitUntilRecorded(): void {
   delete process.env[LAUNCH_VARIABLE];
   const { parentPid, path, launchId } = JSON.parse(launch) as ProcessLaunch;
   for (;;) {
-    // Windows never changes `ppid`. Elsewhere, a dead parent keeps its pid until it is reaped.
+    // Both checks are needed: Windows never changes `ppid`, and elsewhere a dead parent keeps its pid until it is
+    // reaped.
     const isOrphan = process.ppid !== parentPid || isPidUnused(parentPid);
     if (tryOr(() => readFileSync(path, 'utf8'), '').includes(launchId)) return;
     if (isOrphan) process.exit(1);

@@ -60,7 +60,7 @@ async function migrateFile(cli: CliContext, file: string, flags: MigrateFlags): 
     const failed = reports.find(({ state }) => state === 'failed');
     if (failed === undefined) throw error;
     printReports(reports, flags);
-    // The table has named the documents.
+    // The reports above already list the documents, so the message only counts them.
     const message = `the migration ${failed.name} cannot change ${plural(failed.refused, 'document')}`;
     throw new StoreError('MIGRATION_FAILED', message, { outcome: (error as StoreError).outcome });
   }

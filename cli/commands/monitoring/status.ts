@@ -77,7 +77,7 @@ export function addStatusCommand(parent: Command): void {
       printTable(headings, rows);
       note(`endpoints from ${reason}`);
       for (const line of statusNotes(state)) note(line);
-      // Without a leader, the advice of the failure names it.
+      // Without a leader, the advice of the NO_LEADER failure already mentions the partition.
       const partition = state.fault?.code === 'NO_LEADER' ? undefined : await partitionAdvice(flags);
       if (partition !== undefined) note(partition);
       // Spares are listed only if there is a learner and a leader, since a spare is a learner that a leader promotes.

@@ -31,7 +31,7 @@ export async function warnOfSecretReaders(
     const query = { kind: 'roles', after: last?.name ?? '', limit: PAGE_MAX } as const;
     return expectKind((await client.machine(AUTH_REQUESTS).query(query, call)).result, 'roles');
   }).catch((error: unknown) => {
-    // The command itself has succeeded.
+    // The command itself has succeeded, so a failure to list the roles for this warning must not fail it.
     if (error instanceof StoreError) return fallbackRoles;
     throw error;
   });

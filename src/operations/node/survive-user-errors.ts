@@ -18,7 +18,7 @@ export function surviveUserErrors(
   let loggedMs = -Infinity;
   return (error, origin) => {
     if (!isUserCodeFailure(error, origin)) return false;
-    // Node.js exits only if no listener gets the error.
+    // Add a listener for this one error, because Node.js exits on an uncaught error only if there is no listener.
     process.once('uncaughtException', () => undefined);
     if (performance.now() - loggedMs < LOG_INTERVAL_MS) return true;
     loggedMs = performance.now();
@@ -34,10 +34,11 @@ export function surviveUserErrors(
 function isUserCodeFailure(error: unknown, origin: NodeJS.UncaughtExceptionOrigin): boolean {
   try {
     if (error instanceof InvariantError) return false;
-    // Kvorum throws nothing but errors.
+    // Kvorum throws only `Error` objects, so any other value comes from user code.
     if (!(error instanceof Error)) return true;
     const files = filesIn(error);
-    // A rejection without any file comes from a call of Node.js, such as `fetch`. Kvorum awaits all of its own.
+    // A rejection whose stack names no file comes from a Node.js API, such as `fetch`. Kvorum awaits all its own calls,
+    // so user code made this one.
     if (files.length === 0) return origin === 'unhandledRejection';
     const own = dirname(filesIn(new Error('here'))[0] ?? '');
     return files.some((file) => dirname(file) !== own && !LIBRARIES.test(file));

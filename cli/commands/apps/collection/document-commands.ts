@@ -77,7 +77,7 @@ async function getByKeys(
   const located = await Promise.all(texts.map((text) => locate(cli, name, text)));
   const keys = located.map(({ key }) => key);
   const { collection, key } = present(located[0], 'there is a key');
-  // Only `get` works before the cluster has switched to version 14.
+  // A single key uses `get`, because `getMany` needs cluster version 14.
   const documents =
     keys.length === 1 ? [await collection.get(key, cli.call)] : await collection.getMany(keys, cli.call);
   return keys.map((each, at) => documents[at] ?? noDocument(name, each));

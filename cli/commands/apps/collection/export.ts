@@ -61,7 +61,8 @@ async function writeDocuments(
   let count = 0;
   let length = 0;
   const lines: string[] = [];
-  // A snapshot yields nothing until it is complete, but its filter sees each document that is read.
+  // Report progress from the filter, which sees each document as it is read. The snapshot itself yields nothing until
+  // it is complete.
   const filter = (): boolean => {
     progress(`read ${Math.min(++read, total)} of ${total} documents`);
     return true;
@@ -79,7 +80,7 @@ async function writeDocuments(
     progress(`exported ${count} of ${total} documents`);
   }
   await write(lines.join(''));
-  // A dropped collection reads as empty, which must not pass for the end of the export.
+  // Check that the collection still exists. A dropped collection reads as empty, so the export would look complete.
   await statusOf(cli, name);
   return count;
 }

@@ -167,7 +167,7 @@ async function writeMany(
   const { collection, index, range, collation } = selected;
   if (patch !== undefined)
     await checkWrite(await cli.client.collections.shapesOf(name, cli.call), patch, emptied(patch), flags);
-  // A dry run and the question must not promise what the write refuses.
+  // Check the range first, so that neither a dry run nor the prompt announces a change that the write would refuse.
   checkWrittenRange({ name: index, collation }, range);
   const verb = patch === undefined ? 'Delete' : 'Update';
   const look = async () => ({
@@ -180,7 +180,7 @@ async function writeMany(
       (await client.collections.open(name, call)).updateMany(index, range, patch, { signal }),
     );
   if (!(await isExplicitlyConfirmed(flags, look))) return;
-  // Without a timeout for the whole call, each step has its own.
+  // Pass no timeout for the whole call, so that each step gets its own.
   const options = { signal: cli.signal };
   const count = await (patch === undefined
     ? collection.deleteMany(index, range, options)

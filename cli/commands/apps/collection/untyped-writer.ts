@@ -26,7 +26,8 @@ export function untypedWriter(
   { client }: CliContext,
   definition: Pick<DefinedCollection, 'name' | 'key' | 'ttlMs'>,
 ): Collection<UntypedCollection> {
-  // Writes carry this definition. It has no indexes, so that they cannot bring back one that is dropped meanwhile.
+  // Writes carry this definition. It has no indexes, so that a write cannot recreate an index that is dropped
+  // meanwhile.
   const shape = new DocumentShape(definition.name, 'any');
   return client.collection<UntypedCollection>({ ...definition, indexes: [], shape });
 }

@@ -103,7 +103,8 @@ export async function doubtAbout(condition: Condition, knownFields: KnownFields)
       isWide: operator === '!=',
     };
   }
-  // The index of a renamed field stays until someone drops it.
+  // An index does not prove that a formerly declared field exists: the index of a renamed field stays until it is
+  // dropped.
   const wasDeclared = declares(knownFields.shapes.united, path);
   const isNamed = isDeclared || (!wasDeclared && knownFields.indexed.includes(path));
   const needsType = operator !== '=' && values[0] !== null;

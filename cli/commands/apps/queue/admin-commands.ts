@@ -216,7 +216,7 @@ function addFreeIdsCommand(parent: Command): void {
     );
   addConfirmFlags(command);
   onCluster(command, async ({ client, call }, name: string, flags: FreeIdsFlags) => {
-    // An ID stores only the time at which it expires.
+    // An ID stores only its expiry time, so `--older-than` is converted to a remaining lifetime.
     const keptMs = flags.keptFor ?? (await client.queue(name).summary(call)).idTtlMs ?? CUSTOM_ID_TTL_MS;
     const expiringWithinMs = Math.max(0, keptMs - flags.olderThan);
     const which = `IDs of ${name} that expire within ${durationText(expiringWithinMs)}, of the ${durationText(keptMs)} for which they are kept`;

@@ -75,7 +75,8 @@ async function exportMovements(
   period: PeriodFlags,
   format: OrderFormat,
 ): Promise<CsvExport> {
-  // An order of any age can have a refund in the period, and a cart can be paid before it is created as an order.
+  // Read all orders: an order of any age can have a refund in the period, and a cart can be paid before it becomes an
+  // order.
   const movements = await readRows(cli, {}, (order) =>
     movementsOf(order).filter(({ recordedWallMs }) => isWithin(period, recordedWallMs)),
   );
@@ -118,11 +119,12 @@ async function mayBeArchived(
   mayHoldRows: (file: ArchiveFile) => boolean,
 ): Promise<boolean> {
   const { orders } = client.shop;
-  // Unlike the list of files, a lookup needs no further permission.
+  // Use a lookup to find out whether any order is archived. Unlike listing the archives, it needs no further
+  // permission.
   if ((await orders.lookup(1, call)).archivedIds === undefined) return false;
   const files = await ifAllowed(
     allItems('files', (last?: ArchiveFile) => orders.archives({}, { ...call, after: last?.sequence ?? 0 })),
   );
-  // The cluster lists only the newest files.
+  // The cluster lists only the newest archive files. If the first file is not listed, an unlisted file may hold rows.
   return files?.[0]?.sequence !== 1 || files.some(mayHoldRows);
 }

@@ -98,7 +98,7 @@ async function recordOnce(
   record: () => ReturnType<ShopOrders['pay']>,
   whyIgnored = 'it already has this payment or a later state of it, or costs nothing',
 ): Promise<Order | undefined> {
-  // The reply does not say whether the order has changed.
+  // Read the order first for comparison, because the reply does not say whether the order has changed.
   const before = await ifAllowed(cli.client.shop.orders.get(orderId, cli.call));
   const { order, revision } = await acceptedIn(cli, record());
   if ((order.modRevision ?? revision) === revision && !isDeepStrictEqual(order, before)) return order;
@@ -161,7 +161,7 @@ function addRefundCommand(parent: Command): void {
     };
     const record = () => refundOnce(cli, orderId, refund, reference);
     const order = await recordOnce(cli, orderId, flags, record, 'it already has this refund');
-    // The provider may already have reported a later state.
+    // Print the stored state of the refund, because the provider may already have reported a later one.
     const stored = order?.refunds?.find(
       (each) => providerReference !== undefined && each.reference === providerReference,
     );
@@ -179,7 +179,7 @@ async function refundOnce(
 ): ReturnType<ShopOrders['refund']> {
   if (reference === undefined) return client.shop.orders.refund(orderId, refund, call);
   if (reference === '') throw badUsage('--reference is empty');
-  // A key must be short and ASCII, unlike a reference.
+  // Hash the reference, because an idempotency key must be short and ASCII.
   const idempotencyKey = createHash('sha256').update(`refund/${orderId}/${reference}`).digest('hex');
   const reply = await client.shop.orders.refund(orderId, refund, { ...call, idempotencyKey });
   if (reply.kind !== 'refused' || reply.reason !== 'key-reused') return reply;

@@ -73,7 +73,7 @@ async function interact(session: SqlSession, flags: SqlFlags, signal: AbortSigna
   for await (const line of lines) {
     const word = pending === '' ? line.trim().replace(/;$/, '') : '';
     if (/^(?:\.?exit|\.?quit|\\q)$/.test(word)) break;
-    // A pasted statement has left the prompts of its first lines.
+    // Clear the line, because a pasted multi-line statement leaves the prompts of its earlier lines there.
     context().stderr.write('\r\u001b[K');
     const isCommand = /^(?:[.\\]|help$)/i.test(word);
     if (word === '.refresh') session.refresh();

@@ -148,6 +148,6 @@ export function retentionRulesOf(flags: RunFlags): Partial<RetentionPolicy> {
   if (flags.to === undefined && Object.keys(rules).length > 0)
     throw badUsage('--keep-* needs --to; with --pipe, that command or --after must delete old backups');
   const { name: timeZone } = flags.timeZone;
-  // The default zone of a single backup says nothing about the plan's.
+  // With `--once`, UTC may be just the flag's default, which must not replace the plan's recorded time zone.
   return flags.once === true && timeZone === 'UTC' ? rules : { ...rules, timeZone };
 }

@@ -166,7 +166,7 @@ function windowOf({ since, until, revisions }: UndoFlags): UndoWindow {
   if (since === undefined || until === undefined)
     throw badUsage('name the window: --since and --until, or --revisions');
   if (until < since) throw badUsage('--until is before --since');
-  // Commands print whole seconds.
+  // Commands print times in whole seconds, so `--until` with such a time includes that entire second.
   const lastMs = until % 1_000 === 0 ? until + 999 : until;
   return { after: { revision: Infinity, wallMs: since - 1 }, upTo: { revision: Infinity, wallMs: lastMs } };
 }

@@ -102,7 +102,8 @@ async function makeAdmin(
   call: CallOptions,
 ): Promise<NewAdmin | undefined> {
   const known = await users.find(ADMIN, call);
-  // Only the password shows that an interrupted start has registered this user.
+  // An existing user becomes an admin only if the password matches, which shows that an interrupted start registered
+  // it.
   if (known !== undefined && (await users.login(ADMIN, password, call)) === undefined) {
     printWarning(
       `the shop already has a user ${ADMIN}, who is unchanged; \`npx kvorum shop user role NAME admin\` makes a user an admin`,

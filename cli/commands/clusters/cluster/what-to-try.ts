@@ -30,7 +30,7 @@ export function printWhatToTry(cluster: LocalCluster, flags: StartFlags): void {
   note(`\nThe cluster is ready at ${cluster.endpoints.join(', ')}. Try it in ${terminal}:`);
   const kvorum = printTerminalSetup();
   if (!isDefaultCluster(cluster)) note(`  ${exportCommand('KVORUM_ENDPOINTS', cluster.endpoints.join(','))}`);
-  // No line has a comment, which an interactive zsh would pass on as arguments.
+  // The printed commands have no `#` comments, because an interactive zsh would pass those on as arguments.
   note(`  ${kvorum} put greeting hi`);
   note(`  ${kvorum} get greeting`);
   // Windows PowerShell drops an empty argument.
@@ -43,7 +43,7 @@ export function printWhatToTry(cluster: LocalCluster, flags: StartFlags): void {
 /** Prints the lines that a new terminal needs first, and returns the command that then runs this program. */
 function printTerminalSetup(): string {
   note(`  ${forShell({ posix: 'cd', powerShell: 'cd -LiteralPath' })} ${quoteWord(process.cwd())}`);
-  // The build of a clone links the program there.
+  // In a clone of the repository, the build links `kvorum` into this directory.
   const bin = resolve(programPath(), '../../../node_modules/.bin');
   if (!['kvorum', 'kvorum.cmd'].some((name) => existsSync(resolve(bin, name)))) return 'npx kvorum';
   const entry = quoteWord(`${bin}${delimiter}`);

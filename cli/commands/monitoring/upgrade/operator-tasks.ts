@@ -185,7 +185,7 @@ export async function checkSiteFiles(
     if (missing.length === 0) return { check, state: 'ready', detail: `${site} is valid for this release` };
     return { check, state: 'note', detail: `add to ${unit}: ${missing.map(([line]) => line).join(', ')}` };
   } catch (error) {
-    // Only the site's own user may read its secrets, so another user cannot tell.
+    // Only the site's own user may read its secrets, so this check has no result for another user.
     if (error instanceof SettingsError ? error.faults.some(isUnreadable) : isUnreadable(error))
       return { check, state: 'note', detail: 'not known: run this with sudo' };
     return {

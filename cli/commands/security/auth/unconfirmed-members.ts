@@ -27,12 +27,13 @@ export async function findUnconfirmedMembers({ client, call }: CliContext): Prom
       signal,
     });
     const { mode } = (await json(response)) as Partial<Whoami>;
-    // The change itself may have ended this command's access.
+    // Status 401 also confirms enforcement: enabling authentication may have locked this command out.
     return mode === 'on' || response.statusCode === 401;
   };
   const poll = async (member: NodeId, endpoint: string): Promise<void> => {
     while (unconfirmed.has(member) && !signal.aborted) {
-      // The client checks a learned address by a handshake, which the member may refuse too.
+      // The client verifies a discovered address with a handshake. If the member refuses that handshake for lack of
+      // credentials, it enforces authentication too.
       const isRefusal = (error: unknown) => endpoint === unconfirmed.get(member) && isEnforcement(error);
       if (await enforces(member, endpoint).catch(isRefusal)) unconfirmed.delete(member);
       else await sleep(POLL_MS, { signal });
