@@ -10,9 +10,11 @@ import type { Requester } from './input.ts';
 
 /** A request that would have been denied, recorded while permissions are only observed and not enforced. */
 export interface ObservedDenial extends Principal {
+  /** The permission that the user lacks. */
   readonly lack: Permission;
-  /** Message that names the missing permission. */
+  /** Message that names the user and the missing permission. */
   readonly message: string;
+  /** How often this denial has occurred. */
   readonly count: number;
 }
 
@@ -24,6 +26,7 @@ const OBSERVED_MAX = 1_000;
  * are only observed and not enforced, allows such requests and records them instead.
  */
 export class Permissions {
+  /** The observed denials by their message. */
   readonly #observed = new Map<string, ObservedDenial>();
 
   /** Requests that would have been refused since this node started. */
@@ -31,14 +34,18 @@ export class Permissions {
     return [...this.#observed.values()];
   }
 
-  /** Checks RBAC permissions: returns why the user may not make the request; undefined if it is allowed. */
+  /**
+   * Checks RBAC permissions: returns why the user may not make the request; undefined if it is allowed. The node's
+   * internal requests are always allowed.
+   */
   refuse(tree: RecordTree, by: Requester, request: AccessRequest): string | undefined {
     if (by === 'internal') return undefined;
     const mode = authMode(tree);
     if (mode === 'off') return undefined;
     const missing = missingPermission(tree, by.user, request);
     if (missing === undefined) {
-      // The server's own permissions count too. Otherwise it could change the password of the user that it acts for.
+      // A server that acts on behalf of a user (`via`) must have the permissions for a command too. Otherwise it could
+      // change that user's password.
       if (by.via === undefined || request.kind !== 'command') return undefined;
       return this.refuse(tree, { user: by.via, address: by.address }, request);
     }

@@ -26,11 +26,14 @@ export interface WriteContext extends ReplicaContext {
 interface AppendTurn {
   readonly tree: RecordTree;
   readonly monotonicMs: number;
-  /** The transactions that have returned from `TxnStaging`, and are checked for the second time. */
+  /** Large transactions whose staging (`TxnStaging`) is complete. They are checked for the second time. */
   readonly staged: Pick<ReadonlySet<CommandInput>, 'has'>;
 }
 
-/** The command that may enter the log, in which refusals replace some writes of a batch; or why nothing may. */
+/**
+ * Result of a check: the command that may enter the log, or the reason why it may not. In a batch, a refusal replaces
+ * each write that has failed the check.
+ */
 type Checked = Command | RequestRefusal;
 type Checks<State> = readonly ((
   command: Command,
@@ -42,8 +45,9 @@ type Checks<State> = readonly ((
 const ON_ARRIVAL: Checks<RecordTree> = [hasSpace, isSupported, isRolledOut];
 
 /**
- * All checks of a single command, in order. A command that has waited for a large transaction passes both stages again.
- * What remains are the commands of a turn together: the limit on pending ones, and their `DryRuns`.
+ * All checks of a single command, by stage and in order. A command that has waited for a large transaction passes
+ * `arrival` and `append` again. Two further checks concern several commands together, and are not listed here: the
+ * limit on pending commands, and `DryRuns`.
  */
 export const CHECKS: {
   readonly arrival: Checks<RecordTree>;
@@ -54,7 +58,10 @@ export const CHECKS: {
   arrival: ON_ARRIVAL,
   /** When the command leaves the queue, which may be much later. */
   append: [isBeforeDeadline, isAuthorized, isAboutMembers],
-  /** Those that depend on the cluster's state, for `answerDryRun`. Its query has its own deadline and permissions. */
+  /**
+   * For a client's dry run (`executeDryRun`): the checks that depend on the cluster's state. The deadline and the
+   * permissions are left out, because the read path has checked them for the dry run's query.
+   */
   dryRun: [...ON_ARRIVAL, isAboutMembers],
 };
 
@@ -76,16 +83,18 @@ export function checkCommand<State>(
   return checked;
 }
 
+/** Refuses a command, or single writes of a batch, for which there is no space. */
 function hasSpace(command: Command, context: WriteContext, tree: RecordTree): Checked {
+  // Fast path: if the whole batch fits, its writes need not be checked one by one.
   if (checkSpace(command, context, tree) === undefined) return command;
   return admitted(command, 'NO_SPACE', (each) => checkSpace(each, context, tree));
 }
 
 /**
- * Returns why the store or the leader's disk has no space for a command; undefined if they have.
+ * Returns why the store or the leader's disk has no space for a command; undefined if both have space.
  *
  * A full store and a disk below its reserve reject new data. They accept commands that free space or keep a session
- * alive, and keep a reserve for those that finish or maintain existing work.
+ * alive, and keep a reserve for commands that finish or maintain existing work.
  */
 function checkSpace(
   command: Command,
@@ -132,6 +141,7 @@ function isRolledOut(
   return refusal ?? command;
 }
 
+/** Refuses a command, or single writes of a batch, whose deadline has passed while it waited. */
 function isBeforeDeadline(
   command: Command,
   _context: WriteContext,
@@ -148,7 +158,8 @@ function isBeforeDeadline(
 
 /**
  * Refuses a command that uses another user's session, or for which its user lacks permission. The check is up to date,
- * because a serving leader's state includes every acknowledged permission change.
+ * because a serving leader's state includes every acknowledged permission change. A change that is in the log but not
+ * applied yet is enforced by the second check, in `runInSession`.
  */
 function isAuthorized(
   command: Command,
@@ -159,10 +170,11 @@ function isAuthorized(
   const { by } = input;
   if (by === 'internal') return command;
   const mode = authMode(tree);
-  // An observed denial counts once.
+  // A staged transaction has passed this check before. In `observe` mode, a second check would record its denial twice.
   if (mode !== 'on' && staged.has(input)) return command;
   const { machine, session, body } = command;
   const id = session?.id ?? (machine === SESSIONS ? sessionIn(body as SessionsCommand) : undefined);
+  // The owner is checked in every mode, because a repeated sequence number returns the session's cached reply.
   if (id !== undefined && !isSessionOwner(tree.space(SESSIONS), id, by.user, mode))
     return { code: 'SESSION_EXPIRED', message: `session ${id} does not belong to ${by.user}` };
   if (mode === 'off') return command;
@@ -172,8 +184,9 @@ function isAuthorized(
 }
 
 /**
- * Refuses a command that needs a member and names another ID. The latest configuration in the log counts, so a removal
- * either precedes the command and refuses it, or follows it and deletes its records.
+ * Refuses a command that must refer to a cluster member, but whose node ID is not one. The check uses the latest
+ * configuration in the log, even if it is uncommitted. So a member's removal either precedes the command, which is then
+ * refused, or follows it and deletes the records that the command has written.
  */
 function isAboutMembers(command: Command, context: WriteContext): Checked {
   let refusal = checkRequiredMember(command, context);

@@ -50,8 +50,9 @@ export function missingPermission(
 }
 
 /**
- * Returns the first permission that `server` lacks to act on behalf of `user`; undefined if it may. It may if it could
- * grant all of that user's roles, so it gains nothing by doing so.
+ * Returns the first permission that `server` lacks to act on behalf of `user`; undefined if it may do so. A server may
+ * act for a user only if it could grant all of that user's roles, so acting for the user does not escalate its
+ * privileges.
  */
 export function missingDelegation(tree: RecordTree, server: string, user: string): Permission | undefined {
   const records = tree.space(AUTH);
@@ -69,6 +70,7 @@ export function explainDenial(user: string, missing: Permission): string {
     /^all of (collection|queue|lock|lease)$/,
     'all $1s',
   );
+  // A permission flag can express only a single key or a prefix. Other ranges and long keys are described in words.
   const fitsFlag = from.length <= KEY_LENGTH_SHOWN_MAX && (to === `${from}\0` || to === prefixEnd(from));
   const grant = fitsFlag
     ? shellQuote(formatPermission(missing))
@@ -76,7 +78,10 @@ export function explainDenial(user: string, missing: Permission): string {
   return `${user} ${MAY_NOT} ${may} ${keys}: ask an administrator for a role with --${may} ${grant}`;
 }
 
-/** Like `explainDenial`, in the wording that sessions retain, and that therefore cannot change. */
+/**
+ * Like `explainDenial`, for a denial at apply time. The session stores this message as the command's outcome, so its
+ * wording must never change: nodes of different releases would store different records.
+ */
 export function describeDenial(user: string, { machine, may, from, to }: Permission): string {
   const advice =
     user === ANONYMOUS ? 'log in, or show a token' : 'somebody who administers rights can give a role for it';
@@ -102,4 +107,5 @@ function quoted(key: string): string {
   return key.length > KEY_LENGTH_SHOWN_MAX ? `${text}…` : text;
 }
 
+/** Maximum number of a key's bytes that a message shows. */
 const KEY_LENGTH_SHOWN_MAX = 100;

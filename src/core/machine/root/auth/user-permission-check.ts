@@ -20,11 +20,15 @@ import { attachedTo } from '../../store/lock/lock-records.ts';
 import { LOCKS } from '../../store/lock/lock-requests.ts';
 import { BUILT_IN_REQUESTS, COMPARING, isBuiltIn } from '../built-in-requests.ts';
 
-/** Checks each permission that a request requires, and records the first one that its user lacks. */
+/**
+ * Checks each permission that a request requires, and records the first one that its user lacks. The methods do not
+ * throw on a denial, so the caller must read `missing` afterwards. `PermissionCheck` describes what each one requires.
+ */
 export class UserPermissionCheck implements PermissionCheck {
   readonly user: string;
   readonly #spaces: RecordTree;
   readonly #permissions: PermissionSet;
+  /** The first required permission that the user lacks; undefined if the request is allowed so far. */
   missing: Permission | undefined;
   /** Whether the command that is being checked gets only a dry run, for which read permission suffices. */
   #isReadEnough = false;
@@ -65,9 +69,12 @@ export class UserPermissionCheck implements PermissionCheck {
   }
 
   delegation(permissions: readonly Permission[]): void {
+    // A user who administers permissions may grant anything.
     if (this.#permissions.hasKey(CLUSTER, 'write', AUTH)) return;
+    // An empty list would pass the loop below for every user, so it requires an administrator.
     if (permissions.length === 0) this.part('write', AUTH);
-    // Reading a role's keys does not allow reading the role.
+    // A dry run needs read permission on the users and roles. Read permission on the keys that a role covers must not
+    // reveal the role, so the loop below requires ownership even in a dry run.
     else if (this.#isReadEnough && this.#permissions.hasKey(CLUSTER, 'read', AUTH)) return;
     const isReadEnough = this.#isReadEnough;
     this.#isReadEnough = false;
@@ -82,6 +89,7 @@ export class UserPermissionCheck implements PermissionCheck {
   }
 
   locksOfLease(lease: string): void {
+    // The empty key stands for the permission to have leases at all.
     this.key(LEASES, 'write', '');
     for (const { name } of attachedTo(this.#spaces.space(LOCKS), lease)) this.key(LOCKS, 'write', name);
   }
@@ -100,7 +108,8 @@ export class UserPermissionCheck implements PermissionCheck {
 
   command(machine: string, body: unknown): void {
     const requests = BUILT_IN_REQUESTS.get(machine);
-    // Within a transaction, each command decides for itself.
+    // In a dry run, read permission suffices only for the kinds in `readersMayDryRun`. A transaction calls this method
+    // for each of its commands, so the flag is restored afterwards for the next command.
     const isReadEnough = this.#isReadEnough;
     this.#isReadEnough &&= requests?.readersMayDryRun?.includes((body as WithKind).kind) === true;
     this.#request(requests?.commands, 'write', machine, body);
@@ -122,7 +131,10 @@ export class UserPermissionCheck implements PermissionCheck {
     declared.needs(comparison as never, this);
   }
 
-  /** Requires the permissions that a request declares. An undeclared kind of a built-in machine requires all permissions. */
+  /**
+   * Requires the permissions that a request's kind declares in `needs`. An undeclared kind of a built-in state machine
+   * requires all permissions, so that a forgotten declaration grants no access.
+   */
   #request(
     kinds: Readonly<Record<string, RequestDeclaration<WithKind>>> | undefined,
     may: 'read' | 'write',
