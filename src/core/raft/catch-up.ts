@@ -33,7 +33,8 @@ export function isRecentlyActive({ active, previouslyActive }: Leading, id: Node
 /** Records the leader's applied index at a tick. */
 export function tickCatchUp({ applying, config }: RaftState, { appliedAtTicks }: Leading): void {
   appliedAtTicks.push(applying.index);
-  // A follower applies in batches, and reports with the next heartbeat. Each takes up to one heartbeat interval.
+  // A follower applies in batches, and reports with the next heartbeat. Each of these two steps takes up to one
+  // heartbeat interval.
   if (appliedAtTicks.length > config.electionTicksMin + 2 * config.heartbeatTicks) appliedAtTicks.shift();
 }
 

@@ -293,8 +293,8 @@ export function wasRemoved({ members, nextId }: Configuration, id: NodeId): bool
 }
 
 /**
- * Returns the id for a node that starts a new cluster from an old cluster's records: `wanted`, or an unused id if
- * `wanted` belonged to a removed member.
+ * Returns the id for a node that starts a new cluster from an old cluster's records: `requested`, or an unused id if
+ * `requested` belonged to a removed member.
  */
 export function idForNewCluster(old: Configuration, requested: NodeId): NodeId {
   return wasRemoved(old, requested) ? old.nextId : requested;

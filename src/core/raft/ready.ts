@@ -69,7 +69,8 @@ export function takeReady(state: RaftState, holdsCommitted: boolean, entriesMax:
     broadcastAppends(state, role);
   }
   const write = writer.take();
-  // These two depend on what is applied, so they must not count the next entries, which the caller may give back.
+  // The leadership transfer and the snapshot requests depend on the applied index. They run before `takeCommitted`, so
+  // that they do not count the next entries, which the caller may give back unapplied.
   if (role.kind === 'leader') continueTransfer(state, role);
   const snapshotsWanted = role.kind === 'leader' ? takeSnapshotsWanted(state, role) : [];
   const holds = entriesMax === 0 || (holdsCommitted && !state.isHandingOut);

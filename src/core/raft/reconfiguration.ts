@@ -77,7 +77,7 @@ export function checkMembers(
   leaderState: Leading,
   change: ConfigurationChange,
 ): RefusedChange | undefined {
-  // Until then, the leader does not know which members respond.
+  // Until it has committed an entry of its own term, the leader does not know which members respond.
   if (!hasCommittedInCurrentTerm(state)) return refused('TOO_BUSY', NEW_LEADER);
   const { configuration } = state.configuration;
   const settled = isJoint(configuration) ? leaveJoint(configuration) : configuration;

@@ -32,7 +32,7 @@ export class OldValues implements PinHolder {
     this.#pinned.set(row, { place: pinned ?? location, bytes });
   }
 
-  /** Returns the place of a row's old value, if that was cold. Its checksum stays valid after an abort. */
+  /** Returns the location of a row's old value, if that was cold. Its checksum stays valid after an abort. */
   placeOf(row: Row): ValuePlace | undefined {
     return this.#pinned.get(row)?.place;
   }

@@ -30,10 +30,12 @@ export class RecordCompactor {
   /** Does one tick's work. Call it between commands. */
   tick(spaces: ReadonlyMap<string, RecordSpace>): void {
     const { pieces: chunks, deferred } = this.#journal;
-    // A batch could not relocate the copy of a cold chunk.
+    // Waits until no batch of changes is open: a batch updates the location in the cold chunk that it holds, and would
+    // miss a moved copy of that chunk.
     if (chunks.source !== undefined && !deferred.isIdle) return;
     if (this.#tables.length === 0) this.#beginIfDue(spaces);
-    // No row moves before the chunks have, or it might escape the scan.
+    // Rows move only after all chunks have moved. Otherwise a row could move to a position that the scan has already
+    // passed.
     let rows = Math.floor(this.#moveChunks(TICK_WORK) / MOVE_WORK.row);
     for (const space of spaces.values()) rows = space.shrink(rows);
   }

@@ -106,7 +106,10 @@ export class StorageAges {
     this.#bytes = Array.from({ length: ages }, () => 0);
   }
 
-  /** Announces the storage size (`bytes`) of the next records to be loaded, and their generation (`place`; 0 is oldest). */
+  /**
+   * Announces the storage size (`bytes`) of the next records to be loaded, and their generation (`position`; 0 is
+   * oldest).
+   */
   loads(position: number, bytes: number): void {
     this.#bytes[position] = (this.#bytes[position] ?? 0) + bytes;
     this.#journal.age = this.#numberOf(position);

@@ -59,7 +59,7 @@ function callTwice<Result>(
   const result = call(
     recordsWith((request, perform) => {
       const wasComplete = pass.isComplete;
-      // A failed access cannot be replayed.
+      // If the access throws, the recording stays marked as incomplete, since a failed access cannot be replayed.
       pass.isComplete = false;
       const response = perform(records);
       recording.push({ request: request.map(copyPlain), response: copyPlain(response) });

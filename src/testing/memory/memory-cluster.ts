@@ -54,7 +54,7 @@ const START_TICKS = 20;
 const CONFIG: ReplicaConfig = {
   ...REPLICA_LIMITS,
   protocol: PROTOCOL_VERSION,
-  // A test's spy then sees each command once. An endless command is skipped in the log instead.
+  // Disables the dry runs, so that a test's spy sees each command once. An endless command is then skipped in the log.
   machineDryRunsPerSecond: 0,
   raft: {
     ...RAFT_LIMITS,

@@ -26,7 +26,7 @@ export interface CallRecord {
   readonly answer: SimulatedAnswer;
 }
 
-/** A node's reply, with the `wallMs` of `SimulatedAnswer`. */
+/** A node's reply, with the `wallMs` of `SimulatedResponse`. */
 export type TimedReply = ReplicaReply & { readonly wallMs?: number | undefined };
 
 /** Outcome of a call. */

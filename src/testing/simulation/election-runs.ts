@@ -109,7 +109,7 @@ function watchLeader(world: World): void {
 
 function crashLeaders(world: World, random: Random): void {
   const { nodes, electionTicksMax, tickMs } = world.swarm;
-  // A restarted node must have caught up, and may vote again.
+  // The pause lets a restarted node catch up, and become able to vote again.
   const pauseUs = electionTicksMax * tickMs * random.integer(2000, 3000);
   world.events.after(pauseUs, () => {
     const { leader } = world;

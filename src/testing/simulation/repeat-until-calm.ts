@@ -1,6 +1,6 @@
 import type { World } from './world.ts';
 
-/** Calls `act` after each delay, until the faults stop. */
+/** Calls `action` after each delay, until the faults stop. */
 export function repeatUntilCalm(world: World, nextDelayUs: () => number, action: () => void): void {
   world.events.after(nextDelayUs(), () => {
     if (world.calmed) return;

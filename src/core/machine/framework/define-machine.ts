@@ -222,7 +222,7 @@ function readersOf(
   for (const [kind, definition] of Object.entries(definitions)) {
     requireArgument(definition, 'an object', `the definition of ${JSON.stringify(kind)}`, example);
     const { parse } = definition;
-    // Adding a field after a spread takes several times as long.
+    // Uses `Object.assign`, because `{ ...body, kind }` takes several times as long.
     readers[kind] = (fields) => Object.assign({}, synchronous(parse(fields)), { kind });
   }
   return readers;

@@ -13,7 +13,7 @@ interface Page<Item> {
 /**
  * Collects a page of at most `limit` items. Yields after each item examined, so that the node can do other work.
  *
- * @param found - undefined stands for an item that was examined but filtered out
+ * @param candidates - undefined stands for an item that was examined but filtered out
  */
 export function* page<Item>(candidates: Iterable<Item | undefined>, limit: number): Steps<Page<Item>> {
   const items: Item[] = [];

@@ -121,7 +121,7 @@ export function readClusterNumber(spaces: ReadSpaces): number | undefined {
 /** Returns what is added to a log index to form an ID. It is 0 until a restore or recovery skips IDs. */
 export function readIdOffset(spaces: ReadSpaces): number {
   const records = spaces.space(SPACE);
-  // A command must not flush the buffered root state.
+  // Reads the settled records, because a normal read would flush the buffered root state in the middle of a command.
   return (records instanceof RecordSpace ? records.settled : records).get<number>(ID_OFFSET) ?? 0;
 }
 

@@ -56,7 +56,8 @@ export function applyInternal(entry: AppliedEntry, before: RootState, command: I
       for (const { internalCommands } of rules.builtIn.values())
         internalCommands?.[command.name]?.(tree, command.body as never, at);
       break;
-    // Space is reclaimed before the entry's deadlines are processed, and the replica runs audits and searches.
+    // These commands need nothing here. Space is reclaimed earlier, before the entry's deadlines are processed, and the
+    // replica runs audits and searches.
     case 'reclaim-space':
     case 'audit':
     case 'search-key':

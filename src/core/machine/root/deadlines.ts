@@ -38,7 +38,8 @@ export function expireDue(entry: AppliedEntry, state: RootState, hasTimeMoved: b
   const { builtIn, expiring, history } = entry.rules;
   const version = readVersion(tree);
   const isRoundDue = hasTimeMoved || version < SINCE.expiryOnlyAsTimeMoves;
-  // Entries with one write share a round, which costs much less than one for each.
+  // Entries with a single write share one round for every `ROUND_RECORDS` log indexes, which costs much less than a
+  // round for each entry.
   const shared = !hasTimeMoved && position.index % ROUND_RECORDS === 0 ? ROUND_RECORDS : 0;
   const backlogMax = version < SINCE.expiryPerWrite ? 0 : shared + countBulkWrites(builtIn, logged);
   if (!isRoundDue && backlogMax === 0) return state;

@@ -43,7 +43,8 @@ export function continueErasure(entry: AppliedEntry, state: RootState): RootStat
       const steps = [...rules.builtIn].flatMap(
         ([name, each]) => each.pendingRemoval?.(tree.space(name), timeMs) ?? [],
       );
-      // An erasure begins in this step, and never returns to it.
+      // An erasure begins with the step `orders` and never returns to it, so it keeps its current step while orders are
+      // pending.
       if (steps.includes('orders')) return state;
       const next =
         steps[0] !== undefined

@@ -44,7 +44,8 @@ export class EntryPrefetcher {
       const { size } = plan;
       if (logged !== undefined) planEntry({ plan, builtIn: root.builtIn, tree }, logged);
       isBulk ||= plan.size > size + 1;
-      // An entry that was cut short gets a plan of its own.
+      // The plan became full before it had all reads of this entry. Unless the entry is the first, it is left for the
+      // next plan.
       if (plan.isFull && this.#planned > applied.index) break;
       this.#planned++;
       if (plan.hasNextStep || plan.isFull) break;

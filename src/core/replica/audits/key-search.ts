@@ -78,7 +78,7 @@ export class KeySearch {
       this.#finished.add(peer);
       const own = this.#recordsOf(records.block);
       const at = firstDifference(own.hashes, records.hashes);
-      // If one node lacks a record, it has a later key at this position.
+      // If one node lacks a record, it has a later key at this position. So the smaller key is the one that differs.
       const keys = at === undefined ? [] : [own.keys[at], records.keys[at]];
       [this.key] = [this.key, ...keys].filter((key) => key !== undefined).sort();
     }

@@ -72,7 +72,8 @@ export class WaitMeter {
     this.#record('write', nowMs - (this.#logWritesSinceMs[0] ?? nowMs));
     const { write, blockingWrite, blocked, processor } = this.#longest;
     this.#longest = noWaits();
-    // A blocked process learns late that a write has completed.
+    // A blocked process learns late that a write has completed, so the blocked time does not count as a wait for the
+    // disk.
     this.#logWritesSinceMs.forEach((sinceMs, at, all) => (all[at] = Math.min(nowMs, sinceMs + blocked)));
     return { diskMs: Math.max(blockingWrite, write - blocked), processorMs: processor, blockedMs: blocked };
   }

@@ -53,7 +53,8 @@ export class Persistence {
     this.logCompactor.tick();
     const tree = this.#dependencies.tree();
     this.purger.tick(tree);
-    // After a crash, a node accepts the operator token of its stored state, so that must not be a replaced one.
+    // After a crash, a node accepts the operator token of the secret in its stored state. So a new secret must be
+    // stored promptly, or a replaced token would be valid again.
     const secret = getSecret(tree.space(AUTH));
     if (secret === undefined || (this.#secret !== undefined && equalBytes(secret, this.#secret))) return;
     this.#secret = secret;

@@ -34,7 +34,8 @@ export class StateWrites {
 
   /** Returns all changes if it is time to write them, or if `now` is true. */
   take(tree: RecordTree, applied: Position, now: boolean): StateWrite | undefined {
-    // Nothing is new. While a node waits for a snapshot, its applied index is even below the stored one.
+    // Nothing was applied since the last write. While a node waits for a snapshot, its applied index is even below the
+    // stored one.
     if (applied.index <= this.#written.index) return undefined;
     if (!now && !this.#isDue(tree, applied)) return undefined;
     this.#ticks = 0;

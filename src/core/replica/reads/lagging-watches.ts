@@ -86,7 +86,8 @@ export class LaggingWatches<Watch> {
       this.#cohorts.set(cohort.position, cohort);
       this.#continueRead(cohort, catchUp, sharedEnd);
     }
-    // Even without writes, merging spares the node one pass over the history for each position.
+    // Watches at different positions earn credit even without writes: once they have merged, they share one pass over
+    // the history.
     this.#credit += GAIN * written + (this.positions > 1 ? this.#budget / 2 : 0);
     const start = catchUp.work();
     const end = start + Math.min(this.#credit, GAIN_BUDGETS_MAX * this.#budget);

@@ -50,7 +50,7 @@ export class PendingQueries {
   /**
    * Adds queries that share one read, and returns the id of that read.
    *
-   * @param askedMs - the current time by this node's monotonic clock; undefined if the read index may come from a
+   * @param requestedMs - the current time by this node's monotonic clock; undefined if the read index may come from a
    *   lease, which does not prove how fresh the state is
    */
   add(queries: readonly QueryInput[], requestedMs: number | undefined): number {

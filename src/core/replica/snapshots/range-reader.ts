@@ -41,7 +41,7 @@ export class RangeReader {
   #atEnd = false;
   /** Ranges that the follower already has, and that end after the read position `#after`. */
   #heldRanges: readonly DigestedRange[] = [];
-  /** Whether the follower holds further ranges after those in `#held`. */
+  /** Whether the follower holds further ranges after those in `#heldRanges`. */
   #holdsMore = false;
   #read: StateSize = { records: 0, bytes: 0 };
 
@@ -74,7 +74,7 @@ export class RangeReader {
 
   /**
    * Sets the ranges that the follower has kept from earlier transfers, beyond those accepted in the current transfer.
-   * `holdsMore` is true if the follower has further ranges after those in `held`.
+   * `holdsMore` is true if the follower has further ranges after those in `ranges`.
    */
   setHeldRanges(ranges: readonly DigestedRange[], holdsMore: boolean): void {
     this.#heldRanges = ranges.filter((range) => !this.#isAlreadyRead(range));

@@ -52,7 +52,7 @@ export type SnapshotChunk =
 export interface SnapshotAck {
   readonly stream: number;
   /**
-   * The follower's verdict on this transfer attempt (`stream`):
+   * The follower's status of this transfer attempt (`stream`):
    * - `taken`: all chunks before `nextChunk` are stored.
    * - `again`: a chunk is missing or was damaged; resend from `nextChunk` on.
    * - `unusable`: this attempt cannot succeed; start a new one.

@@ -40,7 +40,7 @@ export class StagedState {
   readonly #codec: Codec;
   /** Contiguous ranges accepted from the current transfer attempt (stream). */
   #acceptedRanges: DigestedRange[] = [];
-  /** Ranges received in earlier transfer attempts. Those from index `#heldFrom` on come after the ranges in `#taken`. */
+  /** Ranges received in earlier transfer attempts. Those from index `#heldFrom` on come after `#acceptedRanges`. */
   #heldRanges: readonly DigestedRange[] = [];
   #heldFrom = 0;
   /** Number of records that have been stored. */

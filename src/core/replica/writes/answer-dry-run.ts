@@ -4,8 +4,8 @@ import type { RecordTree } from '../../records/record-tree.ts';
 import { checkCommand, CHECKS, type WriteContext } from './command-checks.ts';
 
 /**
- * Answers a client's dry run: the commands pass the leader's checks and their state machines' own code, and are then undone.
- * `DryRuns` is unrelated: it keeps endless custom commands out of the log.
+ * Executes a client's dry run: the commands pass the leader's checks and their state machines' own code, and are then
+ * undone. `DryRuns` is unrelated: it keeps endless custom commands out of the log.
  */
 export function answerDryRun(
   { commands }: DryRunQuery,
@@ -15,7 +15,8 @@ export function answerDryRun(
 ): DryRunResult {
   const checked = commands.map((each) => {
     const command = { ...each, session: undefined };
-    // The query has passed its own check of permissions.
+    // The command counts as internal, because the read path has already checked the permissions for the dry run's
+    // query.
     return checkCommand(
       CHECKS.dryRun,
       { kind: 'command', caller: 0, command, by: 'internal' },

@@ -67,7 +67,7 @@ export class DryRuns {
   ): ReadonlyMap<Proposal, RequestRefusal> | undefined {
     const custom: { readonly at: number; readonly proposal: Proposal; readonly logged: LoggedCommand }[] = [];
     proposals.forEach((proposal, at) => {
-      // A copy, because custom code could change the bytes that go into the log.
+      // Decodes a copy, because custom code could change the bytes that go into the log.
       if (proposal.dryRun)
         custom.push({ at, proposal, logged: decodeLogged(this.#codec, new Uint8Array(proposal.dryRun)) });
     });
@@ -85,12 +85,12 @@ export class DryRuns {
       hasBuiltInWork: ({ logged }) => isBuiltIn(logged.machine),
       undo: () => tree.rollback(),
     });
-    // Their clients resend the unchecked commands, and the node serves others in between.
+    // Clients resend the commands that are refused unchecked, and the node can serve other clients in between.
     const unchecked = { code: 'TOO_BUSY', message: 'another command exceeded the time limit' } as const;
     const refused = new Map<Proposal, RequestRefusal>();
     if (this.#vigilantMs > 0) for (const proposal of late) refused.set(proposal, unchecked);
     if (failed === undefined) {
-      // A burst of slow commands would otherwise double the leader's work.
+      // Suspends the dry runs for a while. A burst of slow commands would otherwise double the leader's work.
       if (late.size > COMMANDS_PER_RUN) this.#tokens = -this.#perSecond;
       return refused.size === 0 ? undefined : refused;
     }

@@ -153,7 +153,7 @@ function formatResult(result: LeaseResult | KvResult): string {
 /**
  * Checks that exactly the expected keys expired in a log entry.
  *
- * @param ended - groups of keys; each group must expire together, in one revision
+ * @param expired - groups of keys; each group must expire together, in one revision
  */
 function checkExpired(
   index: number,

@@ -107,7 +107,7 @@ class Attempt {
     this.#revision = revision;
   }
 
-  /** @param found - the actual result. The model copies from it the results of commands to other state machines. */
+  /** @param actual - the actual result. The model copies from it the results of commands to other state machines. */
   txn({ compare, success, failure }: Txn, path: string, actual: unknown): unknown {
     const succeeded = compare.every((comparison) => this.#holds(comparison));
     const results = (succeeded ? success : failure).map((operation, at) => {

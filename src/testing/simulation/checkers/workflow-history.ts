@@ -78,7 +78,7 @@ export function checkWorkflowHistory(
     const row = machineRecords(tree, 'kv').get<KvRow>(`${EFFECTS}${run.id}`);
     const writes = row === undefined ? 0 : fromKvRow(row).version;
     claim(writes === run.writes, NAME, () => `run ${run.id} has ${run.writes} results, but ${writes} writes`);
-    // A small store evicts the history.
+    // The run may be missing, because a small store evicts the run history.
     const { run: ended } = findRun(records, run);
     if (ended?.endedWallMs === undefined) continue;
     countCoverage(`run ${ended.state}`);

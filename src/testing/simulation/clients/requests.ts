@@ -16,7 +16,7 @@ import type { WatchReader } from './watcher.ts';
 interface PendingRequest {
   readonly call: CallRecord['call'];
   readonly node: SimulatedNode;
-  /** The node's incarnation (`life`) when the request reached it. */
+  /** The node's incarnation when the request reached it. */
   readonly life: number;
   /** Virtual time at which the request reached the node. */
   readonly askedUs: number;

@@ -16,7 +16,7 @@ export interface SimulatedClientDependencies extends Pick<
   readonly sessionTtlMs: number;
   /** Probability that a request is sent twice to the same node. */
   readonly doubleChance: number;
-  /** Sends the input to a node. Calls `answer` with the reply, if one comes back. */
+  /** Sends the input to a node. Calls `onReply` with the reply, if one comes back. */
   ask(
     node: NodeId,
     call: SimulatedCall,

@@ -135,7 +135,7 @@ class SimulatedMirror implements WatchReader {
     this.#node = this.#random.pick(this.#world.endpoints);
     this.#watch = this.#world.requests.newWatchId(this);
     const fromRevision = this.#keys.revision + 1;
-    // Takes the connection number before calling `tell`, because the node may cancel the watch during that call,
+    // Takes the connection number before calling `sendInput`, because the node may cancel the watch during that call,
     // which starts the next connection.
     const connection = ++this.#connections;
     const isUp = this.#world.tell(this.#node, {

@@ -36,7 +36,7 @@ export class SimulatedValues implements ValueSource {
     this.#host = host;
   }
 
-  /** Stores a record's value if it may be cold, and returns its place. */
+  /** Stores a record's value if it may be cold, and returns its location. */
   store(key: string, encoded: Uint8Array): ValuePlace | undefined {
     const slash = key.indexOf('/');
     if (encoded.length < this.#bytesMin || !isDocumentRecord(key.slice(0, slash), key.charCodeAt(slash + 1)))

@@ -121,7 +121,7 @@ export class Staleness {
   /**
    * Checks the staleness reported in a reply. Returns false if none is reported, or if the query was not a stale read.
    *
-   * @param askedUs when the query reached the node
+   * @param receivedUs when the query reached the node
    * @param slowness factor by which the node's clock may have been slower than the node's drift allowance assumes
    * @throws Violation
    */

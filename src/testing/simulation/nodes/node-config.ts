@@ -44,7 +44,7 @@ export function nodeConfig(id: NodeId, swarm: Swarm, protocol: number = PROTOCOL
     memoryBytes: id * 1_024 ** 3,
     applyEntriesMin: limits.appendEntriesMax,
     pendingCommandsMax: limits.queues.pendingCommandsMax,
-    // Half of the runs stage most transactions.
+    // Reuses the random snapshot chunk size, which in half of the runs is so small that most transactions are staged.
     txnChunkBytes: limits.snapshotChunkBytes,
     pendingQueriesMax: limits.queues.pendingQueriesMax,
     queryWorkPerTurn: limits.queryWorkPerTurn,

@@ -53,7 +53,7 @@ export function recordFork(
     ...(recorded ?? { clusterId, clusterNumber: readClusterNumber(tree) ?? 0, fork: { revision, wallMs } }),
     resumed: {
       revision: Math.max(revision + revisions.skip, revisions.floor),
-      // The new host's clock may be behind.
+      // The new host's clock may be behind, and the time of resumption must be after the fork.
       wallMs: Math.max(at.wallMs, wallMs + 1),
     },
   };

@@ -113,9 +113,9 @@ export function pruneLog(
     if (range.lastIndex <= index && !range.isOpen) records.delete(keyOf(range));
     else if (range.afterIndex <= index) {
       const lastIndex = Math.max(index, range.lastIndex);
-      // The gap before a range is history once the range's first full backup is pruned.
+      // Once the range's first full backup is pruned, the gap before the range no longer matters.
       const followsGap = range.followsGap && from.revision <= (range.from?.revision ?? Infinity);
-      // A check may have found that the older backup cannot be read.
+      // A checked range keeps its `from`, because the check may have found that the older backup cannot be read.
       const isRefuted = range.check !== undefined && from.revision < (range.from?.revision ?? Infinity);
       put(records, { ...range, afterIndex: index, lastIndex, ...(!isRefuted && { from }), followsGap });
     }

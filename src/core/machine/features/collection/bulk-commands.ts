@@ -97,7 +97,8 @@ function readStep(
   indexes: readonly IndexDefinition[],
 ): { readonly found: readonly DocumentRecord[]; readonly last?: string | undefined } {
   const hasLists = indexes.some(({ each }) => each !== undefined);
-  // An index on a list may have a document several times. Its text includes its key.
+  // An index on a list may contain a document several times. The map removes duplicates by the document's text, which
+  // is unique because it includes the document's key.
   const documents = new Map<string | number, DocumentRecord>();
   let work = 0;
   let bytes = 0;

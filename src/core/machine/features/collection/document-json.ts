@@ -41,7 +41,7 @@ export function mergeDocuments(
 ): JsonObject {
   const removed = new Set(unset.map((path) => JSON.stringify(path)));
   const merge = (old: JsonObject, patch: JsonObject, path: readonly string[]): JsonObject => {
-    // A map, since assigning a field named `__proto__` would set the prototype.
+    // Collects the fields in a map, since assigning a field named `__proto__` to an object would set its prototype.
     const fields = new Map(
       Object.entries(old).filter(([name]) => !removed.has(JSON.stringify([...path, name]))),
     );

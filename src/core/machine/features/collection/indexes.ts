@@ -140,7 +140,7 @@ export function scheduleBackfill(records: Records, collection: CollectionRecord,
 
 /** Schedules the removal of all records with a prefix. */
 export function scheduleRemoval(records: Records, prefix: string, at: Pick<At, 'timeMs'>): void {
-  // The subject differs from that of a backfill, which may be due at the same time.
+  // The `-` gives this task a different key from a backfill's task, which may be due at the same time.
   records.put(taskKey(at.timeMs + STEP_PAUSE_MS, `-${prefix}`), { kind: 'remove' } satisfies Task);
 }
 
@@ -201,7 +201,7 @@ function backfill(
   at: At,
 ): IndexRecord {
   const prefix = documentPrefix(collection);
-  // Collected first, since the records must not change during the iteration.
+  // The entries are collected first, since the records must not change during the iteration.
   const batch: [key: string, entries: IndexEntries][] = [];
   let next: string | undefined;
   let left = work;

@@ -38,7 +38,7 @@ export function* mergeRanges(
     const head = rest.next().value;
     return head === undefined ? [] : { head, rest };
   });
-  // A sorted array is a binary heap.
+  // Sorting builds the heap, since a sorted array is a valid binary heap.
   heap.sort((one, other) => (precedes(one, other) ? -1 : 1));
   for (let first = heap[0]; first !== undefined; first = heap[0]) {
     yield first.head;
@@ -99,7 +99,7 @@ function* entriesOf(
   reverse: boolean,
 ): Generator<RangeEntry, undefined> {
   if (from.startsWith(documents) && to === `${from}\0`) {
-    // The document may be on disk, and outside the page.
+    // Counts the document instead of reading it: its value may be on disk, and may not be part of the returned page.
     if (records.count(from, to) > 0) yield { position: from.slice(skipped), document: from };
     return;
   }

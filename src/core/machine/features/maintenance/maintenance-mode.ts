@@ -28,7 +28,8 @@ export const maintenanceMode: MachineOf<typeof MAINTENANCE_MODE_REQUESTS> = defi
       const ends = maintenanceModesIn(records).map(({ untilMs }) => untilMs);
       return ends.length === 0 ? undefined : Math.min(...ends);
     },
-    // A release needs no member, because a cluster before version 21 may still have the hold of a former one.
+    // Ending maintenance mode requires no member, because a cluster before version 21 may still have the record of a
+    // former member.
     requiredMember: (command) => (command.kind === 'hold' ? command.member : undefined),
     forgetFormerMembers: (records, members) => {
       for (const { member } of maintenanceModesIn(records))

@@ -21,7 +21,7 @@ import { isWorkflowRun } from './workflow/stored-workflow.ts';
 /** What a command responds, and what it changes. */
 interface Decision {
   readonly result: QueueResult;
-  /** Entry that is added, or that replaces `known`. */
+  /** Entry that is added, or that replaces `existing`. */
   readonly step?: StoredStep;
   readonly known?: StoredStep | undefined;
   /** Whether the entry moves to the end, since outcomes of steps are in the order of their completion. */

@@ -166,7 +166,7 @@ function cancelBackoff(
   if (isLegacy && waiting === undefined) return [];
   const message = getGroupHead(records, queue, group) ?? waiting;
   if (message?.state !== 'delayed' || isWorkflowRun(message)) return [];
-  // A workflow that waits for a signal has not failed.
+  // A workflow that waits for a signal is delayed too, but has no retry backoff to cancel.
   if (getSteps(records, message).some(({ state }) => state === 'waiting')) return [];
   const ready = { ...message, state: 'ready', dueMs: at.timeMs } as const;
   if (isLegacy) {

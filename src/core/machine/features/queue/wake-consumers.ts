@@ -18,7 +18,8 @@ export function wakeConsumers(
   const metadata = getQueueMetadata(records, queue);
   if (isStopped(metadata) || !canDeliver(records, queue)) return [];
   const allowed = rateAllowance(metadata, at);
-  // The rate limit does not apply to waking all consumers: each dead one would otherwise cost another `WAKE_MS`.
+  // The rate limit does not apply to waking all consumers. Otherwise each dead consumer would delay the messages by
+  // another `WAKE_MS`.
   const wakesAll = count === Infinity && at.clusterVersion >= SINCE.unlimitedWakeAll;
   if (allowed.count > 0)
     return wake(records, queue, Math.min(count, wakesAll ? Infinity : allowed.count, WAITERS_MAX), at);

@@ -85,7 +85,10 @@ function newRefund(order: Order, report: NewRefund, at: At): Refund | Refused {
   };
 }
 
-/** Merges a further report into its refund. Returns `known` itself if the report has no later state, and no first reason. */
+/**
+ * Merges a further report into its refund. Returns `existing` itself if the report has no later state, and no first
+ * reason.
+ */
 function mergeRefund(existing: Refund, report: NewRefund, at: At): Refund | Refused {
   const { amountMinor, reason, reference } = report;
   if (amountMinor !== existing.amountMinor)

@@ -36,7 +36,10 @@ export function parseBatch(value: object, machine: AnyMachine): Parsed<Batch> {
   return { kind: 'parsed', value: refuseWrites(batch, (write) => refusalOf(machine.parseCommand(write))) };
 }
 
-/** Returns the batch with refusals in place of the writes for which `refuse` returns one. Calls it once per write, in order. */
+/**
+ * Returns the batch with a refusal in place of each write for which `check` returns one. Calls `check` once per write,
+ * in order.
+ */
 export function refuseWrites(
   batch: Batch,
   check: (write: BatchWrite, at: number) => WriteRefusal | undefined,

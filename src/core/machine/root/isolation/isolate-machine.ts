@@ -180,7 +180,7 @@ class MachineCalls {
     if (this.#warned.has(source)) return;
     this.#warned.add(source);
     const { message, stack } = sourceError(source);
-    // Logging reads the clock too.
+    // Suspends the watch, because logging reads the clock too, which would be reported as the state machine's doing.
     this.#monitor.watchSources(undefined);
     this.#monitor.warn(this.#machine.name, message, stack);
     this.#monitor.watchSources(this.#warn);

@@ -81,7 +81,8 @@ export function createTimedRoot(
     nextDeadlineMs: (tree, wallMs, options) => {
       if (!withDeadlines.some((machine) => isDeadlineUnknown(machine, tree)))
         return root.nextDeadlineMs(tree, wallMs, options);
-      // After an overrun a clock command is due, and applying that entry names the function.
+      // If `nextDeadlineMs` exceeds the time limit, this initial value makes a clock command due at once. Applying that
+      // command then identifies the function that overran.
       let deadlineMs: number | undefined = readRootState(tree).timeMs;
       limit.runCalls(limit.limitMs, () => (deadlineMs = root.nextDeadlineMs(tree, wallMs, options)));
       return deadlineMs;

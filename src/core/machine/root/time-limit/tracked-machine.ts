@@ -37,14 +37,14 @@ function trackedMachine(machine: AnyMachine, limit: TimeLimit): AnyMachine {
   const { name } = machine;
   const tracked = (records: ReadRecords): Records => new TrackedRecords(records as Records, limit);
   const checked = <Result>(what: AdmissionCheck, command: unknown): Result => {
-    // Those of `defineMachine` only look up a flag.
+    // The admission checks that `defineMachine` generates only look up a flag, so they need no time limit.
     if (machine.boundedKinds !== undefined) return machine[what]?.(command) as Result;
     let result: unknown;
     const failed = limit.runEach([command], {
       run: () => (result = limit.call(name, what, command, () => machine[what]?.(command))),
       limitMs: () => limit.limitFor(name, command),
     });
-    // `isolateMachine` reports the error, and uses the default.
+    // `isolateMachine` catches and reports this error, and uses the check's default result.
     if (failed !== undefined) throw new Error(limit.refuse(failed.overrun).message);
     return result as Result;
   };
@@ -53,7 +53,7 @@ function trackedMachine(machine: AnyMachine, limit: TimeLimit): AnyMachine {
     machine,
     Object.getOwnPropertyDescriptors({
       ...machine,
-      // Prefetching saves less than a run of the watchdog costs.
+      // Disables prefetching, which saves less time than it costs to run `keyOf` under the watchdog.
       keyOf: undefined as never,
       ...(machine.mayGrow && { mayGrow: (command) => checked('mayGrow', command) }),
       ...(machine.usesReserve && { usesReserve: (command) => checked('usesReserve', command) }),

@@ -43,7 +43,8 @@ export function freesSpace(
   tree: RecordTree,
   only?: string,
 ): boolean {
-  // A state machine knows only the writes within a batch, which are then checked one by one.
+  // A state machine can estimate the growth of single writes, but not of a batch. The caller then checks the batch's
+  // writes one by one.
   if (isBatch(machine, body)) return false;
   if (machine !== TXN) return (builtIn.get(machine)?.growth?.(tree.space(machine), body) ?? Infinity) <= 0;
   return (body as Txn).puts === undefined && growthOf(body as Txn, builtIn, tree, only) <= 0;

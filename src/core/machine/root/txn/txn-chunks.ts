@@ -35,7 +35,7 @@ export function hasStagedChunks(tree: RecordTree): boolean {
  * Decodes a command in order to apply it. The last chunk of a transaction becomes the whole transaction.
  *
  * @param tree - the state after all earlier clock commands
- * @param known - the decoded command, if the caller has it
+ * @param cached - the decoded command, if the caller has it
  */
 export function decodeToApply(
   codec: Codec,

@@ -266,7 +266,7 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
 /** Whether a command can end no access, so that servers need not check their cached grants again. */
 function onlyGrants(command: AuthCommand): boolean {
   if (command.kind === 'add-token') return command.certificate !== true;
-  // Agents save what anonymous callers may see, so they need those grants too.
+  // Agents save what anonymous callers may see, so they must also learn of grants to the anonymous user.
   if (command.kind === 'grant') return command.user !== ANONYMOUS;
   return 'isNew' in command && command.isNew && command.name !== ANONYMOUS;
 }

@@ -119,7 +119,8 @@ export class SkipVote {
     if (isInVote && vote.answers.get(from) !== 'applied') vote.answers.set(from, answer);
     if (answer !== 'applied' || apply.stall?.index !== index || step !== stepOf(apply.stall.overrun))
       return undefined;
-    // A leader that alone is too slow lets a member lead that can serve.
+    // The sender has applied the entry on which this node is stalled. If this node is the leader, it transfers the
+    // leadership to the sender, which can serve clients.
     if (vote === undefined && apply.stall.appliedBy === undefined)
       raft.transferLeadership(from, { isForced: true });
     apply.appliedBy(from);

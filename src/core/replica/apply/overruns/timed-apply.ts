@@ -234,7 +234,8 @@ export class TimedApply {
     const isOnlyCustom = (logged: LoggedCommand | undefined): boolean =>
       logged !== undefined && timed.isOnlyCustom(state.tree, logged);
     const applyNext = (): void => this.#applyNext((this.#progress ??= new EntryProgress()), now, replies);
-    // Decoding the next entries is the store's work too.
+    // Only entries that are already decoded join the run, since decoding must not count against the custom code's time
+    // limit.
     const hasNext = (): boolean =>
       this.#decoded.length > 0 &&
       isOnlyCustom(this.#next()) &&
@@ -258,13 +259,14 @@ export class TimedApply {
       throw error;
     }
     if (isAlone && overrun === undefined) {
-      // The note must be gone before anyone sees the entry's result.
+      // The note is deleted before anyone sees the entry's result. After a restart, it would wrongly claim that this
+      // node has never completed the entry.
       if (first >= (this.#note?.index ?? Infinity)) this.#save(undefined);
       this.#endStall();
     }
     if (overrun === undefined) return;
     present(this.#progress, 'an entry was being applied').interrupted(state.tree);
-    // The interrupted call may have changed its command.
+    // The interrupted call may have modified its decoded command, so the entries are decoded again.
     this.#decoded = [];
     this.#saveNote(overrun, this.#reloads);
     if (!overrun.wasStarved || (isRepeated && this.#index === first)) this.#beginBackoff(overrun);

@@ -103,7 +103,7 @@ function checkRefunds(step: ShopStep, before: Order | undefined, after: Order): 
   const { orderId, refunds = [] } = after;
   let credits = 0;
   for (const { refundId, state, amountMinor, reference, restocked, creditMinor } of refunds) {
-    // No report has reached this order since the upgrade.
+    // A refund has no `creditMinor` if no report has reached its order since the upgrade.
     if (creditMinor === undefined) return;
     const earlier = before?.refunds?.[refundId - 1];
     const what = (): string =>

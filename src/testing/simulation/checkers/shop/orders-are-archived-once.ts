@@ -4,7 +4,7 @@ import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.t
 
 /**
  * Rule: an order leaves the store only with an accepted archive file that holds its last version, and only if no money
- * is outstanding. The verdict on a file never changes, and a command for an archived order says that it is archived.
+ * is outstanding. The decision on a file never changes, and a command for an archived order says that it is archived.
  */
 export class OrdersAreArchivedOnce implements ShopRule {
   readonly #archived = new Set<number>();

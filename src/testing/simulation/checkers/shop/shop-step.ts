@@ -39,7 +39,7 @@ export interface ShopStep {
   readonly version: number;
   /** The shop command that took effect in this log entry. Absent if there is none. */
   readonly asked?: AppliedShopCommand;
-  /** The original command, if `asked` repeats the idempotency key of an earlier command that took effect. */
+  /** The original command, if `applied` repeats the idempotency key of an earlier command that took effect. */
   readonly first?: AppliedShopCommand;
   readonly orders: readonly Change<Order>[];
   readonly products: readonly Change<Product>[];

@@ -130,7 +130,8 @@ class DefinedWorkflowWorkload implements Workload {
     const version = world.calmed ? 2 : random.pick([0, 1, 1, 2, 2]);
     const finishMs = world.calmed ? CALM_FINISH_MS : FINISH_MS;
     const announced = { stepsVersion: SINCE.workflowRuns, ...(version > 0 && { workflow: { version } }) };
-    // Simulated clients let idle sessions expire. After the faults, that must not cost a visibility timeout each time.
+    // A call may fail because simulated clients let idle sessions expire. After the faults have stopped, the worker
+    // then gives the message back, so that the run does not wait for a visibility timeout each time.
     const send = (call: SimulatedCall, then: (result: unknown) => void, receipt: QueueReceipt): void =>
       this.#send(world, random, call, then, ({ kind }) => {
         if (kind !== 'ok' && world.calmed && !this.#isBlocked)

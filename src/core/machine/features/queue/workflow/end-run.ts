@@ -104,7 +104,7 @@ export function endRun(
 ): void {
   const { records, at } = changes;
   if (run.head.parent !== undefined) {
-    // A parent records only the first outcome of its call.
+    // A parent records only the first outcome of its call. If it cannot record this one, the run stores its own result.
     const { call } = changes.parentOf(run) ?? {};
     if (call === undefined || call.order !== undefined) run.head.isResultInParent = undefined;
     const { inDoubt, notUndone } = leftovers(run, { isStopped: state !== 'completed' });
@@ -122,7 +122,7 @@ export function endRun(
   }
   changes.emit(finish(records, run.message, at, { isDeleted: state === 'deleted', result, run }));
   run.delete();
-  // This may be the run whose delivery was to release the held ones.
+  // The held runs may have been waiting for this run's delivery to release them, which will never happen.
   if (run.head.turns === 0) resumeNewRuns(records, run.queue, at);
   announceOutcome(changes, run);
 }
@@ -164,7 +164,8 @@ function reportToParent(changes: RunChanges, child: StoredWorkflow, report: Chil
   const { parent, call } = changes.parentOf(child) ?? {};
   if (parent === undefined || call?.task === undefined || call.run === undefined) return false;
   const run = { ...call.run, isActive };
-  // A repeated child knows nothing of what its predecessor has done under the same key.
+  // A child run that repeats a call does not know what the earlier child did under the same idempotency key, so the
+  // earlier child's effect stays in doubt.
   const hasEarlierEffect = parent.keptKey(call.name)?.isInDoubt === true;
   const task = { ...call.task, doubts: Number(isInDoubt || hasEarlierEffect) };
   if (outcome !== undefined && call.order !== undefined && changes.at.clusterVersion >= SINCE.childRetries) {
@@ -172,7 +173,7 @@ function reportToParent(changes: RunChanges, child: StoredWorkflow, report: Chil
     if ('value' in outcome) task.doubts = 1;
     const isSeen = call.seenIn !== undefined;
     parent.putCall({ ...call, run, task, wasSeenInDoubt: isSeen && call.task.doubts > task.doubts });
-    // A turn with the earlier outcome may be on its way.
+    // A worker may be about to commit a turn that is based on the earlier outcome. A new epoch invalidates that turn.
     if (!isSeen && parent.head.ending === undefined) parent.head.epoch++;
   } else if (outcome === undefined || call.order !== undefined) parent.putCall({ ...call, run, task });
   else {

@@ -71,7 +71,7 @@ function findBegunInGroup(records: ReadRecords, { queue, group }: MessageRecord)
     if (message.notes?.isChild === true && message.state === 'behind') return message;
     mayHaveBegun &&= message.notes?.hasSteps === true;
     if (mayHaveBegun && isWorkflowRun(message) && !isNewRun(message)) return message;
-    // Children join no other group.
+    // Only a child run can still be found, and child runs join no group other than `SCHEDULE_GROUP`.
     if (!mayHaveBegun && group !== SCHEDULE_GROUP) break;
   }
   return undefined;

@@ -56,7 +56,8 @@ function resumeAncestors(changes: RunChanges, run: StoredWorkflow, { force = fal
     if (link === undefined) return;
     const { parent, call } = link;
     const { head } = parent;
-    // The turn in which a handler throws is not recorded, so its outcome is still the next one.
+    // The turn in which a handler throws is not recorded, so the outcome that made it throw is still the parent's next
+    // outcome.
     const hasThrown =
       head.failure !== undefined && head.failure.isRefusal !== true && head.ending === undefined;
     const isCause = hasThrown && findNextOutcome(parent, wallMs)?.call === call.number;

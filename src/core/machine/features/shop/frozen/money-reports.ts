@@ -38,7 +38,7 @@ export function recordPayment(
   if (owner !== order.orderId) return refuse('payment-taken', `${name} belongs to order ${owner}`);
   const payments = paymentsOf(order);
   const existing = payments.find((each) => each.provider === provider && each.reference === reference);
-  // Providers may send their reports out of order.
+  // Providers may send their reports out of order, so a late authorisation must not change a recorded payment.
   if (existing !== undefined && state === 'authorised') return unchanged(order);
   if (existing?.state === state) {
     if (existing.amountMinor === amountMinor) return unchanged(order);
@@ -114,7 +114,7 @@ function newRefund(order: Order, report: CommandOf<'refund-order'>, at: At): Ref
   };
 }
 
-/** Returns `known` itself if the report adds nothing to it. */
+/** Returns `existing` itself if the report adds nothing to it. */
 function updatedRefund(existing: Refund, report: CommandOf<'refund-order'>, at: At): Refund | Refused {
   const { amountMinor, reason, reference, pending = false } = report;
   if (amountMinor !== existing.amountMinor)
