@@ -58,7 +58,9 @@ export class ClusterRun {
     throw new ClusterError('node-failed', `another command has stopped the cluster; \`${start}\` starts it`);
   }
 
-  /** Runs `action` with a signal that the end of the run aborts. It then fails like {@link ClusterRun.requireActive}. */
+  /**
+   * Runs `action` with a signal that the end of the run aborts. It then fails like {@link ClusterRun.requireActive}.
+   */
   async whileActive<T>(action: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const ended = new AbortController();
     const timer = setInterval(() => this.end() !== undefined && ended.abort(), STATE_POLL_INTERVAL_MS);

@@ -138,7 +138,10 @@ export async function withClient<Result>(
   }
 }
 
-/** Sets a command's action, which runs with a client. `action` receives the client context, then the arguments and flags. */
+/**
+ * Sets a command's action, which runs with a client. `action` receives the client context, then the arguments and
+ * flags.
+ */
 export function onCluster<Typed extends readonly unknown[]>(
   command: Command,
   action: (cli: CliContext, ...typed: Typed) => Promise<void>,

@@ -161,10 +161,10 @@ function parse(hosts: string): readonly string[] {
 async function writeSite(choices: SiteAnswers, out: string): Promise<readonly string[]> {
   const { siteFiles } = await import('../../../cluster/site/site-files.ts');
   const { writeNewFiles } = await import('../../../src/lib/files/new-files.ts');
-  const { makeFolder } = await import('../../../src/lib/files/persist-file.ts');
+  const { makeFolder: makeDirectory } = await import('../../../src/lib/files/persist-file.ts');
   const files = siteFiles(choices);
   try {
-    makeFolder(out, 0o700);
+    makeDirectory(out, 0o700);
   } catch (error) {
     if (systemCode(error) !== 'EEXIST') throw error;
     throw badUsage(`--out ${out}: this is a file, and is never replaced; name a new directory`);

@@ -143,8 +143,8 @@ export function addMemberMaintenanceCommands(parent: Command): void {
 }
 
 /**
- * Retries `action` until the deadline while it fails with LEARNER_BEHIND. Meanwhile shows the learner's catch-up progress:
- * on a terminal as one line updated in place, otherwise as a new line every second.
+ * Retries `action` until the deadline while it fails with LEARNER_BEHIND. Meanwhile shows the learner's catch-up
+ * progress: on a terminal as one line updated in place, otherwise as a new line every second.
  */
 async function onceCaughtUp(
   { client, call }: CliContext,

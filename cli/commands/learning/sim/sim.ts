@@ -223,7 +223,13 @@ function simulateShapes(firstSeed: number, seeds: number, json: boolean): boolea
 /** Simulates a sale of 100 units to the given number of shoppers. Returns whether an invariant was violated. */
 function simulateShoppers(seed: number, shoppers: number, json: boolean): boolean {
   const startedMs = performance.now();
-  const { failure, figures, kills, simulatedMs, calls } = simulateSale({
+  const {
+    failure,
+    figures: statistics,
+    kills,
+    simulatedMs,
+    calls,
+  } = simulateSale({
     seed,
     shoppers,
     pieces: STOCK_UNITS,
@@ -231,15 +237,15 @@ function simulateShoppers(seed: number, shoppers: number, json: boolean): boolea
   });
   const wallSeconds = (performance.now() - startedMs) / 1000;
   if (json)
-    printJson({ seed, shoppers, pieces: STOCK_UNITS, kills, ...figures, failure: failure ?? null, calls });
-  else if (figures !== undefined) {
+    printJson({ seed, shoppers, pieces: STOCK_UNITS, kills, ...statistics, failure: failure ?? null, calls });
+  else if (statistics !== undefined) {
     const rows: readonly (readonly [string, string])[] = [
       ['shoppers', shoppers.toLocaleString('en')],
       ['leaders killed', String(kills)],
-      ['pieces sold', `${figures.sold} of ${STOCK_UNITS}`],
-      ['reservations that ended unpaid', String(figures.expired)],
-      ['payments that were paid back', String(figures.refunded)],
-      ['shoppers who paid twice', String(figures.overcharged)],
+      ['pieces sold', `${statistics.sold} of ${STOCK_UNITS}`],
+      ['reservations that ended unpaid', String(statistics.expired)],
+      ['payments that were paid back', String(statistics.refunded)],
+      ['shoppers who paid twice', String(statistics.overcharged)],
     ];
     printTable(['SALE', ''], rows);
     print('');
