@@ -12,7 +12,7 @@ import { nodeConfig } from '../src/node/config.ts';
 import { loadMachines } from '../src/node/load-machines.ts';
 import { startNode } from '../src/node/node.ts';
 import type { RunningNode } from '../src/node/running-node.ts';
-import { createTemporaryFolder, type TemporaryFolder } from './temporary-folder.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './temporary-folder.ts';
 import { waitUntil } from './wait-until.ts';
 
 const HOST = '127.0.0.1';
@@ -30,11 +30,11 @@ export class DrillCluster implements AsyncDisposable {
   readonly address: string;
   /** Path of the operator token, which grants all permissions. Undefined if permissions are not enforced. */
   readonly tokenFile: string | undefined;
-  readonly #directory: TemporaryFolder;
+  readonly #directory: TemporaryDirectory;
   readonly #node: RunningNode;
 
   private constructor(
-    directory: TemporaryFolder,
+    directory: TemporaryDirectory,
     node: RunningNode,
     restored: RestoredBackup,
     counts: BackupCounts,
@@ -59,7 +59,7 @@ export class DrillCluster implements AsyncDisposable {
     modules: readonly string[] = [],
   ): Promise<DrillCluster> {
     const machines = await loadMachines(modules);
-    const directory = createTemporaryFolder('kvorum-drill-');
+    const directory = createTemporaryDirectory('kvorum-drill-');
     try {
       const counts = new BackupCounts();
       const restored = await restoreBackup(backup, directory.path, (part) => counts.add(part));

@@ -31,7 +31,7 @@ import {
   handleHttp,
   type HttpGuard,
   type HttpRoute,
-  type Refusal,
+  type HttpRefusal,
   refusal,
   refuseSocket,
   respond,
@@ -280,7 +280,7 @@ export class Listener {
   }
 
   /** Adds the cluster's number, so that a client of another cluster does not take the refusal for that of its own. */
-  #refuseAccess(request: IncomingMessage, socket: Duplex, refusal: Refusal): void {
+  #refuseAccess(request: IncomingMessage, socket: Duplex, refusal: HttpRefusal): void {
     const header = `${CLUSTER_NUMBER_HEADER}: ${this.#options.clusterNumber()}`;
     const reason = protocolOfClient(request.headers) >= SINCE.refusalReasons ? refusal.reason : undefined;
     refuseSocket(socket, { ...refusal, reason }, checksCluster(request) ? [header] : []);

@@ -16,7 +16,7 @@ import type { Codec } from '../lib/base/codec.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { LARGE_BYTES_MIN } from '../lib/base/large-bytes.ts';
 import {
-  checksumAround,
+  checksumWithParts,
   entryChecksum,
   largeBytesIn,
   partsOf,
@@ -69,7 +69,7 @@ export function encodeEntryRows(
   const cut = codec.cut(rows, LARGE_BYTES_MIN);
   const message = joinParts(cut, MESSAGE_HEADER_BYTES, allocate);
   const body = message.subarray(MESSAGE_HEADER_BYTES);
-  return seal(message, checksumAround(body, placedParts(cut), entryChecksum));
+  return seal(message, checksumWithParts(body, placedParts(cut), entryChecksum));
 }
 
 /** A frame field that is encoded once and then shared by many messages. */
@@ -135,7 +135,7 @@ function decodeCachingChecksums(
   const body = bodyOf(message);
   if (body.length < LARGE_BYTES_MIN) return decodeRows(codec, message);
   const rows = decodeBody(codec, body);
-  checkChecksum(message, checksumAround(body, partsOf(body, large(rows)), checksum));
+  checkChecksum(message, checksumWithParts(body, partsOf(body, large(rows)), checksum));
   return rows;
 }
 

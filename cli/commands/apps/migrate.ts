@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { DefinedMigration } from '../../../src/client/collection/migrations/define-migration.ts';
 import type { MigrationReport } from '../../../src/client/collection/migrations/migrate.ts';
-import { own, toJson } from '../../../src/client/collection/plain-objects.ts';
+import { ownValue, toJson } from '../../../src/client/collection/plain-objects.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { toTypedJson } from '../../../src/lib/codec/typed-json.ts';
 import { importModule } from '../../../src/lib/files/import-module.ts';
@@ -38,7 +38,7 @@ async function migrateFile(cli: CliContext, file: string, flags: MigrateFlags): 
   const { client, signal } = cli;
   const exported: unknown = Reflect.get(await importModule(file), 'default');
   // TypeScript compiles a default export to a field of that name in CommonJS.
-  const migrations = own(exported, 'default') ?? exported;
+  const migrations = ownValue(exported, 'default') ?? exported;
   if (!Array.isArray(migrations)) throw badUsage(`${file} needs a list of migrations as its default export`);
   const progress = startProgress(flags);
   const reports: MigrationReport[] = [];

@@ -2,7 +2,7 @@
 
 import { type TObject, type TOptional, type TProperties, type TSchema, type TUnsafe, Type } from 'typebox';
 import type { Bytes } from '../../client/bytes.ts';
-import { type Fieldset, isPlain, own } from '../../client/collection/plain-objects.ts';
+import { type PlainObject, isPlain, ownValue } from '../../client/collection/plain-objects.ts';
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import { fromTaggedValue } from '../../lib/codec/typed-json.ts';
@@ -61,19 +61,19 @@ export function optionalInteger(
  * Returns a function that validates an object with these fields, and converts its tagged values in place. Null counts
  * as absent, except in a `payload`. The function throws the Problem `invalid`.
  */
-export function fieldReader(fields: TProperties): (given: unknown) => Fieldset {
+export function fieldReader(fields: TProperties): (given: unknown) => PlainObject {
   const validator = new InputValidator({ body: strictObject(fields) });
   const options = Object.entries(fields).filter(([, schema]) => !(PAYLOAD_KEYWORD in schema));
   return (body) => {
     if (isRecord(body))
-      for (const [name] of options) if (own(body, name) === null) Reflect.deleteProperty(body, name);
+      for (const [name] of options) if (ownValue(body, name) === null) Reflect.deleteProperty(body, name);
     validator.check({ path: {}, query: [], headers: {}, body });
-    return fromTaggedValue(body) as Fieldset;
+    return fromTaggedValue(body) as PlainObject;
   };
 }
 
 /** @throws Problem `invalid` */
-export function requireObject(value: unknown, pointer: string): Fieldset {
+export function requireObject(value: unknown, pointer: string): PlainObject {
   if (isPlain(value)) return value;
   throw invalidBodyField(pointer, 'must be an object');
 }

@@ -3,10 +3,10 @@
 import type { DefinedCollection } from '../../client/collection/define-collection.ts';
 import { pairItems } from '../../client/collection/frozen/pair-items.ts';
 import {
-  type Fieldset,
+  type PlainObject,
   isPlain,
-  own,
-  type Place,
+  ownValue,
+  type DocumentPath,
   toJson,
   valueIn,
   withValues,
@@ -54,7 +54,7 @@ export interface Conversion {
  *
  * @throws Error that names the field which cannot be converted, or is invalid
  */
-export function convertFields(input: Fieldset, conversion: Conversion): Fieldset {
+export function convertFields(input: PlainObject, conversion: Conversion): PlainObject {
   const { defined, shape, types, warn } = conversion;
   let document = renamed(input, conversion);
   for (const [field, type] of types) {
@@ -76,22 +76,22 @@ export function convertFields(input: Fieldset, conversion: Conversion): Fieldset
     }
     document = converted(document, path, value, conversion);
   }
-  document = shaped(document, shape, [], conversion) as Fieldset;
+  document = shaped(document, shape, [], conversion) as PlainObject;
   if (defined !== undefined) document = fitted(document, defined, conversion);
-  document = withNumbers(document, [], (digits, path) => toNumber(digits, path, conversion)) as Fieldset;
+  document = withNumbers(document, [], (digits, path) => toNumber(digits, path, conversion)) as PlainObject;
   document = withCompositeKey(document, conversion);
   const stored = defined === undefined ? document : validated(document, defined, conversion);
   warnOfUnconverted(stored, types, warn);
   return stored;
 }
 
-function withCompositeKey(document: Fieldset, { compositeKey }: Conversion): Fieldset {
+function withCompositeKey(document: PlainObject, { compositeKey }: Conversion): PlainObject {
   if (compositeKey === undefined) return document;
   const { field, parts } = compositeKey;
   if (Object.hasOwn(document, field))
     throw new Error(`--key-from would replace its field ${field}; add --rename or --ignore for it`);
   const values = parts.map((part) => {
-    const value = own(document, part) ?? valueIn(document, part.split('.'));
+    const value = ownValue(document, part) ?? valueIn(document, part.split('.'));
     if (typeof value === 'bigint') return String(value);
     if (
       typeof value === 'string' ||
@@ -105,7 +105,7 @@ function withCompositeKey(document: Fieldset, { compositeKey }: Conversion): Fie
   return { [field]: `[${values.join()}]`, ...document };
 }
 
-function renamed(input: Fieldset, { names, unseen }: Conversion): Fieldset {
+function renamed(input: PlainObject, { names, unseen }: Conversion): PlainObject {
   if (names.size === 0) return input;
   const fields = new Map<string, unknown>();
   for (const [column, value] of Object.entries(input)) {
@@ -119,7 +119,7 @@ function renamed(input: Fieldset, { names, unseen }: Conversion): Fieldset {
 }
 
 /** Converts each value that its shape lacks to the first reading that the shape has. */
-function shaped(input: unknown, shape: Shape, path: Place, conversion: Conversion): unknown {
+function shaped(input: unknown, shape: Shape, path: DocumentPath, conversion: Conversion): unknown {
   if (input === undefined || shape.length === 0 || isAny(shape)) return input;
   if (typeof input === 'string' && conversion.types.get(path.join('.')) === 'text') return input;
   const fits = (each: unknown): boolean => {
@@ -142,7 +142,11 @@ function shaped(input: unknown, shape: Shape, path: Place, conversion: Conversio
 }
 
 /** Runs the schema. It must not get a value that it would only coerce, or replace by a fallback. */
-function validated(document: Fieldset, defined: DefinedCollection, { shape, warn }: Conversion): Fieldset {
+function validated(
+  document: PlainObject,
+  defined: DefinedCollection,
+  { shape, warn }: Conversion,
+): PlainObject {
   const misfit = checkShape(shape, toJson(document), undefined).find(({ isError }) => isError);
   if (misfit !== undefined) {
     const advice = suggestLocalTypes(document, misfit.path) ?? 'correct it, or convert it with --type';
@@ -164,7 +168,7 @@ function validated(document: Fieldset, defined: DefinedCollection, { shape, warn
 }
 
 /** Where the shape says nothing, converts each field that the schema rejects to the first type that it accepts. */
-function fitted(input: Fieldset, defined: DefinedCollection, conversion: Conversion): Fieldset {
+function fitted(input: PlainObject, defined: DefinedCollection, conversion: Conversion): PlainObject {
   let document = input;
   const tried = new Set<string>();
   for (let paths = rejectedPaths(defined, document); paths.size > 0;) {
@@ -195,13 +199,13 @@ function readingsOf(value: unknown): readonly unknown[] {
 }
 
 /** Returns the paths at which the schema has issues, by their names. It sees each numeral as a number. */
-function rejectedPaths({ shape }: DefinedCollection, document: unknown): ReadonlyMap<string, Place> {
+function rejectedPaths({ shape }: DefinedCollection, document: unknown): ReadonlyMap<string, DocumentPath> {
   try {
     shape.created(withNumbers(document, [], Number));
     return new Map();
   } catch (error) {
     // The definition may come from another copy of this package, whose errors have another class.
-    const issues = (own(error, 'issues') ?? []) as readonly SchemaIssue[];
+    const issues = (ownValue(error, 'issues') ?? []) as readonly SchemaIssue[];
     const paths = issues.map(({ path = [] }) =>
       Array.from(path, (part) => String(typeof part === 'object' ? part.key : part)),
     );
@@ -209,19 +213,24 @@ function rejectedPaths({ shape }: DefinedCollection, document: unknown): Readonl
   }
 }
 
-function converted(document: Fieldset, path: Place, value: unknown, conversion: Conversion): Fieldset {
+function converted(
+  document: PlainObject,
+  path: DocumentPath,
+  value: unknown,
+  conversion: Conversion,
+): PlainObject {
   warnIfCut(valueIn(document, path), value, path, conversion);
-  return withValues(document, [[path, value]]) as Fieldset;
+  return withValues(document, [[path, value]]) as PlainObject;
 }
 
-function warnIfCut(input: unknown, value: unknown, path: Place, { warn }: Conversion): void {
+function warnIfCut(input: unknown, value: unknown, path: DocumentPath, { warn }: Conversion): void {
   const text = scalarText(input) ?? '';
   if (value instanceof Date && /:\d\d[.,]\d{3}\d*[1-9]/.test(text))
     warn(`time ${fieldOf(path)}`, `${path.join('.')}: times such as ${text} are cut to milliseconds`);
 }
 
 /** An integer that would be rounded is probably an id, so it is refused. A fraction only causes a warning. */
-function toNumber(digits: string, path: Place, { warn }: Conversion): number {
+function toNumber(digits: string, path: DocumentPath, { warn }: Conversion): number {
   const number = Number(digits);
   const field = path.join('.');
   if (!Number.isFinite(number))
@@ -239,7 +248,11 @@ function toNumber(digits: string, path: Place, { warn }: Conversion): number {
 }
 
 /** Converts the numerals in a value. */
-function withNumbers(value: unknown, path: Place, convert: (digits: string, path: Place) => number): unknown {
+function withNumbers(
+  value: unknown,
+  path: DocumentPath,
+  convert: (digits: string, path: DocumentPath) => number,
+): unknown {
   const digits = digitsOf(value);
   if (digits !== undefined) return convert(digits, path);
   if (Array.isArray(value)) return value.map((item, at) => withNumbers(item, [...path, at], convert));

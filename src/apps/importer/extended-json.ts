@@ -1,6 +1,6 @@
 /** Converts MongoDB Extended JSON v2, relaxed or canonical, to typed JSON. */
 
-import { own } from '../../client/collection/plain-objects.ts';
+import { ownValue } from '../../client/collection/plain-objects.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import { numeral } from './numerals.ts';
 
@@ -34,14 +34,14 @@ export function fromExtendedJson(json: unknown): unknown {
 }
 
 function dateOf(content: unknown): unknown {
-  const timeMs = own(content, '$numberLong') ?? content;
+  const timeMs = ownValue(content, '$numberLong') ?? content;
   const isTime = typeof timeMs === 'number' || (typeof timeMs === 'string' && /^-?\d+$/.test(timeMs));
   return { $date: (isTime ? new Date(Number(timeMs)).toJSON() : undefined) ?? content };
 }
 
 function binaryOf(content: unknown): unknown {
-  const base64 = own(content, 'base64');
-  if (typeof base64 !== 'string' || Number(own(content, 'subType')) !== 4)
+  const base64 = ownValue(content, 'base64');
+  if (typeof base64 !== 'string' || Number(ownValue(content, 'subType')) !== 4)
     return { $bytes: base64 ?? content };
   return Buffer.from(base64, 'base64')
     .toString('hex')

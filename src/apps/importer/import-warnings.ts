@@ -1,6 +1,12 @@
 /** Finds what an import would lose, or store in a form that its user probably does not want. */
 
-import { type Fieldset, isPlain, own, type Place, valueIn } from '../../client/collection/plain-objects.ts';
+import {
+  type PlainObject,
+  isPlain,
+  ownValue,
+  type DocumentPath,
+  valueIn,
+} from '../../client/collection/plain-objects.ts';
 import { declaredNames, fieldShape, itemShape } from '../../client/collection/shape/check-shape.ts';
 import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
 import { isWrapper } from './extended-json.ts';
@@ -15,10 +21,12 @@ export function warnOfDropped(
   output: unknown,
   shape: Shape,
   warn: Warn,
-  path: Place = [],
+  path: DocumentPath = [],
 ): void {
   if (Array.isArray(input))
-    input.forEach((item, at) => warnOfDropped(item, own(output, at), itemShape(shape), warn, [...path, at]));
+    input.forEach((item, at) =>
+      warnOfDropped(item, ownValue(output, at), itemShape(shape), warn, [...path, at]),
+    );
   if (input === output || !isPlain(input) || !isPlain(output)) return;
   for (const [name, value] of Object.entries(input)) {
     const inner = [...path, name];
@@ -36,7 +44,7 @@ export function warnOfDropped(
 
 /** Warns of a column whose JSON stays text, and of values of Extended JSON that stay objects. */
 export function warnOfUnconverted(
-  document: Fieldset,
+  document: PlainObject,
   types: ReadonlyMap<string, FieldType>,
   warn: Warn,
 ): void {
@@ -51,7 +59,7 @@ export function warnOfUnconverted(
   }
 }
 
-function warnOfWrappers(value: unknown, path: Place, warn: Warn): void {
+function warnOfWrappers(value: unknown, path: DocumentPath, warn: Warn): void {
   if (!isPlain(value) && !Array.isArray(value)) return;
   const wrapper = Object.keys(value).find(isWrapper);
   if (wrapper === undefined) {
@@ -63,19 +71,19 @@ function warnOfWrappers(value: unknown, path: Place, warn: Warn): void {
 }
 
 /** Names a field without the positions in its lists. */
-export function fieldOf(path: Place): string {
+export function fieldOf(path: DocumentPath): string {
   return path.filter((name, at) => at === 0 || !/^\d+$/.test(String(name))).join('.');
 }
 
 /** Returns the field of a document whose name differs from a missing one only in letter case. */
-export function findOtherCase(document: Fieldset, field: string): string | undefined {
+export function findOtherCase(document: PlainObject, field: string): string | undefined {
   if (Object.hasOwn(document, field)) return undefined;
   return Object.keys(document).find((name) => name.toLowerCase() === field.toLowerCase());
 }
 
 /** Names the flags that would read a field's text as a local number or date; undefined if none does. */
-export function suggestLocalTypes(document: Fieldset, field: string): string | undefined {
-  const text = own(document, field) ?? valueIn(document, field.split('.'));
+export function suggestLocalTypes(document: PlainObject, field: string): string | undefined {
+  const text = ownValue(document, field) ?? valueIn(document, field.split('.'));
   if (typeof text !== 'string' || toType(text, 'number') !== undefined) return undefined;
   const flags = LOCAL_TYPES.filter((type) => toType(text, type) !== undefined).map(
     (type) => `--type ${field}=${type}`,

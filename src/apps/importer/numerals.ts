@@ -1,6 +1,6 @@
 /** Keeps the digits of a number that JavaScript would round, until it is known which type its field gets. */
 
-import { own } from '../../client/collection/plain-objects.ts';
+import { ownValue } from '../../client/collection/plain-objects.ts';
 
 /** The one field of an object that stands for a number. No export has such a field. */
 const NUMERAL = '\0numeral';
@@ -14,7 +14,7 @@ export function numeral(digits: unknown): object {
 
 /** Returns the digits of a `numeral`; undefined for any other value. */
 export function digitsOf(value: unknown): string | undefined {
-  const digits = own(value, NUMERAL);
+  const digits = ownValue(value, NUMERAL);
   return typeof digits === 'string' ? digits : undefined;
 }
 

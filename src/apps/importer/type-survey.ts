@@ -1,7 +1,7 @@
 /** Notices fields whose imported type is probably not what the application expects. */
 
 import type { Client } from '../../client/client.ts';
-import { type Fieldset, valueIn } from '../../client/collection/plain-objects.ts';
+import { type PlainObject, valueIn } from '../../client/collection/plain-objects.ts';
 import { fieldShape, has } from '../../client/collection/shape/check-shape.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { CollectionStatus } from '../../core/machine/features/collection/collection-types.ts';
@@ -46,7 +46,7 @@ export class TypeSurvey {
     }
   }
 
-  add(document: Fieldset, line: number): void {
+  add(document: PlainObject, line: number): void {
     for (const field of this.#unseen)
       if (Object.hasOwn(document, field) || valueIn(document, field.split('.')) !== undefined)
         this.#unseen.delete(field);
@@ -104,7 +104,7 @@ export class TypeSurvey {
 }
 
 /** Returns the name of a value's type; empty for null and for a missing field. */
-function typeAt(document: Fieldset, field: string): string {
+function typeAt(document: PlainObject, field: string): string {
   const value = valueIn(document, field.split('.'));
   if (value === undefined || value === null) return '';
   if (value instanceof Date) return 'date';

@@ -8,7 +8,7 @@ import type { Subject } from '../../testing/simulation/subject.ts';
 import type { Swarm } from '../../testing/simulation/swarm.ts';
 import type { CommandResult } from '../shared/post-command.ts';
 import type { PlayUpdate, PlayCommand } from './play-protocol.ts';
-import { Story } from './story.ts';
+import { EventTimeline } from './story.ts';
 
 export interface InteractiveRunOptions {
   readonly setup: PlaySetup;
@@ -37,7 +37,7 @@ const BROKEN = 'an invariant is violated, so the run is stopped. Rewind it, or s
 export class InteractiveRun {
   readonly #options: InteractiveRunOptions;
   #run: PlayedRun;
-  #timeline = new Story();
+  #timeline = new EventTimeline();
   /** The invariant violation found by the `judge` command, if any. */
   #violation: Failure | undefined;
   #isPlaying = true;
@@ -47,7 +47,7 @@ export class InteractiveRun {
   #furthestUs = 0;
   #hasUpdate = true;
   #shownActions = '';
-  #shownTimeline: Story['lines'] | undefined;
+  #shownTimeline: EventTimeline['lines'] | undefined;
   #frames: readonly Frame[] = [];
   #shownFrames: readonly Frame[] = this.#frames;
 
@@ -147,7 +147,7 @@ export class InteractiveRun {
     this.#hasUpdate = true;
   }
 
-  #slice(run: PlayedRun, timeline: Story, untilUs: number): void {
+  #slice(run: PlayedRun, timeline: EventTimeline, untilUs: number): void {
     run.goTo(untilUs);
     timeline.sample(run);
     this.#furthestUs = Math.max(this.#furthestUs, run.nowUs);
@@ -155,7 +155,7 @@ export class InteractiveRun {
   }
 
   /** Advances time in slices, so that the thread can send heartbeats in between. */
-  #advance(run: PlayedRun, timeline: Story, toUs: number): void {
+  #advance(run: PlayedRun, timeline: EventTimeline, toUs: number): void {
     while (run.nowUs < toUs && run.stage.failure === undefined) {
       const sliceUs = toUs - run.nowUs > DETAILED_US ? LONG_SLICE_US : SLICE_US;
       this.#slice(run, timeline, Math.min(toUs, run.nowUs + sliceUs));
@@ -166,7 +166,7 @@ export class InteractiveRun {
     const untilUs = Math.min(Math.max(0, toUs), RUN_MS_MAX * 1_000);
     if (untilUs < this.#run.nowUs) {
       this.#run.goTo(0);
-      this.#timeline = new Story();
+      this.#timeline = new EventTimeline();
       this.#violation = undefined;
     }
     this.#isPlaying = false;
@@ -198,7 +198,7 @@ export class InteractiveRun {
     }
     const saved = readRun(text);
     const run = new PlayedRun(saved.setup, this.#options.subjectOf);
-    const timeline = new Story();
+    const timeline = new EventTimeline();
     for (const action of saved.actions) {
       this.#advance(run, timeline, action.atUs);
       run.repeat(action);

@@ -14,7 +14,7 @@ export interface PlayUpdate {
   readonly guide?: PlayGuide;
   readonly view?: Omit<PlayView, 'deeds'>;
   readonly deeds?: PlayView['deeds'];
-  readonly story?: readonly StoryLine[];
+  readonly story?: readonly TimelineEvent[];
   readonly clock?: PlayClock;
   /** Frames of the scenario being shown; empty if there is none. */
   readonly film?: readonly Frame[];
@@ -29,7 +29,7 @@ export interface PlayGuide {
 }
 
 /** One event in the run's timeline. */
-export interface StoryLine {
+export interface TimelineEvent {
   readonly atMs: number;
   readonly text: string;
   /** Whether the event is a user action. */

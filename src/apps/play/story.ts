@@ -1,25 +1,25 @@
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { SimulatedNode } from '../../testing/simulation/nodes/simulated-node.ts';
 import type { PlayedRun } from '../../testing/simulation/play/played-run.ts';
-import type { StoryLine } from './play-protocol.ts';
+import type { TimelineEvent } from './play-protocol.ts';
 
 const LINES_MAX = 100;
 
 /** A timeline that describes a run in sentences. Each sample compares the nodes and calls with their previous state. */
-export class Story {
-  #lines: StoryLine[] = [];
+export class EventTimeline {
+  #lines: TimelineEvent[] = [];
   readonly #states = new Map<NodeId, string>();
   #actionCount = 0;
   /** Calls whose responses have already been reported. */
   readonly #reportedCalls = new Set<number>();
 
   /** Returns the same array until a new event occurs. */
-  get lines(): readonly StoryLine[] {
+  get lines(): readonly TimelineEvent[] {
     return this.#lines;
   }
 
   sample(run: PlayedRun): void {
-    const added: StoryLine[] = run.actions
+    const added: TimelineEvent[] = run.actions
       .slice(this.#actionCount, run.done)
       .map(({ atUs, text }) => ({ atMs: atUs / 1_000, text, isDeed: true }));
     this.#actionCount = run.done;

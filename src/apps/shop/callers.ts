@@ -9,7 +9,7 @@ import { Problem } from '../shared/problem.ts';
 import type { Gate } from '../shared/route.ts';
 
 /** Sender of a request. */
-export interface Caller {
+export interface ShopCaller {
   /**
    * Whether the caller is staff, an admin, an application with the service key, or a gateway consumer with such a role.
    */
@@ -27,7 +27,7 @@ export interface Caller {
 }
 
 /** A logged-in user. */
-export interface LoggedInCaller extends Caller {
+export interface LoggedInCaller extends ShopCaller {
   readonly user: User;
   readonly sessionId: number;
 }
@@ -35,27 +35,27 @@ export interface LoggedInCaller extends Caller {
 /** The gates (authorization guards) of the shop's routes. Each admits a different set of callers. */
 export interface Gates {
   /** Admits every caller and ignores any token, so that a caller with an invalid token can still log in. */
-  readonly visitor: Gate<Caller>;
+  readonly visitor: Gate<ShopCaller>;
   /** Admits anonymous callers too, but identifies a caller who sends a token, and rejects an invalid token. */
-  readonly anyone: Gate<Caller>;
+  readonly anyone: Gate<ShopCaller>;
   /** Admits any logged-in user. */
   readonly person: Gate<LoggedInCaller>;
   /** Admits any logged-in user, applications with the service key, and gateway consumers. */
-  readonly known: Gate<Caller>;
+  readonly known: Gate<ShopCaller>;
   /**
    * Admits staff, admins, applications with the service key, and gateway consumers with the role `staff` or `admin`.
    */
-  readonly staff: Gate<Caller>;
+  readonly staff: Gate<ShopCaller>;
   /** Admits only logged-in users with the role `admin`. */
   readonly admin: Gate<LoggedInCaller>;
 }
 
-const ANYONE: Caller = { isStaff: false, isAdmin: false, keyOwner: 0 };
+const ANYONE: ShopCaller = { isStaff: false, isAdmin: false, keyOwner: 0 };
 /**
  * The caller for any application with the service key. Its `keyOwner` cannot collide with a user id: user ids
  * never get this high.
  */
-const SERVICE_CALLER: Caller = { isStaff: true, isAdmin: false, keyOwner: Number.MAX_SAFE_INTEGER - 1 };
+const SERVICE_CALLER: ShopCaller = { isStaff: true, isAdmin: false, keyOwner: Number.MAX_SAFE_INTEGER - 1 };
 
 /** Lowest `keyOwner` of a gateway consumer. User ids never get this high, so none can collide. */
 const CONSUMER_IDS_START = 2 ** 52;
@@ -73,7 +73,7 @@ const TOKEN = /^[\w-]{43}$/;
 export function createGates(sessions: ShopSessionCache, serviceKey: string | undefined): Gates {
   const keyHash = serviceKey === undefined ? undefined : digest(checkedKey(serviceKey));
 
-  const find = async (request: IncomingMessage, call: CallOptions): Promise<Caller> => {
+  const find = async (request: IncomingMessage, call: CallOptions): Promise<ShopCaller> => {
     const { authorization } = request.headers;
     const signed = request.headers[CALLER_HEADER] === undefined ? undefined : await callerOf(request);
     // Trust the roles in a gateway's header only for a consumer (an API key). In a token of another issuer, a role such
@@ -91,7 +91,7 @@ export function createGates(sessions: ShopSessionCache, serviceKey: string | und
     return userOf(TOKEN.test(token) ? await sessions.find(token, call) : undefined);
   };
 
-  const findAuthenticated = async (request: IncomingMessage, call: CallOptions): Promise<Caller> => {
+  const findAuthenticated = async (request: IncomingMessage, call: CallOptions): Promise<ShopCaller> => {
     const caller = await find(request, call);
     if (caller === ANYONE) throw new Problem('login-needed', 'the request has no token');
     return caller;
@@ -122,7 +122,7 @@ export function createGates(sessions: ShopSessionCache, serviceKey: string | und
   };
 }
 
-function nameOf({ name }: Caller): string | undefined {
+function nameOf({ name }: ShopCaller): string | undefined {
   return name;
 }
 
@@ -136,13 +136,13 @@ function userOf(cached: CachedSession | undefined): LoggedInCaller {
 }
 
 /** Returns the caller whose API key a gateway has verified. A consumer with the role `admin` counts only as staff. */
-function consumerOf({ id, roles }: GatewayCaller): Caller {
+function consumerOf({ id, roles }: GatewayCaller): ShopCaller {
   const isStaff = roles.includes('staff') || roles.includes('admin');
   const number = digest(id).readUIntBE(0, 6);
   return { isStaff, isAdmin: false, keyOwner: CONSUMER_IDS_START + number, name: id };
 }
 
-function requireRole<Someone extends Caller>(
+function requireRole<Someone extends ShopCaller>(
   caller: Someone,
   flag: 'isStaff' | 'isAdmin',
   who: string,

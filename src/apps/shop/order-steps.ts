@@ -8,7 +8,7 @@ import type { Order } from '../../core/machine/features/shop/shop-types.ts';
 import type { ProblemCode } from '../shared/problem-codes.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
-import type { Caller } from './callers.ts';
+import type { ShopCaller } from './callers.ts';
 import { conditionOf, type MatchHeaders, etagHeader } from './etags.ts';
 import { orderBody } from './routes/order-schema.ts';
 import { expectAccepted, idempotencyOptions, type ShopDependencies } from './shop-dependencies.ts';
@@ -34,7 +34,7 @@ export async function orderResponse(
 export async function findOrder(
   { client }: ShopDependencies,
   orderId: number,
-  { isStaff, user }: Caller,
+  { isStaff, user }: ShopCaller,
   call: CallOptions,
 ): Promise<Order> {
   const { order, archivedIds } = await client.shop.orders.lookup(orderId, { ...call, carts: true });
@@ -51,7 +51,7 @@ export function changeProblems(...routeProblems: ProblemCode[]): readonly Proble
 /** A request to change an order. */
 export interface ChangeRequest {
   readonly headers: MatchHeaders & { readonly 'idempotency-key'?: string | undefined };
-  readonly caller: Caller;
+  readonly caller: ShopCaller;
   readonly call: CallOptions;
 }
 

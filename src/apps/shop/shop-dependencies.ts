@@ -3,7 +3,7 @@ import type { ShopCallOptions } from '../../client/shop/shop-channel.ts';
 import type { ShopSessionCache } from '../../client/shop/shop-session-cache.ts';
 import type { ShopRefusal, ShortLine, UnsoldLine } from '../../core/machine/features/shop/shop-types.ts';
 import { Problem } from '../shared/problem.ts';
-import type { Caller, Gates } from './callers.ts';
+import type { ShopCaller, Gates } from './callers.ts';
 import type { PasswordHashQueue } from './password-hash-queue.ts';
 import type { ShopCurrency } from './shop-currency.ts';
 
@@ -59,7 +59,7 @@ function isRefused(reply: { readonly kind: string }): reply is Refused {
 /** Returns the options that make a command idempotent, if the request has an idempotency key. */
 export function idempotencyOptions(
   { 'idempotency-key': idempotencyKey }: { readonly 'idempotency-key'?: string | undefined },
-  { keyOwner }: Caller,
+  { keyOwner }: ShopCaller,
 ): Pick<ShopCallOptions, 'idempotencyKey' | 'caller'> {
   return idempotencyKey === undefined ? {} : { idempotencyKey, caller: keyOwner };
 }

@@ -2,7 +2,11 @@ import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { getOrInsert } from '../../lib/base/get-or-insert.ts';
 import type { MemberAddress } from '../../wire/client-frames.ts';
-import { type AnnouncedCluster, type ClusterVerdict, compareClusters } from '../target/compare-clusters.ts';
+import {
+  type AnnouncedCluster,
+  type ClusterComparison,
+  compareClusters,
+} from '../target/compare-clusters.ts';
 import { isRefusal } from './refused-client.ts';
 
 /** Maximum number of former members' addresses that a client still tries. */
@@ -239,7 +243,7 @@ export class EndpointTable {
 }
 
 /** Creates the error for an address that counts as unreachable, because of the cluster that responds there. */
-export function unreachableCluster(comparison: Exclude<ClusterVerdict, 'same'>): StoreError {
+export function unreachableCluster(comparison: Exclude<ClusterComparison, 'same'>): StoreError {
   const message =
     comparison === 'unknown'
       ? 'the identity of its cluster cannot be verified yet'

@@ -10,7 +10,7 @@ export interface AnnouncedCluster {
   readonly ancestors?: readonly number[] | undefined;
 }
 
-export type ClusterVerdict =
+export type ClusterComparison =
   | 'same'
   | 'unknown' // the same ID, but only one side knows its number yet
   | 'recreated' // the same ID with another number: created again, or elsewhere
@@ -19,7 +19,7 @@ export type ClusterVerdict =
   | 'other';
 
 /** Decides what a cluster is to the expected one. */
-export function compareClusters(expected: AnnouncedCluster, seen: AnnouncedCluster): ClusterVerdict {
+export function compareClusters(expected: AnnouncedCluster, seen: AnnouncedCluster): ClusterComparison {
   const byNumber = compareNumbers(expected.clusterNumber, seen.clusterNumber);
   if (expected.clusterId === undefined || seen.clusterId === undefined) return byNumber;
   if (expected.clusterId === seen.clusterId) return byNumber;
@@ -38,7 +38,7 @@ export function areDistinct(one: AnnouncedCluster, other: AnnouncedCluster): boo
   return comparison !== 'same' && comparison !== 'unknown';
 }
 
-function compareNumbers(expected: number | undefined, seen: number | undefined): ClusterVerdict {
+function compareNumbers(expected: number | undefined, seen: number | undefined): ClusterComparison {
   if (expected === undefined || seen === undefined || expected === seen) return 'same';
   return expected === 0 || seen === 0 ? 'unknown' : 'recreated';
 }

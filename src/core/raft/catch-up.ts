@@ -1,6 +1,6 @@
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
 import type { AppliedReport } from './message.ts';
-import type { Leading, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 
 /**
  * The one definition of "caught up", for transfers, promotions, spares, preferred leaders, alarms and the status.
@@ -11,7 +11,7 @@ import type { Leading, RaftState } from './state.ts';
  */
 
 /** Returns why a member has not caught up, as the predicate of a sentence; undefined if it has caught up. */
-export function whyBehind(state: RaftState, leaderState: Leading, id: NodeId): string | undefined {
+export function whyBehind(state: RaftState, leaderState: LeaderState, id: NodeId): string | undefined {
   const progress = leaderState.followers.get(id);
   if (progress === undefined || !isRecentlyActive(leaderState, id)) return 'has not responded recently';
   const lag = state.log.lastIndex - progress.matchIndex;
@@ -26,12 +26,12 @@ export function whyBehind(state: RaftState, leaderState: Leading, id: NodeId): s
 }
 
 /** Whether the node responded within the last one or two election timeouts. */
-export function isRecentlyActive({ active, previouslyActive }: Leading, id: NodeId): boolean {
+export function isRecentlyActive({ active, previouslyActive }: LeaderState, id: NodeId): boolean {
   return active.has(id) || previouslyActive.has(id);
 }
 
 /** Records the leader's applied index at a tick. */
-export function tickCatchUp({ applying, config }: RaftState, { appliedAtTicks }: Leading): void {
+export function tickCatchUp({ applying, config }: RaftState, { appliedAtTicks }: LeaderState): void {
   appliedAtTicks.push(applying.index);
   // A follower applies in batches, and reports with the next heartbeat. Each of these two steps takes up to one
   // heartbeat interval.
@@ -41,7 +41,7 @@ export function tickCatchUp({ applying, config }: RaftState, { appliedAtTicks }:
 /** Handles a follower's report. Notifies a follower that is behind, and stops sending entries to one that is far behind. */
 export function onAppliedReport(
   state: RaftState,
-  leaderState: Leading,
+  leaderState: LeaderState,
   { from, index }: AppliedReport,
 ): void {
   const progress = leaderState.followers.get(from);
@@ -74,6 +74,6 @@ export function requestApplied(state: RaftState, to: NodeId, index: Index): void
 }
 
 /** The index up to which a follower that has caught up has applied the log. */
-function dueIndex({ appliedAtTicks }: Leading): Index {
+function dueIndex({ appliedAtTicks }: LeaderState): Index {
   return appliedAtTicks[0] ?? 0;
 }

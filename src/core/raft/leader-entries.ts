@@ -2,7 +2,7 @@ import type { Index } from '../../lib/base/flavor.ts';
 import type { Entry, EntryKind } from './entry.ts';
 import { bytesOf } from './log.ts';
 import type { Progress } from './progress.ts';
-import type { Leading, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 
 /**
  * Appends entries to the leader's log, and returns the index of the first. The next `Raft.ready` sends them in one
@@ -10,7 +10,7 @@ import type { Leading, RaftState } from './state.ts';
  */
 export function appendAsLeader(
   state: RaftState,
-  leaderState: Leading,
+  leaderState: LeaderState,
   kind: EntryKind,
   payloads: readonly Uint8Array[],
 ): Index {
@@ -45,7 +45,11 @@ export function hasCommittedInCurrentTerm(state: RaftState): boolean {
  *
  * In a joint phase, one follower more than necessary may be chosen.
  */
-function applyThriftyReplication(state: RaftState, leaderState: Leading, entries: readonly Entry[]): void {
+function applyThriftyReplication(
+  state: RaftState,
+  leaderState: LeaderState,
+  entries: readonly Entry[],
+): void {
   if (!isLone(state, entries)) return;
   const { lastIndex } = state.log;
   for (const progress of leaderState.followers.values()) progress.skippedTo = lastIndex;
@@ -68,7 +72,7 @@ function isLone({ config, log, commitIndex }: RaftState, entries: readonly Entry
 }
 
 /** Returns the fastest voter that is not chosen yet and lacks only the last entry. */
-function quickest({ log, membership }: RaftState, { followers }: Leading): Progress | undefined {
+function quickest({ log, membership }: RaftState, { followers }: LeaderState): Progress | undefined {
   let best: Progress | undefined;
   for (const [id, progress] of followers) {
     if (progress.skippedTo === 0 || progress.nextIndex !== log.lastIndex) continue;

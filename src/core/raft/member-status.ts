@@ -2,7 +2,7 @@ import type { Index } from '../../lib/base/flavor.ts';
 import { isRecentlyActive, whyBehind } from './catch-up.ts';
 import { type Member, type MemberRole, roleOf } from './configuration.ts';
 import type { ProgressKind } from './progress.ts';
-import type { Leading, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 
 /** A member as this node sees it. Only the leader sets the optional fields, since only it knows the members' progress. */
 export interface RaftMemberStatus extends Member {
@@ -40,7 +40,7 @@ export function memberStatuses(state: RaftState): readonly RaftMemberStatus[] {
   });
 }
 
-function progressOf(state: RaftState, leaderState: Leading, { id }: Member): Partial<RaftMemberStatus> {
+function progressOf(state: RaftState, leaderState: LeaderState, { id }: Member): Partial<RaftMemberStatus> {
   if (id === state.id) {
     return { matchIndex: state.writer.stableIndex, state: 'replicate', recentlyActive: true };
   }

@@ -36,7 +36,7 @@ export class Progress {
    */
   skippedTo: Index = 0;
   /**
-   * Ranks followers by speed: the value of the counter `Leading.ackCount` when this follower last raised its
+   * Ranks followers by speed: the value of the counter `LeaderState.ackCount` when this follower last raised its
    * `matchIndex`. A lower value means an earlier response.
    */
   lastAckOrder = 0;

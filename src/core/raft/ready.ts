@@ -8,7 +8,7 @@ import type { Message, SnapshotRequest, SnapshotResponse } from './message.ts';
 import { isReadRequestDue, openReadRound, sendReadRequests } from './read-index.ts';
 import type { ReadyRead } from './read-rounds.ts';
 import { broadcastAppends, isAppendDue, isSnapshotDue, takeSnapshotsWanted } from './replication.ts';
-import type { Leading, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 import { continueTransfer, isTimeoutNowDue } from './transfer.ts';
 
 /** All work that Raft has produced for its caller since the last Ready. */
@@ -49,7 +49,7 @@ export function hasReady(state: RaftState): boolean {
 }
 
 /** Whether this leader has something to send in the next Ready, such as a heartbeat, entries or a snapshot. */
-function isTurnDue(state: RaftState, leaderState: Leading): boolean {
+function isTurnDue(state: RaftState, leaderState: LeaderState): boolean {
   if (leaderState.isHeartbeatDue) return true;
   if (leaderState.reads.isRoundDue && hasCommittedInCurrentTerm(state)) return true;
   if (isTimeoutNowDue(state, leaderState)) return true;

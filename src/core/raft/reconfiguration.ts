@@ -12,7 +12,7 @@ import {
 import { appendAsLeader, hasCommittedInCurrentTerm } from './leader-entries.ts';
 import { Membership } from './membership.ts';
 import { Progress } from './progress.ts';
-import type { Leading, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 import { handOver } from './transfer.ts';
 
 /**
@@ -48,7 +48,7 @@ const NEW_LEADER = 'the leader has not committed an entry of its own term yet';
 /** Starts a membership change. It is complete once a configuration that is not joint is committed. */
 export function changeMembers(
   state: RaftState,
-  leaderState: Leading,
+  leaderState: LeaderState,
   change: ConfigurationChange,
 ): ChangeResult {
   const busy = whyBusy(state, leaderState);
@@ -74,7 +74,7 @@ export function changeMembers(
  */
 export function checkMembers(
   state: RaftState,
-  leaderState: Leading,
+  leaderState: LeaderState,
   change: ConfigurationChange,
 ): RefusedChange | undefined {
   // Until it has committed an entry of its own term, the leader does not know which members respond.
@@ -88,7 +88,7 @@ export function checkMembers(
 }
 
 /** Leaves a joint phase that does not end automatically. */
-export function endJoint(state: RaftState, leaderState: Leading): ChangeResult {
+export function endJoint(state: RaftState, leaderState: LeaderState): ChangeResult {
   const busy = whyBusy(state, leaderState);
   if (busy !== undefined) return refused('TOO_BUSY', busy);
   const { configuration } = state.configuration;
@@ -100,13 +100,13 @@ export function endJoint(state: RaftState, leaderState: Leading): ChangeResult {
  * Writes the current configuration to the log, unless it came from the log. Initially no entry contains the founding
  * members of the cluster. Unlike a membership change, this entry changes no majority, so it can be appended at once.
  */
-export function recordConfiguration(state: RaftState, leaderState: Leading): void {
+export function recordConfiguration(state: RaftState, leaderState: LeaderState): void {
   if (state.configuration.index > 0) return;
   appendConfiguration(state, leaderState, state.configuration.configuration);
 }
 
 /** Continues a membership change once its configuration is committed. */
-export function afterCommit(state: RaftState, leaderState: Leading): void {
+export function afterCommit(state: RaftState, leaderState: LeaderState): void {
   if (!state.isConfigurationCommitted) return;
   const { configuration } = state.configuration;
   if (!isJoint(configuration)) {
@@ -117,7 +117,7 @@ export function afterCommit(state: RaftState, leaderState: Leading): void {
 }
 
 /** Starts tracking each new member. Removed members stay tracked for a while, so they receive the entry removing them. */
-export function trackMembers(state: RaftState, leaderState: Leading): void {
+export function trackMembers(state: RaftState, leaderState: LeaderState): void {
   leaderState.ticksSinceRemoval = 0;
   for (const id of state.membership.peersOf(state.id)) {
     if (leaderState.followers.has(id)) continue;
@@ -127,7 +127,7 @@ export function trackMembers(state: RaftState, leaderState: Leading): void {
 }
 
 /** Stops tracking removed members after an election timeout, which gives them time to learn of their removal. */
-export function tickRemoved(state: RaftState, leaderState: Leading): void {
+export function tickRemoved(state: RaftState, leaderState: LeaderState): void {
   const { electionTicksMin } = state.config;
   if (!state.isConfigurationCommitted || leaderState.ticksSinceRemoval >= electionTicksMin) return;
   leaderState.ticksSinceRemoval += 1;
@@ -145,13 +145,17 @@ export function isHeldBack(state: RaftState, id: NodeId): boolean {
   return !state.isConfigurationCommitted && !state.membership.has(id);
 }
 
-function appendConfiguration(state: RaftState, leaderState: Leading, configuration: Configuration): Index {
+function appendConfiguration(
+  state: RaftState,
+  leaderState: LeaderState,
+  configuration: Configuration,
+): Index {
   const index = appendAsLeader(state, leaderState, 'configuration', [encodeConfiguration(configuration)]);
   trackMembers(state, leaderState);
   return index;
 }
 
-function whyBusy(state: RaftState, leaderState: Leading): string | undefined {
+function whyBusy(state: RaftState, leaderState: LeaderState): string | undefined {
   if (leaderState.transfer !== undefined) return `node ${leaderState.transfer.to} is about to lead`;
   if (!hasCommittedInCurrentTerm(state)) return NEW_LEADER;
   if (!state.isConfigurationCommitted) return 'another change of the members is under way';
@@ -164,7 +168,7 @@ function whyBusy(state: RaftState, leaderState: Leading): string | undefined {
  */
 function checkQuorumRisk(
   state: RaftState,
-  leaderState: Leading,
+  leaderState: LeaderState,
   before: Configuration,
   after: Configuration,
 ): RefusedChange | undefined {

@@ -5,7 +5,7 @@ import type { AppendAccepted, AppendRejected, HeartbeatResponse } from './messag
 import type { Progress } from './progress.ts';
 import { confirmReads } from './read-index.ts';
 import { isHeldBack } from './reconfiguration.ts';
-import type { Leading, RaftState } from './state.ts';
+import type { LeaderState, RaftState } from './state.ts';
 
 /**
  * Log replication from the leader to the followers (Raft paper, section 5.3; thesis, section 10.2.1).
@@ -17,7 +17,7 @@ import type { Leading, RaftState } from './state.ts';
  */
 
 /** Sends each follower the entries that it lacks, as far as flow control allows. */
-export function broadcastAppends(state: RaftState, leaderState: Leading): void {
+export function broadcastAppends(state: RaftState, leaderState: LeaderState): void {
   for (const [id, progress] of leaderState.followers) {
     while (isAppendDue(state, leaderState, id, progress)) sendAppend(state, id, progress);
   }
@@ -25,7 +25,12 @@ export function broadcastAppends(state: RaftState, leaderState: Leading): void {
 }
 
 /** Whether to send this follower a request now: entries, a probe, or the commit index. */
-export function isAppendDue(state: RaftState, leaderState: Leading, id: NodeId, progress: Progress): boolean {
+export function isAppendDue(
+  state: RaftState,
+  leaderState: LeaderState,
+  id: NodeId,
+  progress: Progress,
+): boolean {
   if (progress.isPaused || isHeldBack(state, id)) return false;
   if (progress.kind === 'probe' || progress.nudge) return true;
   const { lastIndex } = state.log;
@@ -36,7 +41,7 @@ export function isAppendDue(state: RaftState, leaderState: Leading, id: NodeId, 
 }
 
 /** Whether some follower has not yet been sent the newest commit index or entries, and could be sent them now. */
-export function hasCommitNotice(state: RaftState, leaderState: Leading): boolean {
+export function hasCommitNotice(state: RaftState, leaderState: LeaderState): boolean {
   for (const [id, progress] of leaderState.followers) {
     if (!progress.isPaused && lacksCommitNotice(state, progress) && !isHeldBack(state, id)) return true;
   }
@@ -75,7 +80,7 @@ function sendAppend(state: RaftState, to: NodeId, progress: Progress): void {
  */
 export function reachedByFollowers(
   { log, membership }: RaftState,
-  leaderState: Leading,
+  leaderState: LeaderState,
   lagMax: number,
 ): Index {
   let reached = log.lastIndex;
@@ -90,7 +95,7 @@ export function reachedByFollowers(
 }
 
 /** Returns the followers that need a snapshot now. Each is returned once. */
-export function takeSnapshotsWanted(state: RaftState, leaderState: Leading): readonly NodeId[] {
+export function takeSnapshotsWanted(state: RaftState, leaderState: LeaderState): readonly NodeId[] {
   const wanted: NodeId[] = [];
   for (const [id, progress] of leaderState.followers) {
     if (!isSnapshotDue(state, id, progress)) continue;
@@ -109,7 +114,7 @@ export function isSnapshotDue(state: RaftState, id: NodeId, progress: Progress):
  * Handles a follower's acknowledgement of entries. The response has the current term, so its `matchIndex` refers to
  * this leader's log.
  */
-export function onAppendAccepted(state: RaftState, leaderState: Leading, response: AppendAccepted): void {
+export function onAppendAccepted(state: RaftState, leaderState: LeaderState, response: AppendAccepted): void {
   assert(response.matchIndex <= state.log.lastIndex, 'a follower holds no more than it was sent');
   const progress = leaderState.followers.get(response.from);
   if (progress === undefined) return;
@@ -119,7 +124,7 @@ export function onAppendAccepted(state: RaftState, leaderState: Leading, respons
 }
 
 /** Handles a rejection: probes at an earlier position, or stops sending entries until the follower has a snapshot. */
-export function onAppendRejected(state: RaftState, leaderState: Leading, response: AppendRejected): void {
+export function onAppendRejected(state: RaftState, leaderState: LeaderState, response: AppendRejected): void {
   const progress = leaderState.followers.get(response.from);
   if (progress === undefined) return;
   if (response.needsSnapshot) progress.becomeSnapshot(response.hint.index);
@@ -129,7 +134,7 @@ export function onAppendRejected(state: RaftState, leaderState: Leading, respons
 /** Handles a heartbeat response, which may confirm reads and extend the lease. */
 export function onHeartbeatResponse(
   state: RaftState,
-  leaderState: Leading,
+  leaderState: LeaderState,
   response: HeartbeatResponse,
 ): void {
   const progress = leaderState.followers.get(response.from);

@@ -1,6 +1,6 @@
 import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import type { PinHolder, ValuePlace } from './cold-values.ts';
+import type { PinHolder, ColdLocation } from './cold-values.ts';
 import type { HeldValue, Journal } from './record-journal.ts';
 import { PackedValue } from './record-packer.ts';
 import type { Row } from './record-table.ts';
@@ -9,7 +9,7 @@ import type { Row } from './record-table.ts';
 export class OldValues implements PinHolder {
   readonly #journal: Journal;
   readonly #copied = new Map<Row, unknown>();
-  readonly #pinned = new Map<Row, { readonly place: ValuePlace; readonly bytes: number }>();
+  readonly #pinned = new Map<Row, { readonly place: ColdLocation; readonly bytes: number }>();
   /** Why the storage has given up the pinned values; undefined while it has them. */
   abortReason: string | undefined;
 
@@ -33,7 +33,7 @@ export class OldValues implements PinHolder {
   }
 
   /** Returns the location of a row's old value, if that was cold. Its checksum stays valid after an abort. */
-  placeOf(row: Row): ValuePlace | undefined {
+  placeOf(row: Row): ColdLocation | undefined {
     return this.#pinned.get(row)?.place;
   }
 

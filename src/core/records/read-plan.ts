@@ -1,4 +1,4 @@
-import type { ValuePlace } from './cold-values.ts';
+import type { ColdLocation } from './cold-values.ts';
 import type { RecordChunks } from './record-chunks.ts';
 import { COLD, NO_ROW, type RecordTable, type Row } from './record-table.ts';
 
@@ -8,7 +8,7 @@ const PLAN_MAX = { records: 50_000, bytes: 256 * 1024 * 1024 } as const;
 /** Collects the cold values that are about to be read, to prefetch them. It affects only how long their reads block. */
 export class ReadPlan {
   readonly #chunks: RecordChunks;
-  readonly #locations: ValuePlace[] = [];
+  readonly #locations: ColdLocation[] = [];
   #records = 0;
   #bytes = 0;
   /** Set by work that continues in further steps, which can be planned only after it has run. */
@@ -42,7 +42,7 @@ export class ReadPlan {
   }
 
   /** Returns the length of the value. */
-  addPlace(location: ValuePlace): number {
+  addPlace(location: ColdLocation): number {
     this.#locations.push(location);
     this.#bytes += location.length;
     return location.length;

@@ -1,7 +1,7 @@
 import { type ByteRange, lengthOf } from '../../lib/base/byte-range.ts';
 import { hashOfBytes } from '../../lib/base/hash.ts';
 import type { IntList } from '../../lib/base/int-list.ts';
-import type { Offload, ValuePlace, ValueSource } from './cold-values.ts';
+import type { Offload, ColdLocation, ValueSource } from './cold-values.ts';
 import type { Handle } from './record-arena.ts';
 import { type HeldValue, type Journal, updateSizes } from './record-journal.ts';
 import type { RecordOrder } from './record-order.ts';
@@ -27,7 +27,7 @@ export interface PersistedSpace {
 }
 
 export interface ColdValue {
-  readonly place: ValuePlace;
+  readonly place: ColdLocation;
   readonly source: ValueSource;
 }
 

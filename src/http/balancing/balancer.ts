@@ -5,7 +5,7 @@ import type { Instance } from './instance.ts';
 import { MemberPool } from './member-pool.ts';
 import type { Member } from './member.ts';
 import { createPolicy, type Policy, type PolicyName } from './policy.ts';
-import type { Refusal, RefusalReason } from './refusal.ts';
+import type { BalancerRefusal, RefusalReason } from './refusal.ts';
 import type { InstanceReport } from './report.ts';
 import { type RetryInfo, retryRule, type RetryRule } from './retry-rule.ts';
 
@@ -37,7 +37,7 @@ export interface Waiting {
   /** Deadline for the wait. Infinity if the request may wait as long as its client does. */
   readonly untilMs: number;
   /** Cancels the wait. Returns undefined if an instance has already been chosen. */
-  giveUp(): Refusal | undefined;
+  giveUp(): BalancerRefusal | undefined;
 }
 
 /**
@@ -92,7 +92,7 @@ export class Balancer<T extends Instance> {
   }
 
   /** Chooses an instance for a new request. If none is available, the request is queued or refused. */
-  choose(request: ChoiceRequest<T>, nowMs: number): Choice<T> | Waiting | Refusal {
+  choose(request: ChoiceRequest<T>, nowMs: number): Choice<T> | Waiting | BalancerRefusal {
     const obstacle = this.#obstacle(request, nowMs);
     if (obstacle === undefined) return this.#chooseNow(request, nowMs);
     if (request.onChosen === undefined || obstacle === 'too-many-streams')
@@ -110,7 +110,7 @@ export class Balancer<T extends Instance> {
    * Retry policy: if a failed request may be retried, chooses another instance for it and ends the `failed` choice.
    * The new choice has the retry backoff in `pauseMs`. If the retry is refused, the client gets the original result.
    */
-  retry(failed: Choice<T>, request: RetryInfo, nowMs: number): Choice<T> | Refusal {
+  retry(failed: Choice<T>, request: RetryInfo, nowMs: number): Choice<T> | BalancerRefusal {
     const rule = retryRule(failed.result, request);
     const obstacle = this.#retryObstacle(failed, rule, nowMs);
     if (obstacle !== undefined) return this.#createRefusal(obstacle);
@@ -233,7 +233,7 @@ export class Balancer<T extends Instance> {
     }
   }
 
-  #createRefusal(reason: RefusalReason): Refusal {
+  #createRefusal(reason: RefusalReason): BalancerRefusal {
     return { kind: 'refused', reason, retryAfterMs: this.#limits.retryAfterMs };
   }
 }

@@ -17,7 +17,7 @@ export type RefusalReason =
   /** A retry needs another instance, and there is none. */
   | 'no-other-instance';
 
-export interface Refusal {
+export interface BalancerRefusal {
   readonly kind: 'refused';
   readonly reason: RefusalReason;
   /** Time in ms after which a new request may succeed, for `Retry-After`. */

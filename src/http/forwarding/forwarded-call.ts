@@ -14,7 +14,7 @@ import { performance } from 'node:perf_hooks';
 import type { Balancer } from '../balancing/balancer.ts';
 import type { Choice } from '../balancing/choice.ts';
 import type { Instance } from '../balancing/instance.ts';
-import type { Refusal } from '../balancing/refusal.ts';
+import type { BalancerRefusal } from '../balancing/refusal.ts';
 import { isGatewayError, type Result } from '../balancing/result.ts';
 import { isIdempotent } from '../balancing/retry-rule.ts';
 import { fieldValue, NODE_HEADERS_MAX } from '../field-names.ts';
@@ -57,7 +57,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   /** Timer of the wait for an instance, or of the backoff before a retry. */
   #pause: NodeJS.Timeout | undefined;
   /** Leaves the load balancer's queue. Undefined if the call is not queued. */
-  #leaveQueue: (() => Refusal | undefined) | undefined;
+  #leaveQueue: (() => BalancerRefusal | undefined) | undefined;
   /** Receives the response body, once there is a response. */
   #sink: BodySink | undefined;
   /** Finds the status at the end of a gRPC-Web or Connect body. */
@@ -336,7 +336,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     this.#stopWaiting = undefined;
   }
 
-  #refused({ reason, retryAfterMs }: Refusal): void {
+  #refused({ reason, retryAfterMs }: BalancerRefusal): void {
     const kind = reason === 'no-instance' || reason === 'too-many-streams' ? reason : 'too-busy';
     this.#fail({ kind, status: 503, reason, retryAfterMs });
   }

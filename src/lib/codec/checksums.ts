@@ -25,7 +25,7 @@ export function readEntryChecksum(data: Uint8Array): number {
 }
 
 function checksumWithValues(data: Uint8Array, checksum: (value: Uint8Array) => number): number {
-  return checksumAround(data, partsOf(data, valuesIn(data)), checksum);
+  return checksumWithParts(data, partsOf(data, valuesIn(data)), checksum);
 }
 
 /**
@@ -35,7 +35,7 @@ function checksumWithValues(data: Uint8Array, checksum: (value: Uint8Array) => n
  * @param parts - ordered by offset
  * @param checksum - returns the CRC-32 of a part
  */
-export function checksumAround(
+export function checksumWithParts(
   bytes: Uint8Array,
   parts: readonly BytesAtOffset[],
   checksum: (part: Uint8Array) => number,

@@ -2,7 +2,7 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { tryOr } from '../base/try-or.ts';
 import { systemCode } from '../files/disk-error.ts';
 import { isOpenExclusively } from './files.ts';
-import { type LifeFile, signalByLifeFile } from './life-file.ts';
+import { type LivenessFile, signalByLivenessFile } from './life-file.ts';
 
 /**
  * Identifies one process by pid and start time. A pid alone is not enough, because the OS reuses pids. The start time
@@ -34,7 +34,7 @@ export const STATE_POLL_INTERVAL_MS: number = ['linux', 'win32'].includes(proces
 const UTC_FORMAT = { TZ: 'UTC0', LC_ALL: 'C' };
 
 /** Identifies the process that currently has this pid; undefined if there is none. */
-export function identify(pid: number, livenessFile?: LifeFile): ProcessIdentity | undefined {
+export function identify(pid: number, livenessFile?: LivenessFile): ProcessIdentity | undefined {
   if (livenessFile !== undefined)
     return { pid, startedAt: '', namespace: ownNamespace(), lifeFile: livenessFile.path };
   const observed = observe(pid);
@@ -91,7 +91,7 @@ export function ownNamespace(): string {
 export function signal(identity: ProcessIdentity, name: NodeJS.Signals): boolean {
   if (stateOf(identity) === 'stopped') return false;
   try {
-    if (identity.lifeFile !== undefined) return signalByLifeFile(identity.pid, identity.lifeFile, name);
+    if (identity.lifeFile !== undefined) return signalByLivenessFile(identity.pid, identity.lifeFile, name);
     return process.kill(identity.pid, name);
   } catch (error) {
     if (systemCode(error) === 'ESRCH') return false; // The process has just exited.

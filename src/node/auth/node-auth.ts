@@ -10,7 +10,7 @@ import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { type EventLog, withoutRepeats } from '../event-log.ts';
 import { type NodeHttpResponse, type HttpRoute, refusal } from '../http/http.ts';
 import {
-  type Caller,
+  type NodeCaller,
   Authenticator,
   type AuthenticatorOptions,
   OPERATOR,
@@ -71,7 +71,10 @@ export class NodeAuth {
   }
 
   /** Authenticates the sender of an HTTP request. */
-  admit({ headers }: IncomingMessage, caller: Caller): AuthenticationResult | Promise<AuthenticationResult> {
+  admit(
+    { headers }: IncomingMessage,
+    caller: NodeCaller,
+  ): AuthenticationResult | Promise<AuthenticationResult> {
     const { authorization } = headers;
     const authentication = this.authenticator.admit({ ...caller, authorization });
     if (authorization === undefined) return authentication;
@@ -88,7 +91,7 @@ export class NodeAuth {
   }
 
   /** Authenticates like `admit`, but refuses retryably while the stored state may lack a revocation. */
-  async admitIfCurrent(request: IncomingMessage, caller: Caller): Promise<AuthenticationResult> {
+  async admitIfCurrent(request: IncomingMessage, caller: NodeCaller): Promise<AuthenticationResult> {
     const pending = this.admit(request, caller);
     const authentication = pending instanceof Promise ? await pending : pending;
     if ('refusal' in authentication || this.canAuthorize(authentication.principal)) return authentication;
@@ -96,7 +99,7 @@ export class NodeAuth {
   }
 
   /** Logs each rejected token, since the caller may be guessing. */
-  #logRejection(authentication: AuthenticationResult, { address }: Caller): AuthenticationResult {
+  #logRejection(authentication: AuthenticationResult, { address }: NodeCaller): AuthenticationResult {
     if ('refusal' in authentication && authentication.isUnsure !== true)
       this.#log.warn('token refused', { remoteAddress: address, message: authentication.refusal });
     return authentication;
@@ -105,7 +108,7 @@ export class NodeAuth {
   /** Authorizes an HTTP request. Returns the error response, or undefined if the sender may use the route. */
   async refuse(
     request: IncomingMessage,
-    caller: Caller,
+    caller: NodeCaller,
     { access }: HttpRoute,
   ): Promise<NodeHttpResponse | undefined> {
     if (access.kind === 'public') return undefined;

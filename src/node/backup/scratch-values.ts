@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import {
   Placements,
   UnreadableValueError,
-  type ValuePlace,
+  type ColdLocation,
   type ValueSource,
 } from '../../core/records/cold-values.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
@@ -14,7 +14,7 @@ import { allOf, type ByteRange } from '../../lib/base/byte-range.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { diskError } from '../../lib/files/disk-error.ts';
-import { isOffloaded, placeOf } from '../storage/state/cold/offloader.ts';
+import { isOffloaded, coldLocationOf } from '../storage/state/cold/offloader.ts';
 import { COLD_VALUE_LIMITS } from '../storage/state/cold/values-on-disk.ts';
 import { blockRecord } from '../storage/state/state-block.ts';
 import type { BackupRecord } from './backup-file.ts';
@@ -56,7 +56,7 @@ export class ScratchValues implements ValueSource {
     placements.apply(this);
   }
 
-  read({ extent, offset, length, checksum }: ValuePlace): Uint8Array {
+  read({ extent, offset, length, checksum }: ColdLocation): Uint8Array {
     const bytes = Buffer.allocUnsafe(length);
     try {
       const isWhole = readSync(this.#descriptor, bytes, 0, length, extent * EXTENT_BYTES + offset) === length;
@@ -68,12 +68,12 @@ export class ScratchValues implements ValueSource {
   }
 
   /** A replay has no concurrent requests, so its reads may block. */
-  prefetch(_: readonly ValuePlace[], onDone: () => void): void {
+  prefetch(_: readonly ColdLocation[], onDone: () => void): void {
     setImmediate(onDone);
   }
 
   /** The file only grows, so every value stays where it is. */
-  pin(location: ValuePlace): ValuePlace {
+  pin(location: ColdLocation): ColdLocation {
     return location;
   }
 
@@ -84,8 +84,12 @@ export class ScratchValues implements ValueSource {
     return this.read.bind(this, this.#append(allOf(bytes)));
   }
 
-  #append(value: ByteRange): ValuePlace {
-    const location = placeOf(Math.floor(this.#length / EXTENT_BYTES), this.#length % EXTENT_BYTES, value);
+  #append(value: ByteRange): ColdLocation {
+    const location = coldLocationOf(
+      Math.floor(this.#length / EXTENT_BYTES),
+      this.#length % EXTENT_BYTES,
+      value,
+    );
     for (let { from } = value; from < value.to;) {
       const written = onDisk(() =>
         writeSync(this.#descriptor, value.bytes, from, value.to - from, this.#length),

@@ -25,7 +25,7 @@ import type { ServerFrame } from '../../wire/frames.ts';
 import { addressError } from '../address.ts';
 import type { AuthenticatedClient } from '../auth/authenticator.ts';
 import type { ClientTraits } from '../listener.ts';
-import { errorFrame, type Refusal } from './error-frame.ts';
+import { errorFrame, type FrameRefusal } from './error-frame.ts';
 import { findAddressConflict, joinChanges, movedMembers, joinedMemberId } from './join-change.ts';
 
 export interface AdminHandlerOptions {
@@ -266,7 +266,7 @@ async function redeemJoinToken(
   hash: Uint8Array,
   incarnation: string,
   { self, address, ask }: { readonly self: NodeId; readonly address: string; readonly ask: SubmitInput },
-): Promise<Refusal | undefined> {
+): Promise<FrameRefusal | undefined> {
   if (!INCARNATION.test(incarnation))
     return { code: 'DENIED', message: 'this is a join token: pass it to `npx kvorum node --join`' };
   const by = { user: `*node-${self}`, address };

@@ -3,7 +3,7 @@ import type { NodeId } from '../../lib/base/flavor.ts';
 import type { ErrorFrame, RequestId } from '../../wire/client-frames.ts';
 
 /** Reason why a node refuses a request. */
-export interface Refusal {
+export interface FrameRefusal {
   readonly code: ErrorCode;
   readonly message: string;
 }

@@ -36,7 +36,7 @@ export interface NodeHttpResponse {
 }
 
 /** Reason why a caller is refused. */
-export interface Refusal {
+export interface HttpRefusal {
   readonly status: number;
   readonly code: ErrorCode;
   readonly message: string;
@@ -101,7 +101,7 @@ export function respond(
 /** Rejects a socket that the HTTP server no longer handles: writes the whole response, then closes the socket. */
 export function refuseSocket(
   socket: Duplex,
-  { status, code, message, reason }: Refusal,
+  { status, code, message, reason }: HttpRefusal,
   headers: readonly string[] = [],
 ): void {
   const body = `${JSON.stringify({ error: { code, message, reason } })}\n`;

@@ -71,7 +71,7 @@ export class PeerDiscovery {
     });
     if (welcome === undefined || welcome.clusterId !== clusterId) return false;
     const reached = up();
-    const reported = [...welcome.members, { id: welcome.nodeId, address: address }];
+    const reported = [...welcome.members, { id: welcome.nodeId, address }];
     return reported
       .filter(({ id }) => !reached.includes(id))
       .map(({ id, address }) => roster.recordReportedAddress(id, address))

@@ -23,14 +23,14 @@ export interface CallRecord {
   readonly stamp: SessionStamp | undefined;
   readonly callUs: number;
   readonly returnUs: number;
-  readonly answer: SimulatedAnswer;
+  readonly answer: SimulatedResponse;
 }
 
 /** A node's reply, with the `wallMs` of `SimulatedResponse`. */
 export type TimedReply = ReplicaReply & { readonly wallMs?: number | undefined };
 
 /** Outcome of a call. */
-export type SimulatedAnswer =
+export type SimulatedResponse =
   | {
       readonly kind: 'ok';
       readonly result: unknown;

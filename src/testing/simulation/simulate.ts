@@ -9,7 +9,7 @@ export type {
   LinearizabilityResult,
   LinearizabilityViolation,
 } from './checkers/linearizability.ts';
-export type { SimulatedAnswer as Answer, SimulatedCall as Call, CallRecord } from './calls.ts';
+export type { SimulatedResponse as Answer, SimulatedCall as Call, CallRecord } from './calls.ts';
 export type { Consistency } from '../../core/replica/shared/input.ts';
 export type { FaultAction, MemberAction, Target } from './faults/actions.ts';
 export type { NodeLink } from './faults/links.ts';

@@ -7,14 +7,14 @@ import type {
 } from '../../core/machine/framework/define-machine.ts';
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import { UNKNOWN_KIND } from '../../core/machine/framework/parse.ts';
-import type { SimulatedAnswer, SimulatedCall } from './calls.ts';
+import type { SimulatedResponse, SimulatedCall } from './calls.ts';
 import { Violation } from './violation.ts';
 import type { Submit, Workload } from './workloads/workload.ts';
 
 /** The outcome of a call, with a typed result. */
 export type TypedAnswer<Result> =
-  | (Extract<SimulatedAnswer, { readonly kind: 'ok' }> & { readonly result: Result })
-  | Exclude<SimulatedAnswer, { readonly kind: 'ok' }>;
+  | (Extract<SimulatedResponse, { readonly kind: 'ok' }> & { readonly result: Result })
+  | Exclude<SimulatedResponse, { readonly kind: 'ok' }>;
 
 /** Sends calls to one state machine, with typed bodies and results. */
 export interface TypedCalls<Definition> {
@@ -35,7 +35,7 @@ export function callsTo<Definition>(
   submit: Submit,
 ): TypedCalls<Definition> {
   // The casts to `Done` are safe, because the state machine returns the declared result type for each kind of call.
-  type Done = (response: SimulatedAnswer) => void;
+  type Done = (response: SimulatedResponse) => void;
   return {
     command: (body, done) => submit({ kind: 'command', machine, body }, done as Done | undefined),
     query: (body, done) =>

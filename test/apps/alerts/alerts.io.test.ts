@@ -157,7 +157,7 @@ test('operators are notified of a missing leader, even though the store accepts 
   ]);
   const events: string[] = [];
   const onEvent = (text: string): unknown => events.push(text);
-  const running = runAlerts({ client, ...options, onEvent: onEvent }, stopping.signal);
+  const running = runAlerts({ client, ...options, onEvent }, stopping.signal);
   await until('the election', () => events.includes('monitoring the cluster'));
   await until('the repetition', () => repeated.includes('bank-away'));
   await Promise.all([cluster.stop(1), cluster.stop(2)]);

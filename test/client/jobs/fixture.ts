@@ -34,7 +34,7 @@ export async function listed(store: MemoryStore): Promise<readonly ListedMessage
 export const flow: DefinedJob<object, unknown> = defineJob('flow', { attempts: 3 });
 export const day: { readonly timeoutMs: number } = { timeoutMs: DAY_MS };
 
-export function work(
+export function startWorker(
   store: MemoryStore,
   handler: (run: JobRun) => Promise<unknown>,
 ): JobWorker<object, unknown> {
@@ -43,7 +43,7 @@ export function work(
 
 /** Starts a worker, sends one job, and runs it as far as it gets without time passing. */
 export async function start(store: MemoryStore, handler: (run: JobRun) => Promise<unknown>): Promise<number> {
-  work(store, handler);
+  startWorker(store, handler);
   const id = await store.job(flow).send({}, { unique: 'one' });
   await store.runDueJobs();
   return id;

@@ -6,7 +6,7 @@ import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import { RetryAfter } from '../../../src/client/queue/retry-after.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { ticket, tickets } from '../collection/fixture.ts';
-import { day, DAY_MS, flow, off, open, start, stepsOf, work } from './fixture.ts';
+import { day, DAY_MS, flow, off, open, start, stepsOf, startWorker } from './fixture.ts';
 
 class CardDeclined extends Error {
   readonly status = 402;
@@ -294,11 +294,11 @@ test('a closing worker finishes the current step, and hands the job over without
         await run.step(`within ${name}`, () => seen.push(`${name} by ${by} in attempt ${run.attempt}`));
       });
   };
-  const first = work(store, handler('old'));
+  const first = startWorker(store, handler('old'));
   await store.job(flow).send({});
   await store.runDueJobs();
   await closed;
-  work(store, handler('new'));
+  startWorker(store, handler('new'));
   await store.runDueJobs();
   expect(seen).toEqual(['a by old in attempt 1', 'b by new in attempt 1']);
 });

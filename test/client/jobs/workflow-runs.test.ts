@@ -8,7 +8,7 @@ import type { RunOutcome } from '../../../src/core/machine/features/queue/run-ty
 import { field } from '../../../src/core/machine/framework/field.ts';
 import { type MemoryStore, memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../support/cases.ts';
-import { day, DAY_MS, flow, mail, off, open, start, stepsOf, sum, work } from './fixture.ts';
+import { day, DAY_MS, flow, mail, off, open, start, stepsOf, sum, startWorker } from './fixture.ts';
 
 async function historyOf(
   store: MemoryStore,
@@ -28,7 +28,7 @@ test('a webhook that arrives twice starts one order, which is cancelled, and the
   const store = open();
   const job = store.job(flow);
   const seen: string[] = [];
-  work(store, (run) => charge(run, seen, () => run.customId).then(() => run.waitFor('packed', day)));
+  startWorker(store, (run) => charge(run, seen, () => run.customId).then(() => run.waitFor('packed', day)));
   const id = await job.send({}, { id: 'order-42' });
   await store.runDueJobs();
   expect(await job.send({}, { id: 'order-42' })).toBe(id);

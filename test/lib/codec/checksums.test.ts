@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/core/raft/entry.ts';
 import { LARGE_BYTES_MIN } from '../../../src/lib/base/large-bytes.ts';
-import { checksumAround, entryChecksum } from '../../../src/lib/codec/checksums.ts';
+import { checksumWithParts, entryChecksum } from '../../../src/lib/codec/checksums.ts';
 import { continuedCrc, joinedCrc } from '../../../src/lib/codec/joined-crc.ts';
 import { checksumOf, cachedChecksum } from '../../../src/lib/codec/known-checksums.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
@@ -45,7 +45,7 @@ test('the checksum of a whole reuses the checksums of its parts', () => {
     // prettier-ignore
     const parts = ranges.map(([from = 0, to = 0]) => ({ at: from, bytes: bytes.subarray(from, to) }));
     const requested: Uint8Array[] = [];
-    const crc = checksumAround(bytes, parts, (part) => {
+    const crc = checksumWithParts(bytes, parts, (part) => {
       requested.push(part);
       return crc32(part);
     });

@@ -8,7 +8,7 @@ import type { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { sizeOf } from '../../../src/core/records/size-of.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { LevelState } from '../../../src/node/storage/state/level-state.ts';
-import { decodeMark, type StateMark } from '../../../src/node/storage/state/state-mark.ts';
+import { decodeCheckpoint, type StateCheckpoint } from '../../../src/node/storage/state/state-mark.ts';
 import { sealValue } from '../../../src/node/storage/state/state-value.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PACKING, recordsOf } from './contract/stored-records.ts';
@@ -95,8 +95,8 @@ test('an emptied state can store new records, even across restarts', async () =>
   }
 });
 
-function readMark(fields: readonly number[]): StateMark {
-  return decodeMark(msgpackCodec, msgpackCodec.encode(fields));
+function readMark(fields: readonly number[]): StateCheckpoint {
+  return decodeCheckpoint(msgpackCodec, msgpackCodec.encode(fields));
 }
 
 test('a stored state mark of an earlier release can be read', () => {

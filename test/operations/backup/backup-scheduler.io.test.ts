@@ -31,7 +31,7 @@ import { until } from '../../support/until.ts';
 import {
   backupsIn,
   createScheduler,
-  folderTarget,
+  directoryTarget,
   keepLast,
   openCluster,
   FastForwardClock,
@@ -133,7 +133,7 @@ test('a backup whose read-back is interrupted stays as a draft that restores, an
       return super.read(path, signal);
     }
   }
-  const target = folderTarget(client, directory, [], new Disk());
+  const target = directoryTarget(client, directory, [], new Disk());
   const { scheduler } = createScheduler(client, target, new FastForwardClock(START));
   beforeRead = (path) => truncateSync(path, 100);
   expect(await scheduler.runOnce(stop.signal)).toHaveProperty('fault');

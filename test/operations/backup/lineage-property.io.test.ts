@@ -22,7 +22,13 @@ import { PROTOCOL_14 } from '../../support/protocols.ts';
 import { until } from '../../support/until.ts';
 import { startRestored } from './restored-node.ts';
 import { DENIED, type S3Fault, S3Server } from './s3-server.ts';
-import { createScheduler, FastForwardClock, folderTarget, keepLast, readingOf } from './scheduler-fixture.ts';
+import {
+  createScheduler,
+  FastForwardClock,
+  directoryTarget,
+  keepLast,
+  readingOf,
+} from './scheduler-fixture.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
 const TO = 's3://bucket/main';
@@ -65,7 +71,7 @@ class Site {
       client: clock.observe(client),
       plan: 'main',
       reader: clock.observe(new LogReader(client)),
-      target: clock.observe(folderTarget(client, TO, [], this.#storage)),
+      target: clock.observe(directoryTarget(client, TO, [], this.#storage)),
       takeBackup: clock.observe((signal: AbortSignal) => this.backUp({}, signal)),
       notify: () => undefined,
       clock,
@@ -89,7 +95,7 @@ class Site {
   }
 
   backUp(retention = {}, signal = new AbortController().signal) {
-    const target = folderTarget(this.client, TO, [], this.#storage);
+    const target = directoryTarget(this.client, TO, [], this.#storage);
     this.#hostClock.set(this.#hostClock.nowMs() + 1_000);
     return createScheduler(this.client, target, this.#hostClock, { retention }).scheduler.runOnce(signal);
   }

@@ -8,7 +8,7 @@ import { DiskStorage } from '../../../src/operations/backup/storage/disk-storage
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { RevertedSite } from './reverted-site.ts';
-import { FastForwardClock, folderTarget } from './scheduler-fixture.ts';
+import { FastForwardClock, directoryTarget } from './scheduler-fixture.ts';
 import { Shipping } from './shipping.ts';
 
 test('a moved destination is not read beyond the entries that the cluster still has', async () => {
@@ -29,7 +29,7 @@ test('a moved destination is not read beyond the entries that the cluster still 
   cpSync(site.folder, moved, { recursive: true });
   using readWhole = vi.spyOn(storage, 'readWhole');
   const clock = new FastForwardClock('2026-01-01T13:00Z');
-  site.shipping = new Shipping(site.client, folderTarget(site.client, moved, [], storage), {}, clock);
+  site.shipping = new Shipping(site.client, directoryTarget(site.client, moved, [], storage), {}, clock);
   await site.shipping.based(2);
   expect(readWhole.mock.calls.filter(([path]) => path.endsWith('.log'))).toHaveLength(1);
 });

@@ -7,7 +7,7 @@ import { run } from '../../cli/run-cli.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { DENIED, S3Server } from './s3-server.ts';
-import { folderTarget, openCluster, readingOf } from './scheduler-fixture.ts';
+import { directoryTarget, openCluster, readingOf } from './scheduler-fixture.ts';
 import { Shipping } from './shipping.ts';
 
 const TO = 's3://bucket/main';
@@ -16,7 +16,7 @@ async function open({ lags = false } = {}) {
   const [s3, { cluster, client }] = [await S3Server.start(), await openCluster(1)];
   s3.lags = lags;
   const storage = await openStorage(TO);
-  const shipping = new Shipping(client, folderTarget(client, TO, [], storage));
+  const shipping = new Shipping(client, directoryTarget(client, TO, [], storage));
   await shipping.based(1);
   const status = () => cluster.nodes.get(1)!.status();
   return {

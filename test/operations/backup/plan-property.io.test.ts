@@ -21,7 +21,7 @@ import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
-import { createScheduler, FastForwardClock, folderTarget, keepLast } from './scheduler-fixture.ts';
+import { createScheduler, FastForwardClock, directoryTarget, keepLast } from './scheduler-fixture.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
 const ignore = (): void => undefined;
@@ -62,7 +62,7 @@ class Plan {
       client: clock.observe(this.#client),
       plan: 'main',
       reader: clock.observe(new LogReader(this.#client)),
-      target: clock.observe(folderTarget(this.#client, directory, key.recipients)),
+      target: clock.observe(directoryTarget(this.#client, directory, key.recipients)),
       takeBackup: clock.observe((signal: AbortSignal) => this.backUp(key.recipients, {}, signal)),
       notify: () => undefined,
       clock,
@@ -75,7 +75,7 @@ class Plan {
   }
 
   backUp(recipients: readonly string[], retention = {}, signal = new AbortController().signal) {
-    const target = folderTarget(this.#client, this.folder, recipients);
+    const target = directoryTarget(this.#client, this.folder, recipients);
     this.hostClock.set(this.hostClock.nowMs() + 1_000);
     return createScheduler(this.#client, target, this.hostClock, { retention }).scheduler.runOnce(signal);
   }

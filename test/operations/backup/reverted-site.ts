@@ -15,7 +15,13 @@ import { type Ended, run } from '../../cli/run-cli.ts';
 import { Disks } from '../../node/disks.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
-import { createScheduler, FastForwardClock, folderTarget, keepLast, readingOf } from './scheduler-fixture.ts';
+import {
+  createScheduler,
+  FastForwardClock,
+  directoryTarget,
+  keepLast,
+  readingOf,
+} from './scheduler-fixture.ts';
 import { CRASH, Shipping } from './shipping.ts';
 
 /** The state after a write. Each write has a key of its own, so the keys show the whole history. */
@@ -74,7 +80,7 @@ export class RevertedSite implements AsyncDisposable {
   }
 
   ship(): void {
-    const storageTarget = folderTarget(this.client, this.folder, this.#recipients);
+    const storageTarget = directoryTarget(this.client, this.folder, this.#recipients);
     const { place: location, recipients, fingerprint, inventory } = storageTarget;
     const log = join(this.folder, 'log');
     const command = `sh -c 'mkdir -p ${log} && cat > ${log}/draft && mv ${log}/draft ${log}/$KVORUM_BACKUP_FILE'`;
@@ -184,7 +190,7 @@ export class RevertedSite implements AsyncDisposable {
     const over = new AbortController();
     const { scheduler } = createScheduler(
       this.client,
-      folderTarget(this.client, this.folder, this.#recipients),
+      directoryTarget(this.client, this.folder, this.#recipients),
       this.clock,
       {
         retention: { ...keepLast(1), logMs },

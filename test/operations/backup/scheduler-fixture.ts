@@ -44,7 +44,7 @@ export function readingOf(
   return { storage, identities, notify: () => undefined, onProgress: () => undefined };
 }
 
-export function folderTarget(
+export function directoryTarget(
   client: Client,
   directory: string,
   recipients: readonly string[] = [],
@@ -112,7 +112,7 @@ export function createScheduler(
     client,
     schedule: { plan: 'main', everyMs: DAY_MS, lateMs: 2 * DAY_MS, schedule: 'daily' },
     cadence: { everyMs: DAY_MS, atMinutes: 180, weekday: 0, zone: BERLIN },
-    target: typeof target === 'string' ? folderTarget(client, target) : target,
+    target: typeof target === 'string' ? directoryTarget(client, target) : target,
     retention: { timeZone: BERLIN.name },
     request: (signal) => requestBackup({ client, call: { timeoutMs: TIMEOUT_MS, signal } }),
     reader: new LogReader(client),

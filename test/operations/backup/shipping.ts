@@ -8,7 +8,7 @@ import { LogShipper, type LogShipperEvent } from '../../../src/operations/backup
 import type { TakenBackup } from '../../../src/operations/backup/plan/backup-scheduler.ts';
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
 import { until } from '../../support/until.ts';
-import { createScheduler, FastForwardClock, folderTarget } from './scheduler-fixture.ts';
+import { createScheduler, FastForwardClock, directoryTarget } from './scheduler-fixture.ts';
 
 /** Ends a shipper at once if its target throws it, since a shipper never retries after `DENIED`. */
 export const CRASH: StoreError = new StoreError('DENIED', 'crash');
@@ -30,7 +30,7 @@ export class Shipping {
   ) {
     this.#clock = clock;
     this.#client = client;
-    this.#target = typeof target === 'string' ? folderTarget(client, target) : target;
+    this.#target = typeof target === 'string' ? directoryTarget(client, target) : target;
     this.#retention = retention;
     onTestFinished(() => this.stop());
     this.start();

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
-import { folderTarget, openCluster } from './scheduler-fixture.ts';
+import { directoryTarget, openCluster } from './scheduler-fixture.ts';
 import { Shipping } from './shipping.ts';
 
 test.each([true, false])(
   'after a failure, a stopping shipper stores the rest of the log, or reports the last restorable revision (repaired: %s)',
   async (isRepaired) => {
     const { client } = await openCluster(1);
-    const target = folderTarget(client, temporaryDirectory());
+    const target = directoryTarget(client, temporaryDirectory());
     const storeSegment = target.storeSegment.bind(target);
     let fails = false;
     target.storeSegment = (task) => (fails ? Promise.reject(new Error('no space')) : storeSegment(task));

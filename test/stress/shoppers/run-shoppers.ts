@@ -47,7 +47,7 @@ export async function runShoppers(options: ShoppersOptions): Promise<ShoppersRes
     await shop.start(cluster);
     await waitUntilReady(shop.sidecars.partsOf(cluster));
     await using client = connect(cluster.endpoints, { timeoutMs: 60_000 });
-    await client.shop.products.add({ sku: SKU, name: 'Rare', priceMinor: 1_999, stock: stock });
+    await client.shop.products.add({ sku: SKU, name: 'Rare', priceMinor: 1_999, stock });
     const web = new Web(shop.urls);
     const shoppers = makeShoppers(options, web, shop.directory.key());
     for (let at = 0; at < shoppers.length; at += SIGN_UP_CONCURRENCY)

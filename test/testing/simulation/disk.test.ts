@@ -4,7 +4,7 @@ import { NO_CONFIGURATION } from '../../../src/core/raft/configuration.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { DurableEntries } from '../../../src/testing/simulation/disk/durable-entries.ts';
 import { SimulatedDisk } from '../../../src/testing/simulation/disk/simulated-disk.ts';
-import { CoverageMarks } from '../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../src/testing/simulation/reports/coverage-marks.ts';
 import { held, PACKING, recordsOf, StoredRecords } from '../../node/storage/contract/stored-records.ts';
 import { entry } from './properties/synthetic.ts';
 
@@ -27,8 +27,8 @@ test('after a crash, the disk has all synced entries and a prefix of the unsynce
         for (let write = 0; write < done; write++) disk.complete();
         const synced = ends[done - 1] ?? 0;
         expect(disk.lastIndex).toBe(synced);
-        disk.crash(new SeededRandom(seed), keepChance, new CoverageMarks());
-        const { hardState, entries } = disk.recover(PACKING, NO_CONFIGURATION, new CoverageMarks());
+        disk.crash(new SeededRandom(seed), keepChance, new Coverage());
+        const { hardState, entries } = disk.recover(PACKING, NO_CONFIGURATION, new Coverage());
         expect(entries.length).toBeGreaterThanOrEqual(synced);
         expect(hardState.term).toBeGreaterThanOrEqual(done);
         // The term is the first record of its write, so no entry of that write survives without it.
@@ -92,8 +92,8 @@ test('a state that is newer than its log resets the log', () => {
     changes: [new StoredRecords().staged('a/b', 7)],
   });
   disk.state.replace({ applied: { index: 9, term: 3 } })();
-  disk.crash(new SeededRandom(1), 0, new CoverageMarks());
-  const { tree, ...restored } = disk.recover(PACKING, NO_CONFIGURATION, new CoverageMarks());
+  disk.crash(new SeededRandom(1), 0, new Coverage());
+  const { tree, ...restored } = disk.recover(PACKING, NO_CONFIGURATION, new Coverage());
   expect(recordsOf(tree)).toEqual([['a/b', 7]]);
   expect(restored).toEqual({
     purged: 0,
@@ -113,7 +113,7 @@ test('a crash may lose the last writes of the state, but never synced ones', () 
       disk.state.write({ changes: held(stored.change(`m/k${index}`, index)), applied: { index, term: 1 } });
       if (index === 3) expect(disk.state.synced(disk.state.startSync())).toBe(3);
     }
-    disk.state.crash(new SeededRandom(seed), false, new CoverageMarks());
+    disk.state.crash(new SeededRandom(seed), false, new Coverage());
     const { index } = disk.state.applied;
     expect(index).toBeGreaterThanOrEqual(3);
     const expected = Array.from({ length: index }, (_, at) => [`m/k${at + 1}`, at + 1]);

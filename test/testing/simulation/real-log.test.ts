@@ -4,7 +4,7 @@ import { NO_CONFIGURATION } from '../../../src/core/raft/configuration.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { RealLog } from '../../../src/testing/simulation/disk/real-log.ts';
 import { SimulatedDisk } from '../../../src/testing/simulation/disk/simulated-disk.ts';
-import { CoverageMarks } from '../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../src/testing/simulation/reports/coverage-marks.ts';
 import { PACKING } from '../../node/storage/contract/stored-records.ts';
 import { entry } from './properties/synthetic.ts';
 
@@ -25,7 +25,7 @@ test('after any crash, the log contains everything that was synced', () => {
     fc.property(fc.nat(), fc.constantFrom(512, 4096), fc.nat(3), (seed, sectorBytes, pending) => {
       const random = new SeededRandom(seed);
       const disk = diskOf(seed, sectorBytes);
-      const coverage = new CoverageMarks();
+      const coverage = new Coverage();
       disk.recover(PACKING, NO_CONFIGURATION, coverage);
       let last = 0;
       for (let generation = 0; generation < 4; generation++) {
@@ -46,7 +46,7 @@ test('flipped bits and lost sectors in the log are detected or harmless', () => 
   let found = 0;
   for (let seed = 0; seed < 40; seed++) {
     const disk = diskOf(seed);
-    const coverage = new CoverageMarks();
+    const coverage = new Coverage();
     disk.recover(PACKING, NO_CONFIGURATION, coverage);
     write(disk, 1, 8, 0);
     disk.crash(new SeededRandom(seed), 1, coverage);
@@ -60,7 +60,7 @@ test('flipped bits and lost sectors in the log are detected or harmless', () => 
 
 test('a disk that fails stops the node, and accepts no more writes', () => {
   const disk = diskOf(1);
-  disk.recover(PACKING, NO_CONFIGURATION, new CoverageMarks());
+  disk.recover(PACKING, NO_CONFIGURATION, new Coverage());
   disk.failSoon();
   expect(() => write(disk, 1, 10, 0)).toThrow('EIO');
   expect(() => write(disk, 1, 10, 0)).toThrow('EIO');

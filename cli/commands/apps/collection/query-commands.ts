@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { documentCells } from '../../../../src/client/collection/collection-text.ts';
-import { type Fieldset, isPlain } from '../../../../src/client/collection/plain-objects.ts';
+import { type PlainObject, isPlain } from '../../../../src/client/collection/plain-objects.ts';
 import { checkWrittenRange } from '../../../../src/client/collection/queries/index-range.ts';
 import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
@@ -189,7 +189,7 @@ async function writeMany(
 }
 
 /** Returns a stored document in which a patch changes all that it names, and whose other fields are not checked. */
-function emptied(patch: Fieldset): Fieldset {
+function emptied(patch: PlainObject): PlainObject {
   return Object.fromEntries(
     Object.entries(patch).flatMap(([name, value]) =>
       isPlain(value) && Object.keys(value).length > 0 ? [[name, emptied(value)]] : [],

@@ -2,7 +2,7 @@
 
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
 import {
-  type Fieldset,
+  type PlainObject,
   listOnPath,
   toJson,
   valueIn,
@@ -28,11 +28,11 @@ export interface Condition {
   readonly operator: string;
   /** The values that its text can stand for. */
   readonly values: readonly IndexValue[];
-  readonly holds: (document: Fieldset) => boolean;
+  readonly holds: (document: PlainObject) => boolean;
 }
 
 /** A reason to think that a condition does not select what its author means. */
-export interface Doubt {
+export interface ConditionWarning {
   readonly message: string;
   /** Whether the condition then holds for documents that it was probably meant to exclude. */
   readonly isWide: boolean;
@@ -43,7 +43,7 @@ export interface KnownFields {
   readonly shapes: PublishedShapes;
   /** The key, and the paths of the indexes. */
   readonly indexed: readonly string[];
-  readonly scan: () => AsyncIterable<Fieldset>;
+  readonly scan: () => AsyncIterable<PlainObject>;
 }
 
 const CONDITION = /^(.*?)(\s*)([!~]*[=<>][=<>!~]*)(.*)$/s;
@@ -70,7 +70,7 @@ export function parseCondition(text: string): Condition {
       printable(`--where ${text}: give one condition to each --where, and put text in double quotes`),
     );
   const texts = new Set(values.map(toTypedJson));
-  const holds = (document: Fieldset): boolean => {
+  const holds = (document: PlainObject): boolean => {
     const value = valueIn(document, path.split('.')) ?? null;
     return order === undefined
       ? texts.has(toTypedJson(value)) === (operator === '=')
@@ -84,7 +84,10 @@ export function parseCondition(text: string): Condition {
  *
  * @throws CommandFailure BAD_USAGE if an unknown field seems to end with a part of another operator, as in `name^=A`
  */
-export async function doubtAbout(condition: Condition, knownFields: KnownFields): Promise<Doubt | undefined> {
+export async function findConditionWarning(
+  condition: Condition,
+  knownFields: KnownFields,
+): Promise<ConditionWarning | undefined> {
   const { text, path, operator, values } = condition;
   const used = await knownFields.shapes.inUse(path);
   const isDeclared = declares(used, path);

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { Story } from '../../../../src/apps/play/story.ts';
+import { EventTimeline } from '../../../../src/apps/play/story.ts';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
 import { failureView } from '../../../../src/testing/simulation/play/play-view.ts';
 import { PlayedRun } from '../../../../src/testing/simulation/play/played-run.ts';
@@ -76,8 +76,8 @@ function advanceTo(run: PlayedRun, untilUs: number, printEvents: (run: PlayedRun
 
 /** Returns a function that prints the events since its previous call. */
 function createEventPrinter(): (run: PlayedRun) => void {
-  const timeline = new Story();
-  let last: Story['lines'][number] | undefined;
+  const timeline = new EventTimeline();
+  let last: EventTimeline['lines'][number] | undefined;
   return (run) => {
     timeline.sample(run);
     const { lines } = timeline;

@@ -171,7 +171,7 @@ function report(tally: Tally, { wallMs, json, canary, never }: ReportOptions): v
     printJson({ ...summary, marks: sorted, never, failures: failed });
     return;
   }
-  printMarks(sorted);
+  printCoverage(sorted);
   print('');
   print(
     `${summary.seeds} seeds, ${summary.failed} failed: ${summary.simulatedHours.toFixed(1)} simulated hours in ${summary.wallSeconds.toFixed(1)} s ` +
@@ -213,7 +213,7 @@ function disableGcThreads(): void {
 }
 
 /** Prints a table of how often each fault and each resulting situation occurred. */
-export function printMarks(coverage: Readonly<Record<string, number>>): void {
+export function printCoverage(coverage: Readonly<Record<string, number>>): void {
   print('');
   printTable(
     ['WHAT HAPPENED', 'TIMES'],

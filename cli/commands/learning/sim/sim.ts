@@ -18,7 +18,7 @@ import { note, print, printJson, printTable } from '../../../output/output.ts';
 import { drawTimeline } from './draw-timeline.ts';
 import { explainFailure, replayOf } from './failure.ts';
 import { replayFile } from './replay.ts';
-import { printMarks, runManySeeds } from './run-many-seeds.ts';
+import { printCoverage, runManySeeds } from './run-many-seeds.ts';
 import { loadSubject, type SubjectOf } from './subject.ts';
 
 interface SimFlags {
@@ -158,7 +158,7 @@ function simulateOne(
     });
   } else {
     drawTimeline(result, context().stdout.columns ?? 100);
-    printMarks(result.marks);
+    printCoverage(result.marks);
     summary(result, wallMs);
   }
   if (result.failure !== undefined) explainFailure(options, result, test);

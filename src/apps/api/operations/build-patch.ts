@@ -2,10 +2,10 @@ import type { DocumentShape } from '../../../client/collection/definition/docume
 import {
   copyOf,
   defineAt,
-  type Fieldset,
+  type PlainObject,
   isPlain,
   listOnPath,
-  own,
+  ownValue,
   valueIn,
 } from '../../../client/collection/plain-objects.ts';
 import { incremented } from '../../../core/machine/features/collection/document-json.ts';
@@ -29,7 +29,7 @@ export function buildPatch(
   shape: DocumentShape,
   stored: unknown,
   { set = {}, unset = [], increment = {} }: Changes,
-): Fieldset {
+): PlainObject {
   const patch = copyOf(requireObject(set, '/set'));
   const dotted = Object.keys(patch).find((name) => name.includes('.'));
   if (dotted !== undefined)
@@ -52,18 +52,21 @@ export function buildPatch(
 }
 
 /** Returns the names of a dotted path that the patch does not change yet. */
-function freePlace(patch: Fieldset, stored: unknown, path: string, pointer: string): readonly string[] {
+function freePlace(patch: PlainObject, stored: unknown, path: string, pointer: string): readonly string[] {
   const place = path.split('.');
   if (place.length > API_LIMITS.depthMax) throw invalidBodyField(pointer, 'is nested too deeply (depthMax)');
   if (listOnPath(stored, path) !== undefined)
     throw invalidBodyField(pointer, 'goes through a list: set the whole list');
-  const changed = place.reduce<unknown>((value, name) => (isPlain(value) ? own(value, name) : value), patch);
+  const changed = place.reduce<unknown>(
+    (value, name) => (isPlain(value) ? ownValue(value, name) : value),
+    patch,
+  );
   if (changed !== undefined) throw invalidBodyField(pointer, 'is changed twice');
   return place;
 }
 
 function assign(parent: unknown, [name = '', ...rest]: readonly string[], leaf: unknown): void {
-  const value = rest.length === 0 ? leaf : (own(parent, name) ?? {});
+  const value = rest.length === 0 ? leaf : (ownValue(parent, name) ?? {});
   defineAt(parent, [name], { value, writable: true });
   if (rest.length > 0) assign(value, rest, leaf);
 }

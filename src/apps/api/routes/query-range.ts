@@ -2,7 +2,7 @@
 
 import { type TProperties, type TSchema, Type } from 'typebox';
 import type { DefinedCollection, IndexValue } from '../../../client/collection/define-collection.ts';
-import type { Fieldset } from '../../../client/collection/plain-objects.ts';
+import type { PlainObject } from '../../../client/collection/plain-objects.ts';
 import {
   type AnyIndexRange,
   anyOf,
@@ -68,7 +68,7 @@ export function rangeFields(value: TSchema): TProperties {
  * @param fields - valid by `rangeFields`
  * @throws Problem `invalid`
  */
-export function readRange(defined: DefinedCollection, fields: Fieldset): QueryRange {
+export function readRange(defined: DefinedCollection, fields: PlainObject): QueryRange {
   const {
     index = defined.key,
     equal = [],

@@ -1,7 +1,7 @@
 /** Turns operations into routes: one for each operation, and one for a transaction of several. */
 
 import { type TProperties, Type } from 'typebox';
-import { type Fieldset, own } from '../../../client/collection/plain-objects.ts';
+import { type PlainObject, ownValue } from '../../../client/collection/plain-objects.ts';
 import { InputValidator, invalidBodyField } from '../../shared/input-validator.ts';
 import type { Method } from '../../shared/route.ts';
 import type { ApiLimits } from '../api-limits.ts';
@@ -20,7 +20,7 @@ interface SingleOptions {
   readonly status?: number;
   readonly query?: TProperties;
   /** Returns the operation's fields that the path and the query give. By default, the path's parameters. */
-  readonly address?: (call: ApiCall) => Fieldset;
+  readonly address?: (call: ApiCall) => PlainObject;
 }
 
 export const CONDITION_HEADERS: TProperties = { 'if-match': CONDITION, 'if-none-match': CONDITION };
@@ -98,7 +98,7 @@ export function singleRoute(name: Name, method: Method, path: string, options: S
 
 export function transactionRoute({ operationsMax: maxItems }: ApiLimits): ApiRoute {
   const all = Object.entries(OPERATIONS);
-  const readers = new Map<unknown, (fields: Fieldset) => Step>();
+  const readers = new Map<unknown, (fields: PlainObject) => Step>();
   for (const [name, operation] of all) {
     const readFields = fieldReader(operation.fields);
     readers.set(name, (fields) => ({ operation, fields: readFields(fields) }));
@@ -132,7 +132,7 @@ export function transactionRoute({ operationsMax: maxItems }: ApiLimits): ApiRou
     async handle(call) {
       const { body } = validator.check({ path: {}, query: [], headers: {}, body: call.body });
       const committed = await commit(call, {
-        steps: (own(body, 'operations') as readonly unknown[]).map((each) => () => readStep(each)),
+        steps: (ownValue(body, 'operations') as readonly unknown[]).map((each) => () => readStep(each)),
         locate: (pointer, at) => ({ in: 'body', pointer: `/operations/${at}${pointer}` }),
       });
       const { results, revision } = committed;

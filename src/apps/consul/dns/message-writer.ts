@@ -1,4 +1,4 @@
-import { type AnswerItem, type DnsAnswer, type DnsRecord, TYPE_NUMBERS } from './records.ts';
+import { type ResponseItem, type DnsResponse, type DnsRecord, TYPE_NUMBERS } from './records.ts';
 
 export const MESSAGE_BYTES_MAX = 65_535;
 const HEADER_BYTES = 12;
@@ -43,7 +43,7 @@ export class MessageWriter {
    * @param bytesMax - maximum size of the message
    * @param isRecursive - whether the agent forwards queries for names outside its domain
    */
-  write(request: DnsQuery, response: DnsAnswer, bytesMax: number, isRecursive: boolean): Buffer {
+  write(request: DnsQuery, response: DnsResponse, bytesMax: number, isRecursive: boolean): Buffer {
     const { items, authority, rcode } = response;
     const endMax =
       Math.min(bytesMax, MESSAGE_BYTES_MAX) - (request.payloadBytes === undefined ? 0 : OPT_BYTES);
@@ -84,7 +84,7 @@ export class MessageWriter {
    * @param additionals - receives one additional record per answer, even if several answers share an address, because
    *   HAProxy would otherwise use only the first of those answers
    */
-  #writeItems(items: readonly AnswerItem[], endMax: number, additionals: DnsRecord[]): number {
+  #writeItems(items: readonly ResponseItem[], endMax: number, additionals: DnsRecord[]): number {
     let reserved = 0;
     for (const [count, { record, additional }] of items.entries()) {
       const before = this.#at;

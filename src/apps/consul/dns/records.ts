@@ -20,7 +20,7 @@ export const TYPE_NUMBERS = {
 } as const;
 
 /** An answer record, and the additional record with its target's address. A response contains both or neither. */
-export interface AnswerItem {
+export interface ResponseItem {
   readonly record: DnsRecord;
   readonly additional?: DnsRecord | undefined;
 }
@@ -28,9 +28,9 @@ export interface AnswerItem {
 export const RCODES = { ok: 0, malformed: 1, failed: 2, noName: 3, unknownRequest: 4, refused: 5 } as const;
 
 /** Response to a DNS query. */
-export interface DnsAnswer {
+export interface DnsResponse {
   readonly rcode: number;
-  readonly items: readonly AnswerItem[];
+  readonly items: readonly ResponseItem[];
   /** SOA record, which names the zone's server and the TTL for negative caching. */
   readonly authority?: DnsRecord | undefined;
 }

@@ -6,7 +6,7 @@ import { ConnectionBoundary } from '../../../lib/process/connection-boundary.ts'
 import type { HostPort } from '../../../service/registry/reachable-address.ts';
 import { MESSAGE_BYTES_MAX, MessageWriter } from './message-writer.ts';
 import { type ParsedQuery, readMessage } from './read-message.ts';
-import { type DnsAnswer, RCODES } from './records.ts';
+import { type DnsResponse, RCODES } from './records.ts';
 import type { Recursors } from './recursors.ts';
 import type { Zone } from './zone.ts';
 
@@ -84,7 +84,11 @@ export async function serveDns({ place: hostPort, zone, recursors, onBug }: DnsO
   };
 }
 
-async function respondTo(message: ParsedQuery, zone: Zone, boundary: ConnectionBoundary): Promise<DnsAnswer> {
+async function respondTo(
+  message: ParsedQuery,
+  zone: Zone,
+  boundary: ConnectionBoundary,
+): Promise<DnsResponse> {
   const { kind, name, type } = message;
   if (kind === 'malformed') return { rcode: RCODES.malformed, items: [] };
   if (kind === 'other') return { rcode: RCODES.unknownRequest, items: [] };

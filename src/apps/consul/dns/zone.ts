@@ -6,7 +6,7 @@ import { AGENT_SERVICE, type Catalog, nodeOf } from '../catalog/catalog.ts';
 import { hostAddressOf } from '../catalog/host-note.ts';
 import { DATACENTER, weightOf } from '../catalog/shapes.ts';
 import { addressBytes, addressText, hexOf } from './address-bytes.ts';
-import { type AnswerItem, type DnsAnswer, type DnsRecord, RCODES } from './records.ts';
+import { type ResponseItem, type DnsResponse, type DnsRecord, RCODES } from './records.ts';
 
 export interface ZoneOptions {
   readonly catalog: Catalog;
@@ -36,10 +36,10 @@ interface Lookup {
   /** The services whose data the response may contain. */
   readonly shows: readonly string[];
   /** @param visible - those of them that anonymous callers may see */
-  answer(visible: readonly string[]): DnsAnswer | Promise<DnsAnswer>;
+  answer(visible: readonly string[]): DnsResponse | Promise<DnsResponse>;
 }
 
-const EMPTY: readonly AnswerItem[] = [];
+const EMPTY: readonly ResponseItem[] = [];
 const RANDOM: Pick<Random, 'integer'> = {
   integer: (min, max) => min + Math.floor(Math.random() * (max - min + 1)),
 };
@@ -106,7 +106,7 @@ export class Zone {
   }
 
   /** @param type - record type, such as `SRV` */
-  async answer(name: string, type: string): Promise<DnsAnswer> {
+  async answer(name: string, type: string): Promise<DnsResponse> {
     const { isLive } = this.#options.catalog;
     const response = await this.#buildResponse(name, type);
     // The catalog on disk may lack names that exist. Respond with SERVFAIL, because resolvers would cache NXDOMAIN.
@@ -125,14 +125,14 @@ export class Zone {
     return items.map(({ record }) => record).filter((record) => record.type === type);
   }
 
-  async #buildResponse(name: string, type: string): Promise<DnsAnswer> {
+  async #buildResponse(name: string, type: string): Promise<DnsResponse> {
     const [kind, labels] = parseName(name.toLowerCase(), type, this.#options.domain);
     if (kind === undefined) return this.#responseOf(undefined, type);
     const lookup = this.#kinds[kind]({ name, type, labels });
     return lookup.answer(lookup.shows.length === 0 ? [] : await this.#options.visible(lookup.shows));
   }
 
-  async #ofService(name: string, type: string, service?: string, tag?: string): Promise<DnsAnswer> {
+  async #ofService(name: string, type: string, service?: string, tag?: string): Promise<DnsResponse> {
     if (service === undefined) return this.#responseOf(undefined, type);
     const { instances, addresses } = this.#healthy(service, tag);
     if (instances.length === 0) return this.#responseOf(undefined, type);
@@ -182,7 +182,7 @@ export class Zone {
     return undefined;
   }
 
-  #srvItem(name: string, instance: ServiceInstance, ttl: number): AnswerItem {
+  #srvItem(name: string, instance: ServiceInstance, ttl: number): ResponseItem {
     const { address, port } = instance;
     const bytes = addressBytes(address);
     const target =
@@ -194,9 +194,9 @@ export class Zone {
   }
 
   /** Adds address records for instances that are registered by host name. */
-  #withAddresses(items: readonly AnswerItem[]): Promise<readonly AnswerItem[]> {
+  #withAddresses(items: readonly ResponseItem[]): Promise<readonly ResponseItem[]> {
     return Promise.all(
-      items.map(async ({ record, additional }): Promise<AnswerItem> => {
+      items.map(async ({ record, additional }): Promise<ResponseItem> => {
         if (additional !== undefined || record.type !== 'SRV') return { record, additional };
         const found = await this.#resolve(record.target, 'A');
         const address = found.find(({ type }) => type === 'A');
@@ -210,9 +210,9 @@ export class Zone {
     return record === undefined ? [] : [record];
   }
 
-  #apex(name: string, type: string, hosts: readonly ServiceInstance[]): DnsAnswer {
+  #apex(name: string, type: string, hosts: readonly ServiceInstance[]): DnsResponse {
     const { domain } = this.#options;
-    const items = hosts.map((host): AnswerItem => {
+    const items = hosts.map((host): ResponseItem => {
       const target = `${nodeOf(host)}.node.${DATACENTER}.${domain}`;
       return {
         record: { type: 'NS', owner: name, ttl: 0, target },
@@ -245,11 +245,11 @@ export class Zone {
    * Builds a response from the records of the requested type. If `records` is undefined, the name does not exist.
    * A CNAME must not coexist with other records, so it is used only if there are no others.
    */
-  #responseOf(records: readonly DnsRecord[] | undefined, type: string): DnsAnswer {
+  #responseOf(records: readonly DnsRecord[] | undefined, type: string): DnsResponse {
     const own = (records ?? []).filter((record) => record.type !== 'CNAME');
     const items = (own.length > 0 ? own : (records ?? []).slice(0, 1))
       .filter((record) => record.type === type || record.type === 'CNAME' || type === 'ANY')
-      .map((record): AnswerItem => ({ record }));
+      .map((record): ResponseItem => ({ record }));
     const rcode = records === undefined ? RCODES.noName : RCODES.ok;
     return items.length > 0 ? { rcode, items } : { rcode, items, authority: this.#authority };
   }
@@ -292,7 +292,7 @@ function parseName(name: string, type: string, domain: string): readonly [NameKi
 /** Returns a lookup that calls `respond` with only the visible instances. */
 function lookUpIn(
   instances: readonly ServiceInstance[],
-  respond: (seen: readonly ServiceInstance[]) => DnsAnswer,
+  respond: (seen: readonly ServiceInstance[]) => DnsResponse,
 ): Lookup {
   return {
     shows: [...new Set(instances.map(({ service }) => service))],

@@ -1,6 +1,6 @@
 import { dismissAlert } from '../../../client/alerts/dismiss-alert.ts';
 import type { Client } from '../../../client/client.ts';
-import { type Fieldset, toJson } from '../../../client/collection/plain-objects.ts';
+import { type PlainObject, toJson } from '../../../client/collection/plain-objects.ts';
 import { ANY, checkShape } from '../../../client/collection/shape/check-shape.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import { defineJob } from '../../../client/jobs/define-job.ts';
@@ -161,14 +161,17 @@ async function changeDocument(action: DocumentAction, { client }: ActionContext)
   const collection = await client.collections.open(action.collection);
   const { key = '' } = (await client.collections.describe(action.collection)) ?? {};
   // The filter runs in the transaction that writes, which makes it a compare-and-swap.
-  const range = { equal: [action.key], filter: (stored: Fieldset) => versionOf(stored) === action.version };
+  const range = {
+    equal: [action.key],
+    filter: (stored: PlainObject) => versionOf(stored) === action.version,
+  };
   const conflict = refused('The document was changed or deleted in the meantime, so nothing was written.');
   if (action.kind === 'delete-document')
     return (await collection.deleteMany(key, range)) === 0 ? conflict : done('The document was deleted.');
   const set = action.set.map((field) => [field.name, valueOf(field)] as const);
   const shapes = action.force === true ? undefined : await client.collections.shapesOf(action.collection);
   const shape = (await shapes?.forWrite(toJson(Object.fromEntries(set)), undefined)) ?? ANY;
-  const edit = (stored: Fieldset): Fieldset => {
+  const edit = (stored: PlainObject): PlainObject => {
     const edited = Object.fromEntries([
       ...Object.entries(stored).filter(([name]) => !action.unset.includes(name)),
       ...set,

@@ -1,7 +1,7 @@
 /** Converts between the fields of a document and the texts that the page shows and edits. */
 
 import { createHash } from 'node:crypto';
-import type { Fieldset } from '../../../client/collection/plain-objects.ts';
+import type { PlainObject } from '../../../client/collection/plain-objects.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { parseExactJson } from '../../../lib/codec/exact-json.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
@@ -9,11 +9,11 @@ import { parseDate } from '../../../lib/text/timestamp.ts';
 import { type DocumentField, fieldJson, type FieldValue, UNEDITABLE_CHARACTERS } from '../document-field.ts';
 
 /** Identifies the content of a document, so that a write can check that it has not changed. */
-export function versionOf(document: Fieldset): string {
+export function versionOf(document: PlainObject): string {
   return createHash('sha256').update(toTypedJson(document)).digest('base64url');
 }
 
-export function shownFields(document: Fieldset): readonly DocumentField[] {
+export function shownFields(document: PlainObject): readonly DocumentField[] {
   return Object.entries(document).map(([name, value]) => ({ name, ...shownValue(value) }));
 }
 

@@ -1,5 +1,5 @@
 import type { LiveChange } from '../../../client/collection/live/live-change.ts';
-import type { Fieldset } from '../../../client/collection/plain-objects.ts';
+import type { PlainObject } from '../../../client/collection/plain-objects.ts';
 import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
@@ -13,7 +13,7 @@ const LINES_MAX = 20;
 
 /** Collects the changes of one document, from the start of the retained history until the signal aborts. */
 export class DocumentHistory {
-  #document: Fieldset | undefined;
+  #document: PlainObject | undefined;
   /** The latest changes, newest first. */
   changes: readonly DocumentRevision[] = [];
   /** Why the changes are incomplete; empty if they are not. */
@@ -43,7 +43,7 @@ export class DocumentHistory {
     }
   }
 
-  #add({ kind, revision, document }: LiveChange<Fieldset>): void {
+  #add({ kind, revision, document }: LiveChange<PlainObject>): void {
     if (kind === 'ready') return;
     const before = linesOf(this.#document);
     const after = linesOf(document);
@@ -64,6 +64,6 @@ export class DocumentHistory {
   }
 }
 
-function linesOf(document: Fieldset = {}): ReadonlySet<string> {
+function linesOf(document: PlainObject = {}): ReadonlySet<string> {
   return new Set(Object.entries(document).map(([name, value]) => `${name}: ${toTypedJson(value)}`));
 }

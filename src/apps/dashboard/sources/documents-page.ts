@@ -3,7 +3,7 @@
 import type { Collection } from '../../../client/collection/collection.ts';
 import type { UntypedCollection } from '../../../client/collection/collections-client.ts';
 import type { IndexValue } from '../../../client/collection/define-collection.ts';
-import { type Fieldset, own } from '../../../client/collection/plain-objects.ts';
+import { type PlainObject, ownValue } from '../../../client/collection/plain-objects.ts';
 import type { AnyIndexRange } from '../../../client/collection/queries/index-range.ts';
 import {
   type IndexField,
@@ -45,7 +45,7 @@ export async function readPage(open: OpenCollection, query: URLSearchParams): Pr
   const definition = status.indexes.find(({ name }) => name === index) ?? primaryIndex(status.key);
   const text = searchText(query);
   let searched = 0;
-  const filter = (document: Fieldset): boolean => {
+  const filter = (document: PlainObject): boolean => {
     searched++;
     return Object.values(document).some((value) => containsText(shownValue(value).text, text));
   };
@@ -118,7 +118,7 @@ async function rangeOf(
 
 /** Makes a column of the key, of each indexed path, and of the other top-level fields. */
 function tableOf(
-  documents: readonly Fieldset[],
+  documents: readonly PlainObject[],
   key: string,
   paths: readonly string[],
 ): Pick<DocumentsPage, 'fields' | 'moreFields' | 'documents'> {
@@ -127,7 +127,7 @@ function tableOf(
   const rows = documents.map((document) => ({
     key: JSON.stringify(document[key]),
     cells: fields.map((field) => {
-      const value = (paths.includes(field) ? field.split('.') : [field]).reduce<unknown>(own, document);
+      const value = (paths.includes(field) ? field.split('.') : [field]).reduce<unknown>(ownValue, document);
       const { type, text } = shownValue(value);
       return value !== undefined && { type, text: truncateNote(text) };
     }),

@@ -6,7 +6,7 @@ import type { GatewayGuide } from './gateway-guide.ts';
  * The data of a view, apart from nodes and services. Each property (a "part") is a JSON value that is sent to
  * the page when it changes. Once present, a part never disappears.
  */
-export type ViewDependencies = object;
+export type ViewParts = object;
 
 export interface SourceContext {
   /** Client with the viewer's permissions and no others. */
@@ -19,7 +19,7 @@ export interface SourceContext {
 }
 
 /** Yields a view's state after each change. If the source throws, the page shows the error and the source is restarted. */
-export type ViewSource = (context: SourceContext) => AsyncIterable<ViewDependencies>;
+export type ViewSource = (context: SourceContext) => AsyncIterable<ViewParts>;
 
 /** Maximum number of documents, runs or users that one search reads. */
 export const SEARCHED_MAX = 100_000;
@@ -38,10 +38,7 @@ export function containsText(displayed: string, searched: string): boolean {
 }
 
 /** Creates a source that polls the state every `pauseMs`, or less often during a search. */
-export function polled(
-  pauseMs: number,
-  read: (context: SourceContext) => Promise<ViewDependencies>,
-): ViewSource {
+export function polled(pauseMs: number, read: (context: SourceContext) => Promise<ViewParts>): ViewSource {
   return async function* poll(context) {
     while (!context.signal.aborted) {
       yield await read(context);

@@ -5,7 +5,7 @@ import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import { reuseIfEqual } from '../view/reuse-if-equal.ts';
 import { truncateNote } from '../view/truncate-note.ts';
-import type { SourceContext, ViewDependencies, ViewSource } from './view-source.ts';
+import type { SourceContext, ViewParts, ViewSource } from './view-source.ts';
 
 /** View states by client and query string. Each viewer has one client. */
 const states = new WeakMap<Client, Map<string, ViewState>>();
@@ -57,7 +57,7 @@ export class ViewState {
     };
   }
 
-  #apply(parts: ViewDependencies): void {
+  #apply(parts: ViewParts): void {
     const before = this.parts;
     const now = Object.entries(parts).map(
       ([name, part]) => [name, reuseIfEqual(before[name], part)] as const,

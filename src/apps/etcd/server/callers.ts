@@ -8,7 +8,7 @@ import type { EtcdLimits } from './etcd-limits.ts';
 import { LoginRenewal, type RenewedTokens, type RenewLogin } from './login-renewals.ts';
 
 /** The credentials of an etcd client, and the store client that all calls with these credentials share. */
-export interface Caller extends CallerCredentials, PooledCaller {
+export interface EtcdCaller extends CallerCredentials, PooledCaller {
   readonly login: LoginRenewal;
 }
 
@@ -30,7 +30,7 @@ export type CertifiedUser = (socket: Socket, token: string) => string | undefine
 export class Callers {
   readonly #connect: ConnectCaller;
   readonly #certifiedUser: CertifiedUser | undefined;
-  readonly #pool: CallerPool<Caller>;
+  readonly #pool: CallerPool<EtcdCaller>;
   readonly #renewed: RenewedTokens = new Map();
   readonly #renew: RenewLogin | undefined;
 
@@ -48,7 +48,7 @@ export class Callers {
    *
    * @throws EtcdError if the token is malformed or has expired, or too many tokens are in use
    */
-  enter(token: string, socket?: Socket): Caller {
+  enter(token: string, socket?: Socket): EtcdCaller {
     const user = socket && this.#certifiedUser?.(socket, token);
     const caller = this.#pool.obtain(keyOf({ token, user }), () => this.#create({ token, user }));
     if (caller === undefined) throw new EtcdError('resource-exhausted', 'too many requests');
@@ -61,7 +61,7 @@ export class Callers {
   }
 
   /** Releases a client that `enter` returned. The pool closes only clients without calls in flight. */
-  leave(caller: Caller): void {
+  leave(caller: EtcdCaller): void {
     caller.calls--;
   }
 
@@ -69,7 +69,7 @@ export class Callers {
     return this.#pool.close();
   }
 
-  #create(credentials: CallerCredentials): Caller {
+  #create(credentials: CallerCredentials): EtcdCaller {
     const login = new LoginRenewal(credentials.token, this.#renewed, this.#renew);
     const client = this.#clientWith(credentials, login);
     return { ...credentials, client, login, calls: 0, isRecent: true };

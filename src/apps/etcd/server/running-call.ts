@@ -5,7 +5,7 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import type { CallContext, CallerCredentials } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import { etcdErrorOf } from '../calls/store-errors.ts';
-import type { Caller } from './callers.ts';
+import type { EtcdCaller } from './callers.ts';
 import type { NodeView } from './node-view.ts';
 
 /** Metadata that a caller sends with a call. */
@@ -28,7 +28,7 @@ export interface CallOwner {
 
 /** A call in flight, as its handler sees it. */
 export class RunningCall implements CallContext {
-  readonly caller: Caller;
+  readonly caller: EtcdCaller;
   readonly node: NodeView;
   readonly metadata: CallMetadata;
   /** Deadline on the `performance.now()` clock. It is Infinity for most streams. */
@@ -40,7 +40,7 @@ export class RunningCall implements CallContext {
   #isEnded = false;
 
   constructor(
-    caller: Caller,
+    caller: EtcdCaller,
     node: NodeView,
     metadata: CallMetadata,
     owner: CallOwner,

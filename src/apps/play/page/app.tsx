@@ -4,7 +4,7 @@ import type { PlayView } from '../../../testing/simulation/play/play-view.ts';
 import { Brand } from '../../shared/page/brand.tsx';
 import type { PlayGuide } from '../play-protocol.ts';
 import { ClusterControls } from './cluster-controls.tsx';
-import { Film } from './film.tsx';
+import { ScenarioPlayer } from './film.tsx';
 import { headlineOf } from './headline.ts';
 import { InvariantStatus, InvariantCheckCard } from './invariant-status.tsx';
 import { LessonStep, Lessons } from './lessons.tsx';
@@ -12,9 +12,9 @@ import { NodeControls } from './node-controls.tsx';
 import { Picture } from './picture.tsx';
 import type { PageSnapshot } from './play-state.ts';
 import { Prose } from './prose.tsx';
-import { CallList, ActionList, StoryList } from './run-lists.tsx';
+import { CallList, ActionList, TimelineList } from './run-lists.tsx';
 import { BugHunt, SavedRun } from './saved-run.tsx';
-import { NO_ANSWER, type Send } from './send-play-command.ts';
+import { NO_RESPONSE, type Send } from './send-play-command.ts';
 import type { SmoothTime } from './smooth-time.ts';
 import { TimeBar } from './time-bar.tsx';
 import { useLesson } from './use-lesson.ts';
@@ -44,14 +44,14 @@ export function App({ shown: snapshot, time, isConnected, send, textOf }: AppPro
         </div>
         {!isConnected && (
           <p class="sick">
-            <Prose text={NO_ANSWER} />
+            <Prose text={NO_RESPONSE} />
           </p>
         )}
         <p role="status" class="notice">
           <Prose text={notice} />
         </p>
         {frames.length > 0 && (
-          <Film film={frames} onClose={() => void send({ kind: 'open', text: textOf() })} />
+          <ScenarioPlayer film={frames} onClose={() => void send({ kind: 'open', text: textOf() })} />
         )}
         {frames.length === 0 && view !== undefined && (
           <Board shown={snapshot} view={view} time={time} send={send} textOf={textOf} />
@@ -81,7 +81,7 @@ function Board({ shown: snapshot, view, time, send, textOf }: BoardProps): JSX.E
     () => node && <NodeControls nodes={nodes} cuts={cuts} node={node} onAction={doIt} />,
     [nodes, cuts, node, doIt],
   );
-  const narration = useMemo(() => <StoryList story={timeline} />, [timeline]);
+  const narration = useMemo(() => <TimelineList story={timeline} />, [timeline]);
   const lists = useMemo(
     () => (
       <div class="lists">

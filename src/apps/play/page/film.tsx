@@ -9,13 +9,13 @@ import { SmoothTime } from './smooth-time.ts';
 /** A frozen clock: in a scenario frame, in-flight messages do not move. */
 const STILL = new SmoothTime();
 
-export interface FilmProps {
+export interface ScenarioPlayerProps {
   readonly film: readonly Frame[];
   readonly onClose: () => void;
 }
 
 /** Shows a scenario of the Raft core frame by frame. */
-export function Film({ film: frames, onClose }: FilmProps): JSX.Element | null {
+export function ScenarioPlayer({ film: frames, onClose }: ScenarioPlayerProps): JSX.Element | null {
   const [at, setAt] = useState(0);
   const [chosen, setChosen] = useState(1);
   const frame = frames[Math.min(at, frames.length - 1)];

@@ -1,13 +1,13 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { FailureView, PlayView } from '../../../testing/simulation/play/play-view.ts';
-import type { StoryLine } from '../play-protocol.ts';
+import type { TimelineEvent } from '../play-protocol.ts';
 import type { Send } from './send-play-command.ts';
-import { StoryLines } from './story-lines.tsx';
+import { TimelineEvents } from './story-lines.tsx';
 
 export interface InvariantStatusProps {
   readonly view: Omit<PlayView, 'deeds'>;
-  readonly story: readonly StoryLine[];
+  readonly story: readonly TimelineEvent[];
   readonly send: Send;
 }
 
@@ -61,7 +61,7 @@ function Failure({
   send,
 }: {
   readonly failure: FailureView;
-  readonly story: readonly StoryLine[];
+  readonly story: readonly TimelineEvent[];
   readonly send: Send;
 }): JSX.Element {
   const card = useRef<HTMLElement>(null);
@@ -76,7 +76,7 @@ function Failure({
         </p>
       )}
       <h3>What led to it</h3>
-      <StoryLines lines={timeline.slice(-STEPS)} />
+      <TimelineEvents lines={timeline.slice(-STEPS)} />
       <details>
         <summary>Details of the check</summary>
         <p class="long">{detail}</p>

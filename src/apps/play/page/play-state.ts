@@ -1,14 +1,14 @@
 import { writeRun } from '../../../testing/simulation/play/run-text.ts';
 import type { PlayAction } from '../../../testing/simulation/play/saved-run.ts';
 import type { Frame } from '../../../testing/simulation/scenario/scenario-frames.ts';
-import type { PlayClock, PlayGuide, PlayUpdate, StoryLine } from '../play-protocol.ts';
+import type { PlayClock, PlayGuide, PlayUpdate, TimelineEvent } from '../play-protocol.ts';
 import { SmoothTime } from './smooth-time.ts';
 
 /** A snapshot of everything that the page displays. */
 export interface PageSnapshot {
   readonly view: PlayUpdate['view'];
   readonly deeds: readonly PlayAction[];
-  readonly story: readonly StoryLine[];
+  readonly story: readonly TimelineEvent[];
   readonly clock: PlayClock;
   readonly guide: PlayGuide;
   readonly notice: string;

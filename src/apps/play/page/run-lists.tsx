@@ -1,10 +1,10 @@
 import type { JSX } from 'preact';
 import type { PlayView } from '../../../testing/simulation/play/play-view.ts';
 import type { PlayAction } from '../../../testing/simulation/play/saved-run.ts';
-import type { StoryLine } from '../play-protocol.ts';
+import type { TimelineEvent } from '../play-protocol.ts';
 import { reasonToWait } from './reason-to-wait.ts';
 import type { Send } from './send-play-command.ts';
-import { StoryLines } from './story-lines.tsx';
+import { TimelineEvents } from './story-lines.tsx';
 
 const CALLS_MAX = 8;
 const ACTIONS_MAX = 100;
@@ -51,12 +51,12 @@ function waitingText(reason: string | undefined): string {
   return reason === undefined ? 'waiting for a response' : `no response: ${reason}`;
 }
 
-export function StoryList({ story: timeline }: { readonly story: readonly StoryLine[] }): JSX.Element {
+export function TimelineList({ story: timeline }: { readonly story: readonly TimelineEvent[] }): JSX.Element {
   return (
     <section class="card narration" aria-label="What happened" tabIndex={0}>
       <h2>What happened</h2>
       {timeline.length === 0 && <p class="dim">Nothing yet.</p>}
-      <StoryLines lines={timeline.slice(-LINES_MAX).toReversed()} />
+      <TimelineEvents lines={timeline.slice(-LINES_MAX).toReversed()} />
     </section>
   );
 }

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
-import type { StoryLine } from '../play-protocol.ts';
+import type { TimelineEvent } from '../play-protocol.ts';
 
-export function StoryLines({ lines }: { readonly lines: readonly StoryLine[] }): JSX.Element {
+export function TimelineEvents({ lines }: { readonly lines: readonly TimelineEvent[] }): JSX.Element {
   return (
     <ol class="story">
       {lines.map(({ atMs, text, isDeed }, at) => (

@@ -10,7 +10,7 @@ import type { CheckoutDetails } from '../../../core/machine/features/shop/shop-t
 import { invalidBodyField } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type Route, route } from '../../shared/route.ts';
-import type { Caller } from '../callers.ts';
+import type { ShopCaller } from '../callers.ts';
 import { CHANGE_HEADERS, ID, KEY_HEADER, LINES, MONEY, PRICE, STRICT } from '../field-schemas.ts';
 import { changeOrder, changeProblems, findOrder, orderResponse } from '../order-steps.ts';
 import { expectAccepted, idempotencyOptions, type ShopDependencies } from '../shop-dependencies.ts';
@@ -126,7 +126,7 @@ function addressRoute(shop: ShopDependencies): Route {
   });
 }
 
-function ownerOf({ isStaff, user }: Caller, requestedUserId: number | undefined): number {
+function ownerOf({ isStaff, user }: ShopCaller, requestedUserId: number | undefined): number {
   if (requestedUserId !== undefined && !isStaff && requestedUserId !== user?.userId)
     throw new Problem('not-allowed', 'only staff may order for other users');
   const owner = requestedUserId ?? user?.userId;
@@ -138,7 +138,7 @@ function ownerOf({ isStaff, user }: Caller, requestedUserId: number | undefined)
 async function detailsOf(
   { currency }: ShopDependencies,
   { address, expectTotal, shipping, tax, reserveMs }: Static<typeof DETAILS_OBJECT>,
-  { isStaff }: Caller,
+  { isStaff }: ShopCaller,
   call: CallOptions,
 ): Promise<CheckoutDetails> {
   if (!isStaff && (shipping !== undefined || tax !== undefined))

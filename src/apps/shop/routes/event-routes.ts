@@ -1,7 +1,7 @@
 import { type Static, Type } from 'typebox';
 import type { Order, Product, ShopEvent, User } from '../../../core/machine/features/shop/shop-types.ts';
 import { type Route, route } from '../../shared/route.ts';
-import type { Caller } from '../callers.ts';
+import type { ShopCaller } from '../callers.ts';
 import type { EventFeed } from '../event-feed.ts';
 import { STRICT } from '../field-schemas.ts';
 import type { ShopDependencies } from '../shop-dependencies.ts';
@@ -62,7 +62,7 @@ export function eventRoutes({ gates, currency }: ShopDependencies, feed: EventFe
 }
 
 /** Returns the part of an event that the caller may see; undefined if the whole event is hidden from the caller. */
-function eventBody(event: ShopEvent, caller: Caller, currency: string): object | undefined {
+function eventBody(event: ShopEvent, caller: ShopCaller, currency: string): object | undefined {
   if (!caller.isStaff && !isVisibleToCustomer(event, caller)) return undefined;
   const { revision, kind, key, reason } = event;
   const value = valueBody(event, caller, currency);
@@ -75,13 +75,13 @@ function eventBody(event: ShopEvent, caller: Caller, currency: string): object |
   } satisfies Static<typeof EVENT>;
 }
 
-function isVisibleToCustomer({ key, value }: ShopEvent, { user, sessionId }: Caller): boolean {
+function isVisibleToCustomer({ key, value }: ShopEvent, { user, sessionId }: ShopCaller): boolean {
   if (key.startsWith('product/') || key === `session/${sessionId}`) return true;
   if (key.startsWith('user/')) return key === `user/${user?.userId}`;
   return value !== undefined && 'userId' in value && value.userId === user?.userId;
 }
 
-function valueBody({ key, value }: ShopEvent, { isStaff }: Caller, currency: string): object | undefined {
+function valueBody({ key, value }: ShopEvent, { isStaff }: ShopCaller, currency: string): object | undefined {
   if (value === undefined) return undefined;
   if (key.startsWith('user/')) return userBody(value as User);
   if (key.startsWith('product/')) return productBody(value as Product, { currency, isStaff });

@@ -5,7 +5,7 @@ import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { invalidFieldsProblem } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';
-import type { Caller } from '../callers.ts';
+import type { ShopCaller } from '../callers.ts';
 import { conditionalResponse } from '../etags.ts';
 import { CHANGE_HEADERS, ID, MATCH_HEADERS, PAGE, pageOf, pageSize, STRICT } from '../field-schemas.ts';
 import { listOrders } from '../order-list.ts';
@@ -174,7 +174,7 @@ function receiptRoute(shop: ShopDependencies): Route {
 }
 
 /** Returns the user whose orders to list; undefined to list the orders of all users. */
-function userOf({ isStaff, user }: Caller, requestedUserId: number | undefined): number | undefined {
+function userOf({ isStaff, user }: ShopCaller, requestedUserId: number | undefined): number | undefined {
   if (isStaff) return requestedUserId;
   if (requestedUserId !== undefined && requestedUserId !== user?.userId)
     throw new Problem('unknown-user', `there is no user ${requestedUserId} whose orders you may see`);

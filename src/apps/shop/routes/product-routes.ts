@@ -9,7 +9,7 @@ import type { Product } from '../../../core/machine/features/shop/shop-types.ts'
 import { SUPPLIED_MAX } from '../../../core/machine/framework/limits.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';
-import type { Caller } from '../callers.ts';
+import type { ShopCaller } from '../callers.ts';
 import { conditionalResponse, conditionOf, etagHeader } from '../etags.ts';
 import {
   CHANGE_HEADERS,
@@ -235,7 +235,7 @@ async function findProduct(
 async function productResponse(
   { currency }: ShopDependencies,
   product: Product,
-  { isStaff }: Caller,
+  { isStaff }: ShopCaller,
   call: CallOptions,
   status = 200,
 ): Promise<RouteResponse> {

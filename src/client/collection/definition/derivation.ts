@@ -1,13 +1,13 @@
 import { StoreError } from '../../../lib/base/errors.ts';
 import { warnOnce } from '../../../lib/process/warn-once.ts';
 import {
-  type Fieldset,
+  type PlainObject,
   isPlain,
   listOnPath,
   nested,
-  own,
+  ownValue,
   patched,
-  type Place,
+  type DocumentPath,
   textOf,
   valueIn,
   withoutUnset,
@@ -31,9 +31,9 @@ export interface Derivation {
 export function withDerived(
   what: string,
   { derive, paths }: Derivation,
-  document: Fieldset,
-  stored: Fieldset | undefined,
-): Fieldset {
+  document: PlainObject,
+  stored: PlainObject | undefined,
+): PlainObject {
   const invalid = (problem: string): StoreError =>
     new StoreError('BAD_REQUEST', `derive() for ${what} ${problem}`);
   const derived = derive(withoutUnset(document) as never);
@@ -55,11 +55,11 @@ export function withDerived(
     const documentPath = path.split('.');
     const value = valueIn(derived, documentPath);
     const without = withValues(result, [[documentPath, undefined]]);
-    return (value === undefined ? without : patched(without, nested(documentPath, value))) as Fieldset;
+    return (value === undefined ? without : patched(without, nested(documentPath, value))) as PlainObject;
   }, document);
 }
 
-function firstUndeclared(derived: Fieldset, paths: readonly string[], prefix: string): string | undefined {
+function firstUndeclared(derived: PlainObject, paths: readonly string[], prefix: string): string | undefined {
   for (const [name, value] of Object.entries(derived)) {
     const path = prefix + name;
     if (value === undefined || (paths.includes(path) && !name.includes('.'))) continue;
@@ -73,10 +73,15 @@ function firstUndeclared(derived: Fieldset, paths: readonly string[], prefix: st
 }
 
 /** Finds a nested field that the caller has given, and that an object of `derive` lacks. */
-function firstLost(input: Fieldset, derived: Fieldset, stored: unknown, path: Place): Place | undefined {
+function firstLost(
+  input: PlainObject,
+  derived: PlainObject,
+  stored: unknown,
+  path: DocumentPath,
+): DocumentPath | undefined {
   for (const [name, value] of Object.entries(input)) {
-    const replacement = own(derived, name);
-    const old = own(stored, name);
+    const replacement = ownValue(derived, name);
+    const old = ownValue(stored, name);
     const isDropped = path.length > 0 && value !== undefined && !Object.hasOwn(derived, name);
     if (isDropped && textOf(value) !== textOf(old)) return [...path, name];
     const lost =

@@ -2,7 +2,14 @@
 
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
-import { countTexts, firstChange, missingPlaces, type Place, textOf, valueIn } from '../plain-objects.ts';
+import {
+  countTexts,
+  firstChange,
+  missingPaths,
+  type DocumentPath,
+  textOf,
+  valueIn,
+} from '../plain-objects.ts';
 import { isAny, partShape } from '../shape/check-shape.ts';
 
 /** `known` and `output` are the schema's aligned outputs for `stored` and `changed`. `result` is `output` with the kept fields. */
@@ -10,7 +17,7 @@ export type Versions = Readonly<Record<'stored' | 'known' | 'changed' | 'output'
 
 /** A stored field that the schema drops, and what may happen to it, with the cure. */
 export interface Guess {
-  readonly place: Place;
+  readonly place: DocumentPath;
   readonly problem: string;
 }
 
@@ -35,12 +42,12 @@ const PROBLEMS = {
 
 export function findGuesses(update: Update): readonly Guess[] {
   const { stored, known, changed, output, result, input, positional, isRewrite } = update;
-  const unknown = missingPlaces(stored, known);
+  const unknown = missingPaths(stored, known);
   const isChanged = memoizeByPath(
     (path) => firstChange(valueIn(changed, path), valueIn(output, path)) !== undefined,
   );
   const isAmbiguous = memoizeByPath((list) => hasEqualItems(update, list));
-  const problemAt = (path: Place): string | undefined => {
+  const problemAt = (path: DocumentPath): string | undefined => {
     const first = path.findIndex(isPosition);
     const last = path.findLastIndex(isPosition);
     const list = path.slice(0, Math.max(0, first));
@@ -60,7 +67,7 @@ export function findGuesses(update: Update): readonly Guess[] {
   });
   if (isRewrite) return guesses;
   const fields = new Set(unknown.map((path) => describeField(stored, path)));
-  const moved = missingPlaces(changed, output).filter((path) => {
+  const moved = missingPaths(changed, output).filter((path) => {
     const field = describeField(changed, path);
     return fields.has(field) && describeField(result, path) !== field;
   });
@@ -68,7 +75,7 @@ export function findGuesses(update: Update): readonly Guess[] {
 }
 
 /** Whether a stored item with unknown fields is not passed back, and the items that equal it in the others may be other ones. */
-function hasEqualItems(versions: Versions, list: Place): boolean {
+function hasEqualItems(versions: Versions, list: DocumentPath): boolean {
   const textsOf = (version: keyof Versions): readonly string[] => {
     const items = valueIn(versions[version], list);
     return Array.isArray(items) ? items.map(textOf) : [];
@@ -77,7 +84,7 @@ function hasEqualItems(versions: Versions, list: Place): boolean {
   const known = textsOf('known');
   const output = textsOf('output');
   const isRebuilt =
-    missingPlaces(valueIn(versions.changed, list), valueIn(versions.output, list)).length === 0;
+    missingPaths(valueIn(versions.changed, list), valueIn(versions.output, list)).length === 0;
   if (isRebuilt && known.join() === output.join()) return false;
   const inStored = countTexts(stored);
   const inChanged = countTexts(textsOf('changed'));
@@ -91,12 +98,12 @@ function hasEqualItems(versions: Versions, list: Place): boolean {
 }
 
 /** Caches a test of a list, which each of its items needs. */
-function memoizeByPath(test: (path: Place) => boolean): (path: Place) => boolean {
+function memoizeByPath(test: (path: DocumentPath) => boolean): (path: DocumentPath) => boolean {
   const results = new Map<string, boolean>();
   return (path) => getOrInsert(results, JSON.stringify(path), () => test(path));
 }
 
-function describeField(document: unknown, path: Place): string {
+function describeField(document: unknown, path: DocumentPath): string {
   return `${path.at(-1)} ${textOf(valueIn(document, path))}`;
 }
 

@@ -7,10 +7,10 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { warnIfChanged } from '../../stored-values.ts';
-import { type Fieldset, isPlain } from '../plain-objects.ts';
+import { type PlainObject, isPlain } from '../plain-objects.ts';
 
 /** See `DocumentShape.serialize`. `what` names the document in messages. */
-export function serializeDocument(what: string, checked: Fieldset): string {
+export function serializeDocument(what: string, checked: PlainObject): string {
   const document = { ...checked };
   const problem = whyNotStorable(document, 0);
   if (problem !== undefined) throw new StoreError('BAD_REQUEST', `${what} is invalid: ${problem.slice(1)}`);

@@ -2,7 +2,7 @@
 
 import { DOCUMENT_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
-import { isPlain, own } from '../plain-objects.ts';
+import { isPlain, ownValue } from '../plain-objects.ts';
 
 /** Whether a schema looks for a field that a document lacks, or lists the fields of one of its objects. */
 export function asksForMore(run: (document: unknown) => unknown, document: unknown): boolean {
@@ -32,7 +32,9 @@ export function hasMore(value: unknown, other: unknown, depth = 0): boolean {
   if (depth > DOCUMENT_DEPTH_MAX) return true;
   if (!isPlain(value)) return false;
   const lacks = (name: string): boolean => !isObject(other) || !Object.hasOwn(other, name);
-  return Object.keys(value).some((name) => lacks(name) || hasMore(value[name], own(other, name), depth + 1));
+  return Object.keys(value).some(
+    (name) => lacks(name) || hasMore(value[name], ownValue(other, name), depth + 1),
+  );
 }
 
 /** Marks the fields that the input removes as undefined, also those that the schema has stripped. */
@@ -40,6 +42,6 @@ export function withRemovals(output: unknown, input: unknown, depth = 0): unknow
   if (output === input || !isPlain(output) || !isPlain(input) || depth > DOCUMENT_DEPTH_MAX) return output;
   const fields = Object.entries(input)
     .filter(([name, value]) => value === undefined || Object.hasOwn(output, name))
-    .map(([name, value]) => [name, withRemovals(own(output, name), value, depth + 1)]);
+    .map(([name, value]) => [name, withRemovals(ownValue(output, name), value, depth + 1)]);
   return { ...output, ...Object.fromEntries(fields) };
 }

@@ -4,7 +4,7 @@ import { isDeepStrictEqual, types } from 'node:util';
 import { DOCUMENT_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import { groupBy } from '../../../lib/base/group-by.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
-import { isPlain, own } from '../plain-objects.ts';
+import { isPlain, ownValue } from '../plain-objects.ts';
 
 /** The values in an item, each as its path, a line break and its text. The items of a nested list share their path. */
 type Leaves = ReadonlySet<string>;
@@ -59,9 +59,9 @@ export function conversionsOf(stored: unknown, aligned: unknown): Conversions {
   const results = new Map<string, string>();
   const kept = new Set<string>();
   const visit = (value: unknown, output: unknown, path: string): void => {
-    if (Array.isArray(value)) value.forEach((item, at) => visit(item, own(output, at), `${path}[]`));
+    if (Array.isArray(value)) value.forEach((item, at) => visit(item, ownValue(output, at), `${path}[]`));
     else if (isPlain(value))
-      for (const name in value) visit(value[name], own(output, name), path + JSON.stringify(name));
+      for (const name in value) visit(value[name], ownValue(output, name), path + JSON.stringify(name));
     if (typeof value !== 'string' || typeof output !== 'string') return;
     if (value === output) kept.add(textLeaf(path, value));
     else results.set(textLeaf(path, value), output);
@@ -229,9 +229,11 @@ function hasMoved(before: readonly Leaves[], after: readonly Leaves[]): boolean 
 function contains(output: unknown, input: unknown, depth: number): boolean {
   if (input === output || input === undefined) return true;
   if (!isPlain(input) && !Array.isArray(input)) return isDeepStrictEqual(input, output);
-  if (depth > DOCUMENT_DEPTH_MAX || (Array.isArray(input) && input.length !== own(output, 'length')))
+  if (depth > DOCUMENT_DEPTH_MAX || (Array.isArray(input) && input.length !== ownValue(output, 'length')))
     return false;
-  return Object.keys(input).every((name) => contains(own(output, name), own(input, name), depth + 1));
+  return Object.keys(input).every((name) =>
+    contains(ownValue(output, name), ownValue(input, name), depth + 1),
+  );
 }
 
 function leavesOf(

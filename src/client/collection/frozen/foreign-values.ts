@@ -9,8 +9,8 @@ import { pathOf, withUnknown } from '../definition/unknown-fields.ts';
 import {
   firstChange,
   isPlain,
-  own,
-  type Place,
+  ownValue,
+  type DocumentPath,
   textOf,
   valueIn,
   withoutUnset,
@@ -33,7 +33,7 @@ interface Foreign {
   /** For the text of each stored value, the text of the schema's output. */
   readonly texts: Map<string, string>;
   /** One of these values' paths, with list positions, at which the schema has an output. */
-  place: Place | undefined;
+  place: DocumentPath | undefined;
   origin?: Origin;
 }
 
@@ -54,9 +54,9 @@ export class ForeignValues {
   readonly #view: KnownDocument;
   readonly #sum: string | undefined;
   /** The paths at which a stored value has replaced the schema's output. */
-  readonly #kept: Place[] = [];
+  readonly #kept: DocumentPath[] = [];
   /** The paths of derived values that the caller has passed along, and whether their sources are unchanged. */
-  readonly #derived: { readonly place: Place; readonly isSame: boolean }[] = [];
+  readonly #derived: { readonly place: DocumentPath; readonly isSame: boolean }[] = [];
 
   /** @param sum - the path of an increment's result, if the schema has transformed that */
   constructor(stored: unknown, view: KnownDocument, sum: string | undefined) {
@@ -91,17 +91,19 @@ export class ForeignValues {
     );
   }
 
-  #runFor(path: Place): RunSchema {
+  #runFor(path: DocumentPath): RunSchema {
     return path.some((name) => typeof name === 'number') ? this.#view.runInLists : this.#view.run;
   }
 
-  #collect(stored: unknown, known: unknown, documentPath: Place): void {
+  #collect(stored: unknown, known: unknown, documentPath: DocumentPath): void {
     if (stored === known) return;
     if (Array.isArray(stored))
-      stored.forEach((item, at) => this.#collect(item, own(known, at), [...documentPath, at]));
+      stored.forEach((item, at) => this.#collect(item, ownValue(known, at), [...documentPath, at]));
     else if (isPlain(stored))
-      for (const name in stored) this.#collect(stored[name], own(known, name), [...documentPath, name]);
-    if (isPlain(stored) ? isPlain(known) : Array.isArray(stored) && stored.length === own(known, 'length'))
+      for (const name in stored) this.#collect(stored[name], ownValue(known, name), [...documentPath, name]);
+    if (
+      isPlain(stored) ? isPlain(known) : Array.isArray(stored) && stored.length === ownValue(known, 'length')
+    )
       return;
     const text = textOf(stored);
     const knownText = textOf(known);
@@ -114,25 +116,31 @@ export class ForeignValues {
   }
 
   /** Stores the foreign values that the caller has passed along as they are. */
-  #withCarried(versions: Versions, path: Place): unknown {
+  #withCarried(versions: Versions, path: DocumentPath): unknown {
     if (this.#keeps(versions, path)) return versions.changed;
     const { output, changed, patch, stored } = versions;
     const inner = (name: string | number, given: unknown): unknown => {
-      const each = { output: own(output, name), changed: own(changed, name), stored: own(stored, name) };
+      const each = {
+        output: ownValue(output, name),
+        changed: ownValue(changed, name),
+        stored: ownValue(stored, name),
+      };
       return this.#withCarried({ ...each, patch: given }, [...path, name]);
     };
     if (Array.isArray(output) && Array.isArray(changed)) {
       const items = new Set(patch !== undefined && Array.isArray(stored) ? stored.map(textOf) : []);
-      return output.map((_, at) => inner(at, items.has(textOf(changed[at])) ? undefined : own(patch, at)));
+      return output.map((_, at) =>
+        inner(at, items.has(textOf(changed[at])) ? undefined : ownValue(patch, at)),
+      );
     }
     if (!isPlain(output) || !isPlain(changed)) return output;
     return {
       ...output,
-      ...Object.fromEntries(Object.keys(changed).map((name) => [name, inner(name, own(patch, name))])),
+      ...Object.fromEntries(Object.keys(changed).map((name) => [name, inner(name, ownValue(patch, name))])),
     };
   }
 
-  #keeps({ output, changed, patch, stored }: Versions, path: Place): boolean {
+  #keeps({ output, changed, patch, stored }: Versions, path: DocumentPath): boolean {
     if (path.join('.') === this.#sum) {
       this.#kept.push(path);
       return true;
@@ -160,10 +168,12 @@ export class ForeignValues {
 function withoutReplaced(stored: unknown, input: unknown): unknown {
   if (stored === input) return stored;
   if (Array.isArray(stored))
-    return stored.map((item, at) => (firstChange(item, own(input, at)) === undefined ? item : undefined));
+    return stored.map((item, at) =>
+      firstChange(item, ownValue(input, at)) === undefined ? item : undefined,
+    );
   if (!isPlain(stored)) return stored;
   return Object.fromEntries(
-    Object.entries(stored).map(([name, each]) => [name, withoutReplaced(each, own(input, name))]),
+    Object.entries(stored).map(([name, each]) => [name, withoutReplaced(each, ownValue(input, name))]),
   );
 }
 

@@ -6,7 +6,7 @@
 import { DOCUMENT_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
-import { isPlain, own } from '../plain-objects.ts';
+import { isPlain, ownValue } from '../plain-objects.ts';
 import { fieldShape, isAny, itemShape } from '../shape/check-shape.ts';
 import { type Conversions, findOrigins, within } from './find-origins.ts';
 
@@ -39,7 +39,7 @@ export function pairItems(
     if (!isObject(output[name])) return [];
     const shape = fieldShape(positional, name);
     const inner = within(conversions, JSON.stringify(name));
-    const pairing = pairItems(own(input, name), output[name], shape, inner, depth + 1);
+    const pairing = pairItems(ownValue(input, name), output[name], shape, inner, depth + 1);
     return pairing.aligned === output[name] ? [] : [{ name, ...pairing }];
   });
   if (moved.length === 0) return same;
@@ -49,7 +49,7 @@ export function pairItems(
       isPlain(value)
         ? {
             ...value,
-            ...Object.fromEntries(moved.map(({ name, reorder }) => [name, reorder(own(value, name))])),
+            ...Object.fromEntries(moved.map(({ name, reorder }) => [name, reorder(ownValue(value, name))])),
           }
         : value,
   };

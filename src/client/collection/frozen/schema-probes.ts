@@ -4,7 +4,7 @@
  */
 
 import { types } from 'node:util';
-import { copyOf, defineAt, type Place, textOf, valueIn, withValues } from '../plain-objects.ts';
+import { copyOf, defineAt, type DocumentPath, textOf, valueIn, withValues } from '../plain-objects.ts';
 
 /** Returns a schema's output; undefined if the document does not fit. */
 export type RunSchema = (document: unknown) => unknown;
@@ -22,7 +22,7 @@ type Effect = 'changed' | 'same' | 'unknown';
 const TIMESTAMP_MIN = 1e12;
 
 /** Returns the origin of the schema's output at a path. If unclear, it is `input`, which keeps the stored value. */
-export function originOf(run: RunSchema, document: unknown, path: Place): Origin {
+export function originOf(run: RunSchema, document: unknown, path: DocumentPath): Origin {
   if (!isRead(run, document, path)) return isRandom(run, document, path) ? 'input' : 'derived';
   let isTested = false;
   for (const other of [undefined, ...otherValues(valueIn(document, path))]) {
@@ -41,8 +41,8 @@ export function originOf(run: RunSchema, document: unknown, path: Place): Origin
 export function tryValues(
   run: RunSchema,
   document: unknown,
-  values: readonly (readonly [Place, unknown])[],
-): ((path: Place) => Effect) | undefined {
+  values: readonly (readonly [DocumentPath, unknown])[],
+): ((path: DocumentPath) => Effect) | undefined {
   // The runs before and after show what changes with the clock or at random.
   const outputs = [run(document), run(withValues(document, values))];
   if (outputs[1] === undefined) return undefined;
@@ -56,7 +56,7 @@ export function tryValues(
 }
 
 /** Whether each run gives another value that is not a time, such as a generated ID or secret. */
-function isRandom(run: RunSchema, document: unknown, path: Place): boolean {
+function isRandom(run: RunSchema, document: unknown, path: DocumentPath): boolean {
   const next = (): unknown => valueIn(run(document), path);
   const first = next();
   if ((timeOf(first) ?? 0) >= TIMESTAMP_MIN) return false;
@@ -65,7 +65,7 @@ function isRandom(run: RunSchema, document: unknown, path: Place): boolean {
   return text !== textOf(first) && text !== textOf(next());
 }
 
-function isRead(run: RunSchema, document: unknown, path: Place): boolean {
+function isRead(run: RunSchema, document: unknown, path: DocumentPath): boolean {
   const copy = copyOf(document);
   const value = valueIn(copy, path);
   let reads = 0;

@@ -16,7 +16,7 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import { withTimeout } from '../../calls/with-timeout.ts';
 import type { CallOptions } from '../../options.ts';
 import type { CollectionChannel } from '../collection-channel.ts';
-import type { Fieldset } from '../plain-objects.ts';
+import type { PlainObject } from '../plain-objects.ts';
 import { type FilterOptions, pageAfter, type PageSpan, selector } from '../queries/pager.ts';
 import { byRevision, sameEvent } from './merged-writes.ts';
 
@@ -24,7 +24,7 @@ import { byRevision, sameEvent } from './merged-writes.ts';
 export interface LiveRow {
   readonly key: DocumentKey;
   readonly position: string;
-  readonly document: Fieldset;
+  readonly document: PlainObject;
 }
 
 /** The start of a result at one revision: all its documents up to the position `last`, or all if that is undefined. */

@@ -18,7 +18,7 @@ import { commitOperation, Txn } from '../../txn/txn.ts';
 import { sendCommand, sendQuery } from '../collection-channel.ts';
 import type { DefinedCollection } from '../define-collection.ts';
 import { DocumentShape } from '../definition/document-shape.ts';
-import { own } from '../plain-objects.ts';
+import { ownValue } from '../plain-objects.ts';
 
 export interface LedgerEntry {
   readonly kvorumMigration: string;
@@ -75,5 +75,5 @@ export async function dropWithLedger(
     return (await sendCommand<'done'>(cluster, { kind: 'drop', collection: name }, call())).existed;
   const drops = [name, ledger].map((collection) => op.command(COLLECTIONS, { kind: 'drop', collection }));
   const { results } = await commitOperation(cluster, new Txn(cluster, [], drops, []), call());
-  return own(results[0], 'existed') === true;
+  return ownValue(results[0], 'existed') === true;
 }

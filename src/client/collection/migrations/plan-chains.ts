@@ -2,7 +2,7 @@ import { present } from '../../../lib/base/assert.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Transaction } from '../../txn/transact.ts';
 import type { DefinedCollection } from '../define-collection.ts';
-import { own } from '../plain-objects.ts';
+import { ownValue } from '../plain-objects.ts';
 import type { DefinedMigration } from './define-migration.ts';
 import { type Chain, hasRewrite } from './migrate-document.ts';
 import { isComplete, readEntry } from './migration-ledger.ts';
@@ -62,7 +62,7 @@ function mixError(pending: readonly DefinedMigration[]): StoreError | undefined 
 function checkList(migrations: readonly DefinedMigration[]): void {
   if (
     !Array.isArray(migrations) ||
-    migrations.some((each) => (own(each, 'ledger') ?? own(each, 'rewriteLedger')) === undefined)
+    migrations.some((each) => (ownValue(each, 'ledger') ?? ownValue(each, 'rewriteLedger')) === undefined)
   )
     throw new StoreError('BAD_REQUEST', 'migrate() needs a list of the results of defineMigration()');
   const names = migrations.map(

@@ -25,7 +25,7 @@ import { tryOr } from '../../../lib/base/try-or.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { INDEXABLE_ADVICE } from '../collection-errors.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
-import { copyOf, isPlain, own } from '../plain-objects.ts';
+import { copyOf, isPlain, ownValue } from '../plain-objects.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {
@@ -156,7 +156,7 @@ export function countedSpan(
   range: AnyIndexRange,
 ): IndexSpan {
   const advice = 'Count the documents of `scan` instead.';
-  if (own(range, 'filter') !== undefined)
+  if (ownValue(range, 'filter') !== undefined)
     throw new StoreError('BAD_REQUEST', 'count() reads no documents, so it cannot run a filter', { advice });
   const span = spanOf(collection, indexName, range);
   const { name, on, each } = span.index;
@@ -278,7 +278,7 @@ class QueryValues {
     const encoded = encodeIndexed(JSON.parse(tryOr(() => toTypedJson(value), '') || '{}'), this.index);
     if (encoded === undefined) {
       const other = Array.isArray(value) ? ANY_OF_ADVICE : INDEXABLE_ADVICE;
-      const advice = Array.isArray(own(value, 'anyOf')) ? OLD_ANY_OF_ADVICE : other;
+      const advice = Array.isArray(ownValue(value, 'anyOf')) ? OLD_ANY_OF_ADVICE : other;
       throw this.invalid(`has an invalid value of ${field}`, advice);
     }
     if (encoded.length > INDEX_VALUES_BYTES_MAX)

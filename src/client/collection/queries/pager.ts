@@ -19,7 +19,7 @@ import { tryOr } from '../../../lib/base/try-or.ts';
 import { bindContext } from '../../bind-context.ts';
 import { PagedItems } from '../../paged-items.ts';
 import type { DefinedCollection } from '../define-collection.ts';
-import type { Fieldset } from '../plain-objects.ts';
+import type { PlainObject } from '../plain-objects.ts';
 import { type AnyIndexRange, spanOf } from './index-range.ts';
 
 /** Selects one page of a query. */
@@ -158,7 +158,9 @@ export class Pager {
   }
 
   /** Reads the page outside a transaction. */
-  async read(readStored: (page: PageSpan) => Promise<ReadPage<JsonObject>>): Promise<DocumentPage<Fieldset>> {
+  async read(
+    readStored: (page: PageSpan) => Promise<ReadPage<JsonObject>>,
+  ): Promise<DocumentPage<PlainObject>> {
     if (this.#options.filter !== undefined || this.#options.offset !== undefined)
       return this.fill(async (page) => {
         const stored = await readStored(page);
@@ -170,11 +172,11 @@ export class Pager {
   }
 
   /** Reads on until the page is full, the span ends, or the filter has seen `scanLimit` documents. */
-  async fill(read: (page: PageSpan) => Promise<ReadPage>): Promise<DocumentPage<Fieldset>> {
+  async fill(read: (page: PageSpan) => Promise<ReadPage>): Promise<DocumentPage<PlainObject>> {
     const { filter, scanLimit = QUERY_SCAN_DOCUMENTS } = this.#options;
     const { limit } = this.page;
     const select = selector(this.#defined, filter);
-    const matches = new Map<DocumentKey, Fieldset>();
+    const matches = new Map<DocumentKey, PlainObject>();
     let scanned = 0;
     let offset = this.#options.offset ?? 0;
     const skip = (count: number, position: string): void => {
@@ -193,7 +195,7 @@ export class Pager {
         limit: Math.min(wanted, PAGE_DOCUMENTS_MAX),
       });
       if (skipped !== undefined) skip(skipped.documents, skipped.last);
-      const pageUpTo = (position: string | undefined): DocumentPage<Fieldset> =>
+      const pageUpTo = (position: string | undefined): DocumentPage<PlainObject> =>
         this.pageOf([...matches.values()], position, revision);
       for (const [at, { key, position, json }] of documents.entries()) {
         if (offset > 0) {
@@ -314,7 +316,7 @@ export function positioned(
 export function selector(
   defined: DefinedCollection,
   filter: FilterOptions<never>['filter'],
-): (json: JsonObject) => Fieldset | undefined {
+): (json: JsonObject) => PlainObject | undefined {
   const { shape } = defined;
   if (filter === undefined) return (json) => shape.read(json);
   if (typeof filter !== 'function') throw new StoreError('BAD_REQUEST', INVALID_FILTER);

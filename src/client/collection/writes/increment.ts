@@ -14,7 +14,7 @@ import { commitOperation } from '../../txn/txn.ts';
 import { type CollectionChannel, type PreparedWrite, sendCommand } from '../collection-channel.ts';
 import { forKey, isCollectionRefusal, refusalWithKey } from '../collection-errors.ts';
 import type { FieldAtPath, IndexPath } from '../define-collection.ts';
-import { type Fieldset, isPlain, own, valueIn } from '../plain-objects.ts';
+import { type PlainObject, isPlain, ownValue, valueIn } from '../plain-objects.ts';
 import { keySpan } from '../queries/index-range.ts';
 import type { UpdateChain } from './write-order.ts';
 
@@ -50,8 +50,9 @@ export function incrementIn(operation: object): IncrementField | undefined {
   // Only an increment with `create` is an operation that compares documents.
   if (valueIn(operation, ['compare', 0, 'target']) === 'documents')
     return incrementIn(valueIn(operation, ['failure', 0]) as object);
-  const body = own(operation, 'body');
-  const isIncrement = own(operation, 'machine') === COLLECTIONS && own(body, 'kind') === 'increment';
+  const body = ownValue(operation, 'body');
+  const isIncrement =
+    ownValue(operation, 'machine') === COLLECTIONS && ownValue(body, 'kind') === 'increment';
   return isIncrement ? (body as IncrementField) : undefined;
 }
 
@@ -162,9 +163,9 @@ export async function sendIncrement(
  *
  * @throws StoreError BAD_REQUEST if the path goes through a list, or another value that has no fields
  */
-export function summandAt(collection: string, document: Fieldset, path: string): unknown {
+export function summandAt(collection: string, document: PlainObject, path: string): unknown {
   return path.split('.').reduce<unknown>((parent, name) => {
-    if (parent === undefined || parent === null || isPlain(parent)) return own(parent, name);
+    if (parent === undefined || parent === null || isPlain(parent)) return ownValue(parent, name);
     const message = `${path} of this document of ${JSON.stringify(collection)} is inside ${Array.isArray(parent) ? 'a list' : 'a value that is not an object'}, so it cannot be incremented`;
     throw new StoreError('BAD_REQUEST', message, { advice: 'Use `update` with a function.' });
   }, document);

@@ -67,7 +67,7 @@ export const RECORD_BYTES_MAX: number = 32 * 1024 * 1024;
  */
 export const RESULT_BYTES_MAX: number = 4 * 1024 * 1024;
 /** Maximum size of a query's result. */
-export const ANSWER_BYTES_MAX: number = 16 * 1024 * 1024;
+export const QUERY_RESULT_BYTES_MAX: number = 16 * 1024 * 1024;
 /** Maximum total size in bytes of the events of one command. */
 export const EVENTS_BYTES_MAX: number = 16 * 1024 * 1024;
 /** Maximum size of an event's key. */

@@ -7,7 +7,7 @@ import { hasMoreFields } from '../../../lib/base/has-more-fields.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { checkSize, sizeOf, type ValueLimits, ValueTooLargeError } from '../../records/size-of.ts';
 import {
-  ANSWER_BYTES_MAX,
+  QUERY_RESULT_BYTES_MAX,
   EVENT_KEY_BYTES_MAX,
   EVENT_KIND_LENGTH_MAX,
   EVENTS_BYTES_MAX,
@@ -22,7 +22,7 @@ import { isBuiltIn } from './built-in-requests.ts';
 const fieldsMax = OBJECT_FIELDS_MAX;
 const RECORD: ValueLimits = { bytesMax: RECORD_BYTES_MAX, fieldsMax };
 const RESULT: ValueLimits = { bytesMax: RESULT_BYTES_MAX, fieldsMax };
-const QUERY_RESULT: ValueLimits = { bytesMax: ANSWER_BYTES_MAX, fieldsMax };
+const QUERY_RESULT: ValueLimits = { bytesMax: QUERY_RESULT_BYTES_MAX, fieldsMax };
 const EVENTS: ValueLimits = { bytesMax: EVENTS_BYTES_MAX, fieldsMax };
 
 /**

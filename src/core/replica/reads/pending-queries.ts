@@ -15,7 +15,7 @@ interface Confirmed extends PendingQuery {
 }
 
 /** Queries that may be run against the current state. */
-export interface Answerable {
+export interface ReadyQueries {
   readonly queries: readonly QueryInput[];
   /**
    * Freshness of the state, by this node's monotonic clock: the state reflects every write acknowledged before this
@@ -70,7 +70,7 @@ export class PendingQueries {
   }
 
   /** Removes and returns the queries that may be served from the state as of `applied`. */
-  takeAnswerable(applied: Index): Answerable {
+  takeAnswerable(applied: Index): ReadyQueries {
     if (this.#confirmed.length === 0) return NOTHING;
     const reached = this.#confirmed.filter(({ index }) => index <= applied);
     if (reached.length === 0) return NOTHING;
@@ -102,4 +102,4 @@ export class PendingQueries {
   }
 }
 
-const NOTHING: Answerable = { queries: [], asOfMs: undefined };
+const NOTHING: ReadyQueries = { queries: [], asOfMs: undefined };

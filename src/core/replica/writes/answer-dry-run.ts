@@ -7,7 +7,7 @@ import { checkCommand, CHECKS, type WriteContext } from './command-checks.ts';
  * Executes a client's dry run: the commands pass the leader's checks and their state machines' own code, and are then
  * undone. `DryRuns` is unrelated: it keeps endless custom commands out of the log.
  */
-export function answerDryRun(
+export function executeDryRun(
   { commands }: DryRunQuery,
   context: WriteContext,
   tree: RecordTree,

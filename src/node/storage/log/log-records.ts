@@ -4,7 +4,7 @@ import { present, unreachable } from '../../../lib/base/assert.ts';
 import { allocateBuffer, type BufferAllocator } from '../../../lib/base/buffer-pool.ts';
 import type { Index, Term } from '../../../lib/base/flavor.ts';
 import { LARGE_BYTES_MIN } from '../../../lib/base/large-bytes.ts';
-import { checksumAround, entryChecksum, type BytesAtOffset } from '../../../lib/codec/checksums.ts';
+import { checksumWithParts, entryChecksum, type BytesAtOffset } from '../../../lib/codec/checksums.ts';
 import { copyBytes } from './copy-bytes.ts';
 import { FRAME_HEADER_BYTES, frameBytesFor } from './frame.ts';
 import { getUint64, setUint64 } from './uint64.ts';
@@ -109,7 +109,7 @@ export function recordsChecksum(body: Uint8Array, entries: readonly Entry[]): nu
     if (bytes.length >= LARGE_BYTES_MIN)
       parts.push({ at: record.entry.data.byteOffset - body.byteOffset, bytes });
   }
-  return checksumAround(body, parts, entryChecksum);
+  return checksumWithParts(body, parts, entryChecksum);
 }
 
 /**

@@ -2,14 +2,14 @@ import type { RecordChanges } from '../../../core/records/records.ts';
 import { assert } from '../../../lib/base/assert.ts';
 import type { StateDatabase } from './state-database.ts';
 import type { StateDirectory } from './state-directory.ts';
-import { EMPTY_MARK, FIRST_BLOCK, type StateMark } from './state-mark.ts';
+import { EMPTY_CHECKPOINT, FIRST_BLOCK, type StateCheckpoint } from './state-mark.ts';
 
 /** A database that will replace the current one. */
 export interface NextDatabase {
   readonly generation: number;
   readonly database: StateDatabase;
   /** Summary of its records. While a snapshot is staged, their log position is not known yet. */
-  readonly mark: StateMark;
+  readonly mark: StateCheckpoint;
 }
 
 /** What `rewriteDatabase` writes, and where. */
@@ -21,7 +21,7 @@ export interface Rewrite {
   /** All records of the current database. */
   readonly records: RecordChanges;
   /** Summary of the current database. */
-  readonly mark: StateMark;
+  readonly mark: StateCheckpoint;
   /** Called for each record. It may throw to abort the rewrite. */
   readonly onRecord: () => void;
 }
@@ -48,7 +48,7 @@ export async function rewriteDatabase(rewrite: Rewrite): Promise<NextDatabase> {
   let database: StateDatabase | undefined;
   try {
     database = await create(generation);
-    const empty = { ...EMPTY_MARK, ages: old.ages.map(() => FIRST_BLOCK) };
+    const empty = { ...EMPTY_CHECKPOINT, ages: old.ages.map(() => FIRST_BLOCK) };
     const checkpoint = await database.write(observed, old.applied, empty);
     assert(
       checkpoint.count === old.count && checkpoint.sum === old.sum,

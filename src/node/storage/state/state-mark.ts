@@ -8,7 +8,7 @@ import { StoreError } from '../../../lib/base/errors.ts';
  * A summary of all records, stored with every batch: the applied log position, the record count, and the sum of the records'
  * version stamps modulo 2^32. LevelDB can silently lose records or resurrect older versions; this summary detects both.
  */
-export interface StateMark extends Readonly<Tally> {
+export interface StateCheckpoint extends Readonly<Tally> {
   readonly applied: Position;
   /** Number of the first block of each age (storage generation), oldest first; see `StorageAges`. */
   readonly ages: readonly number[];
@@ -20,7 +20,7 @@ type StampChange = Pick<RecordChange, 'stamp' | 'stampBefore'>;
 /** Number of the first block in a database. */
 export const FIRST_BLOCK = 1;
 
-export const EMPTY_MARK: StateMark = {
+export const EMPTY_CHECKPOINT: StateCheckpoint = {
   applied: { index: 0, term: 0 },
   count: 0,
   sum: 0,
@@ -40,12 +40,12 @@ export function addToTally(tally: Tally, { stamp, stampBefore }: StampChange): v
 }
 
 /** Encodes a `StateCheckpoint` in the current format. */
-export function encodeMark(codec: Codec, { applied, count, sum, ages }: StateMark): Uint8Array {
+export function encodeCheckpoint(codec: Codec, { applied, count, sum, ages }: StateCheckpoint): Uint8Array {
   return codec.encode([FORMAT, applied.index, applied.term, count, sum, ...ages]);
 }
 
 /** Decodes a `StateCheckpoint`, including the formats of earlier releases. @throws StoreError DIRECTORY_MISMATCH */
-export function decodeMark(codec: Codec, bytes: Uint8Array): StateMark {
+export function decodeCheckpoint(codec: Codec, bytes: Uint8Array): StateCheckpoint {
   const fields = codec.decode(bytes) as number[];
   // The oldest format has one row per record, and no blocks.
   if (fields[0] === FORMAT_OF_ROWS) fields.push(FIRST_BLOCK);

@@ -13,11 +13,11 @@ import {
   decodeBlock,
   type StateBlock,
 } from './state-block.ts';
-import { decodeMark, type StateMark, type Tally } from './state-mark.ts';
+import { decodeCheckpoint, type StateCheckpoint, type Tally } from './state-mark.ts';
 import {
   BLOCK_PREFIX,
   blockNumber,
-  MARK_KEY,
+  CHECKPOINT_KEY,
   openValue,
   RECORD_PREFIX,
   type StoredValue,
@@ -79,22 +79,25 @@ export async function readState(
 }
 
 /** Reads the `StateCheckpoint`: the summary of all records as of the last batch. @throws DamagedStateError */
-export async function readMark(level: Level<string, Uint8Array>, codec: Codec): Promise<StateMark> {
-  const stored = await level.get(MARK_KEY, READ_OPTIONS);
+export async function readCheckpoint(
+  level: Level<string, Uint8Array>,
+  codec: Codec,
+): Promise<StateCheckpoint> {
+  const stored = await level.get(CHECKPOINT_KEY, READ_OPTIONS);
   if (stored === undefined) throw new DamagedStateError('the marker of the last batch is missing');
-  const opened = openValue(MARK_KEY, stored);
+  const opened = openValue(CHECKPOINT_KEY, stored);
   if (opened === undefined) throw new DamagedStateError('the marker of the last batch is corrupt');
-  return decodeMark(codec, opened.value);
+  return decodeCheckpoint(codec, opened.value);
 }
 
 /** Whether the loaded records match the record count and the sum of version stamps in the stored `StateCheckpoint`. */
-export function matchesMark(checkpoint: StateMark, { count, sum }: Tally): boolean {
+export function matchesCheckpoint(checkpoint: StateCheckpoint, { count, sum }: Tally): boolean {
   return checkpoint.count === count && checkpoint.sum === sum;
 }
 
 /** Verifies that the loaded records match the stored `StateCheckpoint`. @throws DamagedStateError if they do not */
-export function checkMark(checkpoint: StateMark, tally: Tally): void {
-  if (matchesMark(checkpoint, tally)) return;
+export function verifyCheckpoint(checkpoint: StateCheckpoint, tally: Tally): void {
+  if (matchesCheckpoint(checkpoint, tally)) return;
   throw new DamagedStateError(
     `${checkpoint.count} records were stored; the ${tally.count} that were found do not match them`,
   );
@@ -136,7 +139,7 @@ class StateReader {
     for (const [key, stored] of some) {
       if (key.startsWith(BLOCK_PREFIX)) await this.#beginBlock(key, stored);
       else if (key.startsWith(RECORD_PREFIX)) await this.#readRow(key, stored);
-      else if (key !== MARK_KEY) throw corruptionError(key);
+      else if (key !== CHECKPOINT_KEY) throw corruptionError(key);
     }
   }
 

@@ -14,7 +14,7 @@ const SLAB = new Slab();
 
 export const BLOCK_PREFIX = 'b';
 export const RECORD_PREFIX = 'r';
-export const MARK_KEY = 'm';
+export const CHECKPOINT_KEY = 'm';
 
 const BLOCK_DIGITS = 15;
 

@@ -9,7 +9,12 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import { LOG_DIRECTORY, type SegmentFile, segmentsAmong } from '../log/segment-names.ts';
-import { type BackupStorage, childPath, isAccessFailure, placeOf } from '../storage/backup-storage.ts';
+import {
+  type BackupStorage,
+  childPath,
+  isAccessFailure,
+  normalizeDirectory,
+} from '../storage/backup-storage.ts';
 import type { BackupNames } from './backup-names.ts';
 import { sanitizeText } from './report-text.ts';
 
@@ -48,7 +53,7 @@ export class Inventory {
 
   constructor(storage: BackupStorage, directory: string) {
     this.storage = storage;
-    this.place = placeOf(directory);
+    this.place = normalizeDirectory(directory);
     this.logPlace = childPath(this.place, LOG_DIRECTORY);
   }
 

@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { PIPE_PLACE } from '../../../core/machine/features/backup/backup-requests.ts';
+import { PIPE_PREFIX } from '../../../core/machine/features/backup/backup-requests.ts';
 import { TrialNode } from '../../../node/backup/trial-node.ts';
 import type { Recipients } from '../age-stream.ts';
 import { decodeStream, encodeStream } from '../backup-encoding.ts';
@@ -26,7 +26,7 @@ export class PipeTarget implements BackupTarget {
 
   constructor(command: UserCommand, recipients: Recipients = []) {
     this.recipients = recipients;
-    this.place = PIPE_PLACE + command.program;
+    this.place = PIPE_PREFIX + command.program;
     this.fingerprint = fingerprintOf(command.words, recipients);
     this.#command = command;
   }

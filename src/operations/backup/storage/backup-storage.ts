@@ -44,14 +44,14 @@ export interface WriteOptions {
 }
 
 /** Returns the canonical form of a directory or S3 address, under which the cluster records it. */
-export function placeOf(directory: string): string {
+export function normalizeDirectory(directory: string): string {
   return isS3Address(directory)
     ? `s3://${directory.slice('s3://'.length).replace(/\/+$/, '')}`
     : resolve(directory);
 }
 
 export function childPath(directory: string, name: string): string {
-  return isS3Address(directory) ? `${placeOf(directory)}/${name}` : join(directory, name);
+  return isS3Address(directory) ? `${normalizeDirectory(directory)}/${name}` : join(directory, name);
 }
 
 /** Whether a file's contents are damaged. */

@@ -2,7 +2,7 @@ import type { QueueMetadata } from '../../../core/machine/features/queue/queue-m
 import type { QueueResult } from '../../../core/machine/features/queue/queue-types.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { makeSchedule } from '../../../lib/calendar/schedule.ts';
-import type { SimulatedAnswer } from '../calls.ts';
+import type { SimulatedResponse } from '../calls.ts';
 import { machineRecords } from '../machine-records.ts';
 import { JOBS } from '../workloads/queue-workload.ts';
 import type { World } from '../world.ts';
@@ -22,7 +22,7 @@ export function driveJobRunners(world: World, random: SeededRandom): void {
   let times = 0;
   let isRefused = false;
   let isFinished = false;
-  const onTime = ({ kind, ...response }: SimulatedAnswer): void => {
+  const onTime = ({ kind, ...response }: SimulatedResponse): void => {
     // A rejection means that the store is full, or that some nodes run an earlier release.
     isRefused = kind === 'refused';
     const isSent = 'result' in response && (response.result as QueueResult).kind === 'sent';

@@ -9,7 +9,7 @@ import type { EventQueue } from '../event-queue.ts';
 import type { ReadGuarantees } from '../monitors/read-guarantees.ts';
 import type { Safety } from '../monitors/safety.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import type { Swarm } from '../swarm.ts';
 import type { WatchReader } from './watcher.ts';
 
@@ -25,7 +25,7 @@ interface PendingRequest {
 
 interface RequestsDependencies {
   readonly events: EventQueue;
-  readonly marks: CoverageMarks;
+  readonly marks: Coverage;
   readonly swarm: Swarm;
   readonly safety: Pick<Safety, 'answered'>;
   /** Whether the faults have stopped. From then on, nothing is dropped or delayed. */

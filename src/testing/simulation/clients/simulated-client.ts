@@ -5,7 +5,7 @@ import type { Input } from '../../../core/replica/shared/input.ts';
 import { ERROR_FACTS, type ErrorCode } from '../../../lib/base/errors.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
-import type { SimulatedAnswer, SimulatedCall, CallRecord, TimedReply } from '../calls.ts';
+import type { SimulatedResponse, SimulatedCall, CallRecord, TimedReply } from '../calls.ts';
 import type { WatcherDependencies } from './watcher.ts';
 
 export interface SimulatedClientDependencies extends Pick<
@@ -28,7 +28,7 @@ export interface SimulatedClientDependencies extends Pick<
 
 interface Pending {
   readonly call: SimulatedCall;
-  readonly done: ((response: SimulatedAnswer) => void) | undefined;
+  readonly done: ((response: SimulatedResponse) => void) | undefined;
   readonly callUs: number;
   stamp: SessionStamp | undefined;
   attempts: number;
@@ -78,7 +78,7 @@ export class SimulatedClient {
     return this.#queue.length > IN_FLIGHT_MAX;
   }
 
-  submit(call: SimulatedCall, done?: (response: SimulatedAnswer) => void): void {
+  submit(call: SimulatedCall, done?: (response: SimulatedResponse) => void): void {
     this.#queue.push({ call, done });
     this.#next();
   }
@@ -87,7 +87,7 @@ export class SimulatedClient {
    * Starts a call immediately, ignoring the in-flight limit, in order to overload the cluster. The call is not
    * retried, so every rejection is recorded. If the client has no session yet, the call is queued normally.
    */
-  demand(call: SimulatedCall, done?: (response: SimulatedAnswer) => void): void {
+  demand(call: SimulatedCall, done?: (response: SimulatedResponse) => void): void {
     if (this.#session === undefined) {
       this.submit(call, done);
       return;
@@ -272,7 +272,7 @@ export class SimulatedClient {
     this.#settle(pending, certain ? { kind: 'refused', code } : { kind: 'unknown' });
   }
 
-  #settle(pending: Pending, response: SimulatedAnswer): void {
+  #settle(pending: Pending, response: SimulatedResponse): void {
     pending.over = true;
     this.#inFlight.delete(pending);
     const { call, stamp, callUs } = pending;

@@ -11,7 +11,7 @@ import { orderedKey } from '../../../lib/base/binary-string.ts';
 import type { NodeId, Revision } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { Schedule } from '../../../lib/calendar/schedule.ts';
-import type { SimulatedAnswer } from '../calls.ts';
+import type { SimulatedResponse } from '../calls.ts';
 import { acknowledgeWithEffect, JOBS, WORKED } from '../workloads/queue-workload.ts';
 import type { World } from '../world.ts';
 import type { WatchReader } from './watcher.ts';
@@ -37,7 +37,7 @@ export interface SimulatedJobRunnerOptions {
   /** Versions of the schedule, as before and after a deployment. Each new worker process picks one at random. */
   readonly schedules: readonly Schedule[];
   /** Called with the cluster's response each time the worker submits an occurrence of the schedule. */
-  readonly onTime: (response: SimulatedAnswer) => void;
+  readonly onTime: (response: SimulatedResponse) => void;
 }
 
 /**
@@ -183,7 +183,7 @@ export class SimulatedJobRunner implements WatchReader {
     });
   }
 
-  #submit(body: QueueCommand, done: (response: SimulatedAnswer) => void = () => undefined): void {
+  #submit(body: QueueCommand, done: (response: SimulatedResponse) => void = () => undefined): void {
     const incarnation = this.#incarnation;
     const call = { kind: 'command', machine: 'kvorum-queue', body } as const;
     this.#random.pick(this.#world.clients).submit(call, (response) => {

@@ -7,12 +7,12 @@ import type { WatchTarget } from '../../../lib/base/key-selection.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { WatchRecord } from '../checkers/watch-events.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';
 
 export interface WatcherDependencies {
   readonly events: EventQueue;
-  readonly marks: CoverageMarks;
+  readonly marks: Coverage;
   /** Nodes that clients can send requests to. The list changes with the cluster. */
   readonly endpoints: readonly NodeId[];
   /** Sends the input to a node. Returns false if the node is down. */

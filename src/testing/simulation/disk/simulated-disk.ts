@@ -10,7 +10,7 @@ import { rebaseDamagedLog } from '../../../node/disk/damaged-log.ts';
 import { fit } from '../../../node/disk/restore.ts';
 import type { LogContents, LogDamage, LogPurge } from '../../../node/storage/log-storage.ts';
 import type { DurableLog } from '../properties/property.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';
 import { DurableEntries } from './durable-entries.ts';
 import type { RealLog } from './real-log.ts';
@@ -138,7 +138,7 @@ export class SimulatedDisk implements DurableLog {
    * Simulates a crash during the writes in progress: the oldest writes survive completely, the next one may be torn,
    * and the rest are lost.
    */
-  crash(random: Random, keepChance: number, coverage: CoverageMarks): void {
+  crash(random: Random, keepChance: number, coverage: Coverage): void {
     // If only the process dies, everything that it wrote reaches the disk.
     const keepsAll = random.chance(keepChance);
     if (this.#real === undefined) this.#crashLog(random, keepsAll, coverage);
@@ -159,7 +159,7 @@ export class SimulatedDisk implements DurableLog {
    *
    * @throws StoreError LOG_CORRUPT
    */
-  recover(packing: Packing, configuration: Configuration, coverage: CoverageMarks): Restored {
+  recover(packing: Packing, configuration: Configuration, coverage: Coverage): Restored {
     const { applied } = this.state;
     const damage = this.#openLog(applied, coverage);
     const { hardState, base, entries: held } = this.#log;
@@ -176,7 +176,7 @@ export class SimulatedDisk implements DurableLog {
   }
 
   /** Opens the log with the production code, and checks what it recovers. */
-  #openLog(applied: Position, coverage: CoverageMarks): LogDamage | undefined {
+  #openLog(applied: Position, coverage: Coverage): LogDamage | undefined {
     if (this.#real === undefined) return undefined;
     const opened = this.#real.open();
     this.#checkRecovered(opened);
@@ -213,7 +213,7 @@ export class SimulatedDisk implements DurableLog {
     }
   }
 
-  #crashLog(random: Random, keepsAll: boolean, coverage: CoverageMarks): void {
+  #crashLog(random: Random, keepsAll: boolean, coverage: Coverage): void {
     const whole = keepsAll ? this.#pending.length : random.integer(0, this.#pending.length);
     for (const write of this.#pending.slice(0, whole)) this.#apply(write, Number.POSITIVE_INFINITY);
     const torn = this.#pending[whole];

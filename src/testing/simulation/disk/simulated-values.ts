@@ -2,7 +2,7 @@ import { isDocumentRecord } from '../../../core/machine/features/collection/coll
 import {
   type PinHolder,
   UnreadableValueError,
-  type ValuePlace,
+  type ColdLocation,
   type ValueSource,
 } from '../../../core/records/cold-values.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
@@ -37,7 +37,7 @@ export class SimulatedValues implements ValueSource {
   }
 
   /** Stores a record's value if it may be cold, and returns its location. */
-  store(key: string, encoded: Uint8Array): ValuePlace | undefined {
+  store(key: string, encoded: Uint8Array): ColdLocation | undefined {
     const slash = key.indexOf('/');
     if (encoded.length < this.#bytesMin || !isDocumentRecord(key.slice(0, slash), key.charCodeAt(slash + 1)))
       return undefined;
@@ -54,7 +54,7 @@ export class SimulatedValues implements ValueSource {
     for (const extent of extents) this.#extents.delete(extent);
   }
 
-  pin(location: ValuePlace, holder: PinHolder): ValuePlace {
+  pin(location: ColdLocation, holder: PinHolder): ColdLocation {
     const extents = this.#pinned.get(holder) ?? [];
     this.#pinned.set(holder, extents);
     extents.push(++this.#last);
@@ -67,7 +67,7 @@ export class SimulatedValues implements ValueSource {
     this.#pinned.delete(holder);
   }
 
-  read({ extent, checksum }: ValuePlace): Uint8Array {
+  read({ extent, checksum }: ColdLocation): Uint8Array {
     if (this.isInTurn) this.fault = this.#host.drawFault();
     if (this.isInTurn && this.fault !== undefined) throw new UnreadableValueError(this.fault);
     const bytes = this.#extents.get(extent) ?? new Uint8Array();
@@ -81,7 +81,7 @@ export class SimulatedValues implements ValueSource {
     return bytes;
   }
 
-  prefetch(_: readonly ValuePlace[], onDone: () => void): void {
+  prefetch(_: readonly ColdLocation[], onDone: () => void): void {
     this.#host.mark('cold values prefetched');
     this.#host.afterPrefetch(onDone);
   }

@@ -1,5 +1,5 @@
 import type { Position } from '../../../core/raft/entry.ts';
-import { Placements, type ValuePlace } from '../../../core/records/cold-values.ts';
+import { Placements, type ColdLocation } from '../../../core/records/cold-values.ts';
 import type { Packing } from '../../../core/records/record-packer.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { HeldChanges, RecordChange } from '../../../core/records/records.ts';
@@ -12,7 +12,7 @@ import type { Random } from '../../../lib/base/random.ts';
 import { Slab } from '../../../lib/base/slab.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import { deepEqual, holdsBytes } from '../deep-equal.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';
 import type { SimulatedValues } from './simulated-values.ts';
 
@@ -136,7 +136,7 @@ export class StateDisk {
     return this.#synced.index;
   }
 
-  crash(random: Random, keepsAll: boolean, coverage: CoverageMarks): void {
+  crash(random: Random, keepsAll: boolean, coverage: Coverage): void {
     let surviving = keepsAll ? this.#steps.length : random.integer(0, this.#steps.length);
     const unfinished = this.#steps.findIndex((step) => step.kind === 'replace' && !step.by.done);
     if (unfinished >= 0) {
@@ -178,7 +178,7 @@ export class StateDisk {
   }
 
   /** Stores a value that may be cold, and adds its extent to a list: by default, that of the newest age. */
-  #storeValue(key: string, encoded: Uint8Array, extents = this.#extents.at(-1)): ValuePlace | undefined {
+  #storeValue(key: string, encoded: Uint8Array, extents = this.#extents.at(-1)): ColdLocation | undefined {
     const location = this.values?.store(key, encoded);
     if (location !== undefined) extents?.push(location.extent);
     return location;

@@ -9,7 +9,7 @@ import type { EventQueue } from '../event-queue.ts';
 import { isStoreFull } from '../monitors/full-store.ts';
 import type { Safety } from '../monitors/safety.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import type { Swarm } from '../swarm.ts';
 import { validationError } from '../typed-calls.ts';
 import { claim } from '../violation.ts';
@@ -23,7 +23,7 @@ interface UpgradedCluster {
   readonly leader: SimulatedNode | undefined;
   readonly calmed: boolean;
   readonly events: EventQueue;
-  readonly marks: CoverageMarks;
+  readonly marks: Coverage;
   readonly swarm: Swarm;
   readonly safety: Pick<Safety, 'reference'>;
   perform(action: FaultAction): void;

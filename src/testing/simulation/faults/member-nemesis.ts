@@ -13,11 +13,11 @@ import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { shuffled } from '../../../lib/base/shuffled.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import type { MemberAction } from './actions.ts';
 
 export interface MemberNemesisDependencies {
-  readonly marks: CoverageMarks;
+  readonly marks: Coverage;
   readonly events: EventQueue;
   /** Whether the faults have stopped. */
   readonly calmed: boolean;

@@ -2,7 +2,7 @@ import { type Configuration, isJoint } from '../../../core/raft/configuration.ts
 import type { Input } from '../../../core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import type { NodeId, Revision } from '../../../lib/base/flavor.ts';
-import type { SimulatedAnswer, SimulatedCall } from '../calls.ts';
+import type { SimulatedResponse, SimulatedCall } from '../calls.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import { claim } from '../violation.ts';
 import type { World } from '../world.ts';
@@ -126,7 +126,7 @@ function finishCalls(world: World): void {
 /** Retries the call until it succeeds, and checks that it does so within the time limit. */
 function mustSucceed(world: World, call: SimulatedCall): void {
   const [client] = world.clients;
-  let response: SimulatedAnswer | undefined;
+  let response: SimulatedResponse | undefined;
   const ask = (): void => {
     client?.submit(call, (outcome) => {
       response = outcome;

@@ -5,7 +5,7 @@ import type { SimulatedCall, CallRecord } from '../calls.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { NodeClock } from '../nodes/node-clock.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import type { Swarm } from '../swarm.ts';
 import { claim } from '../violation.ts';
 
@@ -17,11 +17,11 @@ const NAME = 'stale reads keep their bound';
 export class ReadGuarantees {
   readonly #swarm: Swarm;
   readonly #events: EventQueue;
-  readonly #coverage: CoverageMarks;
+  readonly #coverage: Coverage;
   readonly #clockBound: ClockBound;
   readonly #staleness = new Staleness();
 
-  constructor(nodes: readonly SimulatedNode[], swarm: Swarm, events: EventQueue, coverage: CoverageMarks) {
+  constructor(nodes: readonly SimulatedNode[], swarm: Swarm, events: EventQueue, coverage: Coverage) {
     this.#swarm = swarm;
     this.#events = events;
     this.#coverage = coverage;

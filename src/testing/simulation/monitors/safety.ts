@@ -39,7 +39,7 @@ import { checkReplicasEqual } from '../properties/replicas-equal.ts';
 import { StateFollowsLog } from '../properties/state-follows-log.ts';
 import { StateMachineSafety } from '../properties/state-machine-safety.ts';
 import { TransferTargetIsCaughtUp } from '../properties/transfer-target-is-caught-up.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';
 import { QuietTurns } from './quiet-turns.ts';
 import { Reference } from './reference.ts';
@@ -50,7 +50,7 @@ export interface SafetyOptions {
   readonly cluster: ClusterView;
   readonly root: Root;
   readonly codec: Codec;
-  readonly marks: CoverageMarks;
+  readonly marks: Coverage;
   /** Maximum number of in-flight append requests to one follower. */
   readonly inflightAppendsMax: number;
   /** Whether clock drift has been within the limit that leader leases assume, for at least the last lease duration. */
@@ -83,7 +83,7 @@ export class Safety {
   readonly #cluster: ClusterView;
   readonly #root: Root;
   readonly #codec: Codec;
-  readonly #coverage: CoverageMarks;
+  readonly #coverage: Coverage;
   readonly #properties: readonly Property[];
   /** The `afterTurn` methods of all safety properties, bound in advance to avoid a method lookup on every call. */
   readonly #checks: readonly Property['afterTurn'][];
@@ -256,10 +256,10 @@ function checksOf(properties: readonly Property[]): readonly Property['afterTurn
 /** Counts how often a leader reaches its limit of in-flight append requests to a follower. */
 class AppendMarks {
   readonly #max: number;
-  readonly #coverage: CoverageMarks;
+  readonly #coverage: Coverage;
   readonly #requests = new Map<string, Requests>();
 
-  constructor(max: number, coverage: CoverageMarks) {
+  constructor(max: number, coverage: Coverage) {
     this.#max = max;
     this.#coverage = coverage;
   }
@@ -282,10 +282,10 @@ class AppendMarks {
 /** Counts interruptions, retransmissions and other events during snapshot transfers. */
 class SnapshotMarks {
   readonly #codec: Codec;
-  readonly #coverage: CoverageMarks;
+  readonly #coverage: Coverage;
   readonly #sent = new Map<NodeId, Sent>();
 
-  constructor(codec: Codec, coverage: CoverageMarks) {
+  constructor(codec: Codec, coverage: Coverage) {
     this.#codec = codec;
     this.#coverage = coverage;
   }

@@ -6,7 +6,7 @@ import type { Message } from '../../../core/raft/message.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
 import type { Input } from '../../../core/replica/shared/input.ts';
 import { linkInTerm, type TurnView } from '../properties/property.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';
 
 const NAME = 'spares wait';
@@ -17,13 +17,13 @@ const NAME = 'spares wait';
  * before the leader's term are not checked, since the leader knows about that time only from the log.
  */
 export class SpareReplacementChecker {
-  readonly #coverage: CoverageMarks;
+  readonly #coverage: Coverage;
   /** When each leader last received a response from each node in its term, by the leader's clock. */
   readonly #lastResponseMs = new Map<number, number>();
   /** Cluster membership as each node saw it after its last call of `Replica.turn`. */
   readonly #configurations = new Map<number, Configuration>();
 
-  constructor(coverage: CoverageMarks) {
+  constructor(coverage: Coverage) {
     this.#coverage = coverage;
   }
 

@@ -7,7 +7,7 @@ import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../../wire/peer-codec.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { withDamage } from '../faults/snapshot-damage.ts';
-import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage-marks.ts';
 import { type NetworkSwarm, RELIABLE_NETWORK } from '../swarm.ts';
 import { DistantLinks } from './distant-links.ts';
 
@@ -18,7 +18,7 @@ export class SimulatedNetwork {
   #settings: NetworkSwarm;
   readonly #events: EventQueue;
   readonly #random: Random;
-  readonly #coverage: CoverageMarks;
+  readonly #coverage: Coverage;
   readonly #give: (to: NodeId, input: PeerMessage | PeerLinkEvent) => void;
   /** Undefined if the links have no distance. */
   readonly distant: DistantLinks | undefined;
@@ -39,7 +39,7 @@ export class SimulatedNetwork {
     settings: NetworkSwarm,
     events: EventQueue,
     random: Random,
-    coverage: CoverageMarks,
+    coverage: Coverage,
     give: (to: NodeId, input: PeerMessage | PeerLinkEvent) => void,
   ) {
     this.#settings = settings;

@@ -3,7 +3,7 @@ import type { CallerId, Input } from '../../../core/replica/shared/input.ts';
 import type { WatchOutput } from '../../../core/replica/shared/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { SeededRandom } from '../../../lib/base/seeded-random.ts';
-import type { SimulatedAnswer, SimulatedCall } from '../calls.ts';
+import type { SimulatedResponse, SimulatedCall } from '../calls.ts';
 import type { SimulatedClient } from '../clients/simulated-client.ts';
 import type { World } from '../world.ts';
 
@@ -45,7 +45,7 @@ export class ManualCalls {
     node: NodeId,
     text: string,
     requests: readonly SimulatedCall[],
-    describe: (response: SimulatedAnswer & { readonly kind: 'ok' }) => string | undefined,
+    describe: (response: SimulatedResponse & { readonly kind: 'ok' }) => string | undefined,
   ): void {
     const { events } = this.#world;
     const made = this.#record(node, text);
@@ -149,7 +149,7 @@ export class ManualCalls {
   }
 }
 
-function refusal(response: Exclude<SimulatedAnswer, { readonly kind: 'ok' }>): string {
+function refusal(response: Exclude<SimulatedResponse, { readonly kind: 'ok' }>): string {
   return response.kind === 'unknown'
     ? 'no answer in time: it may have taken effect, or may still do so'
     : `refused, without effect: ${response.code}`;

@@ -1,5 +1,5 @@
 /** Coverage counters ("marks"): how often each named situation occurred, such as a fault or a rare code path. */
-export class CoverageMarks {
+export class Coverage {
   readonly #counts = new Map<string, number>();
 
   count(name: string, times = 1): void {

@@ -2,7 +2,7 @@ import { BATCH_FIELD_BYTES_MAX } from '../../../core/machine/framework/limits.ts
 import { type BatchWrite, packBatch } from '../../../core/machine/root/batch/batch-requests.ts';
 import type { KvQuery, KvRange } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
-import type { SimulatedAnswer } from '../calls.ts';
+import type { SimulatedResponse } from '../calls.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkKvHistory } from '../checkers/kv-history.ts';
 import type { ClientSwarm } from '../swarm.ts';
@@ -98,7 +98,7 @@ export class KvWorkload implements Workload {
     });
   }
 
-  #noteIncrement(response: SimulatedAnswer): void {
+  #noteIncrement(response: SimulatedResponse): void {
     if (response.kind === 'unknown') this.#maybeCounted++;
     if (response.kind !== 'ok') return;
     if ((response.result as { readonly kind: string }).kind === 'put') this.#counted++;

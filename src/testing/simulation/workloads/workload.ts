@@ -1,10 +1,10 @@
 import type { Consistency } from '../../../core/replica/shared/input.ts';
 import type { Random } from '../../../lib/base/random.ts';
-import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../calls.ts';
+import type { SimulatedResponse, SimulatedCall, CallRecord } from '../calls.ts';
 import type { Reference } from '../monitors/reference.ts';
 
 /** Sends a call. `done` is called with its outcome. */
-export type Submit = (call: SimulatedCall, done?: (response: SimulatedAnswer) => void) => void;
+export type Submit = (call: SimulatedCall, done?: (response: SimulatedResponse) => void) => void;
 
 /** A finished run: faults have stopped, and all nodes agree. */
 export interface FinishedRun {

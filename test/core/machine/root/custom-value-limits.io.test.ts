@@ -108,8 +108,8 @@ test('an oversized command or query result is rejected before it is sent', () =>
   const command = [fields(limits.OBJECT_FIELDS_MAX + 1)];
   expect(store.root.parseCommand('maker', command)).toMatchObject({ code: 'VALUE_TOO_LARGE' });
   const ask = (size: number) => store.root.query(store.tree, 'maker', size);
-  expect(ask(limits.ANSWER_BYTES_MAX)).toMatchObject({ kind: 'refused', code: 'MACHINE_FAILED' });
-  expect(ask(limits.ANSWER_BYTES_MAX - 100)).toMatchObject({ kind: 'answered' });
+  expect(ask(limits.QUERY_RESULT_BYTES_MAX)).toMatchObject({ kind: 'refused', code: 'MACHINE_FAILED' });
+  expect(ask(limits.QUERY_RESULT_BYTES_MAX - 100)).toMatchObject({ kind: 'answered' });
 });
 
 test('the limits for state machines are lower than those for messages, records and snapshots', () => {
@@ -120,7 +120,7 @@ test('the limits for state machines are lower than those for messages, records a
 
   const { payloadBytesMax } = clientSettings({ endpoints: '127.0.0.1:1' });
   const besides = DEFAULT_LIMITS.batchBytesMax;
-  for (const bytes of [limits.RESULT_BYTES_MAX, limits.ANSWER_BYTES_MAX, limits.EVENTS_BYTES_MAX]) {
+  for (const bytes of [limits.RESULT_BYTES_MAX, limits.QUERY_RESULT_BYTES_MAX, limits.EVENTS_BYTES_MAX]) {
     expect(times * bytes + besides).toBeLessThan(Math.min(payloadBytesMax, DEFAULT_LIMITS.bufferedBytesMax));
   }
   const config = { id: 1, clusterId: 'c', address: '127.0.0.1:1', directory: 'd' };

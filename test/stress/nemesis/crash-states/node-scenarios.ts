@@ -13,7 +13,7 @@ import { hostTimeMs } from '../../faults/disk-journal.ts';
 import { AcknowledgedWrites } from './acknowledged-writes.ts';
 import { readFiles } from './read-files.ts';
 import type { Check, Recording, Scenario } from './scenario.ts';
-import { type Founder, PATIENCE_MS, stopProcess, type Testbed } from './testbed.ts';
+import { type Founder, CALL_TIMEOUT_MS, stopProcess, type Testbed } from './testbed.ts';
 
 export const NODE_SCENARIOS: Readonly<Record<string, Scenario>> = {
   'first-start': { disks: 1, weight: 3, record: recordFirstStart },
@@ -185,7 +185,7 @@ async function recordSnapshot({ bed, begin, random }: Recording): Promise<Check>
   await writes.write(bed.connect(), 90);
   begin();
   const back = await bed.launchNode({ id: 3, size: 3 });
-  await until({ what: 'a snapshot', timeoutMs: PATIENCE_MS }, () =>
+  await until({ what: 'a snapshot', timeoutMs: CALL_TIMEOUT_MS }, () =>
     back.output.includes('snapshot installed'),
   );
   await writes.write(bed.connect(), 2);
@@ -211,7 +211,7 @@ async function recordJoin({ bed, begin }: Recording): Promise<Check> {
       2,
     );
     const client = bed.connect();
-    await until({ what: 'two voters, and no other member', timeoutMs: PATIENCE_MS }, async () => {
+    await until({ what: 'two voters, and no other member', timeoutMs: CALL_TIMEOUT_MS }, async () => {
       const { members } = await client.members.list();
       return members.map(({ role }) => role).join() === 'voter,voter';
     });

@@ -36,7 +36,7 @@ export interface Spawned {
 }
 
 /** Time in ms for any one step, generous enough for an overloaded host. */
-export const PATIENCE_MS = 180_000;
+export const CALL_TIMEOUT_MS = 180_000;
 const CLUSTER_ID = 'crash';
 /** With these limits, a few dozen writes rotate and reuse files, store the state, and compact the log. */
 const LIMITS: Partial<NodeLimits> = {
@@ -82,7 +82,7 @@ export class Testbed implements Disposable {
   }
 
   connect(id = 1): Client {
-    const client = connect(this.address(id), { timeoutMs: PATIENCE_MS, onConnection: () => undefined });
+    const client = connect(this.address(id), { timeoutMs: CALL_TIMEOUT_MS, onConnection: () => undefined });
     this.#clients.push(client);
     return client;
   }
@@ -95,7 +95,7 @@ export class Testbed implements Disposable {
       XDG_CACHE_HOME: this.path,
       XDG_CONFIG_DIRS: this.path,
       KVORUM_ENDPOINTS: this.address(),
-      KVORUM_TIMEOUT: `${PATIENCE_MS}ms`,
+      KVORUM_TIMEOUT: `${CALL_TIMEOUT_MS}ms`,
       KVORUM_PASSWORD: 'a long test password',
     };
     const child = spawn(process.execPath, [program, ...args], {
@@ -140,14 +140,14 @@ export class Testbed implements Disposable {
 
   /** Waits until a process responds with 2xx at the address with this number. Throws if it exits. */
   async untilServing(server: Spawned, id = 1, path = '/ready'): Promise<void> {
-    await until({ what: `${path} of process ${id}`, timeoutMs: PATIENCE_MS }, async () => {
+    await until({ what: `${path} of process ${id}`, timeoutMs: CALL_TIMEOUT_MS }, async () => {
       if (server.process.exitCode !== null) throw new Error(`process ${id} has exited: ${server.output}`);
       return (await this.request(id, path).catch(() => undefined))?.ok;
     });
   }
 
   async untilStatus(what: string, isReached: (status: NodeStatus) => boolean, id = 1): Promise<void> {
-    await until({ what, timeoutMs: PATIENCE_MS }, async () =>
+    await until({ what, timeoutMs: CALL_TIMEOUT_MS }, async () =>
       isReached((await (await this.request(id, '/status')).json()) as NodeStatus),
     );
   }

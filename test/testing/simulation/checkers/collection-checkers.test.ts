@@ -12,7 +12,7 @@ import {
 } from '../../../../src/testing/simulation/checkers/collection/collection-reads.ts';
 import { checkIndexRecords } from '../../../../src/testing/simulation/checkers/collection/index-records.ts';
 import { checkRacingInserts } from '../../../../src/testing/simulation/checkers/collection/racing-inserts.ts';
-import { CoverageMarks } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
 import {
   ACCOUNTS,
   ACCOUNTS_DEFINITION,
@@ -24,7 +24,7 @@ import {
 } from '../../../../src/testing/simulation/workloads/collection/tickets.ts';
 import { PlainLog } from './plain-log.ts';
 
-const coverage = new CoverageMarks();
+const coverage = new Coverage();
 
 const ticket = (id: number, fields: object = {}): Ticket => ({
   id,

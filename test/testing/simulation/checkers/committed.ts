@@ -1,6 +1,6 @@
 import type { SessionStamp, StoreEvent } from '../../../../src/core/machine/framework/command.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
-import type { SimulatedAnswer, CallRecord } from '../../../../src/testing/simulation/calls.ts';
+import type { SimulatedResponse, CallRecord } from '../../../../src/testing/simulation/calls.ts';
 import type {
   CommittedHistory,
   ReferenceEntry,
@@ -51,7 +51,7 @@ export function command(
   machine: string,
   body: unknown,
   sequence: number,
-  response: SimulatedAnswer,
+  response: SimulatedResponse,
 ): CallRecord {
   const call = { kind: 'command', machine, body } as const;
   return { client: 1, call, stamp: stamp(sequence), callUs: 0, returnUs: 1, answer: response };

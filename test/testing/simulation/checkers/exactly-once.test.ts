@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { SimulatedAnswer } from '../../../../src/testing/simulation/calls.ts';
+import type { SimulatedResponse } from '../../../../src/testing/simulation/calls.ts';
 import { checkExactlyOnce } from '../../../../src/testing/simulation/checkers/exactly-once.ts';
 import { command, committed } from './committed.ts';
 
 const log = committed([{ machine: 'm', body: 'a', result: 'A' }]);
-const ok: SimulatedAnswer = { kind: 'ok', result: 'A', revision: 1, index: 1 };
+const ok: SimulatedResponse = { kind: 'ok', result: 'A', revision: 1, index: 1 };
 
 test('results that match the log are accepted, and so are unknown outcomes', () => {
   checkExactlyOnce(

@@ -8,7 +8,11 @@ import { readVersion, readRootState } from '../../../../src/core/machine/framewo
 import { createRoot, type Root } from '../../../../src/core/machine/root/root.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
-import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../../../../src/testing/simulation/calls.ts';
+import type {
+  SimulatedResponse,
+  SimulatedCall,
+  CallRecord,
+} from '../../../../src/testing/simulation/calls.ts';
 import type {
   CommittedHistory,
   ReferenceEntry,
@@ -47,7 +51,7 @@ export class PlainLog implements CommittedHistory {
     this.#apply(CLOCK, null);
   }
 
-  submit(call: SimulatedCall): SimulatedAnswer {
+  submit(call: SimulatedCall): SimulatedResponse {
     const response = call.kind === 'command' ? this.#run(call.machine, call.body) : this.#query(call);
     this.calls.push({ client: 1, call, stamp: undefined, callUs: 0, returnUs: 0, answer: response });
     return response;
@@ -65,7 +69,7 @@ export class PlainLog implements CommittedHistory {
     return this.#events[index] ?? [];
   }
 
-  #run(machine: string, body: unknown): SimulatedAnswer {
+  #run(machine: string, body: unknown): SimulatedResponse {
     const version = this.#root.versionNeeded({ machine, body, session: undefined });
     if (version > readVersion(this.tree)) return { kind: 'refused', code: 'BAD_REQUEST' };
     const outcome = this.#apply(machine, body);
@@ -73,7 +77,7 @@ export class PlainLog implements CommittedHistory {
     return { ...outcome, kind: 'ok' };
   }
 
-  #query({ machine, body }: SimulatedCall): SimulatedAnswer {
+  #query({ machine, body }: SimulatedCall): SimulatedResponse {
     const outcome = this.#root.query(this.tree, machine, body);
     if (outcome.kind !== 'answered') throw new Error(outcome.message);
     const revision = readRootState(this.tree).revision;

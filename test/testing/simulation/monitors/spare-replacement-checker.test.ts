@@ -8,7 +8,7 @@ import {
 import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { SpareReplacementChecker } from '../../../../src/testing/simulation/monitors/spare-replacement-checker.ts';
-import { CoverageMarks } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
 import { raft, turn, write } from '../properties/synthetic.ts';
 
 const member = (id: NodeId): { id: NodeId; address: string; incarnation: string } => ({
@@ -32,7 +32,7 @@ function changed(
  * `afterMs`.
  */
 function change(changes: Parameters<typeof applyChange>[1]['changes'], afterMs: number): () => void {
-  const checker = new SpareReplacementChecker(new CoverageMarks());
+  const checker = new SpareReplacementChecker(new Coverage());
   const leader = raft(1, { role: 'leader', configuration: THREE });
   const message = { kind: 'heartbeat-response', from: 3, to: 1, term: 1, readRound: 0, sentMs: 0 };
   checker.turned(turn(leader, { inputs: [{ kind: 'message', message } as Input] }));

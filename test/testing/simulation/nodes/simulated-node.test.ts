@@ -9,7 +9,7 @@ import {
   type SimulatedNodeDependencies,
   SimulatedNode,
 } from '../../../../src/testing/simulation/nodes/simulated-node.ts';
-import { CoverageMarks } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
 import { drawSwarm } from '../../../../src/testing/simulation/swarm.ts';
 
 test('input that arrives while a node delivers its output is handled in the next turn', () => {
@@ -19,7 +19,7 @@ test('input that arrives while a node delivers its output is handled in the next
   const dependencies: SimulatedNodeDependencies = {
     events: new EventQueue(),
     swarm,
-    marks: new CoverageMarks(),
+    marks: new Coverage(),
     codec: msgpackCodec,
     coldRandom: new SeededRandom(1),
     isCalmed: () => false,

@@ -3,7 +3,7 @@ import { unpackTxnResult } from '../../../../src/core/machine/root/txn/txn-batch
 import type { TxnResult } from '../../../../src/core/machine/root/txn/txn-requests.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
-import type { SimulatedAnswer, SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
+import type { SimulatedResponse, SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import { checkEventsMatchChanges } from '../../../../src/testing/simulation/checkers/events-match-changes.ts';
 import { checkTxnHistory } from '../../../../src/testing/simulation/checkers/txn-history.ts';
 import { BankWorkload } from '../../../../src/testing/simulation/workloads/bank-workload.ts';
@@ -20,7 +20,7 @@ function play(seed: number): PlainLog {
   const random = new SeededRandom(seed);
   const log = new PlainLog([...builtInMachines(), bank]);
   log.pass(1);
-  const submit = (call: SimulatedCall): SimulatedAnswer => {
+  const submit = (call: SimulatedCall): SimulatedResponse => {
     try {
       return log.submit(call);
     } catch (error) {

@@ -11,7 +11,7 @@ import type { TxnResult } from '../../../../src/core/machine/root/txn/txn-reques
 import { fromKvRow, type KvRow } from '../../../../src/core/machine/store/keys/kv-records.ts';
 import type { Random } from '../../../../src/lib/base/random.ts';
 import { SINCE } from '../../../../src/lib/base/version.ts';
-import type { SimulatedAnswer, SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
+import type { SimulatedResponse, SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import { machineRecords } from '../../../../src/testing/simulation/machine-records.ts';
 import { claim } from '../../../../src/testing/simulation/violation.ts';
 import { awkwardKey } from '../../../../src/testing/simulation/workloads/awkward-text.ts';
@@ -163,7 +163,7 @@ export class WorkflowWorkload implements Workload {
     const send = (call: SimulatedCall, then: (result: unknown) => void): void => {
       if (!world.calmed && random.chance(0.05)) return;
       const durationMs = !world.calmed && random.chance(0.05) ? 2 * FINISH_MS : random.integer(0, 20);
-      const done = (response: SimulatedAnswer): void => {
+      const done = (response: SimulatedResponse): void => {
         if (response.kind === 'refused' && ['NO_SPACE', 'VERSION_UNSUPPORTED'].includes(response.code))
           this.#isBlocked = true;
         if (response.kind !== 'ok') return;

@@ -38,7 +38,7 @@ export function insertDocuments(records: Space, command: InsertDocuments, at: At
   const account = openAccount(records, collection);
   const replaced: number[] = [];
   const events = documents.map((document, position) => {
-    refuseExcessWork(at);
+    checkWorkLimit(at);
     const { event, created } = writeDocument(
       records,
       latest(records, collection),
@@ -76,7 +76,7 @@ export function deleteSpan(records: Space, span: DeleteSpan, at: At): Applied<Co
 }
 
 /** Refuses a write once its transaction or bulk command has blocked the node for too long. */
-export function refuseExcessWork(at: At): void {
+export function checkWorkLimit(at: At): void {
   if (AppliedAt.addWork(at, 0) >= TXN_COLLECTION_WORK_MAX) throw new Refusal({ reason: 'too-much-work' });
 }
 

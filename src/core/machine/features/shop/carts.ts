@@ -19,7 +19,7 @@ import {
 } from './order-lines.ts';
 import { linesOf } from './order-records.ts';
 import { findProduct, readProduct } from './products.ts';
-import { isRefused, refuse, type Refused, unknownUser } from './refusal.ts';
+import { isRefused, createRefusal, type Refused, unknownUser } from './refusal.ts';
 import { CART_MS, RESERVE_MS } from './shop-limits.ts';
 import type {
   CheckoutDetails,
@@ -61,7 +61,7 @@ export function setLine(
   { line: requested }: CommandOf<'set-line'>,
   at: At,
 ): Applied<ShopResult> {
-  if (cart.state !== 'cart') return refuse('not-a-cart', `order ${cart.orderId} is ${cart.state}`);
+  if (cart.state !== 'cart') return createRefusal('not-a-cart', `order ${cart.orderId} is ${cart.state}`);
   const before = linesOf(withCurrentLines(records, cart));
   // The SKU may have moved to another product since the line was added.
   const product = 'sku' in requested ? findProduct(records, requested.sku) : undefined;
@@ -174,10 +174,10 @@ function withDetails(order: Order, { address, shippingMinor, taxMinor }: Checkou
 }
 
 function refusalOf(order: Order, { expectTotalMinor }: CheckoutDetails): Refused | undefined {
-  if (linesOf(order).length === 0) return refuse('empty-order', 'the order has no lines');
+  if (linesOf(order).length === 0) return createRefusal('empty-order', 'the order has no lines');
   const { totalMinor } = order;
   if (expectTotalMinor === undefined || expectTotalMinor === totalMinor) return undefined;
-  return refuse('price-changed', `the order costs ${totalMinor}, not ${expectTotalMinor}`);
+  return createRefusal('price-changed', `the order costs ${totalMinor}, not ${expectTotalMinor}`);
 }
 
 /** Whether a checkout would shorten a reservation without asking for it. The deadline of a cart is no reservation. */
@@ -227,5 +227,5 @@ function createLinesRefusal(
     messages.push(`${stock} pieces of product ${line.productId} are left`);
     return [{ ...product, reason: 'out-of-stock', stock }];
   });
-  return refuse(first.reason, messages.join('; '), { lines });
+  return createRefusal(first.reason, messages.join('; '), { lines });
 }

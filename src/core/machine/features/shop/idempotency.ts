@@ -13,7 +13,7 @@ import type { Applied, At } from '../../framework/machine.ts';
 import { ExpiringList } from './expiring-list.ts';
 import { readOrder } from './order-records.ts';
 import { withoutAddress } from './orders.ts';
-import { refuse, type Refused } from './refusal.ts';
+import { createRefusal, type Refused } from './refusal.ts';
 import { IDEMPOTENCY_BYTES_MAX, IDEMPOTENCY_TTL_MS } from './shop-limits.ts';
 import type { Repeatable, SessionCommand, ShopCommand, ShopResult, UserCommand } from './shop-types.ts';
 import { findSession, replaceResetToken, replaceToken } from './user-sessions.ts';
@@ -105,9 +105,9 @@ function replaySecretResult(
     const isStarted = command.kind === 'start-session' && known === undefined;
     const session = isStarted ? replaceToken(records, { userId, sessionId }, command.tokenHash) : known;
     if (user === undefined || session === undefined)
-      return refuse('unknown-session', 'the session has ended');
+      return createRefusal('unknown-session', 'the session has ended');
     const expiry = describeExpiryAt('session', session.expiresWallMs, at);
-    if (expiry !== undefined) return refuse('unknown-session', expiry);
+    if (expiry !== undefined) return createRefusal('unknown-session', expiry);
     return { result: { kind: 'session', session, user }, events: [] };
   }
   if (user === undefined) return keyReused(command);
@@ -168,7 +168,7 @@ function nameOf({ idempotencyKey, caller = 0 }: Repeatable): string | undefined 
 }
 
 function keyReused({ idempotencyKey }: Repeatable): Refused {
-  return refuse('key-reused', `the idempotency key ${idempotencyKey} was used for another command`);
+  return createRefusal('key-reused', `the idempotency key ${idempotencyKey} was used for another command`);
 }
 
 /**

@@ -9,7 +9,7 @@ import { applyOrderChange, type OrderChange } from './order-change.ts';
 import { findLine, reserve } from './order-lines.ts';
 import { linesOf } from './order-records.ts';
 import { readProduct } from './products.ts';
-import { isRefused, refuse, type Refused } from './refusal.ts';
+import { isRefused, createRefusal, type Refused } from './refusal.ts';
 import type { Order, OrderLine, Payment, ShopResult, WantedLine } from './shop-types.ts';
 import { readUser } from './users.ts';
 
@@ -43,7 +43,7 @@ export function canRevive(records: Records, order: Order, at: At): boolean {
 /** Returns the lines for the returned items, or rejects the command if more units are returned than remain on the order. */
 export function returnedLines(order: Order, restock: readonly WantedLine[]): readonly OrderLine[] | Refused {
   if (restock.length > 0 && order.state !== 'confirmed')
-    return refuse(
+    return createRefusal(
       'refund-limit',
       `pieces come back only from a confirmed order, and this one is ${order.state}`,
     );
@@ -52,9 +52,9 @@ export function returnedLines(order: Order, restock: readonly WantedLine[]): rea
     const line = findLine(linesOf(order), wanted);
     const left = line === undefined ? 0 : line.quantity - (line.returned ?? 0);
     if (line === undefined || wanted.quantity > left)
-      return refuse('refund-limit', `${left} pieces can come back, not ${wanted.quantity}`);
+      return createRefusal('refund-limit', `${left} pieces can come back, not ${wanted.quantity}`);
     if (back.some(({ productId }) => productId === line.productId))
-      return refuse('refund-limit', `product ${line.productId} comes back twice`);
+      return createRefusal('refund-limit', `product ${line.productId} comes back twice`);
     back.push({ ...line, quantity: wanted.quantity });
   }
   return back;

@@ -6,18 +6,18 @@ import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import { linesOf, readOrder } from './order-records.ts';
 import { findProduct, moveStock, readProduct } from './products.ts';
-import { refuse, type Refused } from './refusal.ts';
+import { createRefusal, type Refused } from './refusal.ts';
 import { ORDER_LINES_MAX, QUANTITY_MAX, TOTAL_MINOR_MAX } from './shop-limits.ts';
 import type { Order, OrderLine, Product, UnsoldLine, WantedLine } from './shop-types.ts';
 
 /** Rejects lines that exceed the limits on number of lines, quantity or total. */
 export function checkedLines(lines: readonly OrderLine[]): readonly OrderLine[] | Refused {
   if (lines.length > ORDER_LINES_MAX)
-    return refuse('order-limit', `an order has at most ${ORDER_LINES_MAX} lines`);
+    return createRefusal('order-limit', `an order has at most ${ORDER_LINES_MAX} lines`);
   if (lines.some(({ quantity }) => quantity > QUANTITY_MAX))
-    return refuse('order-limit', `an order has at most ${QUANTITY_MAX} pieces of one product`);
+    return createRefusal('order-limit', `an order has at most ${QUANTITY_MAX} pieces of one product`);
   if (totalOf(lines) > TOTAL_MINOR_MAX)
-    return refuse('order-limit', `an order costs at most ${TOTAL_MINOR_MAX}`);
+    return createRefusal('order-limit', `an order costs at most ${TOTAL_MINOR_MAX}`);
   return lines;
 }
 
@@ -26,8 +26,12 @@ export function lineFor(records: ReadRecords, requested: WantedLine): OrderLine 
   const isById = 'productId' in requested;
   const product = isById ? readProduct(records, requested.productId) : findProduct(records, requested.sku);
   if (product === undefined)
-    return refuse('unknown-product', `there is no product ${isById ? requested.productId : requested.sku}`);
-  if (product.active === false) return refuse('not-on-sale', `product ${product.productId} is not on sale`);
+    return createRefusal(
+      'unknown-product',
+      `there is no product ${isById ? requested.productId : requested.sku}`,
+    );
+  if (product.active === false)
+    return createRefusal('not-on-sale', `product ${product.productId} is not on sale`);
   return lineOf(product, requested.quantity);
 }
 
@@ -106,7 +110,7 @@ export function reserve(
       ...(at.clusterVersion >= SINCE.carts && { short }),
       ...(at.clusterVersion >= SINCE.unsoldLines && { lines }),
     };
-    return refuse('out-of-stock', message.join('; '), details);
+    return createRefusal('out-of-stock', message.join('; '), details);
   }
   return moveAll(records, lines, at, ({ stock, reserved }, quantity) => ({
     stock: stock - quantity,

@@ -12,7 +12,7 @@ import { release, sell } from './order-lines.ts';
 import { linesOf, readOrder, removeOrder } from './order-records.ts';
 import { payOrder, recordPayment } from './payments.ts';
 import { refundOrder, settleRefund } from './refunds.ts';
-import { refuse } from './refusal.ts';
+import { createRefusal } from './refusal.ts';
 import type { Order, OrderCommand, OrderState, ShopRefusal, ShopResult } from './shop-types.ts';
 import { readUser } from './users.ts';
 
@@ -82,14 +82,14 @@ function changeAddress(
     confirmed: 'already-confirmed',
     cancelled: 'already-cancelled',
   } as const;
-  return refuse(reasons[state], `order ${orderId} is ${state}`);
+  return createRefusal(reasons[state], `order ${orderId} is ${state}`);
 }
 
 function confirmReceipt(records: Records, order: Order, at: At): Applied<ShopResult> {
   const { orderId, state, receivedWallMs } = order;
-  if (state !== 'confirmed') return refuse('not-confirmed', `order ${orderId} is ${state}`);
+  if (state !== 'confirmed') return createRefusal('not-confirmed', `order ${orderId} is ${state}`);
   if (receivedWallMs !== undefined)
-    return refuse('already-received', `order ${orderId} was received already`);
+    return createRefusal('already-received', `order ${orderId} was received already`);
   return applyOrderChange(
     records,
     'order-updated',
@@ -109,7 +109,7 @@ function applyTransition(
   const mayRevive = command.kind === 'pay-order' && at.clusterVersion >= SINCE.moneyReports;
   if (mayRevive && canRevive(records, order, at)) return payOrder(records, order, command, at);
   const reason = transitionRefusal(order.state, command.kind);
-  if (reason !== undefined) return refuse(reason, `order ${order.orderId} is ${order.state}`);
+  if (reason !== undefined) return createRefusal(reason, `order ${order.orderId} is ${order.state}`);
   switch (command.kind) {
     case 'checkout':
       return checkout(records, order, command, at);

@@ -6,7 +6,7 @@ import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { SUPPLIED_MAX } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
-import { refuse } from './refusal.ts';
+import { createRefusal } from './refusal.ts';
 import type { Product, ProductCommand, ProductFilter, ShopEventKind, ShopResult } from './shop-types.ts';
 
 /**
@@ -17,7 +17,8 @@ import type { Product, ProductCommand, ProductFilter, ShopEventKind, ShopResult 
 export function applyProductCommand(records: Records, command: ProductCommand, at: At): Applied<ShopResult> {
   if (command.kind === 'add-product') return addProduct(records, command, at);
   const product = readProduct(records, command.productId);
-  if (product === undefined) return refuse('unknown-product', `there is no product ${command.productId}`);
+  if (product === undefined)
+    return createRefusal('unknown-product', `there is no product ${command.productId}`);
   switch (command.kind) {
     case 'update-product':
       return updateProduct(records, product, command, at);
@@ -115,9 +116,13 @@ function updateProduct(
   const stock = before.stock + restock;
   const supplied = before.supplied + restock;
   if (stock < 0) {
-    return refuse('out-of-stock', `${-restock} pieces cannot be written off: ${before.stock} are there`);
+    return createRefusal(
+      'out-of-stock',
+      `${-restock} pieces cannot be written off: ${before.stock} are there`,
+    );
   }
-  if (supplied > SUPPLIED_MAX) return refuse('stock-limit', `at most ${SUPPLIED_MAX} pieces can be supplied`);
+  if (supplied > SUPPLIED_MAX)
+    return createRefusal('stock-limit', `at most ${SUPPLIED_MAX} pieces can be supplied`);
   const owner = sku === undefined ? undefined : findProduct(records, sku);
   if (sku !== undefined && owner !== undefined && owner.productId !== before.productId) return skuTaken(sku);
   const { active: wasActive, ...rest } = before;
@@ -140,7 +145,7 @@ function updateProduct(
 function deleteProduct(records: Records, product: Product): Applied<ShopResult> {
   const { productId, reserved } = product;
   if (reserved > 0) {
-    return refuse('product-in-use', `open orders hold ${reserved} pieces of product ${productId}`);
+    return createRefusal('product-in-use', `open orders hold ${reserved} pieces of product ${productId}`);
   }
   records.delete(productKey(productId));
   records.delete(`${saleIndexPrefix(isOnSale(product))}/${orderedKey(productId)}`);
@@ -177,7 +182,7 @@ function productEvent(kind: ShopEventKind, product: Product): MachineEvent {
 }
 
 function skuTaken(sku: string): Applied<ShopResult> {
-  return refuse('sku-taken', `another product has the article number ${sku}`);
+  return createRefusal('sku-taken', `another product has the article number ${sku}`);
 }
 
 function skuKey(sku: string): string {

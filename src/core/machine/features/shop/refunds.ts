@@ -10,7 +10,7 @@ import { heldMinor, isSold, paymentsOf, REFUND_STATES, sumMinor } from './money.
 import { unchanged } from './order-change.ts';
 import { restockLines } from './order-lines.ts';
 import { linesOf } from './order-records.ts';
-import { isRefused, refuse, type Refused } from './refusal.ts';
+import { isRefused, createRefusal, type Refused } from './refusal.ts';
 import { withCredits, withReportedState } from './reported-state.ts';
 import { ORDER_PAYMENTS_MAX } from './shop-limits.ts';
 import type { NewRefund, Order, OrderCommand, OrderLine, Refund, ShopResult } from './shop-types.ts';
@@ -27,7 +27,7 @@ export function refundOrder(records: Records, before: Order, report: NewRefund, 
   if (isRefused(back)) return back;
   if (refund === existing && back.length === 0) {
     const isOvertaken = existing.state === 'failed' && stateOf(report) === 'done';
-    return isOvertaken ? refuse('payment-state', `refund ${reference} is failed`) : unchanged(before);
+    return isOvertaken ? createRefusal('payment-state', `refund ${reference} is failed`) : unchanged(before);
   }
   const stored = back.length === 0 ? refund : asReturn(refund, shareOfTotal(order, back));
   const lines = withReturns(order, back);
@@ -49,10 +49,10 @@ export function settleRefund(
   const { refunds = [] } = order;
   const refund = refunds[refundId - 1];
   if (refund === undefined)
-    return refuse('unknown-refund', `order ${order.orderId} has no refund ${refundId}`);
+    return createRefusal('unknown-refund', `order ${order.orderId} has no refund ${refundId}`);
   const state = succeeded ? 'done' : 'failed';
   if (refund.state === state) return unchanged(before);
-  if (refund.state === 'failed') return refuse('payment-state', `refund ${refundId} is failed`);
+  if (refund.state === 'failed') return createRefusal('payment-state', `refund ${refundId} is failed`);
   const settled = refunds.with(refundId - 1, { ...refund, state, recordedWallMs: at.wallMs });
   return applyMoneyChange(
     records,
@@ -69,9 +69,9 @@ function newRefund(order: Order, report: NewRefund, at: At): Refund | Refused {
   // A provider may have paid out a refund before the capture failed, and the report of that failure may arrive first.
   const limitMinor = heldMinor(order) + (isDecision ? 0 : sumMinor(paymentsOf(order), 'failed'));
   if (state !== 'failed' && amountMinor > limitMinor)
-    return refuse('refund-limit', `order ${order.orderId} holds only ${Math.max(0, limitMinor)}`);
+    return createRefusal('refund-limit', `order ${order.orderId} holds only ${Math.max(0, limitMinor)}`);
   if (refunds.length >= ORDER_PAYMENTS_MAX)
-    return refuse('order-limit', `an order has at most ${ORDER_PAYMENTS_MAX} refunds`);
+    return createRefusal('order-limit', `an order has at most ${ORDER_PAYMENTS_MAX} refunds`);
   const creditMinor = isDecision && isSold(order) ? Math.max(0, amountMinor - refundDueMinor) : 0;
   return {
     refundId: refunds.length + 1,
@@ -92,7 +92,7 @@ function newRefund(order: Order, report: NewRefund, at: At): Refund | Refused {
 function mergeRefund(existing: Refund, report: NewRefund, at: At): Refund | Refused {
   const { amountMinor, reason, reference } = report;
   if (amountMinor !== existing.amountMinor)
-    return refuse('payment-taken', `refund ${reference} was recorded with ${existing.amountMinor}`);
+    return createRefusal('payment-taken', `refund ${reference} was recorded with ${existing.amountMinor}`);
   const refund = existing.reason === undefined && reason !== undefined ? { ...existing, reason } : existing;
   const state = stateOf(report);
   const isLater = REFUND_STATES.indexOf(state) > REFUND_STATES.indexOf(existing.state);

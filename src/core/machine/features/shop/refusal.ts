@@ -10,7 +10,7 @@ export interface Refused extends Applied<Extract<ShopResult, { readonly kind: 'r
  * Builds the result for a command that is refused for a business reason: a normal result without events. Must be
  * called before any record is changed.
  */
-export function refuse(
+export function createRefusal(
   reason: ShopRefusal,
   message: string,
   details: Pick<Refused['result'], 'short' | 'lines' | 'archived'> = {},
@@ -25,5 +25,5 @@ export function isRefused(step: object): step is Refused {
 
 /** Refuses a command for a user who does not exist. */
 export function unknownUser(userId: number): Refused {
-  return refuse('unknown-user', `there is no user ${userId}`);
+  return createRefusal('unknown-user', `there is no user ${userId}`);
 }

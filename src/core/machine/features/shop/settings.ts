@@ -1,7 +1,7 @@
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { Applied } from '../../framework/machine.ts';
 import { readArchiveSummary } from './archive/archive-records.ts';
-import { refuse } from './refusal.ts';
+import { createRefusal } from './refusal.ts';
 import type { SettingsCommand, ShopResult, ShopSettings } from './shop-types.ts';
 
 const KEY = 'c';
@@ -17,7 +17,7 @@ export function applySettingsCommand(records: Records, { currency }: SettingsCom
   const [order] = records.range('o/', 'o0', { limit: 1 });
   const hasOrders = order !== undefined || readArchiveSummary(records).totals.orders > 0;
   if (hasOrders && before.currency !== currency)
-    return refuse('currency-in-use', `the shop has orders in ${before.currency}`);
+    return createRefusal('currency-in-use', `the shop has orders in ${before.currency}`);
   const settings: ShopSettings = { currency };
   records.put(KEY, settings);
   return { result: { kind: 'settings', settings }, events: [] };

@@ -10,7 +10,7 @@ import { cacheResult, replayResult } from './idempotency.ts';
 import { readOrder } from './order-records.ts';
 import { applyOrderCommand } from './orders.ts';
 import { applyProductCommand, readProduct } from './products.ts';
-import { refuse, type Refused } from './refusal.ts';
+import { createRefusal, type Refused } from './refusal.ts';
 import { applySettingsCommand } from './settings.ts';
 import { expireShop, nextShopDeadlineMs, upgradeShop } from './shop-maintenance.ts';
 import { hideExpiredSession, queryShop } from './shop-query.ts';
@@ -93,7 +93,7 @@ function checkRevisions(records: ReadRecords, command: ShopCommand): Refused | u
   const { name, record } = subjectOf(records, command);
   if (record === undefined || ifRevisions.includes(record.modRevision ?? 0)) return undefined;
   const since = ifRevisions.length === 0 ? '' : ` since revision ${ifRevisions.join(' or ')}`;
-  return refuse('changed', `${name} has changed${since}`);
+  return createRefusal('changed', `${name} has changed${since}`);
 }
 
 function subjectOf(records: ReadRecords, command: ShopCommand): Subject {

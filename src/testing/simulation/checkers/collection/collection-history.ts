@@ -12,7 +12,7 @@ import type { Index } from '../../../../lib/base/flavor.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
 import { deepEqual } from '../../deep-equal.ts';
 import type { CommittedHistory, ReferenceEntry } from '../../monitors/reference.ts';
-import type { CoverageMarks } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage-marks.ts';
 import { claim, toText } from '../../violation.ts';
 import { TICKET_KEYS } from '../../workloads/collection/tickets.ts';
 import { claimResult } from '../claim-result.ts';
@@ -41,7 +41,7 @@ export type ModelHistory = readonly (readonly [index: Index, model: CollectionMo
  */
 export function checkCollectionHistory(
   reference: Pick<CommittedHistory, 'entries' | 'changesOf' | 'eventsOf'>,
-  coverage: CoverageMarks,
+  coverage: Coverage,
 ): ModelHistory {
   const history: [Index, CollectionModel][] = [];
   const records = new RecordTree().space(COLLECTIONS);
@@ -80,7 +80,7 @@ function followTask(
   { machine, kind, key, value }: StoreEvent,
   { index: at, logged }: ReferenceEntry,
   stored: readonly StoredCollection[],
-  coverage: CoverageMarks,
+  coverage: Coverage,
 ): void {
   if (machine !== COLLECTIONS) return;
   const [name = '', id] = key.split('/');
@@ -103,7 +103,7 @@ function replay(
   before: CollectionModel,
   entry: ReferenceEntry,
   events: readonly StoreEvent[],
-  coverage: CoverageMarks,
+  coverage: Coverage,
 ): CollectionModel {
   const { logged, outcome, effective } = entry;
   const hasThrown = outcome.kind === 'refused' && outcome.code === 'MACHINE_FAILED';
@@ -134,7 +134,7 @@ function transact(
   model: CollectionModel,
   { compare, success }: Txn,
   at: { readonly revision: number; readonly timeMs: number },
-  coverage: CoverageMarks,
+  coverage: Coverage,
 ): object {
   const succeeded = compare.every((comparison) => holds(model, comparison as DocumentsComparison));
   if (compare.length > 0)
@@ -182,7 +182,7 @@ function followRecords(
   model: CollectionModel,
   entry: ReferenceEntry,
   stored: readonly StoredCollection[],
-  coverage: CoverageMarks,
+  coverage: Coverage,
 ): void {
   const at = `after entry ${entry.index}`;
   claim(stored.length === model.collections.size, NAME, () => `${at}, ${stored.length} collections exist`);
@@ -229,7 +229,7 @@ function followBuild(
   collection: ModelCollection,
   index: ModelIndex,
   record: IndexRecord,
-  coverage: CoverageMarks,
+  coverage: Coverage,
 ): void {
   const { id, name, state, violations, unique, lackedSpace } = record;
   collection.indexes.set(name, { ...index, id, state });

@@ -6,7 +6,7 @@ import type {
 import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
 import { deepEqual } from '../../deep-equal.ts';
-import type { CoverageMarks } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage-marks.ts';
 import { claim, toText } from '../../violation.ts';
 import { OPEN_TICKETS, type Ticket, TICKETS, type View } from '../../workloads/collection/tickets.ts';
 import { checkWatch, type WatchRecord } from '../watch-events.ts';
@@ -34,7 +34,7 @@ export interface ViewRead {
 export function checkCollectionReads(
   reads: readonly ViewRead[],
   history: ModelHistory,
-  coverage: CoverageMarks,
+  coverage: Coverage,
 ): void {
   for (const read of reads) {
     const { index, result, view, after } = read;

@@ -11,7 +11,7 @@ import type {
 import { prefixEnd, type ReadRecords } from '../../../../core/records/records.ts';
 import type { CallRecord } from '../../calls.ts';
 import { machineRecords } from '../../machine-records.ts';
-import type { CoverageMarks } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage-marks.ts';
 import { claim } from '../../violation.ts';
 import { ACCOUNTS, type Ticket } from '../../workloads/collection/tickets.ts';
 
@@ -26,7 +26,7 @@ const NAME = 'one of racing inserts wins';
 export function checkRacingInserts(
   calls: readonly CallRecord[],
   tree: ReadRecords,
-  coverage: CoverageMarks,
+  coverage: Coverage,
 ): void {
   const winners = winnersIn(machineRecords(tree, COLLECTIONS));
   for (const { call, answer } of calls) {

@@ -1,9 +1,9 @@
 import type { Order } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
-import type { CoverageMarks } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage-marks.ts';
 
 /** Updates the coverage counters for the situations that appear in the shop's events. */
-export function markShop(coverage: CoverageMarks, events: readonly StoreEvent[]): void {
+export function markShop(coverage: Coverage, events: readonly StoreEvent[]): void {
   const expired = new Set<number>();
   for (const { machine, kind, key, value } of events) {
     if (machine !== 'shop') continue;

@@ -15,12 +15,12 @@ import type {
 } from '../../../../core/machine/root/txn/txn-requests.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import { SeededRandom } from '../../../../lib/base/seeded-random.ts';
-import type { CallRecord, SimulatedAnswer, SimulatedCall } from '../../calls.ts';
+import type { CallRecord, SimulatedResponse, SimulatedCall } from '../../calls.ts';
 import { checkCollectionHistory } from '../../checkers/collection/collection-history.ts';
 import { checkCollectionReads, type ViewRead } from '../../checkers/collection/collection-reads.ts';
 import { checkRacingInserts } from '../../checkers/collection/racing-inserts.ts';
 import type { CommittedHistory } from '../../monitors/reference.ts';
-import { CoverageMarks } from '../../reports/coverage-marks.ts';
+import { Coverage } from '../../reports/coverage-marks.ts';
 import { awkwardJsonText, awkwardValue } from '../awkward-text.ts';
 import { drawReadKind, type Submit, type Workload } from '../workload.ts';
 import {
@@ -59,7 +59,7 @@ type Page = Extract<CollectionQueryResult, { readonly kind: 'page' }>;
 export class CollectionWorkload implements Workload {
   readonly name = 'collections';
   /** Where `check` counts the situations that it finds in the log. */
-  marks: CoverageMarks = new CoverageMarks();
+  marks: Coverage = new Coverage();
   /** Called when the new deployment has added its indexes. */
   onDeployed: (() => void) | undefined;
   /** Whether the faults have stopped. No backfill begins after that, since it would prove less. */
@@ -338,6 +338,6 @@ function txn(
   return { kind: 'command', machine: 'kvorum-txn', body: { kind: 'txn', compare, success, failure: [] } };
 }
 
-function resultOf<Result>(response: SimulatedAnswer): Result | undefined {
+function resultOf<Result>(response: SimulatedResponse): Result | undefined {
   return response.kind === 'ok' ? (response.result as Result) : undefined;
 }

@@ -9,7 +9,7 @@ import type {
 } from '../../../../core/machine/features/queue/queue-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
-import type { SimulatedAnswer, SimulatedCall } from '../../calls.ts';
+import type { SimulatedResponse, SimulatedCall } from '../../calls.ts';
 import { checkWorkflowHistory } from '../../checkers/workflow-history.ts';
 import { machineRecords } from '../../machine-records.ts';
 import type { Subject } from '../../subject.ts';
@@ -157,7 +157,7 @@ class DefinedWorkflowWorkload implements Workload {
     random: Random,
     call: SimulatedCall,
     then: (result: unknown) => void,
-    done?: (response: SimulatedAnswer) => void,
+    done?: (response: SimulatedResponse) => void,
   ): void {
     if (this.#isFinished) return;
     random.pick(world.clients).submit(call, (response) => {

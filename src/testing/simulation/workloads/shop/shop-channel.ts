@@ -5,7 +5,7 @@ import type {
   User,
 } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
-import type { SimulatedAnswer } from '../../calls.ts';
+import type { SimulatedResponse } from '../../calls.ts';
 import type { Submit } from '../workload.ts';
 
 /** Number of recent orders that are remembered as targets for later commands. */
@@ -51,7 +51,7 @@ export class ShopChannel {
   }
 
   #submit(submit: Submit, body: ShopCommand, done?: (result: ShopResult) => void): void {
-    submit({ kind: 'command', machine: 'shop', body }, (response: SimulatedAnswer) => {
+    submit({ kind: 'command', machine: 'shop', body }, (response: SimulatedResponse) => {
       if (response.kind !== 'ok') return;
       const result = response.result as ShopResult;
       if (result.kind === 'order') this.#see(result.order);

@@ -8,7 +8,7 @@ import { Inventory } from '../../../../../src/operations/backup/plan/inventory.t
 import { DiskStorage } from '../../../../../src/operations/backup/storage/disk-storage.ts';
 import {
   backupsIn,
-  folderTarget,
+  directoryTarget,
   keepLast,
   createScheduler,
   FastForwardClock,
@@ -73,7 +73,7 @@ test('without a private key, a plan prunes its own backups, encrypted or not, an
   const take = async ({ client }: typeof own, recipients: readonly string[]): Promise<string> => {
     const { scheduler, events } = createScheduler(
       client,
-      folderTarget(client, directory, recipients),
+      directoryTarget(client, directory, recipients),
       clock,
       {
         retention: keepLast(2),

@@ -9,7 +9,7 @@ import type { Applied, At, MachineEvent } from '../../../framework/machine.ts';
 import { isSettled } from '../money.ts';
 import { readOrder, removeOrder } from '../order-records.ts';
 import { removePaymentReferences } from '../payments.ts';
-import { isRefused, refuse, type Refused } from '../refusal.ts';
+import { isRefused, createRefusal, type Refused } from '../refusal.ts';
 import type { Order, ShopResult } from '../shop-types.ts';
 import { addArchiveFile, findArchiveFile, rangeOf, readArchiveSummary } from './archive-records.ts';
 import { archivedMessage, isInRange } from './archive-requests.ts';
@@ -21,7 +21,7 @@ export function archiveOrders(records: Records, command: ArchiveCommand, at: At)
   const known = findArchiveFile(records, fileId);
   if (known?.sha256 === sha256) return { result: { kind: 'archived', file: known }, events: [] };
   if (known !== undefined)
-    return refuse('key-reused', `archive file ${fileId} was recorded with another checksum`);
+    return createRefusal('key-reused', `archive file ${fileId} was recorded with another checksum`);
   const orders = readVersions(records, command.orders);
   if (isRefused(orders)) return orders;
   for (const order of orders) {
@@ -43,8 +43,8 @@ export function archiveOrders(records: Records, command: ArchiveCommand, at: At)
 /** Refuses a command for an order that is not in the store, and says so if orders of its age were archived. */
 export function unknownOrder(records: ReadRecords, orderId: number): Refused {
   if (!isInRange(readArchiveSummary(records).orderIds, orderId))
-    return refuse('unknown-order', `there is no order ${orderId}`);
-  return refuse('unknown-order', archivedMessage(orderId), { archived: true });
+    return createRefusal('unknown-order', `there is no order ${orderId}`);
+  return createRefusal('unknown-order', archivedMessage(orderId), { archived: true });
 }
 
 /** Reads the orders, provided that each is settled and exactly as the file holds it. */
@@ -54,9 +54,9 @@ function readVersions(records: ReadRecords, versions: readonly OrderVersion[]): 
     const order = readOrder(records, orderId);
     if (order === undefined) return createMissingRefusal(records, versions, orderId);
     if ((order.modRevision ?? 0) !== modRevision)
-      return refuse('changed', `order ${orderId} has changed since revision ${modRevision}`);
+      return createRefusal('changed', `order ${orderId} has changed since revision ${modRevision}`);
     if (!isSettled(order))
-      return refuse('not-settled', `order ${orderId} is open, or has an open payment or refund`);
+      return createRefusal('not-settled', `order ${orderId} is open, or has an open payment or refund`);
     orders.set(orderId, order);
   }
   return [...orders.values()];
@@ -73,7 +73,7 @@ function createMissingRefusal(
     ({ orderId }) => orderId <= unlistedOrderId && readOrder(records, orderId) === undefined,
   );
   if (mayBeUnlisted) return unknownOrder(records, missingId);
-  return refuse('changed', `order ${missingId} is not in the store`);
+  return createRefusal('changed', `order ${missingId} is not in the store`);
 }
 
 /** The event holds only ids, so that the history does not store the deleted order again. */

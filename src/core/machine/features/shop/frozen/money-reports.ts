@@ -18,7 +18,7 @@ import {
 import { heldMinor, owedMinor, paymentsOf, withPaymentStatus } from '../money.ts';
 import { unchanged } from '../order-change.ts';
 import { restockLines } from '../order-lines.ts';
-import { isRefused, refuse, type Refused } from '../refusal.ts';
+import { isRefused, createRefusal, type Refused } from '../refusal.ts';
 import { ORDER_PAYMENTS_MAX } from '../shop-limits.ts';
 import type { Order, OrderCommand, Payment, Refund, ShopResult } from '../shop-types.ts';
 
@@ -35,23 +35,26 @@ export function recordPayment(
   const key = paymentKey(command);
   const owner = records.get<number>(key) ?? order.orderId;
   const name = `payment ${reference} of ${provider}`;
-  if (owner !== order.orderId) return refuse('payment-taken', `${name} belongs to order ${owner}`);
+  if (owner !== order.orderId) return createRefusal('payment-taken', `${name} belongs to order ${owner}`);
   const payments = paymentsOf(order);
   const existing = payments.find((each) => each.provider === provider && each.reference === reference);
   // Providers may send their reports out of order, so a late authorisation must not change a recorded payment.
   if (existing !== undefined && state === 'authorised') return unchanged(order);
   if (existing?.state === state) {
     if (existing.amountMinor === amountMinor) return unchanged(order);
-    return refuse('payment-taken', `${name} was recorded with ${existing.amountMinor}`);
+    return createRefusal('payment-taken', `${name} was recorded with ${existing.amountMinor}`);
   }
   if (existing !== undefined && existing.state !== 'authorised')
-    return refuse('payment-state', `${name} is ${existing.state}`);
+    return createRefusal('payment-state', `${name} is ${existing.state}`);
   if (existing === undefined && payments.length >= ORDER_PAYMENTS_MAX)
-    return refuse('order-limit', `an order has at most ${ORDER_PAYMENTS_MAX} payments`);
+    return createRefusal('order-limit', `an order has at most ${ORDER_PAYMENTS_MAX} payments`);
   const others = payments.filter((each) => each !== existing);
   const sumMinor = others.reduce((sum, each) => sum + each.amountMinor, amountMinor);
   if (!Number.isSafeInteger(sumMinor))
-    return refuse('order-limit', `the payments of an order come to at most ${Number.MAX_SAFE_INTEGER}`);
+    return createRefusal(
+      'order-limit',
+      `the payments of an order come to at most ${Number.MAX_SAFE_INTEGER}`,
+    );
   const payment: Payment = { provider, reference, amountMinor, state, recordedWallMs: at.wallMs };
   records.put(key, order.orderId);
   const offset = state === 'captured' ? offsetRefunds(order, amountMinor) : order;
@@ -99,9 +102,9 @@ function newRefund(order: Order, report: CommandOf<'refund-order'>, at: At): Ref
   const { amountMinor, reason, reference, pending = false } = report;
   const { refunds = [], refundDueMinor = 0 } = order;
   const held = heldMinor(order);
-  if (amountMinor > held) return refuse('refund-limit', `order ${order.orderId} holds only ${held}`);
+  if (amountMinor > held) return createRefusal('refund-limit', `order ${order.orderId} holds only ${held}`);
   if (refunds.length >= ORDER_PAYMENTS_MAX)
-    return refuse('order-limit', `an order has at most ${ORDER_PAYMENTS_MAX} refunds`);
+    return createRefusal('order-limit', `an order has at most ${ORDER_PAYMENTS_MAX} refunds`);
   return {
     refundId: refunds.length + 1,
     amountMinor,
@@ -118,10 +121,10 @@ function newRefund(order: Order, report: CommandOf<'refund-order'>, at: At): Ref
 function updatedRefund(existing: Refund, report: CommandOf<'refund-order'>, at: At): Refund | Refused {
   const { amountMinor, reason, reference, pending = false } = report;
   if (amountMinor !== existing.amountMinor)
-    return refuse('payment-taken', `refund ${reference} was recorded with ${existing.amountMinor}`);
+    return createRefusal('payment-taken', `refund ${reference} was recorded with ${existing.amountMinor}`);
   const refund = existing.reason === undefined && reason !== undefined ? { ...existing, reason } : existing;
   if (pending || existing.state === 'done') return refund;
-  if (existing.state === 'failed') return refuse('payment-state', `refund ${reference} is failed`);
+  if (existing.state === 'failed') return createRefusal('payment-state', `refund ${reference} is failed`);
   return { ...refund, state: 'done', recordedWallMs: at.wallMs };
 }
 
@@ -135,10 +138,11 @@ export function settleRefund(
   const { refunds = [] } = order;
   const refund = refunds[refundId - 1];
   if (refund === undefined)
-    return refuse('unknown-refund', `order ${order.orderId} has no refund ${refundId}`);
+    return createRefusal('unknown-refund', `order ${order.orderId} has no refund ${refundId}`);
   const state = succeeded ? 'done' : 'failed';
   if (refund.state === state) return unchanged(order);
-  if (refund.state !== 'pending') return refuse('payment-state', `refund ${refundId} is ${refund.state}`);
+  if (refund.state !== 'pending')
+    return createRefusal('payment-state', `refund ${refundId} is ${refund.state}`);
   const settledRefunds = refunds.with(refundId - 1, { ...refund, state, recordedWallMs: at.wallMs });
   // A failed refund leaves its amount with the shop, so the order may now be fully paid.
   const after = withPaymentStatus({ ...order, refunds: settledRefunds }, at);
