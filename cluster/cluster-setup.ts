@@ -22,7 +22,7 @@ export interface NewClusterOptions extends LocalClusterOptions {
   readonly size: number;
   readonly firstPort: number;
   /** Addresses of the nodes; by default they use consecutive free ports. */
-  readonly places?: readonly LocalNodeAddress[];
+  readonly addresses?: readonly LocalNodeAddress[];
 }
 
 /** Reads the file of an existing cluster, and stores new node flags in it. Throws ClusterError `no-cluster`. */
@@ -48,7 +48,7 @@ export async function createClusterFile(
     throw new ClusterError('bad-request', `${options.path} already contains a cluster; choose another --dir`);
   }
   const ids = Array.from({ length: options.size }, (_, at) => at + 1);
-  const nodes = options.places ?? (await allocateAddresses(options.firstPort, ids));
+  const nodes = options.addresses ?? (await allocateAddresses(options.firstPort, ids));
   const { nodeFlags = [] } = options;
   return directory.write({ clusterId: randomUUID(), nodes, nodeFlags });
 }

@@ -13,7 +13,7 @@ export interface JoinOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
   /** Address of the node; by default it uses the next free port. */
-  readonly place?: Omit<LocalNodeAddress, 'id'>;
+  readonly nodeAddress?: Omit<LocalNodeAddress, 'id'>;
   /** A join with the same incarnation as an interrupted one gets the same id. */
   readonly incarnation?: string;
   /** Called with the id of the node before anything is written to the node's directory. */
@@ -28,7 +28,7 @@ export interface JoinOptions {
  */
 export async function joinNode(cluster: LocalCluster, options: JoinOptions): Promise<NodeId> {
   const { wantsVote, replaces, timeoutMs, signal, incarnation = generateIncarnation() } = options;
-  const nodeAddress = options.place ?? { address: `127.0.0.1:${await cluster.freePort()}` };
+  const nodeAddress = options.nodeAddress ?? { address: `127.0.0.1:${await cluster.freePort()}` };
   const { address } = nodeAddress;
   await using client = connectLocal(cluster, timeoutMs);
   const granted = await client.members.join({ address, incarnation, replaces }, signal && { signal });

@@ -102,7 +102,7 @@ async function measure(
     const found = await offer(put, {
       perSecond: factor * taken,
       durationMs: loadMs,
-      unansweredMax: pendingMax,
+      pendingMax,
     });
     for (const [name, value] of Object.entries(found)) measurements[`${name}${factor}x`] = value;
   }

@@ -9,8 +9,8 @@ export interface Frame {
    * Source location, such as `src/core/raft/raft.ts:12`, `npm ws` or `node:net`; for V8's internal work, the same as
    * the name.
    */
-  readonly place: string;
-  readonly folder: string;
+  readonly location: string;
+  readonly directory: string;
   /** Time spent in the function and its callees. */
   readonly totalUs: number;
   /** Time in the function itself. */
@@ -101,15 +101,15 @@ export function sourceLocationOf(
   name: string,
   url: string,
   line: number,
-): Pick<Frame, 'name' | 'place' | 'folder'> {
-  if (url === '') return { name, place: name, folder: V8_ITSELF.has(name) ? name : 'native' };
-  if (url.startsWith('node:')) return { name, place: url, folder: 'node' };
+): Pick<Frame, 'name' | 'location' | 'directory'> {
+  if (url === '') return { name, location: name, directory: V8_ITSELF.has(name) ? name : 'native' };
+  if (url.startsWith('node:')) return { name, location: url, directory: 'node' };
   const library = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1];
-  if (library !== undefined) return { name, place: `npm ${library}`, folder: `npm ${library}` };
+  if (library !== undefined) return { name, location: `npm ${library}`, directory: `npm ${library}` };
   const file = /\/dist\/(.+)\.js$/.exec(url)?.[1];
-  if (file === undefined) return { name, place: url, folder: 'elsewhere' };
+  if (file === undefined) return { name, location: url, directory: 'elsewhere' };
   const [directory = file] = /^(?:src\/(?:core\/|lib\/)?)?[^/]+/.exec(file) ?? [];
-  return { name, place: `${file}.ts:${line + 1}`, folder: directory };
+  return { name, location: `${file}.ts:${line + 1}`, directory };
 }
 
 function sum(values: readonly number[]): number {

@@ -42,7 +42,7 @@ export function flameGraph(title: string, tree: Frame): string {
   const elements = [
     `<text x="${MARGIN}" y="22" font-size="15" font-weight="bold">${escaped(title)}</text>`,
     ...legend([...colours]),
-    ...boxes.map((box) => draw(box, tree, colours.get(box.frame.folder) ?? OTHERS)),
+    ...boxes.map((box) => draw(box, tree, colours.get(box.frame.directory) ?? OTHERS)),
   ];
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" font-family="ui-monospace, Menlo, monospace" font-size="10.5">
 <style>g:hover > rect { stroke: black }</style>
@@ -74,7 +74,8 @@ function layOut(tree: Frame): readonly Box[] {
 /** Assigns a colour to each directory of src and each npm package, in order of time spent. The rest share one colour. */
 function coloursOf(boxes: readonly Box[]): ReadonlyMap<string, string> {
   const weights = new Map<string, number>();
-  for (const { frame } of boxes) weights.set(frame.folder, (weights.get(frame.folder) ?? 0) + frame.selfUs);
+  for (const { frame } of boxes)
+    weights.set(frame.directory, (weights.get(frame.directory) ?? 0) + frame.selfUs);
   const directories = [...weights]
     .toSorted(([, one], [, other]) => other - one)
     .map(([directory]) => directory);
@@ -88,7 +89,7 @@ function coloursOf(boxes: readonly Box[]): ReadonlyMap<string, string> {
 function draw({ frame, x, width, depth }: Box, tree: Frame, colour: string): string {
   const y = HEAD + depth * ROW;
   const part = (us: number): string => `${((us * 100) / tree.totalUs).toFixed(1)} %`;
-  const about = `${frame.name}\n${frame.place}\n${part(frame.totalUs)} of the busy time, ${part(frame.selfUs)} self time`;
+  const about = `${frame.name}\n${frame.location}\n${part(frame.totalUs)} of the busy time, ${part(frame.selfUs)} self time`;
   const characters = Math.floor((width - 6) / CHARACTER);
   const name = frame.name.length > characters ? `${frame.name.slice(0, characters - 1)}…` : frame.name;
   const label = characters < 3 ? '' : `<text x="${fixed(x + 3)}" y="${y + 12}">${escaped(name)}</text>`;

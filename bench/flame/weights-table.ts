@@ -15,17 +15,17 @@ export function weightsTable(name: string, profile: Profiler.Profile): string {
     block('FILE', weigh(tree, fileOf).slice(0, FILES), tree),
     block(
       'FOLDER',
-      weigh(tree, ({ folder }) => folder),
+      weigh(tree, ({ directory: folder }) => folder),
       tree,
     ),
   ].join('\n\n');
 }
 
-function functionOf({ name, place }: Frame): string {
+function functionOf({ name, location: place }: Frame): string {
   return place === name ? name : `${name}  ${place}`;
 }
 
-function fileOf({ place }: Frame): string {
+function fileOf({ location: place }: Frame): string {
   return place.replace(/(\.ts):\d+$/, '$1');
 }
 

@@ -8,7 +8,7 @@ export interface OpenLoadOptions {
   readonly perSecond: number;
   readonly durationMs: number;
   /** Maximum number of calls in flight. Further calls fail immediately without being sent. */
-  readonly unansweredMax: number;
+  readonly pendingMax: number;
   readonly onError?: (error: unknown) => void;
 }
 
@@ -29,15 +29,15 @@ export interface OpenLoadResult {
  */
 export async function runOpenLoad(
   operation: (sequence: number) => Promise<void>,
-  { perSecond, durationMs, unansweredMax: pendingMax, onError }: OpenLoadOptions,
+  { perSecond, durationMs, pendingMax, onError }: OpenLoadOptions,
   clock: Clock = SYSTEM_CLOCK,
 ): Promise<OpenLoadResult> {
   const latencies = new Latencies();
   const offered = Math.round((perSecond * durationMs) / 1000);
   const endMs = clock.nowMs() + durationMs;
-  const calls = { unanswered: 0, acknowledged: 0, late: 0, failed: 0 };
+  const calls = { pending: 0, acknowledged: 0, late: 0, failed: 0 };
   const call = async (sequence: number, dueMs: number): Promise<void> => {
-    calls.unanswered++;
+    calls.pending++;
     try {
       await operation(sequence);
       const nowMs = clock.nowMs();
@@ -48,15 +48,15 @@ export async function runOpenLoad(
       onError?.(error);
       calls.failed++;
     } finally {
-      calls.unanswered--;
+      calls.pending--;
     }
   };
   const start = (sequence: number, dueMs: number): void => {
-    if (calls.unanswered < pendingMax) void call(sequence, dueMs);
+    if (calls.pending < pendingMax) void call(sequence, dueMs);
     else calls.failed++;
   };
-  await startAtRate(start, { perSecond, isOver: (sequence) => sequence === offered }, clock);
-  while (calls.unanswered > 0) await clock.sleep(POLL_MS);
+  await startAtRate(start, { perSecond, isFinished: (sequence) => sequence === offered }, clock);
+  while (calls.pending > 0) await clock.sleep(POLL_MS);
   const { acknowledged, late, failed } = calls;
   return { acknowledged, late, failed, p99Ms: latencies.percentiles.p99Ms };
 }

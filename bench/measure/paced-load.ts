@@ -30,7 +30,7 @@ export async function runPaced(
       });
     pending.add(ended);
   };
-  await startAtRate(start, { perSecond, isOver: isFinished });
+  await startAtRate(start, { perSecond, isFinished });
   await Promise.all(pending);
   return { operations, failures, ...latencies.percentiles };
 }

@@ -33,7 +33,7 @@ export async function replaceFollower<Result>(
   const fresh = await joinNode(cluster, {
     wantsVote: true,
     replaces: lost,
-    place: nodeAddress,
+    nodeAddress,
     timeoutMs: JOIN_MS,
   });
   const result = await whileCatchingUp(() => hasCaughtUp(target, leader, fresh));

@@ -6,7 +6,7 @@ const EARLY_MS = 0.5;
 export interface Rate {
   readonly perSecond: number;
   /** Whether the load stops before the operation with this sequence number. */
-  readonly isOver: (sequence: number) => boolean;
+  readonly isFinished: (sequence: number) => boolean;
 }
 
 /**
@@ -15,7 +15,7 @@ export interface Rate {
  */
 export async function startAtRate(
   start: (sequence: number, dueMs: number) => void,
-  { perSecond, isOver: isFinished }: Rate,
+  { perSecond, isFinished }: Rate,
   clock: Clock = SYSTEM_CLOCK,
 ): Promise<void> {
   const startMs = clock.nowMs();

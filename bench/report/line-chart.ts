@@ -14,20 +14,20 @@ export interface ChartLine extends LegendEntry {
 /** An axis from 0 to its last tick mark. */
 export interface ChartAxis {
   readonly title: string;
-  readonly marks: readonly number[];
+  readonly ticks: readonly number[];
 }
 
 /** Draws lines as SVG, on linear scales. Later lines cover earlier ones. */
 export function lineChart(title: string, x: ChartAxis, y: ChartAxis, lines: readonly ChartLine[]): string {
-  const across = (value: number): number => LEFT + (value / (x.marks.at(-1) ?? 1)) * (RIGHT - LEFT);
-  const up = (value: number): number => BOTTOM - (value / (y.marks.at(-1) ?? 1)) * (BOTTOM - TOP);
+  const across = (value: number): number => LEFT + (value / (x.ticks.at(-1) ?? 1)) * (RIGHT - LEFT);
+  const up = (value: number): number => BOTTOM - (value / (y.ticks.at(-1) ?? 1)) * (BOTTOM - TOP);
   const middleX = (LEFT + RIGHT) / 2;
   const middleY = (TOP + BOTTOM) / 2;
   return chartFrame({ title, width: WIDTH, height: HEIGHT, legend: lines }, [
-    ...y.marks.map((tick) => gridLine([LEFT, up(tick)], [RIGHT, up(tick)])),
-    ...y.marks.map((tick) => `<text x="${LEFT - 8}" y="${up(tick) + 4}" text-anchor="end">${tick}</text>`),
-    ...x.marks.map((tick) => gridLine([across(tick), TOP], [across(tick), BOTTOM])),
-    ...x.marks.map(
+    ...y.ticks.map((tick) => gridLine([LEFT, up(tick)], [RIGHT, up(tick)])),
+    ...y.ticks.map((tick) => `<text x="${LEFT - 8}" y="${up(tick) + 4}" text-anchor="end">${tick}</text>`),
+    ...x.ticks.map((tick) => gridLine([across(tick), TOP], [across(tick), BOTTOM])),
+    ...x.ticks.map(
       (tick) => `<text x="${across(tick)}" y="${BOTTOM + 18}" text-anchor="middle">${tick}</text>`,
     ),
     `<text x="${middleX}" y="${BOTTOM + 42}" text-anchor="middle">${x.title}</text>`,

@@ -30,8 +30,8 @@ export function overloadChart(results: readonly BenchmarkResult[]): string | und
   );
   return lineChart(
     'Puts acknowledged under overload',
-    { title: "offered load, as a multiple of the store's capacity", marks: [0, ...OVERLOAD_FACTORS] },
-    { title: 'acknowledged load, as the same multiple', marks: ticks },
+    { title: "offered load, as a multiple of the store's capacity", ticks: [0, ...OVERLOAD_FACTORS] },
+    { title: 'acknowledged load, as the same multiple', ticks },
     lines,
   );
 }

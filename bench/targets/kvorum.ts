@@ -95,7 +95,7 @@ export class KvorumTarget
     const nodes = { path, size, firstPort, nodeFlags, environment: () => environment };
     const proxy = rttMs > 0 ? new DelayingProxy(rttMs) : undefined;
     const addresses = proxy && (await proxiedNodes(proxy, firstPort, size));
-    const cluster = await LocalCluster.create({ ...nodes, ...(addresses && { places: addresses }) });
+    const cluster = await LocalCluster.create({ ...nodes, ...(addresses && { addresses }) });
     cluster.program = program;
     return new KvorumTarget(cluster, proxy, options);
   }

@@ -33,7 +33,7 @@ interface ProxyConfigInput {
 interface ProxyLauncher {
   readonly program: string;
   /** @param kvorumPath - path of `kvorum.js` */
-  readonly words: (file: string, kvorumPath: string) => readonly string[];
+  readonly args: (file: string, kvorumPath: string) => readonly string[];
   readonly extension: string;
   readonly settings: (input: ProxyConfigInput) => string;
 }
@@ -82,7 +82,7 @@ export class ProxyTarget implements Target {
   }
 
   async start(): Promise<void> {
-    const { program, words: args, extension, settings } = PROXY_LAUNCHERS[this.name];
+    const { program, args, extension, settings } = PROXY_LAUNCHERS[this.name];
     const directory = await mkdtemp(join(tmpdir(), 'kvorum-bench-proxy-'));
     this.#directory = directory;
     const file = join(directory, `settings.${extension}`);
@@ -175,7 +175,7 @@ const PASS_BY_NGINX = `
 const PROXY_LAUNCHERS: Readonly<Record<ProxyName, ProxyLauncher>> = {
   kvorum: {
     program: process.execPath,
-    words: (file, own) => [own, 'gateway', 'start', '--settings', file],
+    args: (file, own) => [own, 'gateway', 'start', '--settings', file],
     extension: 'json',
     settings: ({ service, task }) =>
       JSON.stringify({
@@ -188,7 +188,7 @@ const PROXY_LAUNCHERS: Readonly<Record<ProxyName, ProxyLauncher>> = {
   },
   nginx: {
     program: 'nginx',
-    words: (file) => ['-c', file],
+    args: (file) => ['-c', file],
     extension: 'conf',
     settings: ({ port, service, directory, task }) => `
       daemon off;
@@ -210,7 +210,7 @@ const PROXY_LAUNCHERS: Readonly<Record<ProxyName, ProxyLauncher>> = {
   },
   haproxy: {
     program: 'haproxy',
-    words: (file) => ['-f', file],
+    args: (file) => ['-f', file],
     extension: 'cfg',
     settings: ({ port, service, directory, task }) => `
 global

@@ -13,7 +13,7 @@ export async function inspectCluster({
 }: Pick<CliContext, 'client' | 'call'>): Promise<ClusterState> {
   const reports = await client.statusAll(call);
   const state = evaluateCluster({ reports });
-  if (state.answering === 0) return state;
+  if (state.respondingCount === 0) return state;
   const timeoutMs = Math.min(call.timeoutMs, MEMBERS_TIMEOUT_MS);
   const read = (consistency: 'linearizable' | 'stale'): Promise<MemberList | undefined> =>
     client.members.list({ ...call, timeoutMs, consistency }).catch(() => undefined);
@@ -22,7 +22,7 @@ export async function inspectCluster({
 }
 
 /** @throws StoreError if no node reports its status, and at least one rejects the request */
-export function requireAccess({ answering: respondingCount, fault }: ClusterState): void {
+export function requireAccess({ respondingCount, fault }: ClusterState): void {
   if (respondingCount === 0 && fault !== undefined && fault.code !== 'UNREACHABLE') throw fault;
 }
 

@@ -28,7 +28,7 @@ export class ProgramHealth {
   readonly #options: HealthOptions;
   #consecutiveFailures = 0;
   /** Why the last health check failed; undefined if it passed. */
-  fault: string | undefined;
+  problem: string | undefined;
 
   constructor(options: HealthOptions) {
     this.#options = options;
@@ -56,7 +56,7 @@ export class ProgramHealth {
 
   async check(): Promise<boolean> {
     const problem = await this.#findProblem();
-    this.fault = problem;
+    this.problem = problem;
     this.#consecutiveFailures = problem === undefined ? 0 : this.#consecutiveFailures + 1;
     if (problem !== undefined && this.#consecutiveFailures === FAILURES_BEFORE_WARNING)
       this.#options.onFault(problem);

@@ -32,7 +32,7 @@ export class RestartAlarm {
   }
 
   /** @param status - exit status of the process */
-  ended(status: number): void {
+  recordExit(status: number): void {
     clearTimeout(this.#timer);
     this.#exits++;
     if (this.#exits < EXITS_MIN) return;

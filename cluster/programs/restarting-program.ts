@@ -50,7 +50,7 @@ export class RestartingProgram {
     };
     const onPause = ({ status }: RunEnd, pauseMs: number): void => {
       onEnd?.();
-      alarm.ended(status);
+      alarm.recordExit(status);
       notify(`${title} exited with status ${status}, and restarts in ${pauseMs / 1_000} s`);
     };
     try {

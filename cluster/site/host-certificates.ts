@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { replaceFile } from '../../src/lib/files/atomic-file.ts';
-import { makeFolder } from '../../src/lib/files/persist-file.ts';
+import { makeDirectory } from '../../src/lib/files/persist-file.ts';
 import { readSecret } from '../../src/lib/files/read-secret.ts';
 import { certificateProblem, problemOfHost } from '../../src/lib/tls/certificate-problem.ts';
 import {
@@ -25,7 +25,7 @@ export interface HostCertificates {
   readonly ca: string;
   readonly caKey: string;
   /** Directory of the certificates. Each file also holds the private key, so that both change atomically. */
-  readonly folder: string;
+  readonly directory: string;
   /** Names and addresses under which clients reach this host's processes. */
   readonly hosts: readonly string[];
   /** Users of services, each of which gets a client certificate. */
@@ -61,11 +61,11 @@ export function trustedFile(directory: string): string {
  * @throws StoreError CONFIG_INVALID if the CA files cannot be used
  */
 export async function renewCertificates(
-  { ca, caKey, folder: directory, hosts, users = [], trusted }: HostCertificates,
+  { ca, caKey, directory, hosts, users = [], trusted }: HostCertificates,
   nowMs: number = Date.now(),
 ): Promise<void> {
   const authority = await readAuthority(ca, caKey);
-  makeFolder(directory, 0o700);
+  makeDirectory(directory, 0o700);
   const authorities = [...readCertificates(await readFile(ca), ca), ...(await readTrusted(trusted))].join('');
   // Write only on change, so that a full disk does not prevent a site from starting.
   if ((await readFile(trustedFile(directory), 'utf8').catch(() => '')) !== authorities)

@@ -38,10 +38,10 @@ export function connectToSite({ site, certificates, programs }: LoadedSite): Cli
   const endpoints = nodes.length > 0 ? nodes : (setting('endpoints') ?? local?.texts[0]);
   const path = (name: string): string | undefined => {
     const value = Object.entries(site.fields).find(([each]) => plainName(each) === name)?.[1];
-    return typeof value === 'string' ? resolve(site.folder, value) : undefined;
+    return typeof value === 'string' ? resolve(site.directory, value) : undefined;
   };
   const tokenFile = path('token-file');
-  const made = certificates && tokenFile === undefined ? programFile(certificates.folder) : '';
+  const made = certificates && tokenFile === undefined ? programFile(certificates.directory) : '';
   // The client certificate may be missing: `kvorum config check` may run on another host, or as a user who cannot see it.
   const own = existsSync(made) ? made : undefined;
   const [ca, cert = own, key = own] = ['ca', 'cert', 'key'].map(path);

@@ -17,10 +17,14 @@ export function planCertificates(
   site: SiteFile,
   top: TopFields,
   {
-    own: placement,
+    placement,
     dir,
-    faults: issues,
-  }: { readonly own: LocalPlacement | undefined; readonly dir: string; readonly faults: SettingsIssue[] },
+    issues,
+  }: {
+    readonly placement: LocalPlacement | undefined;
+    readonly dir: string;
+    readonly issues: SettingsIssue[];
+  },
 ): HostCertificates | undefined {
   const names = namesOf(top, issues);
   const ca = top.get('ca')?.value;
@@ -37,16 +41,16 @@ export function planCertificates(
     '127.0.0.1',
   ]);
   return {
-    ca: resolve(site.folder, ca),
-    caKey: resolve(site.folder, caKey.value),
-    folder: join(dir, 'certificates'),
+    ca: resolve(site.directory, ca),
+    caKey: resolve(site.directory, caKey.value),
+    directory: join(dir, 'certificates'),
     hosts: [...hosts],
   };
 }
 
 /** Returns the flags that make a process use this host's certificates, except where the configuration sets other ones. */
 export function certificateFields(
-  { folder: directory }: HostCertificates,
+  { directory }: HostCertificates,
   kind: ProgramKind,
   { fields, top }: { readonly fields: Fields; readonly top: TopFields },
 ): Readonly<Record<string, Derived>> {
@@ -70,7 +74,7 @@ export function certificateFields(
 export function userFields(
   certificates: HostCertificates | undefined,
   { fields, path }: { readonly fields: Fields; readonly path: FieldPath },
-  { users, faults: issues }: { readonly users: Set<string>; readonly faults: SettingsIssue[] },
+  { users, issues }: { readonly users: Set<string>; readonly issues: SettingsIssue[] },
 ): Readonly<Record<string, Derived | undefined>> {
   const field = Object.keys(fields).find((name) => plainName(name) === USER_FIELD);
   if (field === undefined) return {};
@@ -83,7 +87,7 @@ export function userFields(
     addIssue('needs the top-level field `ca-key`, to issue its certificate');
   else {
     users.add(user);
-    const file = { value: userFile(certificates.folder, user), from: USER_FIELD };
+    const file = { value: userFile(certificates.directory, user), from: USER_FIELD };
     return { cert: file, key: file, 'token-file': undefined };
   }
   return {};

@@ -21,7 +21,7 @@ import {
   USER_FIELD,
 } from './resolve-fields.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
-import { dataFolder, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
+import { dataDirectoryOf, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
 import { advertisedHost, readVariables, variablesOf } from './site-variables.ts';
 import type { PlannedProgram } from './supervised-program.ts';
 
@@ -35,7 +35,7 @@ export interface SitePlan {
   readonly programs: readonly PlannedProgram[];
   /** Certificates that this host issues for its processes; undefined if the configuration file has no `ca-key`. */
   readonly certificates: HostCertificates | undefined;
-  readonly faults: readonly SettingsIssue[];
+  readonly issues: readonly SettingsIssue[];
 }
 
 /** Top-level fields that are passed as flags to several processes. */
@@ -87,11 +87,11 @@ interface Planning extends SiteSources {
   readonly site: SiteFile;
   readonly top: TopFields;
   readonly nodes: readonly string[];
-  readonly own: LocalPlacement | undefined;
+  readonly placement: LocalPlacement | undefined;
   readonly certificates: HostCertificates | undefined;
   /** Users that the services on this host authenticate as. */
   readonly users: Set<string>;
-  readonly faults: SettingsIssue[];
+  readonly issues: SettingsIssue[];
 }
 
 /** Matches shell metacharacters, such as pipes, redirections, globs and substitutions. */
@@ -117,25 +117,25 @@ export async function planSite(
   const dir = top.get('dir');
   const dirFault = findPathError(dir?.value);
   if (dir !== undefined && dirFault !== undefined) issues.push({ path: [dir.name], detail: dirFault });
-  const made = planCertificates(site, top, { own: placement, dir: dataFolder(site), faults: issues });
+  const made = planCertificates(site, top, { placement, dir: dataDirectoryOf(site), issues });
   const variables: Record<string, string> = {
-    ...readVariables(site.folder, top.get('environment-file'), issues),
+    ...readVariables(site.directory, top.get('environment-file'), issues),
     ...variablesOf(top.get('environment'), [], issues),
   };
   const trusted = variables[EXTRA_CA_VARIABLE] ?? environment[EXTRA_CA_VARIABLE];
   const certificates = made && { ...made, trusted };
   // Make all processes trust the site's CA, so that gateways and services can verify the shop's certificates.
-  const shared = { ...variables, ...(made && { [EXTRA_CA_VARIABLE]: trustedFile(made.folder) }) };
+  const shared = { ...variables, ...(made && { [EXTRA_CA_VARIABLE]: trustedFile(made.directory) }) };
   const planning: Planning = {
     site,
     top,
     nodes,
-    own: placement,
+    placement,
     certificates,
     environment: { ...shared, ...environment },
     loadProgram,
     users: new Set(),
-    faults: issues,
+    issues,
   };
   const programs = [
     ...(await planNodes(planning)),
@@ -148,12 +148,12 @@ export async function planSite(
   return {
     programs,
     certificates: certificates && { ...certificates, users: [...planning.users] },
-    faults: issues,
+    issues,
   };
 }
 
 async function planNodes(planning: Planning): Promise<readonly PlannedProgram[]> {
-  const { top, nodes, own: placement } = planning;
+  const { top, nodes, placement } = planning;
   const fields = sectionOf(planning, 'node');
   // Each host runs a node, unless the file says `node: false`.
   if (fields === undefined && (top.has('node') || nodes.length === 0)) return [];
@@ -201,7 +201,7 @@ function derivedFields(planning: Planning, kind: ProgramKind): Section['derived'
 }
 
 async function planServices(planning: Planning): Promise<readonly PlannedProgram[]> {
-  const { top, faults: issues } = planning;
+  const { top, issues } = planning;
   const services = top.get('services');
   if (services === undefined) return [];
   if (!isRecord(services.value)) {
@@ -229,7 +229,7 @@ interface Section {
 }
 
 async function planProgram(
-  { site, top, nodes, own: placement, certificates, environment, loadProgram, faults: issues }: Planning,
+  { site, top, nodes, placement, certificates, environment, loadProgram, issues }: Planning,
   kind: ProgramKind,
   { name, fields, path, derived }: Section,
 ): Promise<PlannedProgram> {
@@ -253,11 +253,11 @@ async function planProgram(
     program,
     fields,
     path,
-    folder: site.folder,
+    directory: site.directory,
     derived: { ...clusterFields, ...shared, ...derived },
     environment: { ...environment, ...variables },
   });
-  issues.push(...resolved.faults);
+  issues.push(...resolved.issues);
   const words =
     program.argument === undefined
       ? []
@@ -273,7 +273,7 @@ async function planProgram(
     if (isRequired && !isSet(field)) issues.push({ path, detail: `needs a \`${field}\`` });
   if (kind === 'backups' && !isSet('to') && !isSet('pipe'))
     issues.push({ path, detail: 'needs a directory as `to`, or a command as `pipe`' });
-  else if (resolved.faults.length === 0) {
+  else if (resolved.issues.length === 0) {
     const detail = await program.findConflict?.(resolved.settings);
     if (detail !== undefined) issues.push({ path, detail });
   }
@@ -305,7 +305,7 @@ function argumentWords(value: unknown, path: FieldPath, issues: SettingsIssue[])
 }
 
 /** Returns the fields of a section; undefined if the file omits or disables it. */
-function sectionOf({ top, faults: issues }: Planning, name: ProgramKind): Fields | undefined {
+function sectionOf({ top, issues }: Planning, name: ProgramKind): Fields | undefined {
   const found = top.get(name);
   const isWanted = typeof found?.value === 'string' ? readYesNo(found.value) : undefined;
   if (found === undefined || isWanted === false) return undefined;
@@ -315,11 +315,7 @@ function sectionOf({ top, faults: issues }: Planning, name: ProgramKind): Fields
   return undefined;
 }
 
-function isHere(
-  { nodes, own: placement, faults: issues }: Planning,
-  fields: Fields,
-  path: FieldPath,
-): boolean {
+function isHere({ nodes, placement, issues }: Planning, fields: Fields, path: FieldPath): boolean {
   const on = onOf(fields);
   if (on === undefined) return true;
   if (nodes.length === 0) issues.push({ path: [...path, 'on'], detail: 'needs the top-level field `hosts`' });
@@ -327,7 +323,7 @@ function isHere(
 }
 
 /** Lists the local node first, because the etcd-compatible server is paired with its first endpoint. */
-function localNodeFirst({ nodes, own: placement }: Planning): Derived | undefined {
+function localNodeFirst({ nodes, placement }: Planning): Derived | undefined {
   const first = placement?.nodes[0];
   if (first === undefined) return undefined;
   return { value: [first, ...nodes.filter((node) => node !== first)], from: 'hosts' };
@@ -337,21 +333,21 @@ function localNodeFirst({ nodes, own: placement }: Planning): Derived | undefine
  * Returns the address for the Consul-compatible agent if this host is listed by IP address. For a host name, the agent
  * detects its address itself, because its DNS responses must contain IP addresses.
  */
-function localAddress({ own: placement }: Planning): Derived | undefined {
+function localAddress({ placement }: Planning): Derived | undefined {
   return placement === undefined || isIP(placement.host) === 0
     ? undefined
     : { value: placement.host, from: 'hosts' };
 }
 
 /** Returns the names under which clients reach this host, directly or through a gateway. */
-function hostNames({ top, own: placement }: Planning): Derived | undefined {
+function hostNames({ top, placement }: Planning): Derived | undefined {
   const value = [top.get('names')?.value ?? [], placement?.host ?? []].flat();
   return value.length === 0 ? undefined : { value, from: top.has('names') ? 'names' : 'hosts' };
 }
 
 /** Returns a path inside the data directory. */
 function derivedDir({ site }: Planning, name: string): Derived {
-  return { value: join(dataFolder(site), name), from: 'dir' };
+  return { value: join(dataDirectoryOf(site), name), from: 'dir' };
 }
 
 /**

@@ -4,7 +4,7 @@ import { isInCurlyQuotes } from '../../src/lib/text/is-in-curly-quotes.ts';
 export interface ReadEnvironment {
   readonly variables: Readonly<Record<string, string>>;
   /** Error messages with line numbers. They omit the variable's value, which may be a secret. */
-  readonly faults: readonly string[];
+  readonly errors: readonly string[];
 }
 
 /** A value as the process will receive it, or the reason why it is invalid. */
@@ -40,7 +40,7 @@ export function readEnvironment(text: string): ReadEnvironment {
     else variables[name] = value.text;
     at += value.further ?? 0;
   }
-  return { variables, faults: errors };
+  return { variables, errors };
 }
 
 /**

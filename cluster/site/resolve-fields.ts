@@ -66,14 +66,14 @@ export interface FieldSources {
   readonly fields: Fields;
   readonly path: FieldPath;
   /** Base directory for relative file names. */
-  readonly folder: string;
+  readonly directory: string;
   readonly derived: Readonly<Record<string, Derived | undefined>>;
   readonly environment: Environment;
 }
 
 export interface ResolvedFields {
   readonly settings: readonly Setting[];
-  readonly faults: readonly SettingsIssue[];
+  readonly issues: readonly SettingsIssue[];
 }
 
 /** Fields of a section that are not flags. */
@@ -100,7 +100,7 @@ export function resolveFields(sources: FieldSources): ResolvedFields {
       issues.push({ path: [...path, name], detail: `is not a field of this section; ${help}` });
   }
   const settings = program.fields.map((declared) => resolveSetting(declared, sources, issues));
-  return { settings, faults: issues };
+  return { settings, issues };
 }
 
 /** Suggests what to write instead of a field's name; undefined if the name is known. */
@@ -116,7 +116,7 @@ export function plainName(name: string): string {
 }
 
 function resolveSetting(declared: Field, sources: FieldSources, issues: SettingsIssue[]): Setting {
-  const { fields, path, folder: directory, derived, environment } = sources;
+  const { fields, path, directory, derived, environment } = sources;
   const { field, isPath, usual, isBoolean, variable } = declared;
   const common = { field, isPath, usual, isBoolean };
   const override = variable === undefined ? '' : (environment[variable] ?? '');

@@ -10,7 +10,7 @@ import { findLocalPlacement, namedPlacement, type LocalPlacement } from './local
 import { planSite, type SiteSources } from './plan-site.ts';
 import type { Origin, Setting } from './resolve-fields.ts';
 import { readSiteFile, siteError, type SiteFile } from './site-file.ts';
-import { dataFolder, hostsOf, topFields } from './site-hosts.ts';
+import { dataDirectoryOf, hostsOf, topFields } from './site-hosts.ts';
 import { isWorldReadable, worldReadableWarning } from './site-variables.ts';
 import type { PlannedProgram } from './supervised-program.ts';
 
@@ -55,8 +55,8 @@ export async function resolveSite(
   sources: SiteSources,
   { host, onWait, isForStart = false }: LoadOptions,
 ): Promise<LoadedSite> {
-  const { site, own: placement } = await findLocalHost(file, host, onWait);
-  const { programs, certificates, faults: issues } = await planSite(site, placement, sources);
+  const { site, placement } = await findLocalHost(file, host, onWait);
+  const { programs, certificates, issues } = await planSite(site, placement, sources);
   const files = programs
     .flatMap(({ settings }) => settings)
     .flatMap((setting) => fileErrors(host === undefined || isForStart ? setting : sharedPart(setting, site)));
@@ -104,7 +104,10 @@ export function namedFiles({ site, programs }: LoadedSite): readonly string[] {
     .flatMap((program) => program.settings)
     .filter(({ field, isPath, origin }) => isPath && fieldPathOf(field, origin) !== undefined);
   return [
-    ...new Set([...top.map((name) => resolve(site.folder, name)), ...settings.flatMap(({ texts }) => texts)]),
+    ...new Set([
+      ...top.map((name) => resolve(site.directory, name)),
+      ...settings.flatMap(({ texts }) => texts),
+    ]),
   ];
 }
 
@@ -126,16 +129,16 @@ async function findLocalHost(
   file: string,
   host: string | undefined,
   onWait: LoadOptions['onWait'],
-): Promise<{ readonly site: SiteFile; readonly own: LocalPlacement | undefined }> {
+): Promise<{ readonly site: SiteFile; readonly placement: LocalPlacement | undefined }> {
   let reported = '';
   return poll({ delayMs: RETRY_MS }, async () => {
     const site = await readSiteFile(file);
     const { nodes, others } = hostsOf(site);
-    if (host !== undefined) return { site, own: namedPlacement(host, nodes, others) };
-    if (nodes.length === 0) return { site, own: undefined };
+    if (host !== undefined) return { site, placement: namedPlacement(host, nodes, others) };
+    if (nodes.length === 0) return { site, placement: undefined };
     const machine = localHostInfo();
     const placement = await findLocalPlacement(nodes, others, machine);
-    if (placement !== undefined) return { site, own: placement };
+    if (placement !== undefined) return { site, placement };
     const reason = describeNoLocalHost([...nodes, ...others], machine);
     if (onWait === undefined)
       throw new StoreError('CONFIG_INVALID', reason, {
@@ -152,7 +155,7 @@ function describeNoLocalHost(hosts: readonly string[], { name, addresses }: Loca
 }
 
 /** Keeps the files that every host gets with the configuration's directory. Credentials may differ from host to host. */
-function sharedPart(setting: Setting, { folder: directory }: SiteFile): Setting {
+function sharedPart(setting: Setting, { directory }: SiteFile): Setting {
   const isShared = (path: string): boolean =>
     path.startsWith(directory + sep) && !CREDENTIAL_FIELD.test(setting.field);
   return { ...setting, texts: setting.texts.filter(isShared) };
@@ -177,12 +180,12 @@ function fileErrors({ field, texts, isPath, origin }: Setting): readonly Setting
 /** Whether the data directory is within the one that systemd creates for the unit's user at each start. */
 function isInStateDirectory(site: SiteFile, { environment }: SiteSources): boolean {
   const state = environment['STATE_DIRECTORY'];
-  return state !== undefined && (dataFolder(site) + sep).startsWith(state + sep);
+  return state !== undefined && (dataDirectoryOf(site) + sep).startsWith(state + sep);
 }
 
 /** Checks that this user can write to the data directory, or create it. */
 function dataDirectoryErrors(site: SiteFile): readonly SettingsIssue[] {
-  const directory = dataFolder(site);
+  const directory = dataDirectoryOf(site);
   let existing = directory;
   while (!existsSync(existing)) existing = dirname(existing);
   try {

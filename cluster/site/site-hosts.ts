@@ -43,14 +43,14 @@ export function topFields({ fields }: SiteFile): TopFields {
 }
 
 /** Returns the data directory: `data` beside the file, unless `dir` names another directory. */
-export function dataFolder(site: SiteFile): string {
+export function dataDirectoryOf(site: SiteFile): string {
   const dir = topFields(site).get('dir')?.value;
-  return resolve(site.folder, typeof dir === 'string' ? dir : 'data');
+  return resolve(site.directory, typeof dir === 'string' ? dir : 'data');
 }
 
 /** Returns the directory in which `kvorum up` stores the logs of its processes. */
-export function logsFolder(site: SiteFile): string {
-  return join(dataFolder(site), 'logs');
+export function logsDirectoryOf(site: SiteFile): string {
+  return join(dataDirectoryOf(site), 'logs');
 }
 
 /** Parses the field `hosts` into `host:port` entries, skipping invalid items. */

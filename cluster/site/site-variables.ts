@@ -37,7 +37,7 @@ export function readVariables(
   const path = resolve(directory, String(field.value));
   try {
     if (isWorldReadable(path)) issues.push({ path: [field.name], detail: worldReadableWarning(path) });
-    const { variables, faults: wrong } = readEnvironment(textOf(readFileSync(path), path));
+    const { variables, errors: wrong } = readEnvironment(textOf(readFileSync(path), path));
     for (const detail of wrong) issues.push({ path: [field.name], detail: `${basename(path)}, ${detail}` });
     return variables;
   } catch (error) {

@@ -110,7 +110,7 @@ export interface HttpConnection {
   /** Whether the socket should stop reading, because too much received data is unconsumed. */
   readonly isFull: boolean;
   /** Whether the socket should be closed after `output` is written. */
-  readonly isOver: boolean;
+  readonly isFinished: boolean;
   /**
    * Lingering close: whether the peer may still be sending although this side has finished. Closing the socket
    * immediately could make the peer lose the last response. So the socket's owner half-closes the socket, and keeps
@@ -130,7 +130,7 @@ export interface HttpConnection {
    * Reports that the peer has half-closed the connection: it sends no more, but may still read. If this method is not
    * implemented, the socket's owner calls `closed` instead.
    */
-  ended?(): void;
+  halfClosed?(): void;
   /** Reports that the socket has closed. */
   closed(): void;
   /** Reports that about a second has passed since the last call. This drives all timeouts, as this module has no clock. */

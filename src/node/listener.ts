@@ -201,7 +201,7 @@ export class Listener {
 
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     this.#awaitingRequest.delete(request.socket);
-    const refused = this.#options.tls?.refuse(request.socket, { isPeer: false });
+    const refused = this.#options.tls?.checkConnection(request.socket, { isPeer: false });
     if (refused === undefined) return this.#route(request, response);
     const errorResponse = refusal(refused.status, refused.code, refused.message);
     respond(
@@ -249,7 +249,7 @@ export class Listener {
         code: 'SHUTTING_DOWN',
         message: 'this node is shutting down',
       });
-    const refusal = tls?.refuse(request.socket, { isPeer: path === '/peer' });
+    const refusal = tls?.checkConnection(request.socket, { isPeer: path === '/peer' });
     if (refusal !== undefined) return this.#refuseAccess(request, socket, refusal);
     if (origin !== undefined && (path !== '/client' || !originsAllowed.includes(origin))) {
       const message = 'web pages of this origin may not connect';

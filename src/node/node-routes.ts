@@ -44,7 +44,7 @@ export function nodeRoutes(dependencies: NodeRoutesDependencies): readonly HttpR
       path: '/ready',
       methods: READ,
       access: { kind: 'public', reason: 'load balancers have no credentials' },
-      answer: () => readiness(notReady()),
+      handle: () => readiness(notReady()),
     },
     jsonRoute('/status', 'status', status),
     jsonRoute('/stages', 'metrics', () => metrics.stages.report()),
@@ -70,7 +70,7 @@ function jsonRoute(path: string, part: string, read: () => unknown): HttpRoute {
     path,
     methods: READ,
     access: { kind: 'permission', may: 'read', part },
-    answer: () => ({ status: 200, body: read() }),
+    handle: () => ({ status: 200, body: read() }),
   };
 }
 
@@ -87,6 +87,6 @@ function webSocketRoute(path: string): HttpRoute {
     path,
     methods: METHODS,
     access: { kind: 'public', reason: 'it only asks for an upgrade' },
-    answer: () => ({ ...response, headers }),
+    handle: () => ({ ...response, headers }),
   };
 }

@@ -57,13 +57,13 @@ export class NodeShutdown {
   }
 
   /** Whether the node has stopped serving. */
-  get isOver(): boolean {
+  get isStopped(): boolean {
     return this.#reason !== undefined;
   }
 
   /** Graceful shutdown: transfers the leadership, completes in-flight requests, and closes the node. */
   async stop(): Promise<void> {
-    if (!this.#isLeaving && !this.isOver) {
+    if (!this.#isLeaving && !this.isStopped) {
       this.#isLeaving = true;
       this.#dependencies.log.info('stopping');
       await this.#transferLeadership();
@@ -75,7 +75,7 @@ export class NodeShutdown {
   /** Stops the node immediately after a fatal error. */
   fail(reason: Extract<StopReason, { kind: 'failed' }>): void {
     if (this.#reason?.kind === 'failed' || this.#hasGivenUp) return;
-    const isFirst = !this.isOver;
+    const isFirst = !this.isStopped;
     this.#reason = reason;
     const { log } = this.#dependencies;
     if (isReload(reason)) log.warn('reloading', { message: reason.message });
@@ -86,14 +86,14 @@ export class NodeShutdown {
 
   /** Stops a node that the cluster has removed. A marker in the node's directory prevents the node from starting again. */
   async leave(message: string): Promise<void> {
-    if (this.isOver || this.#isLeaving) return;
+    if (this.isStopped || this.#isLeaving) return;
     this.#isLeaving = true;
     try {
       await this.#dependencies.peers.leave();
     } catch (error) {
       return this.fail(failureOf(error));
     }
-    if (this.isOver) return;
+    if (this.isStopped) return;
     this.#dependencies.log.error('removed', { message });
     // Close without draining: a removed node no longer learns who the leader is, so its clients must use another node.
     const reason: StopReason = { kind: 'failed', code: 'MEMBER_REMOVED', message };
@@ -115,7 +115,7 @@ export class NodeShutdown {
       void hub.requests
         .ask((caller) => ({ kind: 'transfer', caller, to: undefined, isForced: true }))
         .then((reply) => (transfer.reply = reply));
-      while (transfer.reply === undefined && !this.isOver && this.#hasSuccessor(replica)) await pause();
+      while (transfer.reply === undefined && !this.isStopped && this.#hasSuccessor(replica)) await pause();
       const { reply } = transfer;
       if (reply?.kind === 'result') log.info('handed over', { leader: Number(reply.result) });
       else log.warn('not handed over', { reason: reply?.message ?? 'no other voter is available' });
@@ -129,7 +129,7 @@ export class NodeShutdown {
 
   /** Stops accepting connections and requests, and waits at most `drainMs` for in-flight requests. */
   async #drain(reason: StopReason): Promise<void> {
-    if (this.isOver) return;
+    if (this.isStopped) return;
     this.#reason = reason;
     const { hub, limits, listener } = this.#dependencies;
     listener()?.close();
@@ -169,7 +169,7 @@ export class NodeShutdown {
    */
   async #store({ disk, replica }: Core, storesAll: boolean): Promise<void> {
     const { log, storages, limits } = this.#dependencies;
-    const isFull = (): boolean => storages.log.room === 'full' || storages.state.isFull;
+    const isFull = (): boolean => storages.log.diskLevel === 'full' || storages.state.isFull;
     const settled = storesAll ? disk.finish(replica) : disk.settle();
     if (await finishesWithin(settled, () => (isFull() ? DISK_FULL_TIMEOUT_MS : limits.stopStoreMs))) return;
     this.#hasGivenUp = true;

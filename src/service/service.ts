@@ -22,7 +22,7 @@ const DRAIN_TIMEOUT_MS = 30_000;
 /** Server or process that handles the requests. */
 export interface Workload {
   /** Whether the server or process has already exited, so that there is nothing to drain. */
-  readonly isOver: boolean;
+  readonly isFinished: boolean;
   /** Resolves when all in-flight requests have finished. */
   finish(): Promise<void>;
   /** Aborts all remaining requests and connections. */
@@ -30,7 +30,7 @@ export interface Workload {
 }
 
 export interface ServiceDependencies {
-  readonly work: Workload;
+  readonly workload: Workload;
   readonly client: Client;
   /** Whether the client is closed together with the service. */
   readonly ownsClient: boolean;
@@ -218,10 +218,10 @@ export class Service implements AsyncDisposable {
 
   async #stop(): Promise<void> {
     clearInterval(this.#ticker);
-    const { work: workload, client, ownsClient, noticeMs } = this.#dependencies;
+    const { workload, client, ownsClient, noticeMs } = this.#dependencies;
     // Wait for a running check first, since it may be registering the instance.
     await this.#checking?.catch(() => undefined);
-    if (!this.#registrations.isEmpty && !workload.isOver) {
+    if (!this.#registrations.isEmpty && !workload.isFinished) {
       await this.#registrations.report('draining');
       await sleep(noticeMs);
     }

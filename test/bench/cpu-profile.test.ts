@@ -36,7 +36,7 @@ test('idle time is excluded, and a function that V8 lists twice is counted once'
   expect(tree.totalUs).toBe(7_000);
   expect(durationUs(PROFILE)).toBe(10_000);
   expect(tree.children).toMatchObject([
-    { name: 'turn', place: 'src/core/replica/replica.ts:7', totalUs: 7_000, selfUs: 4_000 },
+    { name: 'turn', location: 'src/core/replica/replica.ts:7', totalUs: 7_000, selfUs: 4_000 },
   ]);
 });
 
@@ -55,7 +55,7 @@ test.each([
   ['(garbage collector)', '', '(garbage collector)', '(garbage collector)'],
   ['main', 'file:///x/dist/cli/node.js', 'cli/node.ts:8', 'cli'],
 ])('function %s of %j is shown at %s, in directory %s', (name, url, location, directory) => {
-  expect(sourceLocationOf(name, url, 7)).toEqual({ name, place: location, folder: directory });
+  expect(sourceLocationOf(name, url, 7)).toEqual({ name, location, directory });
 });
 
 test('a flame graph shows the functions and their times', () => {

@@ -5,7 +5,7 @@ import { runOpenLoad } from '../../bench/measure/open-load.ts';
 /** A store that serves calls one after another at a fixed rate. Its clock advances only while the load sleeps. */
 class FixedRateStore implements Clock {
   readonly #msPerCall: number;
-  readonly #responses: { readonly atMs: number; readonly answer: () => void }[] = [];
+  readonly #responses: { readonly atMs: number; readonly respond: () => void }[] = [];
   #nowMs = 0;
   #freeMs = 0;
 
@@ -26,7 +26,7 @@ class FixedRateStore implements Clock {
     ) {
       this.#responses.shift();
       this.#nowMs = next.atMs;
-      next.answer();
+      next.respond();
       await new Promise(setImmediate);
     }
     this.#nowMs = untilMs;
@@ -35,13 +35,13 @@ class FixedRateStore implements Clock {
   put(): Promise<void> {
     this.#freeMs = Math.max(this.#freeMs, this.#nowMs) + this.#msPerCall;
     const atMs = this.#freeMs;
-    return new Promise((respond) => this.#responses.push({ atMs, answer: respond }));
+    return new Promise((respond) => this.#responses.push({ atMs, respond }));
   }
 }
 
 function offer(perSecond: number, pendingMax = Infinity) {
   const store = new FixedRateStore(125);
-  return runOpenLoad(() => store.put(), { perSecond, durationMs: 2000, unansweredMax: pendingMax }, store);
+  return runOpenLoad(() => store.put(), { perSecond, durationMs: 2000, pendingMax }, store);
 }
 
 test('a store that keeps up acknowledges every call before the load ends', async () => {
@@ -64,7 +64,7 @@ test('calls beyond the in-flight limit fail immediately, which keeps the latency
 });
 
 test('calls that the store rejects count as failed', async () => {
-  const load = { perSecond: 250, durationMs: 2000, unansweredMax: 10 };
+  const load = { perSecond: 250, durationMs: 2000, pendingMax: 10 };
   const refused = runOpenLoad(() => Promise.reject(new Error('too busy')), load, new FixedRateStore(1));
   expect(await refused).toMatchObject({ acknowledged: 0, late: 0, failed: 500 });
 });

@@ -24,7 +24,7 @@ test('every key command loads from the quick-start bundle', async () => {
 });
 
 test('compiled code is cached for the next start, until its file changes', () => {
-  const { folder: directory, load } = prepare('exports.answer = () => 41;');
+  const { directory, load } = prepare('exports.answer = () => 41;');
   expect(load()).toBe('41');
   const [name = ''] = readdirSync(join(directory, 'kvorum'));
   expect(name).toContain(process.version);
@@ -42,7 +42,7 @@ test('code that is installed while a process runs is not hidden by the cache tha
 });
 
 test('compiled code of packages that are no longer used is removed', () => {
-  const { folder: directory, load } = prepare('exports.answer = () => 41;');
+  const { directory, load } = prepare('exports.answer = () => 41;');
   mkdirSync(join(directory, 'kvorum'));
   const [old, recent] = ['old.code', 'recent.code'].map((name) => join(directory, 'kvorum', name));
   writeFileSync(old ?? '', '');
@@ -55,7 +55,7 @@ test('compiled code of packages that are no longer used is removed', () => {
 });
 
 test('a program starts even if its code cache is corrupt, writable by others, or cannot be saved', () => {
-  const { folder: directory, load } = prepare('exports.answer = () => 41;');
+  const { directory, load } = prepare('exports.answer = () => 41;');
   load();
   const cached = join(directory, 'kvorum', readdirSync(join(directory, 'kvorum'))[0] ?? '');
   writeFileSync(cached, 'not code');
@@ -68,7 +68,7 @@ test('a program starts even if its code cache is corrupt, writable by others, or
 });
 
 test('cached code with one changed byte is not run', () => {
-  const { folder: directory, load } = prepare("exports.answer = () => 'the original text';");
+  const { directory, load } = prepare("exports.answer = () => 'the original text';");
   load();
   const cached = join(directory, 'kvorum', readdirSync(join(directory, 'kvorum'))[0] ?? '');
   const bytes = readFileSync(cached);
@@ -78,7 +78,7 @@ test('cached code with one changed byte is not run', () => {
 });
 
 test('cached code imports an ES module without a warning', () => {
-  const { folder: directory, load } = prepare(`exports.answer = () => '';
+  const { directory, load } = prepare(`exports.answer = () => '';
     process.on('warning', ({ message }) => process.stdout.write(message));
     void __import(require('node:url').pathToFileURL(__dirname + '/module.mjs'));`);
   writeFileSync(join(directory, 'module.mjs'), "process.stdout.write(await 'imported');");
@@ -86,7 +86,7 @@ test('cached code imports an ES module without a warning', () => {
 });
 
 /** Creates a single-file program, and a function that runs it in a separate process and returns its output. */
-function prepare(source: string): { readonly folder: string; readonly load: () => string } {
+function prepare(source: string): { readonly directory: string; readonly load: () => string } {
   const directory = temporaryDirectory();
   const file = join(directory, 'program.cjs');
   writeFileSync(file, source);
@@ -95,5 +95,5 @@ function prepare(source: string): { readonly folder: string; readonly load: () =
   const env = { ...process.env, XDG_CACHE_HOME: directory };
   const load = (): string =>
     execFileSync(process.execPath, ['--input-type=module', '-e', script], { env, encoding: 'utf8' });
-  return { folder: directory, load };
+  return { directory, load };
 }

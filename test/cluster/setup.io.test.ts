@@ -39,12 +39,12 @@ beforeAll(() => {
 
 class Setup {
   readonly process: ChildProcess;
-  said = '';
+  stderr = '';
 
   constructor() {
     const env = { ...process.env, npm_execpath: join(clone, 'npm.cjs') };
     this.process = spawn(process.execPath, ['cluster/build/setup.mjs'], { cwd: clone, env });
-    this.process.stderr?.on('data', (text) => (this.said += String(text)));
+    this.process.stderr?.on('data', (text) => (this.stderr += String(text)));
   }
 }
 
@@ -59,15 +59,15 @@ test('while one command installs and builds a fresh clone, another reports that 
   await until('the installation', () => installs() > 0);
   const second = new Setup();
   const ended = Promise.all([first, second].map(({ process }) => once(process, 'exit')));
-  await until('the other', () => second.said !== '' || installs() > 1 || undefined);
+  await until('the other', () => second.stderr !== '' || installs() > 1 || undefined);
   writeFileSync(join(clone, 'go-on'), '');
   expect(await ended).toEqual([
     [0, null],
     [0, null],
   ]);
   expect(installs()).toBe(1);
-  expect(second.said).toContain(`waiting for another command (process ${first.process.pid})`);
-  expect(second.said).toContain('dependencies  ok (up to date)');
+  expect(second.stderr).toContain(`waiting for another command (process ${first.process.pid})`);
+  expect(second.stderr).toContain('dependencies  ok (up to date)');
   expect(existsSync(join(clone, 'dist/.kvorum-setup'))).toBe(false);
 });
 
@@ -83,8 +83,8 @@ test('a command waits for the install that a killed one has left running, and th
   first.process.kill('SIGKILL');
   await once(first.process, 'exit');
   const second = new Setup();
-  await until('the other', () => second.said !== '');
-  expect(second.said).toContain('waiting for another command');
+  await until('the other', () => second.stderr !== '');
+  expect(second.stderr).toContain('waiting for another command');
   writeFileSync(join(clone, 'go-on'), '');
   expect(await once(second.process, 'exit')).toEqual([0, null]);
   expect(installs()).toBe(2);

@@ -23,7 +23,7 @@ import { PACKING } from './storage/contract/stored-records.ts';
 export class MemoryLog implements LogStorage {
   /** Error with which the next writes fail. */
   failure: Error | undefined;
-  room: DiskCapacity = 'ample';
+  diskLevel: DiskCapacity = 'ample';
   /** The current preallocation setting. */
   spares: PreallocatedFiles = 'many';
   #delay: Promise<void> | undefined;

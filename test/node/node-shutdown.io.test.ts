@@ -20,7 +20,7 @@ async function withStuckWrite(limits = {}): Promise<InProcessCluster> {
 test('a node stops on request even while its disk is full', async () => {
   await using cluster = await withStuckWrite();
   const node = cluster.nodes.get(1)!;
-  cluster.directories.get(1)!.log.room = 'full';
+  cluster.directories.get(1)!.log.diskLevel = 'full';
   await node.stop();
   expect(await node.stopped).toEqual({ kind: 'asked' });
   expect(cluster.logged('not all stored')).toEqual([{ reason: 'the disk is full' }]);

@@ -51,7 +51,7 @@ test('an instance that first guessed a wrong address is registered once the netw
   await address.refresh();
   const events = client.registry.watch({ service: 'late' });
   const service = new Service({
-    work: { isOver: true, finish: settled, end: settled },
+    workload: { isFinished: true, finish: settled, end: settled },
     client,
     ownsClient: false,
     names: ['late'],

@@ -15,7 +15,7 @@ const WORKERS = 32;
 
 /** Calls a service continuously, and counts the responses. */
 class Load {
-  readonly answers = new Map<string, number>();
+  readonly responseCounts = new Map<string, number>();
   readonly failures: unknown[] = [];
   readonly #workers: Promise<void>[];
   #isFinished = false;
@@ -26,7 +26,7 @@ class Load {
         try {
           const response = await caller.call('replaced').fetch('/', requests[worker % requests.length]);
           const text = await response.text();
-          if (response.ok) this.answers.set(text, (this.answers.get(text) ?? 0) + 1);
+          if (response.ok) this.responseCounts.set(text, (this.responseCounts.get(text) ?? 0) + 1);
           else this.failures.push(response.status);
         } catch (error) {
           this.failures.push(error);
@@ -37,10 +37,10 @@ class Load {
 
   /** Waits until an instance has sent this many more responses. */
   async more(instance: string, count = 50): Promise<void> {
-    const before = this.answers.get(instance) ?? 0;
+    const before = this.responseCounts.get(instance) ?? 0;
     await until(
       { what: `answers of ${instance}`, timeoutMs: TIMEOUT_MS },
-      () => (this.answers.get(instance) ?? 0) >= before + count,
+      () => (this.responseCounts.get(instance) ?? 0) >= before + count,
     );
   }
 

@@ -27,7 +27,7 @@ function reported(source: Partial<ReportedMetrics>, rows: readonly MetricsRow[])
     rows,
     leftOut: 0,
   };
-  return { kind: 'gateway', services: [], name: 'g', address: '127.0.0.1:8080', figures: metrics, ...source };
+  return { kind: 'gateway', services: [], name: 'g', address: '127.0.0.1:8080', metrics, ...source };
 }
 
 function row(kind: MetricsRowKind, labels: MetricsRowLabels, lines: MetricsRow['lines']): MetricsRow {
@@ -74,7 +74,7 @@ test("a service's availability derives from its instances, and a request's from 
     looks('stock', 'c', [6, 6, 3, 3]),
   ]);
   const report = reportTraffic({
-    told: [gateway, shop],
+    reported: [gateway, shop],
     silent: [],
     addresses: new Map([['shop/a', 'host:1']]),
   });
@@ -107,7 +107,7 @@ function callerOf(name: string, other: string): ReportedMetrics {
 
 test('availability can be computed for services that call each other in a cycle', () => {
   const { services } = reportTraffic({
-    told: [callerOf('a', 'b'), callerOf('b', 'a')],
+    reported: [callerOf('a', 'b'), callerOf('b', 'a')],
     silent: [],
     addresses: new Map(),
   });
@@ -124,7 +124,7 @@ function shopOf(name: string, services: readonly string[]): ReportedMetrics {
 
 test('instances that list the same services in different orders share one row', () => {
   const { services, instances } = reportTraffic({
-    told: [shopOf('a', ['users', 'orders']), shopOf('b', ['orders', 'users'])],
+    reported: [shopOf('a', ['users', 'orders']), shopOf('b', ['orders', 'users'])],
     silent: [],
     addresses: new Map(),
   });

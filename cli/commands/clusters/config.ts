@@ -62,10 +62,10 @@ async function listFiles({ config: file, host, json }: ConfigFlags): Promise<voi
   const sites = own === undefined ? (await loadAllHosts(file)).sites : [own];
   const paths = sites.flatMap((loaded) =>
     namedFiles(loaded)
-      .map((path) => relative(loaded.site.folder, path))
+      .map((path) => relative(loaded.site.directory, path))
       .filter(
         (path) =>
-          !path.startsWith(`..${sep}`) && !isAbsolute(path) && existsSync(join(loaded.site.folder, path)),
+          !path.startsWith(`..${sep}`) && !isAbsolute(path) && existsSync(join(loaded.site.directory, path)),
       ),
   );
   const files = [...new Set(paths)];

@@ -2,7 +2,7 @@ import { isAbsolute, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { type Command, InvalidArgumentError } from 'commander';
 import { SITE_USER } from '../../../cluster/site/host-certificates.ts';
-import type { SiteAnswers } from '../../../cluster/site/site-files.ts';
+import type { SiteChoices } from '../../../cluster/site/site-files.ts';
 import { PROGRAM_KINDS } from '../../../cluster/supervisor/program-kinds.ts';
 import { BUILT_IN_ROLE_NAMES } from '../../../src/core/machine/store/auth/auth-requests.ts';
 import { OperationError } from '../../../src/lib/base/operation-error.ts';
@@ -101,7 +101,7 @@ function parseHealth(path: string): string {
   return path.startsWith('/') ? path : `/${path}`;
 }
 
-async function readChoices(flags: InitFlags): Promise<SiteAnswers> {
+async function readChoices(flags: InitFlags): Promise<SiteChoices> {
   const { hosts, names, backups, clusterId, shop, service, health } = flags;
   if (health !== undefined && service === undefined) throw badUsage('--health needs --service');
   const terminal = context().stdin.isTTY
@@ -158,10 +158,10 @@ function parse(hosts: string): readonly string[] {
   }
 }
 
-async function writeSite(choices: SiteAnswers, out: string): Promise<readonly string[]> {
+async function writeSite(choices: SiteChoices, out: string): Promise<readonly string[]> {
   const { siteFiles } = await import('../../../cluster/site/site-files.ts');
   const { writeNewFiles } = await import('../../../src/lib/files/new-files.ts');
-  const { makeFolder: makeDirectory } = await import('../../../src/lib/files/persist-file.ts');
+  const { makeDirectory } = await import('../../../src/lib/files/persist-file.ts');
   const files = siteFiles(choices);
   try {
     makeDirectory(out, 0o700);
@@ -178,7 +178,7 @@ async function writeSite(choices: SiteAnswers, out: string): Promise<readonly st
 
 function printNextSteps(
   files: readonly string[],
-  { hosts, service, health }: SiteAnswers,
+  { hosts, service, health }: SiteChoices,
   out: string,
 ): void {
   for (const file of files) print(file);

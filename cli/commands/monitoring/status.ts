@@ -99,7 +99,7 @@ function withoutUnknownEndpoints(state: ClusterState): ClusterState {
 function onlyNode(node: string | undefined, state: ClusterState): ClusterState {
   if (node === undefined) return state;
   const found = findNodeByName(node, state);
-  if (found === undefined && state.answering === 0 && state.fault !== undefined) throw state.fault;
+  if (found === undefined && state.respondingCount === 0 && state.fault !== undefined) throw state.fault;
   if (found === undefined) throw notFound(`no node is called ${node}`, '`npx kvorum status` lists them.');
   return { ...state, nodes: [found] };
 }

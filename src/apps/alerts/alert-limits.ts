@@ -9,7 +9,7 @@ export interface AlertLimits {
   /** Interval between polls of the services' metrics. */
   readonly trafficPollIntervalMs: number;
   /** Timeout for a node's response. */
-  readonly answerMs: number;
+  readonly responseTimeoutMs: number;
   /** TTL of the conditions (detected problems) reported to the store. The report is repeated after `reportMs / 3`. */
   readonly reportMs: number;
   /** Multiplier for how long a condition must last before it raises an alert. */
@@ -31,7 +31,7 @@ export const ALERT_LIMITS: AlertLimits = {
   shopPollIntervalMs: 60_000,
   jobPollIntervalMs: 30_000,
   trafficPollIntervalMs: 15_000,
-  answerMs: 2_000,
+  responseTimeoutMs: 2_000,
   reportMs: 60_000,
   patience: 1,
   namedMax: 30,

@@ -33,7 +33,7 @@ interface Outage {
   /** Whether this process is responsible for recording the outage as an event in the store. */
   readonly isNoted: boolean;
   /** Notification of the start of the outage, once it has been queued. */
-  told?: Message;
+  notification?: Message;
 }
 
 /** Notifies operators when the cluster has no leader. Notifying needs no write, since writes fail without a leader. */
@@ -48,21 +48,21 @@ export async function watchLeader(options: LeaderWatchOptions, signal: AbortSign
   let outage = outageOf(persisted.message);
   const keep = (): void =>
     persisted.update(
-      outage?.told,
+      outage?.notification,
       (id) => outboxes.filter((outbox) => !outbox.has(id)).length / outboxes.length,
     );
   while (!signal.aborted) {
     const state = evaluateCluster({
-      reports: await client.statusAll({ signal, timeoutMs: limits.answerMs }),
+      reports: await client.statusAll({ signal, timeoutMs: limits.responseTimeoutMs }),
     });
     if (signal.aborted) break;
     outages.observe(state);
     const reason = reasonOf(state);
     if (reason === undefined) {
-      if (outage?.told !== undefined) {
+      if (outage?.notification !== undefined) {
         const until = new Date().toISOString();
-        notify({ ...outage.told, id: endMessageId(outage.told), state: 'end', until });
-        const led = `There was no leader from ${outage.told.since} to ${until}.`;
+        notify({ ...outage.notification, id: endMessageId(outage.notification), state: 'end', until });
+        const led = `There was no leader from ${outage.notification.since} to ${until}.`;
         if (outage.isNoted)
           await client.alerts
             .note({ name: 'no-leader', subject: '', reason: led }, { signal, timeoutMs: RECORD_TIMEOUT_MS })
@@ -74,14 +74,14 @@ export async function watchLeader(options: LeaderWatchOptions, signal: AbortSign
       const condition = conditionOf('no-leader', '', reason);
       const waitMs =
         (condition.waitMs + (notifying.isHeld || watching.isHeld ? 0 : STANDBY_DELAY_MS)) * limits.patience;
-      if (outage.told === undefined && performance.now() - outage.sinceMs >= waitMs) {
+      if (outage.notification === undefined && performance.now() - outage.sinceMs >= waitMs) {
         const { sinceWallMs } = outage;
         const alert = { ...condition, id: outages.next(sinceWallMs), sinceWallMs };
-        outage.told = messageOf(alert, outages.cluster, outages.uniqueId);
-        notify(outage.told);
+        outage.notification = messageOf(alert, outages.cluster, outages.uniqueId);
+        notify(outage.notification);
       }
-      if (outage.told !== undefined)
-        reminder.repeat(outboxes, [...(notifying.isHeld ? reminder.open : []), outage.told]);
+      if (outage.notification !== undefined)
+        reminder.repeat(outboxes, [...(notifying.isHeld ? reminder.open : []), outage.notification]);
     }
     keep();
     await sleep(limits.pollIntervalMs, { signal });
@@ -97,13 +97,18 @@ function outageOf(notified: Message | undefined): Outage | undefined {
       sinceMs: performance.now(),
       sinceWallMs: Date.parse(notified.since),
       isNoted: false,
-      told: notified,
+      notification: notified,
     }
   );
 }
 
 /** Explains why the cluster accepts no writes. Returns undefined if a leader exists or the nodes deny status requests. */
-export function reasonOf({ leader, nodes, answering, fault }: ClusterState): string | undefined {
+export function reasonOf({
+  leader,
+  nodes,
+  respondingCount: answering,
+  fault,
+}: ClusterState): string | undefined {
   if (leader !== undefined || (answering === 0 && fault?.code !== 'UNREACHABLE')) return undefined;
   const unavailable = nodes.filter(({ status }) => status === undefined).map(({ endpoint }) => endpoint);
   if (answering === 0) return `No node responds to ${hostname()}: ${unavailable.join(', ')}.`;

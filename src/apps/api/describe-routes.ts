@@ -65,7 +65,7 @@ function sideOf({ schema }: JobShape<unknown>, side: Side): Shape {
 
 function describe(route: ApiRoute, subject: Subject, all: readonly Subject[]): RouteDescription {
   const { names } = subject;
-  const { operationId, body, answers: responses, problems = [] } = route;
+  const { operationId, body, responses, problems = [] } = route;
   const identifiers = Object.values(names).map(toIdentifier);
   const path = route.path.replaceAll(/\{(\w+)\}/g, (whole, name: string) =>
     name in names ? encodeURIComponent(names[name] ?? '') : whole,
@@ -97,7 +97,7 @@ function describe(route: ApiRoute, subject: Subject, all: readonly Subject[]): R
         'idempotent-replayed': 'true if an earlier request was applied instead',
       }),
     },
-    answers: { ...responses, ...fill(responses) },
+    responses: { ...responses, ...fill(responses) },
     problems: ['token-needed', 'origin-not-allowed', ...problems],
   };
 }

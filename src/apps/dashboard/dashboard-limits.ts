@@ -3,7 +3,7 @@ export interface DashboardLimits {
   /** Interval between polls of all nodes' status, in ms. */
   readonly pollMs: number;
   /** Timeout for a node's status response, in ms. */
-  readonly answerMs: number;
+  readonly responseTimeoutMs: number;
   /** Time in ms for which service changes are batched. */
   readonly collectMs: number;
   /** Time in ms without events after which the page gets a heartbeat. */
@@ -32,7 +32,7 @@ export interface DashboardLimits {
 
 export const DASHBOARD_LIMITS: DashboardLimits = {
   pollMs: 1_000,
-  answerMs: 1_000,
+  responseTimeoutMs: 1_000,
   collectMs: 200,
   heartbeatMs: 5_000,
   rowsMax: 500,

@@ -144,7 +144,11 @@ export class Dashboard {
     try {
       response.setHeader('x-content-type-options', 'nosniff');
       const stream = new EventStream(response);
-      for (let update = await feed.next(); update !== undefined && !stream.isOver; update = await feed.next())
+      for (
+        let update = await feed.next();
+        update !== undefined && !stream.isClosed;
+        update = await feed.next()
+      )
         await stream.send([{ data: update }]);
       stream.end();
     } finally {

@@ -140,7 +140,7 @@ export class Viewers {
   async #fetchAuthMode(before: Promise<boolean>): Promise<boolean> {
     await using client = this.#connect({ anonymous: true });
     try {
-      const call = { consistency: 'stale', timeoutMs: this.#limits.answerMs } as const;
+      const call = { consistency: 'stale', timeoutMs: this.#limits.responseTimeoutMs } as const;
       return (await client.auth.mode(call)) === 'on';
     } catch (error) {
       // DENIED means that authentication is enabled, because only then does a cluster reject this anonymous query.

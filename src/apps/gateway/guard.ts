@@ -20,7 +20,7 @@ export interface Admitted {
   /** Calls `onRevoked` repeatedly once the caller's API key or session is revoked. Returns a function that stops this. */
   readonly watch?: (onRevoked: () => void) => () => void;
   /** Records the response in the usage metrics of the route's API. Call it once, with the status that the client got. */
-  readonly ended?: (status: number) => void;
+  readonly onStatus?: (status: number) => void;
 }
 
 /** The request is not forwarded: the gateway itself rejects it, or responds to a CORS preflight request. */

@@ -183,7 +183,7 @@ export class InteractiveRun {
 
   #checkInvariants(): string {
     this.#isPlaying = false;
-    const failure = this.#run.stage.failure ?? this.#run.verdict();
+    const failure = this.#run.stage.failure ?? this.#run.checkGuarantees();
     this.#violation = failure;
     return failure === undefined
       ? 'All invariants held. In a copy of the run, all faults were cleared, and the cluster recovered.'

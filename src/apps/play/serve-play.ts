@@ -160,7 +160,7 @@ class PlaySite {
       const first = await run.poll({ isWhole: true });
       await send({ page: versionOf(this.#files), start: this.#start, isNew, guide: PLAY_GUIDE, ...first });
       const { everyMs, heartbeatMs } = this.#limits;
-      for (let silentMs = 0; isCurrent() && !stream.isOver; silentMs += everyMs) {
+      for (let silentMs = 0; isCurrent() && !stream.isClosed; silentMs += everyMs) {
         await sleep(everyMs);
         const update = await run.poll({ isWhole: false });
         if (update === undefined && silentMs < heartbeatMs) continue;

@@ -39,7 +39,7 @@ export class EventTimeline {
   }
 }
 
-function stateOf({ gone, paused, replica }: SimulatedNode): string {
+function stateOf({ isRetired: gone, paused, replica }: SimulatedNode): string {
   if (gone) return 'gone';
   if (replica === undefined) return 'down';
   if (paused) return 'paused';

@@ -49,7 +49,7 @@ export function docsRoutes(title: string, info: ApiInfo, routes: readonly Route[
       path,
       summary: 'Get the API documentation',
       gate: ANYONE,
-      answers: { 200: Type.Unknown() },
+      responses: { 200: Type.Unknown() },
       headers: { [PREFIX_HEADER]: Type.Optional(Type.String()) },
       handle: async ({ headers }) => respond(headers[PREFIX_HEADER]),
     }),

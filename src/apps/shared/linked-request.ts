@@ -12,7 +12,7 @@ export class LinkedMessage extends IncomingMessage {
   readonly link: HttpLink;
   readonly exchange: ServerExchange;
   /** Whether the response has ended. If so, destroying an incomplete request does not reset the exchange. */
-  isAnswered = false;
+  hasResponded = false;
   /** Bytes received but not yet acknowledged to the peer for flow control. */
   #unconsumedBytes = 0;
 
@@ -58,7 +58,7 @@ export class LinkedMessage extends IncomingMessage {
     if (!this.complete) {
       this.aborted = true;
       this.emit('aborted');
-      if (!this.isAnswered) this.exchange.reset('cancelled');
+      if (!this.hasResponded) this.exchange.reset('cancelled');
     }
     process.nextTick(done, this.listenerCount('error') > 0 ? error : null);
   }

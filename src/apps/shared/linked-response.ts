@@ -72,7 +72,7 @@ export class LinkedResponse extends EventEmitter implements HttpResponse, BodyHa
   end(chunk: string | Uint8Array = NOTHING): this {
     if (this.writableEnded || this.destroyed) return this;
     this.writableEnded = true;
-    this.req.isAnswered = true;
+    this.req.hasResponded = true;
     const bytes = bytesOf(chunk);
     const isAlone = bytes.length === 0 && (this.#head !== undefined || !this.headersSent);
     this.#sendHead(isAlone);

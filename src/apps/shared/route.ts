@@ -69,7 +69,7 @@ export interface RouteDefinition<
   /** Schema of the body. An empty body counts as an empty object. */
   readonly body?: Body;
   /** Response schemas by status; undefined for a response without a body. */
-  readonly answers: Readonly<Record<number, TSchema | undefined>>;
+  readonly responses: Readonly<Record<number, TSchema | undefined>>;
   /** Content type of the responses; JSON by default. */
   readonly contentType?: string;
   /** Problems that the handler throws. Problems common to all routes need not be listed. */

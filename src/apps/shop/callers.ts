@@ -41,7 +41,7 @@ export interface Gates {
   /** Admits any logged-in user. */
   readonly person: Gate<LoggedInCaller>;
   /** Admits any logged-in user, applications with the service key, and gateway consumers. */
-  readonly known: Gate<ShopCaller>;
+  readonly authenticated: Gate<ShopCaller>;
   /**
    * Admits staff, admins, applications with the service key, and gateway consumers with the role `staff` or `admin`.
    */
@@ -108,7 +108,7 @@ export function createGates(sessions: ShopSessionCache, serviceKey: string | und
     visitor: { who: undefined, admit: async () => ANYONE },
     anyone: { who: undefined, admit: find, nameOf },
     person: { who: 'users', admit: findPerson, nameOf },
-    known: { who: 'users, and applications with the service key', admit: findAuthenticated, nameOf },
+    authenticated: { who: 'users, and applications with the service key', admit: findAuthenticated, nameOf },
     staff: {
       nameOf,
       who: 'staff, and applications with the service key',

@@ -99,7 +99,7 @@ export interface ClusterState {
   readonly clusterId: string | undefined;
   readonly nodes: readonly EvaluatedNode[];
   /** Number of nodes that report their status. */
-  readonly answering: number;
+  readonly respondingCount: number;
   /** Members of the cluster. Undefined if no node lists them. */
   readonly members: readonly Member[] | undefined;
   /** Whether one more voter failure would lose the quorum and stop all writes. */

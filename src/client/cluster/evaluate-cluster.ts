@@ -53,7 +53,7 @@ export function evaluateCluster(observation: ClusterObservation): ClusterState {
     leader,
     clusterId,
     nodes,
-    answering: nodes.filter(({ status }) => status !== undefined).length,
+    respondingCount: nodes.filter(({ status }) => status !== undefined).length,
     members,
     isAtRisk: voting.length <= Math.floor(voters.length / 2) + 1,
     fault:

@@ -57,7 +57,7 @@ export class EndpointTable {
   /** The configured and the inherited addresses. */
   readonly initial: readonly string[];
   /** The cluster that serves the client's calls; undefined until one has responded. */
-  own: AnnouncedCluster | undefined;
+  ownCluster: AnnouncedCluster | undefined;
   /** Addresses of the cluster's members by node id, as a node last reported them. */
   members: ReadonlyMap<NodeId, string> = new Map();
 
@@ -136,14 +136,14 @@ export class EndpointTable {
   /** Whether an address is a configured one, and either has certainly led to the client's cluster or is a member's. */
   wasClusterAt(address: string): boolean {
     const { source, seen } = this.#endpoints.get(address) ?? {};
-    const wasOwn = seen !== undefined && compareClusters(this.own ?? {}, seen) === 'same';
+    const wasOwn = seen !== undefined && compareClusters(this.ownCluster ?? {}, seen) === 'same';
     return source === 'configured' && (wasOwn || this.isMember(address));
   }
 
   /** Returns the cluster that must respond at an address; undefined unless the address was learned. */
   reporterOf(address: string): AnnouncedCluster | undefined {
     const endpoint = this.#endpoints.get(address);
-    return endpoint?.source === 'member' ? this.own : endpoint?.reporter;
+    return endpoint?.source === 'member' ? this.ownCluster : endpoint?.reporter;
   }
 
   /**
@@ -163,14 +163,15 @@ export class EndpointTable {
     const learned = compareClusters(this.reporterOf(address) ?? {}, seen);
     if (learned === 'unknown' && purpose === 'status') return undefined;
     if (learned !== 'same') return unreachableCluster(learned);
-    if (this.own === undefined || purpose === 'survey' || purpose === 'status') return undefined;
-    const comparison = compareClusters(this.own, seen);
+    if (this.ownCluster === undefined || purpose === 'survey' || purpose === 'status') return undefined;
+    const comparison = compareClusters(this.ownCluster, seen);
     // A node announces cluster number 0 while it starts or rebuilds its state. The search still accepts it, since it
     // can already name the leader and relay to it.
-    const mayBeOwn = this.own.clusterNumber === 0 || (purpose === 'search' && this.wasClusterAt(address));
+    const mayBeOwn =
+      this.ownCluster.clusterNumber === 0 || (purpose === 'search' && this.wasClusterAt(address));
     if (comparison === 'same' || (comparison === 'unknown' && mayBeOwn)) return undefined;
     if (comparison === 'unknown' || comparison === 'recreated') return unreachableCluster(comparison);
-    const message = `the node belongs to cluster ${seen.clusterId}, not ${this.own.clusterId}`;
+    const message = `the node belongs to cluster ${seen.clusterId}, not ${this.ownCluster.clusterId}`;
     return new StoreError('CLUSTER_MISMATCH', message, { reason: `${comparison}-cluster` });
   }
 
@@ -187,13 +188,13 @@ export class EndpointTable {
   /** Records that the client's cluster has responded. The first response decides which cluster that is. */
   recordResponse(node: RespondingNode): void {
     const endpoint = this.#endpointAt(node.endpoint);
-    const wasForming = this.own?.clusterNumber === 0;
-    this.own = updateIdentity(this.own, node);
+    const wasForming = this.ownCluster?.clusterNumber === 0;
+    this.ownCluster = updateIdentity(this.ownCluster, node);
     // The cluster had no number when it responded at the earlier endpoints. This address was learned through them, so
     // the number that it announces applies to them too.
     if (wasForming && endpoint.source !== 'configured')
       for (const other of this.#endpoints.values())
-        if (other.seen?.clusterNumber === 0) other.seen = this.own;
+        if (other.seen?.clusterNumber === 0) other.seen = this.ownCluster;
     endpoint.seen = updateIdentity(endpoint.seen, node);
     // Inserting the entry again moves it to the end, which keeps the map in the order of the last responses.
     this.#endpoints.delete(node.endpoint);
@@ -205,7 +206,7 @@ export class EndpointTable {
    * configured endpoint announces.
    */
   forgetNumber(): void {
-    this.own = { ...this.own, clusterNumber: 0 };
+    this.ownCluster = { ...this.ownCluster, clusterNumber: 0 };
   }
 
   /** Replaces the members by those that the client's cluster has reported. */

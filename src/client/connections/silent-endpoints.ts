@@ -56,7 +56,8 @@ export class SilentEndpoints {
         void welcomed.close();
         if (welcomed.clusterNumber !== 0) this.#remaining.delete(endpoint);
         done(welcomed);
-        if (this.#isAlone && areDistinct(this.#settings.table.own ?? {}, welcomed)) this.#onOtherCluster();
+        if (this.#isAlone && areDistinct(this.#settings.table.ownCluster ?? {}, welcomed))
+          this.#onOtherCluster();
       },
       onFrames: () => undefined,
       onDrain: () => undefined,

@@ -135,18 +135,18 @@ export class LockAcquirer implements LockSource {
     };
     let lost: number | undefined;
     // The signal was aborted before the call; see `rejectLater`.
-    if (deadline.isOver) await sleep(0);
+    if (deadline.hasGivenUp) await sleep(0);
     for (;;) {
       const session = await this.#sessionFor(ttlMs, wait, deadline);
       // Releases the lost request first; otherwise it could get the lock and hold it until its lease expires.
       if (lost !== undefined) await deadline.during(session.release(key, lost));
       lost = undefined;
-      if (deadline.isOver) await deadline.check();
+      if (deadline.hasGivenUp) await deadline.check();
       const acquiring = session.acquire(fields);
       // After the deadline, no caller would receive the lock. It is not waited for, since it would keep the process
       // alive.
       const grant = acquiring.then((result) =>
-        deadline.isOver ? 'lost' : waitForGrant(session, name, key, result),
+        deadline.hasGivenUp ? 'lost' : waitForGrant(session, name, key, result),
       );
       try {
         const held = await deadline.during(grant);
@@ -158,7 +158,7 @@ export class LockAcquirer implements LockSource {
         const result = await acquiring;
         if ('token' in result) lost = result.token;
       } catch (error) {
-        if (session.lease.signal.aborted && !deadline.isOver) continue;
+        if (session.lease.signal.aborted && !deadline.hasGivenUp) continue;
         const withdrawn = acquiring.then(
           (result) => ('token' in result ? session.release(key, result.token) : undefined),
           () => undefined,
@@ -176,11 +176,11 @@ export class LockAcquirer implements LockSource {
     const backoff = new Backoff(BACKOFF_MIN_MS, BACKOFF_MAX_MS);
     for (;;) {
       try {
-        if (deadline.isOver) await deadline.check();
+        if (deadline.hasGivenUp) await deadline.check();
         return await deadline.during(this.#session(ttlMs));
       } catch (error) {
         const mayPass = error instanceof StoreError && error.retryable && error.code !== 'CLOSED';
-        if (!wait || deadline.isOver || !mayPass) throw error;
+        if (!wait || deadline.hasGivenUp || !mayPass) throw error;
         deadline.lastError = error;
         await deadline.during(sleep(backoff.nextMs()));
         await deadline.during(this.#channel.ready({ timeoutMs: Infinity, signal: deadline.signal }));

@@ -14,7 +14,7 @@ export class WaitDeadline {
   #reject: (error: StoreError) => void = () => undefined;
   #timer: NodeJS.Timeout | undefined;
   #unlisten: (() => void) | undefined;
-  isOver = false;
+  hasGivenUp = false;
   /** Last error from the cluster, which explains a long wait. */
   lastError: StoreError | undefined;
 
@@ -47,7 +47,7 @@ export class WaitDeadline {
 
   /** Fails the wait with this error, unless it has already failed. */
   giveUp(error: StoreError): void {
-    this.isOver = true;
+    this.hasGivenUp = true;
     this.#reject(error);
   }
 

@@ -39,7 +39,7 @@ export class Attempt {
    */
   isReportedAlone = false;
   /** How long the action has run, in ms. It is set once the attempt has ended. */
-  tookMs = 0;
+  durationMs = 0;
   #startedMs: number | undefined;
   readonly #host: AttemptHost;
   readonly #abortController = new AbortController();
@@ -122,7 +122,7 @@ export class Attempt {
 
   #finish(end: AttemptEnd): void {
     if (this.end !== undefined) return;
-    this.tookMs = performance.now() - (this.#startedMs ?? 0);
+    this.durationMs = performance.now() - (this.#startedMs ?? 0);
     this.setEnd(end);
   }
 

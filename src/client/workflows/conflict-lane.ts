@@ -28,7 +28,7 @@ export class ConflictLane {
 
   /** Called once the cluster has recorded the end of an attempt. Passes the lane on if that attempt holds it. */
   leave(attempt: Attempt): void {
-    if (attempt.end?.kind === 'conflict') this.#conflictedMs.set(attempt.begun.call, attempt.tookMs);
+    if (attempt.end?.kind === 'conflict') this.#conflictedMs.set(attempt.begun.call, attempt.durationMs);
     else this.#conflictedMs.delete(attempt.begun.call);
     if (attempt === this.#current) this.#startNext();
   }

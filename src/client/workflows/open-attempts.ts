@@ -42,7 +42,7 @@ export class OpenAttempts {
   }
 
   /** The attempt to report next; undefined if none has ended. */
-  get firstEnded(): Attempt | undefined {
+  get firstFinished(): Attempt | undefined {
     return this.#finished.values().next().value;
   }
 

@@ -103,7 +103,7 @@ export class ForwardedReads {
   }
 
   /** Returns the reads of a request that the leader responded to. They may be served once `index` is applied. */
-  answered(id: number, index: Index): readonly ReadyRead[] {
+  onResponse(id: number, index: Index): readonly ReadyRead[] {
     return this.#take(id).map((read) => ({ id: read, index }));
   }
 

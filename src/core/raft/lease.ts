@@ -83,7 +83,7 @@ export class Lease {
   }
 
   /** Extends the lease with a heartbeat response of this term: records until when the voter promises not to vote. */
-  answered(response: HeartbeatResponse, nowMs: number): void {
+  onHeartbeatResponse(response: HeartbeatResponse, nowMs: number): void {
     if (this.#driftMax === 0 || response.sentMs === 0) return;
     const { from, sentMs, clockMs, promiseMs } = response;
     this.#rates.observe(from, { afterMs: sentMs, beforeMs: nowMs, theirsMs: clockMs });

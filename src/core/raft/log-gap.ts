@@ -57,7 +57,7 @@ export class LogGap {
   }
 
   /** Stores recovered entries. Ignores any entry that the log did not contain before the damage. */
-  found(entries: readonly Entry[]): void {
+  addRecovered(entries: readonly Entry[]): void {
     for (const entry of entries) if (this.had(entry)) this.#beyond.set(entry.index, entry);
   }
 

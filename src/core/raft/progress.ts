@@ -145,7 +145,7 @@ export class Progress {
    * Handles a heartbeat response. The follower is alive, so unanswered append requests may have been lost: unpauses
    * sending so that the leader retries.
    */
-  heartbeatAnswered(lastIndex: Index): void {
+  onHeartbeatResponse(lastIndex: Index): void {
     this.#probing = false;
     if (this.#kind === 'replicate' && this.isPaused) this.#inflight.shift();
     if (this.#kind === 'probe' || this.#matchIndex < lastIndex) this.nudge = true;
@@ -187,7 +187,7 @@ export class Progress {
   }
 
   /** Records that a snapshot at `appliedIndex` was requested. It also satisfies every request for an older snapshot. */
-  snapshotAsked(appliedIndex: Index): void {
+  snapshotRequested(appliedIndex: Index): void {
     this.#snapshotWanted = false;
     this.#snapshotFrom = Math.max(this.#snapshotFrom, appliedIndex);
   }

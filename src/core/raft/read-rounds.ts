@@ -59,7 +59,7 @@ export class ReadRounds {
   }
 
   /** Round for which heartbeats request confirmation; 0 if no read is waiting. */
-  get asked(): number {
+  get requestedRound(): number {
     return this.#rounds.length > 0 ? this.#newest : 0;
   }
 

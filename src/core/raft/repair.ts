@@ -61,7 +61,7 @@ export function onRepairResponse(state: RaftState, { entries }: RepairResponse):
   const { repair, log } = state;
   if (repair === undefined) return;
   const before = log.lastIndex;
-  repair.found(entries.filter(({ index }) => index > before));
+  repair.addRecovered(entries.filter(({ index }) => index > before));
   state.append(repair.takeBehind(before));
   // The other nodes may have the next lost entries too.
   if (state.repair !== undefined && log.lastIndex > before) requestLostEntries(state, repair);

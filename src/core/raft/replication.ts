@@ -99,7 +99,7 @@ export function takeSnapshotsWanted(state: RaftState, leaderState: LeaderState):
   const wanted: NodeId[] = [];
   for (const [id, progress] of leaderState.followers) {
     if (!isSnapshotDue(state, id, progress)) continue;
-    progress.snapshotAsked(state.appliedIndex);
+    progress.snapshotRequested(state.appliedIndex);
     wanted.push(id);
   }
   return wanted;
@@ -139,8 +139,8 @@ export function onHeartbeatResponse(
 ): void {
   const progress = leaderState.followers.get(response.from);
   if (progress === undefined) return;
-  progress.heartbeatAnswered(state.log.lastIndex);
+  progress.onHeartbeatResponse(state.log.lastIndex);
   progress.readRound = Math.max(progress.readRound, response.readRound);
-  leaderState.lease.answered(response, state.clock.nowMs);
+  leaderState.lease.onHeartbeatResponse(response, state.clock.nowMs);
   confirmReads(state, leaderState);
 }

@@ -5,7 +5,7 @@ import type { Handle } from './record-arena.ts';
 /** Arena chunks that were released after one batch of record changes (`TakenChanges`) began and before the next began. */
 interface PendingRelease {
   readonly chunks: IntList;
-  isOver: boolean;
+  isClosed: boolean;
 }
 
 /**
@@ -25,12 +25,12 @@ export class DeferredReleases {
 
   /** Begins a batch: call this before taking record changes. Returns the function to call when the batch is closed. */
   begin(): () => void {
-    const pending: PendingRelease = { chunks: new IntList(), isOver: false };
+    const pending: PendingRelease = { chunks: new IntList(), isClosed: false };
     this.#pending.push(pending);
     return () => {
-      assert(!pending.isOver, 'a batch is over once');
-      pending.isOver = true;
-      while (this.#pending[0]?.isOver === true)
+      assert(!pending.isClosed, 'a batch is over once');
+      pending.isClosed = true;
+      while (this.#pending[0]?.isClosed === true)
         this.#end(present(this.#pending.shift(), 'there is a first one'));
       if (this.#onClosed !== undefined) this.whenClosed(this.#onClosed);
     };

@@ -9,7 +9,7 @@ import type { Row } from './record-table.ts';
 export class OldValues implements PinHolder {
   readonly #journal: Journal;
   readonly #copied = new Map<Row, unknown>();
-  readonly #pinned = new Map<Row, { readonly place: ColdLocation; readonly bytes: number }>();
+  readonly #pinned = new Map<Row, { readonly location: ColdLocation; readonly bytes: number }>();
   /** Why the storage has given up the pinned values; undefined while it has them. */
   abortReason: string | undefined;
 
@@ -21,20 +21,20 @@ export class OldValues implements PinHolder {
     return this.#copied.has(row) || this.#pinned.has(row);
   }
 
-  add(row: Row, { piece: chunk, value, bytes }: HeldValue): void {
-    const { pieces: chunks, packer } = this.#journal;
-    const location = chunks.coldPlaceOf(chunk);
+  add(row: Row, { chunk, value, bytes }: HeldValue): void {
+    const { chunks, packer } = this.#journal;
+    const location = chunks.coldLocationOf(chunk);
     if (location === undefined) {
       this.#copied.set(row, value === undefined ? packer?.copied(chunk, bytes) : value);
       return;
     }
     const pinned = this.abortReason === undefined ? chunks.source?.pin(location, this) : undefined;
-    this.#pinned.set(row, { place: pinned ?? location, bytes });
+    this.#pinned.set(row, { location: pinned ?? location, bytes });
   }
 
   /** Returns the location of a row's old value, if that was cold. Its checksum stays valid after an abort. */
-  placeOf(row: Row): ColdLocation | undefined {
-    return this.#pinned.get(row)?.place;
+  locationOf(row: Row): ColdLocation | undefined {
+    return this.#pinned.get(row)?.location;
   }
 
   /**
@@ -46,9 +46,9 @@ export class OldValues implements PinHolder {
     const pinned = this.#pinned.get(row);
     if (pinned === undefined) return this.#copied.get(row);
     if (this.abortReason !== undefined) throw new StoreError('TOO_BUSY', this.abortReason);
-    const { pieces: chunks, packer } = this.#journal;
+    const { chunks, packer } = this.#journal;
     return new PackedValue(
-      chunks.readCold(pinned.place),
+      chunks.readCold(pinned.location),
       pinned.bytes,
       present(packer, 'a cold value is packed').codec,
     );
@@ -56,12 +56,12 @@ export class OldValues implements PinHolder {
 
   abort(reason: string): void {
     this.abortReason = reason;
-    this.#journal.pieces.source?.unpin(this);
+    this.#journal.chunks.source?.unpin(this);
   }
 
   clear(): void {
     this.#copied.clear();
     this.#pinned.clear();
-    this.#journal.pieces.source?.unpin(this);
+    this.#journal.chunks.source?.unpin(this);
   }
 }

@@ -36,13 +36,13 @@ export class ReadPlan {
   }
 
   addRow(table: RecordTable, row: Row): number {
-    const location = table.has(row, COLD) ? this.#chunks.coldPlaceOf(table.pieceOf(row)) : undefined;
-    if (location !== undefined) this.addPlace(location);
+    const location = table.has(row, COLD) ? this.#chunks.coldLocationOf(table.chunkOf(row)) : undefined;
+    if (location !== undefined) this.addLocation(location);
     return table.bytesOf(row);
   }
 
   /** Returns the length of the value. */
-  addPlace(location: ColdLocation): number {
+  addLocation(location: ColdLocation): number {
     this.#locations.push(location);
     this.#bytes += location.length;
     return location.length;

@@ -64,7 +64,7 @@ interface ArenaPage {
   readonly slots: number;
   readonly bytes: Uint8Array;
   /** Number of chunks currently in the page. */
-  pieces: number;
+  chunks: number;
   /** Number of slots that have ever been used. */
   used: number;
   /** Slots whose chunk was released. The last one is reused first. */
@@ -111,7 +111,7 @@ export class RecordArena {
     const size = this.#sizeFor(lengthBytes + length);
     const page = size.open.at(-1) ?? this.#addPage(size);
     const handle = page.free.length > 0 ? page.free.pop() : page.first + page.used++;
-    if (++page.pieces === page.slots) size.open.pop();
+    if (++page.chunks === page.slots) size.open.pop();
     size.chunks++;
     this.usedBytes += size.slotBytes;
     writeLength(page.bytes, (handle - page.first) * size.slotBytes, length, lengthBytes);
@@ -152,15 +152,15 @@ export class RecordArena {
 
   release(handle: Handle): void {
     const page = this.#pageOf(handle);
-    page.pieces--;
+    page.chunks--;
     this.usedBytes -= page.slotBytes;
-    assert(page.pieces >= 0, 'a piece is released once');
+    assert(page.chunks >= 0, 'a piece is released once');
     if (!page.isDraining) {
       page.size.chunks--;
       page.free.push(handle);
-      if (page.pieces === page.slots - 1) page.size.open.push(page);
+      if (page.chunks === page.slots - 1) page.size.open.push(page);
     }
-    if (page.pieces === 0 && (page.isDraining || !shouldRetain(page))) this.#drop(page);
+    if (page.chunks === 0 && (page.isDraining || !shouldRetain(page))) this.#drop(page);
   }
 
   /** Approximate size of the free slots that `drainSparsePages` would give up. */
@@ -178,11 +178,11 @@ export class RecordArena {
     let hasChunks = false;
     for (const size of this.#sizes.values()) {
       let spareBytes = spareBytesOf(size);
-      for (const page of size.open.toSorted((a, b) => a.pieces / a.slots - b.pieces / b.slots)) {
+      for (const page of size.open.toSorted((a, b) => a.chunks / a.slots - b.chunks / b.slots)) {
         if (spareBytes <= 0) break;
         spareBytes -= page.slots * page.slotBytes;
-        hasChunks ||= page.pieces > 0;
-        if (page.pieces === 0) this.#drop(page);
+        hasChunks ||= page.chunks > 0;
+        if (page.chunks === 0) this.#drop(page);
         else beginDraining(page);
       }
     }
@@ -232,7 +232,7 @@ export class RecordArena {
     assert(segment + segments <= SEGMENTS_MAX, 'every slot has a handle of its own');
     const first = segment << SEGMENT_BITS;
     const free = new IntList();
-    const page = { size, first, slotBytes, slots, bytes, pieces: 0, used: 0, free, isDraining: false };
+    const page = { size, first, slotBytes, slots, bytes, chunks: 0, used: 0, free, isDraining: false };
     for (let at = 0; at < segments; at++) this.#pages[segment + at] = page;
     this.#bytes += bytes.length;
     size.slots += slots;
@@ -264,7 +264,7 @@ function beginDraining(page: ArenaPage): void {
   page.isDraining = true;
   size.open.splice(size.open.indexOf(page), 1);
   size.slots -= page.slots;
-  size.chunks -= page.pieces;
+  size.chunks -= page.chunks;
 }
 
 /** Returns the size of the free slots beyond those of one new page; 0 or less if there are none. */

@@ -29,7 +29,7 @@ export class RecordCompactor {
 
   /** Does one tick's work. Call it between commands. */
   tick(spaces: ReadonlyMap<string, RecordSpace>): void {
-    const { pieces: chunks, deferred } = this.#journal;
+    const { chunks, deferred } = this.#journal;
     // Waits until no batch of changes is open: a batch updates the location in the cold chunk that it holds, and would
     // miss a moved copy of that chunk.
     if (chunks.source !== undefined && !deferred.isIdle) return;
@@ -41,7 +41,7 @@ export class RecordCompactor {
   }
 
   #beginIfDue(spaces: ReadonlyMap<string, RecordSpace>): void {
-    const { memory, arena } = this.#journal.pieces;
+    const { memory, arena } = this.#journal.chunks;
     let { spareBytes } = arena;
     for (const { table } of spaces.values()) spareBytes += table.spareBytes;
     this.#spareTicks = spareBytes > SPARE_SHARE * memory.bytes ? this.#spareTicks + 1 : 0;
@@ -54,16 +54,16 @@ export class RecordCompactor {
 
   /** Returns the unused work, which is above 0 only once all chunks have moved. */
   #moveChunks(work: number): number {
-    const { pieces: chunks, deferred } = this.#journal;
+    const { chunks, deferred } = this.#journal;
     let left = work;
     for (let table = this.#tables.at(-1); table !== undefined; table = this.#tables.at(-1)) {
       for (; this.#row < table.rows; this.#row++) {
         if (--left < 0) return 0;
         if (table.isFree(this.#row)) continue;
-        const chunk = table.pieceOf(this.#row);
+        const chunk = table.chunkOf(this.#row);
         if (!chunks.arena.isDraining(chunk)) continue;
         left -= MOVE_WORK.chunk + MOVE_WORK.byte * chunks.capacityOf(chunk);
-        table.place(this.#row, chunks.arena.copy(chunk), table.bytesOf(this.#row));
+        table.setChunk(this.#row, chunks.arena.copy(chunk), table.bytesOf(this.#row));
         deferred.release(chunk);
       }
       this.#tables.pop();

@@ -33,7 +33,7 @@ export class SpaceSweep {
     this.#end = options.table.beginSweep();
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#next >= this.#end;
   }
 
@@ -46,7 +46,7 @@ export class SpaceSweep {
   step(recordsMax: number): number {
     const { table } = this.#options;
     let left = recordsMax;
-    for (; left > 0 && !this.isOver; this.#next++) {
+    for (; left > 0 && !this.isFinished; this.#next++) {
       const row = this.#next;
       left -= table.sweep(row) ? this.#add(row) : 1;
     }
@@ -86,7 +86,7 @@ export class RecordSweep {
     let left = recordsMax;
     for (let space = this.#spaces[0]; space !== undefined && left > 0; space = this.#spaces[0]) {
       left = space.step(left);
-      if (space.isOver) this.#spaces.shift();
+      if (space.isFinished) this.#spaces.shift();
     }
     if (this.#spaces.length > 0) return undefined;
     const total = new RecordChecksum();

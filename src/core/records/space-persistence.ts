@@ -27,7 +27,7 @@ export interface PersistedSpace {
 }
 
 export interface ColdValue {
-  readonly place: ColdLocation;
+  readonly location: ColdLocation;
   readonly source: ValueSource;
 }
 
@@ -78,7 +78,7 @@ export class SpacePersistence {
       return 0;
     }
     const stampBefore = this.#table.stampOf(row);
-    const chunkBefore = this.#table.pieceOf(row);
+    const chunkBefore = this.#table.chunkOf(row);
     this.#loaded(row, held, stamp);
     this.#journal.deferred.release(chunkBefore);
     return stampBefore;
@@ -101,8 +101,12 @@ export class SpacePersistence {
   ): boolean {
     if (this.#findLoading(key, hash) !== NO_ROW) return false;
     const held =
-      'place' in value
-        ? { piece: this.#journal.pieces.storeCold(key, value.place, value.source), value: undefined, bytes }
+      'location' in value
+        ? {
+            chunk: this.#journal.chunks.storeCold(key, value.location, value.source),
+            value: undefined,
+            bytes,
+          }
         : this.#values.holdEncoded(key, value, bytes);
     if (stamp === 0) {
       const row = this.#table.add(hash);
@@ -138,7 +142,7 @@ export class SpacePersistence {
       this.#table.unmark(row, CHANGED);
       const stampBefore = this.#table.stampOf(row);
       const stamp = this.#table.isThere(row) ? stampOf(index, batch.length) : 0;
-      batch.add(this.#values.held(row), stamp, stampBefore);
+      batch.add(this.#values.contentOf(row), stamp, stampBefore);
       this.#table.stamp(row, stamp);
       if (stamp === 0) this.#space.remove(row);
       else this.#table.stored(row, this.#journal.age);
@@ -160,7 +164,7 @@ export class SpacePersistence {
       if (!table.isDue(row, walk.age) || !table.isThere(row)) continue;
       if (batch.bytesBehind >= walk.bytesEnd) return false;
       const stamp = table.stampOf(row);
-      batch.add(this.#values.held(row), stamp, stamp);
+      batch.add(this.#values.contentOf(row), stamp, stamp);
       table.stored(row, this.#journal.age);
     }
     this.#renewRow = 0;
@@ -177,7 +181,7 @@ export class SpacePersistence {
   takeStored(): StoredCursor {
     // No other batch is taken until the storage has written these records.
     const offload: Offload = (location, source, chunk) =>
-      this.#offload(chunk, { place: location, source }, () => true);
+      this.#offload(chunk, { location, source }, () => true);
     this.cursor = new StoredCursor(this.#space.name, this.#table, this.#values, this.#journal, offload);
     return this.cursor;
   }
@@ -187,29 +191,29 @@ export class SpacePersistence {
     const table = this.#table;
     const row = table.find(key);
     if (row === NO_ROW || table.has(row, CHANGED) || table.stampOf(row) !== stamp) return;
-    if (this.#journal.deferred.isIdle) this.#offload(table.pieceOf(row), cold, () => true);
+    if (this.#journal.deferred.isIdle) this.#offload(table.chunkOf(row), cold, () => true);
   }
 
   #offloadAfterWrite(): Offload {
     const { age } = this.#journal;
     const isLast = (row: Row): boolean =>
       this.#table.ageOf(row) === age && this.cursor?.hasRead(row) !== true;
-    return (location, source, chunk) => this.#offload(chunk, { place: location, source }, isLast);
+    return (location, source, chunk) => this.#offload(chunk, { location, source }, isLast);
   }
 
   /**
    * A cold chunk is relocated in place, so that its row and all batches follow. That needs one chunk for each stored value.
    * So only the last batch that holds a chunk in memory replaces it by a cold one, and no chunk moves while a batch is open.
    */
-  #offload(chunk: Handle, { place: location, source }: ColdValue, isLast: (row: Row) => boolean): void {
+  #offload(chunk: Handle, { location, source }: ColdValue, isLast: (row: Row) => boolean): void {
     const table = this.#table;
-    const { pieces: chunks, deferred } = this.#journal;
+    const { chunks, deferred } = this.#journal;
     if (chunks.isCold(chunk)) return chunks.relocate(chunk, location);
     const key = chunks.keyOf(chunk);
     const row = table.findBytes(key, hashOfBytes(key.bytes, key.from, key.to));
-    if (row === NO_ROW || table.pieceOf(row) !== chunk || !isLast(row)) return;
+    if (row === NO_ROW || table.chunkOf(row) !== chunk || !isLast(row)) return;
     const coldChunk = chunks.storeCold(key, location, source);
-    this.#values.set(row, { piece: coldChunk, value: undefined, bytes: table.bytesOf(row) });
+    this.#values.set(row, { chunk: coldChunk, value: undefined, bytes: table.bytesOf(row) });
     deferred.release(chunk);
   }
 

@@ -39,7 +39,7 @@ export class StoredCursor implements Iterable<RecordChange> {
   read(row: Row): void {
     if (row >= this.#end || this.hasRead(row)) return;
     this.#read[row >>> 3] = (this.#read[row >>> 3] ?? 0) | (1 << (row & 7));
-    if (this.#table.isLive(row)) this.#batch.add(this.#values.held(row), this.#table.stampOf(row), 0);
+    if (this.#table.isLive(row)) this.#batch.add(this.#values.contentOf(row), this.#table.stampOf(row), 0);
   }
 
   hasRead(row: Row): boolean {

@@ -54,7 +54,8 @@ export class Balancer<T extends Instance> {
   readonly #pool: MemberPool<T>;
   readonly #waitQueue = new WaitQueue<ChoiceRequest<T>>();
   readonly #owner: ChoiceOwner<T> = {
-    answered: (member, result, durationMs, nowMs) => this.#pool.answered(member, result, durationMs, nowMs),
+    recordResult: (member, result, durationMs, nowMs) =>
+      this.#pool.recordResult(member, result, durationMs, nowMs),
     count: (choice, change) => this.#count(choice, change),
     released: (nowMs) => this.#serveWaitQueue(nowMs),
     hasStreamCapacity: () => this.#streams < this.#limits.streamsMax,
@@ -136,8 +137,8 @@ export class Balancer<T extends Instance> {
   }
 
   /** Returns whether each instance is healthy, by id. Instances that should get no new requests are omitted. */
-  answering(nowMs: number): ReadonlyMap<string, boolean> {
-    return this.#pool.answering(nowMs);
+  healthByInstance(nowMs: number): ReadonlyMap<string, boolean> {
+    return this.#pool.healthByInstance(nowMs);
   }
 
   /** Describes the state of each instance, and why it gets no requests. */

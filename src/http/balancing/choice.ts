@@ -4,7 +4,7 @@ import type { Result } from './result.ts';
 
 /** Receives the events of a `Choice` (the instance chosen for a request). Implemented by `Balancer`. */
 export interface ChoiceOwner<T extends Instance> {
-  answered(member: Member<T>, result: Result, durationMs: number, nowMs: number): void;
+  recordResult(member: Member<T>, result: Result, durationMs: number, nowMs: number): void;
   /** Adds a choice to the counts of requests and streams (1), or removes it (-1). */
   count(choice: Choice<T>, change: 1 | -1): void;
   /** Called when a concurrency slot may have become free. */
@@ -132,14 +132,14 @@ export class Choice<T extends Instance> {
   }
 
   /** Reports the response status, or why there is no response. Only the first report counts. */
-  answered(result: Result, nowMs: number): void {
+  recordResult(result: Result, nowMs: number): void {
     if (this.#isEnded || this.#result !== undefined) return;
     // If the response arrives before the body is complete, its latency is measured from when the request was sent.
     const durationMs = this.#streamingAfterMs ?? Math.max(0, nowMs - this.#sentMs);
     if (this.#isReceiving || !this.#isResponseExpected) this.member.response.requestSent(nowMs);
     this.#isReceiving = false;
     this.#result = result;
-    this.#owner.answered(this.member, result, durationMs, nowMs);
+    this.#owner.recordResult(this.member, result, durationMs, nowMs);
   }
 
   /**
@@ -149,7 +149,7 @@ export class Choice<T extends Instance> {
    * @param timeMs - response timeout of the service, in ms
    */
   timedOut(timeMs: number, nowMs: number): void {
-    if (nowMs - this.#sentMs >= timeMs / 2) this.answered('timed-out', nowMs);
+    if (nowMs - this.#sentMs >= timeMs / 2) this.recordResult('timed-out', nowMs);
   }
 
   /**

@@ -69,7 +69,7 @@ export class MemberPool<T extends Instance> {
   }
 
   /** Records the result of a request in the instance's response time and circuit breaker. */
-  answered(member: Member<T>, result: Result, durationMs: number, nowMs: number): void {
+  recordResult(member: Member<T>, result: Result, durationMs: number, nowMs: number): void {
     const { response, circuitBreaker } = member;
     const outcome = classifyResult(result);
     switch (outcome) {
@@ -92,7 +92,7 @@ export class MemberPool<T extends Instance> {
   }
 
   /** Returns whether each instance is healthy, by id. Instances that should get no new requests are omitted. */
-  answering(nowMs: number): ReadonlyMap<string, boolean> {
+  healthByInstance(nowMs: number): ReadonlyMap<string, boolean> {
     this.candidatesAt(nowMs);
     return new Map(
       [...this.#members.values()]

@@ -208,7 +208,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     const nowMs = performance.now();
     // Some gRPC servers reset a stream when the deadline that they were given expires.
     if (result === 'broken' && this.#deadline.isExpiring(nowMs)) return this.onTimeout();
-    this.#choice?.answered(result, nowMs);
+    this.#choice?.recordResult(result, nowMs);
     if (this.#sink === undefined && this.#retry(result, reason)) return;
     const isUnknown = (result === 'broken' || result === 'malformed') && !this.#isIdempotent;
     this.#fail({ kind: 'no-response', status: 502, reason, result, isUnknown });
@@ -287,7 +287,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   /** Reports a response to the load balancer, unless it only reflects the caller's own cancellation or deadline. */
   #report(status: number, nowMs: number): void {
     const isCallers = status === CALLER_LEFT || (status === 504 && this.#deadline.isExpiring(nowMs));
-    if (!isCallers) this.#choice?.answered(status, nowMs);
+    if (!isCallers) this.#choice?.recordResult(status, nowMs);
   }
 
   /** Takes the status that ends an RPC response as the outcome. Clients of gRPC treat a missing one as an error. */

@@ -71,7 +71,7 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
     return this.#unconsumedBytes > unconsumedBytesMax || waitingBytes > unconsumedBytesMax;
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#isFinished;
   }
 
@@ -81,7 +81,7 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
 
   /** Whether the client has sent a whole request, and its response has not begun. */
   get isResponsePending(): boolean {
-    return this.#exchange?.isRead === true && this.#exchange.isUnanswered;
+    return this.#exchange?.isRead === true && this.#exchange.isResponsePending;
   }
 
   read(bytes: Uint8Array): void {
@@ -93,7 +93,7 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
     this.#exchange?.drained();
   }
 
-  ended(): void {
+  halfClosed(): void {
     const { next, bufferedBytes } = this.#reader;
     if (next === 'raw') {
       this.#reader.stop();
@@ -235,7 +235,7 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
   /** Handles a client error: sends an error response, unless a response has already started, and closes the connection. */
   #fail(error: Http1Error, reason: ResetReason = 'malformed'): void {
     const before = this.#exchange;
-    const canRespond = before === undefined || before.isUnanswered;
+    const canRespond = before === undefined || before.isResponsePending;
     this.#stop();
     before?.abortByPeer(reason);
     if (!canRespond) return;

@@ -48,7 +48,7 @@ export class Http1Exchange implements ServerExchange {
   }
 
   /** Whether no part of the response has been written yet. */
-  get isUnanswered(): boolean {
+  get isResponsePending(): boolean {
     return this.#stage === 'head';
   }
 

@@ -74,7 +74,7 @@ export class FrameReader {
   /** The part of the connection preface that is still expected. */
   #preface: string;
 
-  constructor({ isAsked: isServer }: { readonly isAsked: boolean }) {
+  constructor({ isServer }: { readonly isServer: boolean }) {
     this.#preface = isServer ? PREFACE : '';
   }
 

@@ -75,7 +75,7 @@ export class Http2Connection implements ServiceConnection {
     const isServer = options.role === 'server';
     this.#limits = { ...HTTP2_LIMITS, ...(isServer ? {} : HTTP2_SERVICE_LIMITS), ...options.limits };
     this.#guard = new FloodGuard(this.#limits);
-    this.#frames = new FrameReader({ isAsked: isServer });
+    this.#frames = new FrameReader({ isServer });
     this.#heads = new HeadReader(this.#limits);
     const unconsumed = isServer
       ? (options.untaken ?? new UnconsumedBytes(this.#limits.unconsumedBytesMax))
@@ -85,14 +85,14 @@ export class Http2Connection implements ServiceConnection {
     this.#onSettings = isServer ? undefined : options.onSettings;
     if (!isServer && options.knownStreamsMax !== undefined) this.#streams.allow(options.knownStreamsMax);
     if (!isServer) this.output.add(PREFACE);
-    this.output.add(frame(FRAME.settings, 0, 0, encodeLocalSettings(this.#limits, { isAsked: isServer })));
+    this.output.add(frame(FRAME.settings, 0, 0, encodeLocalSettings(this.#limits, { isServer })));
   }
 
   get isFull(): boolean {
     return this.#guard.isPausing || this.output.length >= this.#limits.outputBytesMax;
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#state === 'ended' || (this.#state === 'leaving' && this.#streams.size === 0);
   }
 
@@ -116,7 +116,7 @@ export class Http2Connection implements ServiceConnection {
       for (let next = this.#frames.next(); next !== undefined; next = this.#frames.next()) {
         this.#handleFrame(next);
         // A handler may have closed the connection.
-        if (this.isOver) return;
+        if (this.isFinished) return;
       }
       this.#streams.queue.resume();
     } catch (error) {
@@ -308,10 +308,7 @@ function numberIn(content: Buffer): number {
   return content.readUInt32BE(0);
 }
 
-function encodeLocalSettings(
-  limits: Http2Limits,
-  { isAsked: isServer }: { readonly isAsked: boolean },
-): string {
+function encodeLocalSettings(limits: Http2Limits, { isServer }: { readonly isServer: boolean }): string {
   const window = setting(WINDOW, limits.streamWindowBytes) + setting(HEAD_BYTES_MAX, limits.headBytesMax);
   return window + (isServer ? setting(STREAMS_MAX, limits.streamsMax) : setting(PUSH, 0));
 }

@@ -19,8 +19,8 @@ export class HttpLink {
       this.#scheduleWrite();
     },
     end: (): void => {
-      if (this.connection.ended === undefined) this.connection.closed();
-      else this.connection.ended();
+      if (this.connection.halfClosed === undefined) this.connection.closed();
+      else this.connection.halfClosed();
       this.#scheduleWrite();
     },
     error: (): void => undefined,
@@ -62,7 +62,7 @@ export class HttpLink {
     this.#isReading = true;
     PROCESS_BOUNDARY.run(socket, () => connection.read(bytes));
     this.#isReading = false;
-    if (connection.isOver || connection.isFull !== socket.isPaused()) this.#scheduleWrite();
+    if (connection.isFinished || connection.isFull !== socket.isPaused()) this.#scheduleWrite();
     return true;
   }
 
@@ -119,7 +119,7 @@ export class HttpLink {
       if (connection.isFull) socket.pause();
       else socket.resume();
     }
-    if (!connection.isOver || connection.output.length > 0) return;
+    if (!connection.isFinished || connection.output.length > 0) return;
     if (connection.isLingering === true) socket.end();
     else socket.destroySoon();
   }

@@ -145,7 +145,7 @@ export class InstanceLink {
   finish(): void {
     this.#release();
     this.#connection.finish();
-    if (this.#link === undefined && this.#connection.isOver) this.#socket.destroy();
+    if (this.#link === undefined && this.#connection.isFinished) this.#socket.destroy();
   }
 
   close(): void {

@@ -7,11 +7,11 @@ import { unlessMissing } from './disk-error.ts';
 
 /** Files in which Linux lists the configured mounts and the active mounts. */
 export interface MountTables {
-  readonly wanted: string;
+  readonly configured: string;
   readonly mounted: string;
 }
 
-export const MOUNT_TABLES: MountTables = { wanted: '/etc/fstab', mounted: '/proc/self/mounts' };
+export const MOUNT_TABLES: MountTables = { configured: '/etc/fstab', mounted: '/proc/self/mounts' };
 
 /** An empty file that keeps a destination from looking like a mount point when its files have been moved away. */
 export const DESTINATION_MARKER = '.kvorum-destination';
@@ -44,7 +44,7 @@ export async function requireMounted(
   const real = await realpath(path);
   const missing = await findUnmounted(real);
   if (missing !== undefined) {
-    const message = `${MOUNT_TABLES.wanted} lists a disk for ${missing}, which is not mounted`;
+    const message = `${MOUNT_TABLES.configured} lists a disk for ${missing}, which is not mounted`;
     throw new StoreError('CONFIG_INVALID', message, { advice: `Mount it: mount ${missing}` });
   }
   const marker = join(path, DESTINATION_MARKER);
@@ -65,7 +65,7 @@ export async function findUnmounted(
   tables: MountTables = MOUNT_TABLES,
 ): Promise<string | undefined> {
   const [configured, mounted] = await Promise.all([
-    mountPointsIn(tables.wanted),
+    mountPointsIn(tables.configured),
     mountPointsIn(tables.mounted),
   ]);
   // Other operating systems have no such tables, so no mount is known to be missing.

@@ -81,7 +81,7 @@ export class HostCertificates {
   }
 
   /** A warning about the first certificate in use that will expire. Undefined if none expires soon. */
-  get ending(): string | undefined {
+  get expiryWarning(): string | undefined {
     const used = [
       ...new Set([...this.#byHost.values(), ...(this.#default === undefined ? [] : [this.#default])]),
     ];

@@ -8,7 +8,7 @@ export function auditRoute(trail: Pick<AuditTrail, 'read'>): HttpRoute {
     path: '/audit',
     methods: ['GET'],
     access: { kind: 'permission', may: 'read', part: 'audit' },
-    answer: ({ url = '/' }) => {
+    handle: ({ url = '/' }) => {
       const filter = readFilter(new URL(url, 'http://node').searchParams);
       if (typeof filter === 'string') return refusal(400, 'BAD_REQUEST', filter);
       return { status: 200, body: undefined, stream: trail.read(filter) };

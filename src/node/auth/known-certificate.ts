@@ -13,7 +13,7 @@ export function knownCertificate(
   checked: CheckedCertificate,
   records: () => RecordTree | undefined,
 ): CheckedCertificate {
-  const { shown: presented } = checked;
+  const { presented } = checked;
   if (presented === undefined) return checked;
   const { madeMs, subjectHash } = presented;
   const { identity } = checked;

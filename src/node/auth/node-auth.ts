@@ -106,7 +106,7 @@ export class NodeAuth {
   }
 
   /** Authorizes an HTTP request. Returns the error response, or undefined if the sender may use the route. */
-  async refuse(
+  async checkRequest(
     request: IncomingMessage,
     caller: NodeCaller,
     { access }: HttpRoute,
@@ -121,7 +121,7 @@ export class NodeAuth {
       const response = refusal(status, code, message);
       return status === 401 ? { ...response, headers: { 'www-authenticate': 'Bearer' } } : response;
     }
-    const message = this.authenticator.refuse(authentication.principal, may, part);
+    const message = this.authenticator.checkPermission(authentication.principal, may, part);
     return message === undefined ? undefined : refusal(403, 'DENIED', message);
   }
 }

@@ -35,7 +35,7 @@ export function whoamiRoute({ clusterId, records, admit }: WhoamiSource): HttpRo
     path: '/whoami',
     methods: ['GET', 'HEAD'],
     access: { kind: 'public', reason: 'it authenticates its caller, and describes no other user' },
-    answer: async (request) => {
+    handle: async (request) => {
       const authentication = await admit(request);
       const space = records()?.space(AUTH);
       if ('refusal' in authentication) {

@@ -58,7 +58,7 @@ export function backupRoute({
     path: '/backup',
     methods: ['POST'],
     access: { kind: 'permission', may: 'read', part: 'backup' },
-    answer: handle,
+    handle,
   };
 }
 

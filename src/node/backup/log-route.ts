@@ -49,7 +49,7 @@ export function logRoute(source: LogSource): HttpRoute {
     path: '/backup/log',
     methods: ['POST'],
     access: { kind: 'permission', may: 'read', part: 'backup' },
-    answer: handle,
+    handle,
   };
 }
 

@@ -41,7 +41,7 @@ export class ScratchValues implements ValueSource {
     if (encoded.length < diskValueBytesMin) return;
     const record = blockRecord({ key, bytes, stamp: 0 }, encoded);
     if (isOffloaded(record, diskValueBytesMin))
-      tree.offloadLoaded(key, 0, { place: this.#append(record.value), source: this });
+      tree.offloadLoaded(key, 0, { location: this.#append(record.value), source: this });
   }
 
   /** Offloads the values of a batch, before it is closed. @throws StoreError DISK_FULL, DISK_FAILED */

@@ -28,7 +28,7 @@ export function certificateRoute(handler: CertificateHandler | undefined): HttpR
     path: CERTIFICATE_PATH,
     methods: ['GET', 'POST'],
     access: { kind: 'public', reason: 'a signing request has its own proof, and the CA is no secret' },
-    answer: async (request): Promise<NodeHttpResponse> => {
+    handle: async (request): Promise<NodeHttpResponse> => {
       if (handler === undefined) return refusal(503, 'CONFIG_INVALID', NO_TLS);
       const sender = { isNode: request.url?.endsWith(`?${FROM_NODE}`) === true };
       try {

@@ -11,7 +11,7 @@ export class MessageMemory {
   /**
    * Codec that encodes the lists in responses into pooled buffers. A message is then built around a list without copying.
    */
-  readonly codec: Codec = new MsgpackCodec({ bytes: 'views', room: this.#pool.take });
+  readonly codec: Codec = new MsgpackCodec({ bytes: 'views', allocate: this.#pool.take });
 
   /** Returns the buffer of a sent message to the pool. No other message may still use that buffer. */
   sent({ buffer }: Uint8Array<ArrayBuffer>): void {

@@ -20,7 +20,7 @@ export function faultsRoute(setCut: ((cut: Cut) => void) | undefined): HttpRoute
     path: '/faults',
     methods: ['POST'],
     access: { kind: 'permission', may: 'write', part: 'faults' },
-    answer: (request) => injectFaults(request, setCut),
+    handle: (request) => injectFaults(request, setCut),
   };
 }
 

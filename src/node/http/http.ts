@@ -21,7 +21,7 @@ export interface HttpRoute {
   /** Returns a reduced response for callers without the permission. If absent, such callers are rejected. */
   readonly brief?: () => NodeHttpResponse;
   /** Handles the request. If it throws, the response has status 400. */
-  answer(request: IncomingMessage): NodeHttpResponse | Promise<NodeHttpResponse>;
+  handle(request: IncomingMessage): NodeHttpResponse | Promise<NodeHttpResponse>;
 }
 
 export interface NodeHttpResponse {
@@ -138,5 +138,5 @@ async function routeRequest(
     return { ...response, headers: { allow: route.methods.join(', ') } };
   }
   const refused = await guard(request, route);
-  return refused === undefined ? route.answer(request) : (route.brief?.() ?? refused);
+  return refused === undefined ? route.handle(request) : (route.brief?.() ?? refused);
 }

@@ -30,7 +30,7 @@ export function metricsRoute(source: MetricsSource): HttpRoute {
     path: '/metrics',
     methods: ['GET', 'HEAD'],
     access: { kind: 'permission', may: 'read', part: 'metrics' },
-    answer: async () => ({
+    handle: async () => ({
       status: 200,
       body: undefined,
       text: metricsText([

@@ -175,12 +175,12 @@ export class Roster {
   }
 
   /** Returns the address that the operator configured for a node. */
-  given(id: NodeId): string | undefined {
+  configuredAddress(id: NodeId): string | undefined {
     return this.#configured.get(id);
   }
 
   /** Forgets the address of a disconnected caller, unless the log knows that node. Returns whether it was forgotten. */
-  gone(id: NodeId): boolean {
+  forgetCaller(id: NodeId): boolean {
     return this.statusOf(id).kind === 'unknown' && this.#callerAddresses.delete(id);
   }
 

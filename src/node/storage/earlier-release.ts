@@ -5,7 +5,7 @@ import { mkdir, readdir, readFile, realpath, rm, symlink, writeFile } from 'node
 import { join } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
 import { unlessMissing } from '../../lib/files/disk-error.ts';
-import { lockFolder } from '../../lib/files/folder-lock.ts';
+import { lockDirectory } from '../../lib/files/folder-lock.ts';
 import { identify } from '../../lib/platform/process-identity.ts';
 import { poll, sleep } from '../../lib/process/retry.ts';
 
@@ -126,7 +126,7 @@ async function isLocked(directory: string, lockFile: string): Promise<boolean> {
   await rm(trial, { recursive: true, force: true });
   await mkdir(trial, { mode: 0o700 });
   await symlink(lockFile, join(trial, 'LOCK'));
-  const lock = await lockFolder(trial);
+  const lock = await lockDirectory(trial);
   await lock?.release();
   await rm(trial, { recursive: true, force: true });
   return lock === undefined;

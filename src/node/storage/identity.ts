@@ -7,7 +7,7 @@ import { tryOr } from '../../lib/base/try-or.ts';
 import { loadNativeCrc32 } from '../../lib/codec/native-crc32.ts';
 import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { diskError, systemCode } from '../../lib/files/disk-error.ts';
-import { makeFolder } from '../../lib/files/persist-file.ts';
+import { makeDirectory } from '../../lib/files/persist-file.ts';
 
 const crc32 = loadNativeCrc32();
 
@@ -141,7 +141,7 @@ export async function writeIdentity(directory: string, identity: Identity): Prom
   };
   const checksum = crc32(JSON.stringify(body));
   try {
-    makeFolder(directory, 0o700);
+    makeDirectory(directory, 0o700);
     const text = `${JSON.stringify({ ...body, checksum }, undefined, 2)}\n`;
     for (const name of IDENTITY_FILES) await replaceFile(join(directory, name), text);
   } catch (error) {

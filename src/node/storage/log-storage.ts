@@ -62,7 +62,7 @@ export interface LogStorage {
    * Free disk space, as observed by the log. `low`: the disk has no space for another file. `full`: the log's last file
    * is full too, so writes will wait until the disk has space.
    */
-  readonly room: DiskCapacity;
+  readonly diskLevel: DiskCapacity;
   /** Sets how many preallocated files are retained, and removes the excess. The initial setting is `many`. */
   setPreallocation(spares: PreallocatedFiles): void;
   close(): Promise<void>;

@@ -10,16 +10,16 @@ export interface ExposureInfo {
   readonly listen: Address;
   /** TLS mode. Undefined if all connections are plaintext. */
   readonly tls: TlsSettings['mode'] | undefined;
-  readonly rights: AuthMode;
+  readonly authMode: AuthMode;
 }
 
 /** Whether nodes on other hosts can join through this node without a certificate. */
-export function isOpenToNodes({ listen, tls }: Omit<ExposureInfo, 'rights'>): boolean {
+export function isOpenToNodes({ listen, tls }: Omit<ExposureInfo, 'authMode'>): boolean {
   return tls !== 'require' && !isLocalOnly(listen.host);
 }
 
 /** Returns an alarm if processes on other hosts can eavesdrop on this node or have unrestricted access to it. */
-export function exposureAlarm({ listen, tls, rights: authMode }: ExposureInfo): Alarm | undefined {
+export function exposureAlarm({ listen, tls, authMode }: ExposureInfo): Alarm | undefined {
   if (isLocalOnly(listen.host)) return undefined;
   const problems = [
     ...(tls === undefined ? ['it has no TLS (`--tls-cert`)'] : []),

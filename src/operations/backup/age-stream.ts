@@ -71,7 +71,7 @@ export async function* decryptStream(
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { start, whole: stream, close } = await peek(stored, ARMOR_MAGIC.length);
+  const { start, stream, close } = await peek(stored, ARMOR_MAGIC.length);
   try {
     yield* needsDecryption(start, identities, name) ? decrypted(stream, identities, name) : stream;
   } finally {
@@ -129,7 +129,7 @@ export async function peek(
   length: number,
 ): Promise<{
   readonly start: Uint8Array;
-  readonly whole: AsyncIterable<Uint8Array>;
+  readonly stream: AsyncIterable<Uint8Array>;
   readonly close: () => void;
 }> {
   const source = bytes[Symbol.asyncIterator]();
@@ -143,7 +143,7 @@ export async function peek(
     yield start;
     yield* { [Symbol.asyncIterator]: () => source };
   }
-  return { start, whole: stream(), close: () => void source.return?.().catch(() => undefined) };
+  return { start, stream: stream(), close: () => void source.return?.().catch(() => undefined) };
 }
 
 function needsDecryption(start: Uint8Array, identities: Identities, name: string): boolean {

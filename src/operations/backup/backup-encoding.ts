@@ -41,11 +41,7 @@ export async function* decodeStream(
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const {
-    start,
-    whole: stream,
-    close,
-  } = await peek(decryptStream(stored, identities, name), GZIP_MAGIC.length);
+  const { start, stream, close } = await peek(decryptStream(stored, identities, name), GZIP_MAGIC.length);
   try {
     yield* isGzip(start) ? through(stream, createGunzip) : stream;
   } catch (error) {

@@ -27,7 +27,7 @@ export async function listDestination(
   identities: Identities,
   notify: (message: string) => void,
 ): Promise<readonly StoredFile[]> {
-  const { storage, place: directory, logPlace: logDirectory } = inventory;
+  const { storage, directory, logDirectory } = inventory;
   const segments = await listSegments(storage, directory, logDirectory);
   const files: StoredFile[] = [];
   const listed = await listBackups(storage, directory, identities);

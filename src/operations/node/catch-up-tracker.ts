@@ -14,7 +14,7 @@ export class CatchUpTracker {
   }
 
   /** Returns the progress as text, such as `90 entries (8.8 KiB) behind`. */
-  words(progress: MemberProgress): string {
+  describe(progress: MemberProgress): string {
     const { entriesPerSecond, bytesPerSecond } = this.#measure(progress);
     const { state, recentlyActive, entriesBehind, bytesBehind } = progress;
     if (!recentlyActive) return 'it has not responded yet';

@@ -19,7 +19,7 @@ export async function waitForDisk(
     const missing = await findUnmounted(directory, tables);
     if (missing === undefined) return true;
     if (attempt === 1) {
-      const message = `${tables.wanted} lists a disk for ${missing}, which is not mounted`;
+      const message = `${tables.configured} lists a disk for ${missing}, which is not mounted`;
       log.warn('waiting for its disk', { message, next: `mount ${missing}` });
     }
     return undefined;

@@ -10,7 +10,7 @@ const NO_INSTANCES: ReadonlyMap<string, boolean> = new Map([['', false]]);
 export interface CalledService {
   readonly name: string;
   /** Returns whether each instance is able to respond, by instance id. */
-  answering(nowMs: number): ReadonlyMap<string, boolean>;
+  healthByInstance(nowMs: number): ReadonlyMap<string, boolean>;
 }
 
 interface AvailabilityCounts {
@@ -37,7 +37,7 @@ export class AvailabilitySampler {
     this.#counts = new Map();
     for (const called of this.#services()) {
       const service = called.name;
-      const instances = called.answering(nowMs);
+      const instances = called.healthByInstance(nowMs);
       for (const [instance, isUp] of instances.size === 0 ? NO_INSTANCES : instances) {
         const key = `${service}\n${instance}`;
         const counted = before.get(key) ?? { service, instance, looks: 0, up: 0 };

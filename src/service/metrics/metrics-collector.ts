@@ -91,7 +91,7 @@ export class MetricsCollector {
       if (untilMs < nowMs) this.#cooldowns.delete(address);
     const instances = await this.#queryAll(this.#instanceQueries());
     return {
-      told: [...nodes.told, ...instances.told],
+      reported: [...nodes.reported, ...instances.reported],
       silent: [...nodes.silent, ...instances.silent],
       addresses: new Map(
         this.#instances.map((instance) => [`${instance.service}/${instance.id}`, hostPortOf(instance)]),
@@ -119,7 +119,7 @@ export class MetricsCollector {
       return [{ source, ask }];
     });
     const results = await this.#queryAll(queries);
-    return { told: results.told, silent: [...unresponsive, ...results.silent] };
+    return { reported: results.reported, silent: [...unresponsive, ...results.silent] };
   }
 
   /** Returns the queries for instances that advertise metrics: gateways first, then round-robin across the services. */
@@ -162,7 +162,7 @@ export class MetricsCollector {
         }
         const startMs = performance.now();
         try {
-          reported.push({ ...source, figures: await ask(RESPONSE_TIMEOUT_MS) });
+          reported.push({ ...source, metrics: await ask(RESPONSE_TIMEOUT_MS) });
         } catch (error) {
           const reason = noResponseReason(error);
           const nowMs = performance.now();
@@ -173,7 +173,7 @@ export class MetricsCollector {
       }
     };
     await Promise.all(Array.from({ length: CONCURRENT_QUERIES_MAX }, queryNext));
-    return { told: reported, silent };
+    return { reported, silent };
   }
 
   /** Returns why a process is skipped, or undefined if it should be queried. */

@@ -20,7 +20,7 @@ const SILENT_MAX = 100;
 
 /** Responses of all queried processes. */
 export interface CollectedMetrics {
-  readonly told: readonly ReportedMetrics[];
+  readonly reported: readonly ReportedMetrics[];
   readonly silent: readonly UnresponsiveSource[];
   /** Host and port of each instance, keyed by `service/id`. */
   readonly addresses: ReadonlyMap<string, string>;
@@ -32,7 +32,7 @@ const RANKS: Readonly<Record<TrafficHealth, number>> = { sick: 0, warning: 1, fi
 
 /** A table row whose time series are not computed yet, together with the reported metric rows to compute them from. */
 interface TrafficRowDraft<Row extends TrafficRow> {
-  readonly figures: Omit<Row, 'lines'>;
+  readonly summary: Omit<Row, 'lines'>;
   readonly rows: readonly ReportedRow[];
 }
 
@@ -41,13 +41,10 @@ interface TrafficRowDraft<Row extends TrafficRow> {
  *
  * @param only - the service to report, with its routes and instances; empty for all
  */
-export function reportTraffic(
-  { told: reported, silent, addresses }: CollectedMetrics,
-  only = '',
-): TrafficReport {
+export function reportTraffic({ reported, silent, addresses }: CollectedMetrics, only = ''): TrafficReport {
   const subjects = new RowsBySubject(reported);
   const services = serviceDrafts(subjects);
-  const performances = services.flatMap(({ figures: summary }) => summary.performance ?? []);
+  const performances = services.flatMap(({ summary }) => summary.performance ?? []);
   const sum = performances.reduce((all, each) => all + each, 0);
   const ofKind = (kind: MetricsSource['kind']): readonly ReportedMetrics[] =>
     reported.filter((source) => source.kind === kind);
@@ -55,16 +52,14 @@ export function reportTraffic(
   return {
     performance: performances.length === 0 ? null : sum / performances.length,
     nodes: tableOf(ofKind('node').map(nodeDraft)),
-    services: tableOf(services.filter(({ figures: summary }) => matchesService(summary.name, only))),
+    services: tableOf(services.filter(({ summary }) => matchesService(summary.name, only))),
     gateways: tableOf(ofKind('gateway').map(gatewayDraft)),
     routes: tableOf(meant.map(routeDraft)),
     instances: tableOf(
-      instanceDrafts(subjects, addresses).filter(({ figures: summary }) =>
-        matchesService(summary.service, only),
-      ),
+      instanceDrafts(subjects, addresses).filter(({ summary }) => matchesService(summary.service, only)),
     ),
     silent: { rows: silent.slice(0, SILENT_MAX), total: silent.length },
-    leftOut: reported.reduce((all, { figures: metrics }) => all + metrics.leftOut, 0),
+    leftOut: reported.reduce((all, { metrics }) => all + metrics.leftOut, 0),
   };
 }
 
@@ -97,7 +92,7 @@ function serviceDrafts(subjects: RowsBySubject): readonly TrafficRowDraft<Servic
         retries: sumInHour(rows, 'retries'),
         ejections: sumInHour(rows, 'ejections'),
       };
-      return { figures: summary, rows };
+      return { summary, rows };
     });
 }
 
@@ -110,7 +105,7 @@ function routeDraft(subjects: SubjectRows): TrafficRowDraft<RouteTraffic> {
   const { route: name = '', service = '' } = subjects.labels;
   const rows = moreCompleteRows(subjects);
   return {
-    figures: { ...summarizeTraffic({ name, service, rows }), limited: sumInHour(rows, 'limited') },
+    summary: { ...summarizeTraffic({ name, service, rows }), limited: sumInHour(rows, 'limited') },
     rows,
   };
 }
@@ -127,7 +122,7 @@ function instanceDrafts(
   return instances
     .filter(({ labels: { service = '', instance } }) => !service.includes(',') || !single.has(instance))
     .map((each) => instanceDraft(each, addresses))
-    .filter(({ figures: { availability, perSecond } }) => availability !== null || (perSecond ?? 0) > 0);
+    .filter(({ summary: { availability, perSecond } }) => availability !== null || (perSecond ?? 0) > 0);
 }
 
 function instanceDraft(
@@ -138,12 +133,12 @@ function instanceDraft(
   const name = addresses.get(`${service.split(',')[0]}/${instance}`) ?? instance;
   const rows = moreCompleteRows(subjects);
   const availability = availabilityOf([allRows(subjects)]);
-  return { figures: summarizeTraffic({ name, service, rows, availability }), rows };
+  return { summary: summarizeTraffic({ name, service, rows, availability }), rows };
 }
 
 function gatewayDraft(source: ReportedMetrics): TrafficRowDraft<TrafficRow> {
   const rows = processRows(source);
-  return { figures: summarizeTraffic({ name: source.address, rows }), rows };
+  return { summary: summarizeTraffic({ name: source.address, rows }), rows };
 }
 
 function nodeDraft(source: ReportedMetrics): TrafficRowDraft<NodeTraffic> {
@@ -156,10 +151,10 @@ function nodeDraft(source: ReportedMetrics): TrafficRowDraft<NodeTraffic> {
     diskFreeBytes: latest('diskFreeBytes'),
     memoryBytes: latest('memoryBytes'),
   };
-  return { figures: summary, rows };
+  return { summary, rows };
 }
 
-function processRows({ figures: metrics }: ReportedMetrics): readonly ReportedRow[] {
+function processRows({ metrics }: ReportedMetrics): readonly ReportedRow[] {
   const slots = new HourSlots(metrics);
   return metrics.rows.filter(({ kind }) => kind === 'process').map((row) => ({ row, slots }));
 }
@@ -170,13 +165,10 @@ function allRows({ byGateways, byInstances }: SubjectRows): readonly ReportedRow
 
 /** Sorts unhealthy rows first, then by load. Time series are computed only for the top rows. */
 function tableOf<Row extends TrafficRow>(drafts: readonly TrafficRowDraft<Row>[]): TrafficTable<Row> {
-  const sorted = drafts.toSorted(({ figures: one }, { figures: other }) => rank(one, other));
+  const sorted = drafts.toSorted(({ summary: one }, { summary: other }) => rank(one, other));
   const rows = sorted
     .slice(0, ROWS_MAX)
-    .map(
-      ({ figures: summary, rows: reported }) =>
-        ({ ...summary, lines: trafficSeries(reported) }) as unknown as Row,
-    );
+    .map(({ summary, rows: reported }) => ({ ...summary, lines: trafficSeries(reported) }) as unknown as Row);
   return { rows, total: drafts.length };
 }
 

@@ -12,7 +12,7 @@ export interface MetricsSource {
 }
 
 /** A process together with the metrics that it reported. */
-export type ReportedMetrics = MetricsSource & { readonly figures: RecentMetrics };
+export type ReportedMetrics = MetricsSource & { readonly metrics: RecentMetrics };
 
 /** A process that did not return its metrics, and the reason. */
 export type UnresponsiveSource = MetricsSource & { readonly reason: string };

@@ -21,8 +21,8 @@ export class RowsBySubject {
   constructor(reported: readonly ReportedMetrics[]) {
     for (const source of reported) {
       if (source.kind === 'node') continue;
-      const slots = new HourSlots(source.figures);
-      for (const row of source.figures.rows) this.#add(source, { row, slots });
+      const slots = new HourSlots(source.metrics);
+      for (const row of source.metrics.rows) this.#add(source, { row, slots });
     }
   }
 

@@ -15,7 +15,7 @@ const INTERVAL_MS = 50;
 export class ServiceMetrics {
   readonly requests: RequestCounts;
   /** Metrics of the last hour. */
-  readonly figures: MetricsSampler;
+  readonly sampler: MetricsSampler;
   readonly #delay = new EventLoopDelay();
   readonly #availability: AvailabilitySampler;
 
@@ -26,7 +26,7 @@ export class ServiceMetrics {
   constructor(names: readonly string[], others: () => Iterable<RemoteService>) {
     this.requests = new RequestCounts(names.join(','));
     this.#availability = new AvailabilitySampler(others);
-    this.figures = new MetricsSampler(() =>
+    this.sampler = new MetricsSampler(() =>
       serviceMetricSamples({
         requests: this.requests.samples,
         calls: Array.from(others(), ({ durations }) => durations).flat(),
@@ -38,7 +38,7 @@ export class ServiceMetrics {
   close(): void {
     this.#delay.close();
     this.#availability.close();
-    this.figures.close();
+    this.sampler.close();
   }
 
   async read({ names, isReady, calls }: Service): Promise<readonly Metric[]> {

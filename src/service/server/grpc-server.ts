@@ -87,7 +87,7 @@ export class GrpcDispatcher implements Workload {
     serveUnary(server, HEALTH_PATH, () => (isReady() ? SERVING : NOT_SERVING));
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return !portsOf(this.#server).some(({ listening }) => listening);
   }
 

@@ -18,7 +18,7 @@ import type { StreamRecorder } from './stream-recorder.ts';
 /** Built-in reporting for a service that uses HTTP/2 without TLS. */
 export interface Http2Reporting {
   readonly paths: BuiltInPathServer;
-  readonly notes: StreamRecorder;
+  readonly recorder: StreamRecorder;
 }
 
 /**
@@ -77,7 +77,7 @@ export class Http2Interceptor implements Workload {
           request,
           response,
           pass,
-          reporting && ((id) => reporting.notes.begin(request, stream, id)),
+          reporting && ((id) => reporting.recorder.begin(request, stream, id)),
         );
       });
     };
@@ -87,7 +87,7 @@ export class Http2Interceptor implements Workload {
     this.#server.emit = this.#emit;
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return !this.#server.listening;
   }
 

@@ -103,7 +103,7 @@ function watchLeader(world: World): void {
     }
     world.events.after(world.swarm.tickMs * 1000, poll);
   };
-  world.marks.count('leader watched under load on slow links');
+  world.coverage.count('leader watched under load on slow links');
   poll();
 }
 
@@ -128,7 +128,7 @@ function crashLeaders(world: World, random: Random): void {
  * candidates, who may all lose.
  */
 function timeFailover(world: World, old: SimulatedNode, onDone: () => void): void {
-  const { events, swarm, network, marks: coverage } = world;
+  const { events, swarm, network, coverage } = world;
   const crashedUs = events.nowUs;
   const oldTerm = old.replica?.inspect().term ?? 0;
   const timeoutUs = swarm.electionTicksMax * swarm.tickMs * 1000;

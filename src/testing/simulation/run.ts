@@ -269,7 +269,7 @@ export function execute(
     events: world.events.scheduled,
     turns: world.trace.turns,
     operations: world.calls.length,
-    marks: world.marks.all(),
+    marks: world.coverage.all(),
     timeline,
   };
 }
@@ -373,7 +373,7 @@ export function checkOrder(calls: readonly CallRecord[]): number {
 }
 
 /** Updates the coverage counters for the situations that appear in the committed log. */
-function markHistory({ marks: coverage, safety: { reference } }: World): void {
+function markHistory({ coverage, safety: { reference } }: World): void {
   markShop(coverage, reference.events);
   if (reference.retries > 0) coverage.count('retry answered from the session', reference.retries);
   if (reference.compactedRevision > 0) coverage.count('history compacted', reference.compactedRevision);

@@ -21,7 +21,7 @@ export class FaultTestbed {
   readonly cluster: LocalCluster;
   readonly client: Client;
   readonly hook: WebhookReceiver;
-  readonly folder: string;
+  readonly directory: string;
   readonly disks: ReadonlyMap<number, InjectedDisk>;
   readonly clocks: ReadonlyMap<number, FakedClock>;
   readonly gatewayUrl: string;
@@ -31,7 +31,7 @@ export class FaultTestbed {
     this.cluster = fields.cluster;
     this.client = fields.client;
     this.hook = fields.hook;
-    this.folder = fields.folder;
+    this.directory = fields.directory;
     this.disks = fields.disks;
     this.clocks = fields.clocks;
     this.gatewayUrl = fields.gatewayUrl;
@@ -81,7 +81,7 @@ export class FaultTestbed {
         () => false,
       ),
     );
-    return new FaultTestbed({ cluster, client, hook, folder: directory, disks, clocks, gatewayUrl, gateway });
+    return new FaultTestbed({ cluster, client, hook, directory, disks, clocks, gatewayUrl, gateway });
   }
 
   /** Returns the id of a follower. */
@@ -97,7 +97,7 @@ export class FaultTestbed {
   }
 
   start(words: readonly string[]): Running {
-    return start(words, { endpoints: this.cluster.endpoints, cwd: this.folder });
+    return start(words, { endpoints: this.cluster.endpoints, cwd: this.directory });
   }
 
   /** Applies a gateway configuration, and waits until the gateway uses it. */

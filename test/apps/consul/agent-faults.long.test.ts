@@ -122,7 +122,7 @@ test('overlapping registrations and deregistrations apply in order', async () =>
     address: () => '127.0.0.1',
     directory: temporaryDirectory(),
     rules: {} as never,
-    shown: () => undefined,
+    findInCatalog: () => undefined,
     onNote() {},
     onCheckChange() {},
   });

@@ -19,7 +19,7 @@ afterAll(async () => {
 });
 
 test('callers see and change what their tokens allow', async () => {
-  const agent = await fixture.agent({ dns: { place: { address: '127.0.0.1', port: 0 } } });
+  const agent = await fixture.agent({ dns: { hostPort: { address: '127.0.0.1', port: 0 } } });
   const ann = { 'x-consul-token': tokenOf('ann') };
   const root = { authorization: `Bearer ${tokenOf('root')}` };
   const define = (Name: string, headers: Readonly<Record<string, string>>): Promise<number> =>
@@ -53,7 +53,7 @@ test('more simultaneous tokens than the pool keeps all get their decision', asyn
     }),
   );
   const permissions = new CallerPermissions({
-    own: fixture.client,
+    agentClient: fixture.client,
     connect: (token) => connect(fixture.cluster.address(1), { token, timeoutMs: 60_000 }),
   });
   onTestFinished(() => permissions.close());

@@ -28,7 +28,7 @@ async function setUp(nodes: number) {
       timeoutMs: 5_000,
       onConnection: () => undefined,
     });
-    return fixture.agent({ client, directory: own, dns: { place: { address: '127.0.0.1', port } } });
+    return fixture.agent({ client, directory: own, dns: { hostPort: { address: '127.0.0.1', port } } });
   };
   const agent = await start();
   const file = `${directory}/catalog.json`;

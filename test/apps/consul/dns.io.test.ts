@@ -17,7 +17,7 @@ afterAll(async () => {
   await fixture.close();
 });
 
-const DNS = { place: { address: '127.0.0.1', port: 0 }, ttls: new Map([['web', 7]]) };
+const DNS = { hostPort: { address: '127.0.0.1', port: 0 }, ttls: new Map([['web', 7]]) };
 
 function dnsAddressOf({ server }: ConsulAgent): HostPort {
   return server.dns ?? { address: '', port: 0 };

@@ -7,8 +7,8 @@ test('an agent that cannot open its DNS port also closes its HTTP port', async (
   onTestFinished(() => fixture.close());
   const [port = 0, dns = 0] = await freePorts(2);
   const hostPort = { address: '127.0.0.1', port: dns };
-  await fixture.agent({ dns: { place: hostPort } });
-  const second = fixture.agent({ dns: { place: hostPort }, http: { address: '127.0.0.1', port } });
+  await fixture.agent({ dns: { hostPort } });
+  const second = fixture.agent({ dns: { hostPort }, http: { address: '127.0.0.1', port } });
   await expect(second).rejects.toMatchObject({ code: 'PORT_IN_USE' });
   await expect(fetch(`http://127.0.0.1:${port}/`)).rejects.toThrow('fetch failed');
 });

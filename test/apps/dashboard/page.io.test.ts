@@ -18,14 +18,14 @@ const namesOf = (rows: readonly ServiceRow[]): string => rows.map(({ name }) => 
 test('a page that reconnects keeps showing its services until it has all new ones', () => {
   const state = new LiveState();
   state.apply({ anew: true, services: [row('b'), row('a')], more: false });
-  expect(namesOf(state.shown.services)).toBe('a b');
+  expect(namesOf(state.snapshot.services)).toBe('a b');
   state.apply({ anew: true, services: [row('c')], more: true });
-  expect(namesOf(state.shown.services)).toBe('a b');
+  expect(namesOf(state.snapshot.services)).toBe('a b');
   state.apply({ services: [row('b')], more: false });
-  expect(namesOf(state.shown.services)).toBe('b c');
-  const before = state.shown;
+  expect(namesOf(state.snapshot.services)).toBe('b c');
+  const before = state.snapshot;
   state.apply({ gone: ['c'], services: [row('d')], more: false });
-  expect(namesOf(state.shown.services)).toBe('b d');
+  expect(namesOf(state.snapshot.services)).toBe('b d');
   expect(namesOf(before.services)).toBe('b c');
 });
 
@@ -36,7 +36,7 @@ test('the page computes how many entries are written per second', () => {
   state.apply({ summary: summary(400), more: false });
   state.count(3_000);
   state.count(4_000);
-  expect(state.shown.rates).toEqual([150, 0]);
+  expect(state.snapshot.rates).toEqual([150, 0]);
 });
 
 test('unhealthy rows are listed first, but no row moves while the pointer is over the list', () => {

@@ -29,7 +29,7 @@ test('pages of one viewer share one source, and each page gets only its own upda
   const update = one?.take() ?? {};
   expect(update).toEqual({ lists: { list: [{ id: 3 }, 0] } });
   page.apply({ ...update, more: false });
-  expect(page.shown.parts['list']).toEqual([{ id: 3 }, { id: 1 }]);
+  expect(page.snapshot.parts['list']).toEqual([{ id: 3 }, { id: 1 }]);
   expect(one?.hasChanges).toBe(false);
   expect(other?.take()).toEqual({ parts: { list: [{ id: 3 }, { id: 1 }], problem: '', isDenied: false } });
   one?.close();

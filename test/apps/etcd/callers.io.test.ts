@@ -53,7 +53,7 @@ test('a call fails at its deadline, and its handler is aborted', async () => {
     name: 'etcdserverpb.KV/Put',
     path: '/v3/kv/put',
     request: 'PutRequest',
-    answer: 'PutResponse',
+    response: 'PutResponse',
     handle: (_, { signal }) =>
       new Promise((_resolve, reject) => {
         signal.addEventListener('abort', () => {

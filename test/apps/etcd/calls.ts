@@ -6,14 +6,14 @@ export const TEST_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.KV/Range',
     path: '/v3/kv/range',
     request: 'RangeRequest',
-    answer: 'RangeResponse',
+    response: 'RangeResponse',
     handle: async ({ key }, { header }) => ({ header: header(7), kvs: [{ key, value: key }], count: 1 }),
   }),
   stream({
     name: 'etcdserverpb.Lease/LeaseKeepAlive',
     path: '/v3/lease/keepalive',
     request: 'LeaseNamed',
-    answer: 'LeaseKeepAliveResponse',
+    response: 'LeaseKeepAliveResponse',
     handle: async (requests, send, { header }) => {
       for await (const { ID } of requests) await send({ header: header(7), ID, TTL: 10 });
     },

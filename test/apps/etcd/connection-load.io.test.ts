@@ -16,7 +16,7 @@ test('other calls on a connection continue while 3,000 are cancelled at once', a
     name: 'etcdserverpb.KV/Put',
     path: '/v3/kv/put',
     request: 'PutRequest',
-    answer: 'PutResponse',
+    response: 'PutResponse',
     handle: (_, { signal }) =>
       new Promise((resolve) => {
         begun++;
@@ -70,7 +70,7 @@ function flowing(sent: { bytes: number }): EtcdCall {
     name: 'etcdserverpb.Watch/Watch',
     path: '/v3/watch',
     request: 'WatchRequest',
-    answer: 'SnapshotResponse',
+    response: 'SnapshotResponse',
     handle: async (_, send, { signal }) => {
       while (!signal.aborted) {
         await send({ blob: CHUNK });
@@ -106,7 +106,7 @@ test('unread responses use a bounded amount of memory', async () => {
       name: 'etcdserverpb.KV/Put',
       path: '/v3/kv/put',
       request: 'PutRequest',
-      answer: 'SnapshotResponse',
+      response: 'SnapshotResponse',
       handle: async () => ({ blob: Buffer.alloc(1_024 * 1_024) }),
     }),
   ];

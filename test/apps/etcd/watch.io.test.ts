@@ -94,13 +94,13 @@ function openStream(client: Client) {
       go();
     };
   };
-  return { answers: responses, ask, create, ended, leave, pause };
+  return { responses, ask, create, ended, leave, pause };
 }
 
 test('many watches share a stream, each with its own id, range, filters and previous values', async () => {
   const client = begin();
   const { revision } = await client.kv.put('a', '0');
-  const { answers: responses, ask, create } = openStream(client);
+  const { responses, ask, create } = openStream(client);
   expect(await create({ key: bytes('a') })).toMatchObject({ watch_id: 0n, header: { revision } });
   expect(await create({ key: bytes('a'), range_end: bytes('c'), watch_id: 1n, prev_kv: true })).toMatchObject(
     {
@@ -150,7 +150,7 @@ test('many watches share a stream, each with its own id, range, filters and prev
 
 test('a stream reports its progress on request, and never ahead of its events', async () => {
   const client = begin();
-  const { answers: responses, ask, create } = openStream(client);
+  const { responses, ask, create } = openStream(client);
   await create({ key: bytes('a'), progress_notify: true });
   await create({ key: bytes('b') });
   for (let round = 1; round <= 20; round++) {
@@ -209,7 +209,7 @@ test('a watch gets progress notifications from the revision before its start, an
 test('a progress request also waits for a later watch from a future revision, until it starts or is cancelled', async () => {
   const client = begin();
   const { revision } = await client.kv.put('other', '');
-  const { answers: responses, ask, create } = openStream(client);
+  const { responses, ask, create } = openStream(client);
   await create({ key: bytes('a'), start_revision: revision + 1_000 });
   ask({ progress_request: {} });
   await create({ key: bytes('b'), start_revision: revision + 3 });
@@ -223,7 +223,7 @@ test('a progress request also waits for a later watch from a future revision, un
 test('a watch from a compacted revision is cancelled, with the first available revision', async () => {
   const client = begin();
   const { revision } = await client.kv.put('a', '1');
-  const { answers: responses, create } = openStream(client);
+  const { responses, create } = openStream(client);
   await create({ key: bytes('a'), start_revision: revision + 3 });
   for (const value of ['2', '3', '4', '5']) await client.kv.put('a', value);
   await until('the last event', () => eventsOf(responses).endsWith('5'));
@@ -244,7 +244,7 @@ test('a watch from a compacted revision is cancelled, with the first available r
 
 test('the events of one revision arrive in one response, or in fragments if the caller accepts them', async () => {
   const client = begin();
-  const { answers: responses, create } = openStream(client);
+  const { responses, create } = openStream(client);
   await create({ key: bytes('a'), range_end: bytes('b') });
   await create({ key: bytes('a'), range_end: bytes('b'), fragment: true });
   const value = 'x'.repeat(300_000);
@@ -264,7 +264,7 @@ test('the events of one revision arrive in one response, or in fragments if the 
 
 test('a caller that stops reading gets no more events, and receives all of them later', async () => {
   const client = begin();
-  const { answers: responses, create, pause } = openStream(client);
+  const { responses, create, pause } = openStream(client);
   await create({ key: bytes('a') });
   const go = pause();
   for (let at = 0; at < 100; at++) await client.kv.put('a', String(at));
@@ -335,7 +335,7 @@ test('a watch can start at the revision of a compaction, and an earlier one is t
   const { revision } = await client.kv.delete('a');
   const request = { revision, physical: false };
   await compact(request, contextOf(client));
-  const { answers: responses, create } = openStream(client);
+  const { responses, create } = openStream(client);
   await create({ key: bytes('a'), start_revision: revision, prev_kv: true });
   await until('the event', () => eventsOf(responses) === '-a');
   await create({ key: bytes('a'), start_revision: revision - 1 });

@@ -23,14 +23,14 @@ afterAll(async () => {
 function open(
   text: string,
   { url } = shop.server,
-): { readonly socket: Socket; readonly answer: Promise<string> } {
+): { readonly socket: Socket; readonly response: Promise<string> } {
   const socket = openSocket(Number(new URL(url).port), '127.0.0.1');
   let received = '';
   socket.on('data', (data) => (received += data.toString()));
   const response = new Promise<string>((resolve) => socket.on('close', () => resolve(received)));
   socket.on('error', () => undefined);
   socket.write(text);
-  return { socket, answer: response };
+  return { socket, response };
 }
 
 test('an unknown path gets 404, and a wrong method gets 405 with the allowed methods', async () => {
@@ -45,7 +45,7 @@ test('an unknown path gets 404, and a wrong method gets 405 with the allowed met
 
 test('a request with an unsupported HTTP version is rejected', async () => {
   for (const version of ['', ' HTTP/0.9', ' HTTP/2.0'])
-    expect(await open(`GET /v1/products${version}\r\nHost: a\r\n\r\n`).answer).toMatch(
+    expect(await open(`GET /v1/products${version}\r\nHost: a\r\n\r\n`).response).toMatch(
       /^HTTP\/1.1 400 [^]*malformed-request/,
     );
 });
@@ -91,9 +91,7 @@ test('a body that is too large gets 413, and headers that are too large get 431'
     status: 413,
     body: { code: 'body-too-large' },
   });
-  const { answer: response } = open(
-    `GET /v1/products HTTP/1.1\r\nhost: x\r\nx-long: ${'y'.repeat(5_000)}\r\n\r\n`,
-  );
+  const { response } = open(`GET /v1/products HTTP/1.1\r\nhost: x\r\nx-long: ${'y'.repeat(5_000)}\r\n\r\n`);
   expect(await response).toMatch(/^HTTP\/1.1 431 [^]*"code":"headers-too-large"/);
 });
 
@@ -110,12 +108,12 @@ test('a slow request gets 408, and bytes that are not HTTP get 400', async () =>
   try {
     const head = 'POST /v1/users HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n';
     const [slowHead, slowBody] = [open(head, impatient), open(`${head}\r\n{"name`, impatient)];
-    expect(await slowHead.answer).toMatch(/^HTTP\/1.1 408 [^]*"code":"too-slow"/);
-    expect(await slowBody.answer).toMatch(/^HTTP\/1.1 408 [^]*"code":"too-slow"/);
+    expect(await slowHead.response).toMatch(/^HTTP\/1.1 408 [^]*"code":"too-slow"/);
+    expect(await slowBody.response).toMatch(/^HTTP\/1.1 408 [^]*"code":"too-slow"/);
   } finally {
     await impatient.close();
   }
-  expect(await open('hello\r\n\r\n').answer).toMatch(/^HTTP\/1.1 400 [^]*"code":"malformed-request"/);
+  expect(await open('hello\r\n\r\n').response).toMatch(/^HTTP\/1.1 400 [^]*"code":"malformed-request"/);
 });
 
 test('clients that disconnect during a login do not block the next login', async () => {

@@ -15,7 +15,7 @@ export class EventReader {
   readonly #left = new AbortController();
   /** `Last-Event-ID` that the reader would send when reconnecting. */
   lastId: string | undefined;
-  isOver = false;
+  isClosed = false;
 
   static async open(
     shop: Pick<TestShop, 'server'>,
@@ -42,7 +42,7 @@ export class EventReader {
   }
 
   async end(): Promise<void> {
-    await until('the end of the stream', () => this.isOver || undefined);
+    await until('the end of the stream', () => this.isClosed || undefined);
   }
 
   leave(): void {
@@ -60,7 +60,7 @@ export class EventReader {
         for (const block of blocks) this.#take(block);
       }
     } finally {
-      this.isOver = true;
+      this.isClosed = true;
     }
   }
 

@@ -19,7 +19,7 @@ import { evaluateCluster } from '../../../src/client/cluster/evaluate-cluster.ts
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { reportTraffic } from '../../../src/service/metrics/report-traffic.ts';
 
-const NO_TRAFFIC = reportTraffic({ told: [], silent: [], addresses: new Map() });
+const NO_TRAFFIC = reportTraffic({ reported: [], silent: [], addresses: new Map() });
 
 /** Returns the report of a responding node, which by default follows n1 in term 3. */
 function up(nodeId: number, more: Partial<NodeStatus> = {}): NodeReport {

@@ -28,14 +28,14 @@ async function findFreezes(client: Client, options: CallOptions, calls = CALLS) 
   const found: string[] = [];
   for (const [name, call] of Object.entries(calls))
     for (let attempt = 0; attempt < 2; attempt++) {
-      const turn = { isOver: false };
-      setImmediate(() => (turn.isOver = true));
-      setTimeout(() => (turn.isOver = true));
+      const turn = { isFinished: false };
+      setImmediate(() => (turn.isFinished = true));
+      setTimeout(() => (turn.isFinished = true));
       const error = await call(client, options).then(
         () => undefined,
         (thrown: StoreError) => thrown,
       );
-      if (error?.retryable !== true || !turn.isOver) found.push(`${name}: ${error?.code}`);
+      if (error?.retryable !== true || !turn.isFinished) found.push(`${name}: ${error?.code}`);
     }
   await new Promise((resolve) => setTimeout(resolve));
   return found;

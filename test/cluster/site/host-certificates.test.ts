@@ -24,7 +24,7 @@ test('a host issues its certificates, and renews those that are old, corrupt or 
   /** Returns the files that have changed. */
   const renew = async (hosts: readonly string[], nowMs?: number): Promise<readonly string[]> => {
     const before = files.map(textOf);
-    await renewCertificates({ ca, caKey, folder: directory, hosts }, nowMs);
+    await renewCertificates({ ca, caKey, directory, hosts }, nowMs);
     return files.filter((file, at) => textOf(file) !== before[at]);
   };
   const [server = '', programs = ''] = files;
@@ -39,7 +39,7 @@ test('a host issues its certificates, and renews those that are old, corrupt or 
   // The host may already trust the CA of a proxy.
   const proxy = join(directory, 'proxy.pem');
   writeFileSync(proxy, createAuthority({ name: 'proxy' }).cert);
-  await renewCertificates({ ca, caKey, folder: directory, hosts: ['kv1'], trusted: proxy });
+  await renewCertificates({ ca, caKey, directory, hosts: ['kv1'], trusted: proxy });
   const trusted = readCertificates(readFileSync(trustedFile(directory)), 'trusted.pem');
   expect(trusted.map(({ subject }) => subject)).toEqual(['CN=next', 'CN=site', 'CN=proxy']);
   writeFileSync(ca, createAuthority({ name: 'another' }).cert);

@@ -21,7 +21,7 @@ L="C:\\temp\\"
 M=\`x\`
 `;
   for (const ends of ['\n', '\r\n'])
-    expect(readEnvironment(text.replaceAll('\n', ends))).toEqual({ variables: parseEnv(text), faults: [] });
+    expect(readEnvironment(text.replaceAll('\n', ends))).toEqual({ variables: parseEnv(text), errors: [] });
 });
 
 test.each([
@@ -32,8 +32,8 @@ test.each([
   ['A="{\n  \\"a\\": 1\n}"\nB=2', '{\n  "a": 1\n}'],
   ['A=1\rB=2', '1'],
 ])('the value in %j is parsed in full', (text, value) => {
-  const { variables, faults } = readEnvironment(text);
-  expect({ value: variables['A'], faults }).toEqual({ value, faults: [] });
+  const { variables, errors: faults } = readEnvironment(text);
+  expect({ value: variables['A'], errors: faults }).toEqual({ value, errors: [] });
 });
 
 test.each([
@@ -47,5 +47,5 @@ test.each([
   ['secret', 'is not a variable; each line must be NAME=value'],
   ['set A=1', 'is not a variable; each line must be NAME=value'],
 ])('the ambiguous line %j is rejected without echoing its value', (text, problem) => {
-  expect(readEnvironment(text).faults).toEqual([`line 1: ${problem}`]);
+  expect(readEnvironment(text).errors).toEqual([`line 1: ${problem}`]);
 });

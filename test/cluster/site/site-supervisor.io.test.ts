@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 test('after a stop, a new configuration starts no process', async () => {
   const directory = temporaryDirectory();
   const programs = new SiteSupervisor({
-    folder: directory,
+    directory,
     logs: join(directory, 'logs'),
     parent: context(),
     notify: note,

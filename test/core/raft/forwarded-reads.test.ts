@@ -13,11 +13,11 @@ test('the linearizable reads of a turn share one request, and the lease reads sh
     { id: 71, lease: true },
   ]);
   expect([reads.count, reads.isDue(4)]).toEqual([3, false]);
-  expect(reads.answered(70, 9)).toEqual([
+  expect(reads.onResponse(70, 9)).toEqual([
     { id: 1, index: 9 },
     { id: 3, index: 9 },
   ]);
-  expect(reads.answered(70, 10)).toEqual([]);
+  expect(reads.onResponse(70, 10)).toEqual([]);
   expect(reads.refused(71)).toEqual([2]);
   expect(reads.count).toBe(0);
 });
@@ -44,7 +44,7 @@ test('reads without a response fail after their timeout', () => {
   expect([1, 2, 3].flatMap(() => reads.tick())).toEqual([]);
   expect(reads.tick()).toEqual([1]);
   expect(reads.tick()).toEqual([2]);
-  expect([reads.count, reads.answered(70, 3)]).toEqual([0, []]);
+  expect([reads.count, reads.onResponse(70, 3)]).toEqual([0, []]);
 });
 
 test('a follower that becomes leader serves its waiting reads itself', () => {

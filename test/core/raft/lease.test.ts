@@ -29,7 +29,7 @@ const response = (
 test('a lease is counted from sending the heartbeat, and shortened by the clock drift', () => {
   const lease = new Lease(config, 0);
   expect(lease.isHeld(1, voters, 0)).toBe(false);
-  lease.answered(response(2, 10), 40);
+  lease.onHeartbeatResponse(response(2, 10), 40);
   expect([lease.isHeld(1, voters, 9 + LEASE_MS), lease.isHeld(1, voters, 10 + LEASE_MS)]).toEqual([
     true,
     false,
@@ -39,19 +39,19 @@ test('a lease is counted from sending the heartbeat, and shortened by the clock 
 test('a lease needs responses from a majority', () => {
   const five = new Membership(votersOnly([1, 2, 3, 4]));
   const lease = new Lease(config, 0);
-  lease.answered(response(2, 10), 11);
+  lease.onHeartbeatResponse(response(2, 10), 11);
   expect(lease.isHeld(1, five, 20)).toBe(false);
-  lease.answered(response(3, 5), 11);
+  lease.onHeartbeatResponse(response(3, 5), 11);
   expect([lease.isHeld(1, five, 4 + LEASE_MS), lease.isHeld(1, five, 5 + LEASE_MS)]).toEqual([true, false]);
 });
 
 test('a late response does not shorten a lease, and a response without a promise grants no lease', () => {
   const lease = new Lease(config, 0);
-  lease.answered(response(2, 50), 51);
-  lease.answered(response(2, 10), 60);
+  lease.onHeartbeatResponse(response(2, 50), 51);
+  lease.onHeartbeatResponse(response(2, 10), 60);
   expect(lease.isHeld(1, voters, 49 + LEASE_MS)).toBe(true);
   const other = new Lease(config, 0);
-  other.answered(response(2, 50, 50, 0), 51);
+  other.onHeartbeatResponse(response(2, 50, 50, 0), 51);
   expect(other.isHeld(1, voters, 51)).toBe(false);
 });
 
@@ -63,21 +63,21 @@ test('a single node always holds its lease, but a cluster without a drift limit 
 
 test('a leader that transfers leadership loses its lease permanently', () => {
   const lease = new Lease(config, 0);
-  lease.answered(response(2, 10), 11);
+  lease.onHeartbeatResponse(response(2, 10), 11);
   lease.giveUp();
-  lease.answered(response(2, 20), 21);
+  lease.onHeartbeatResponse(response(2, 20), 21);
   expect(lease.isHeld(1, voters, 22)).toBe(false);
 });
 
 test('after a pause of the leader, only responses to new heartbeats count for its lease', () => {
   const lease = new Lease(config, 0);
   lease.turn(10);
-  lease.answered(response(2, 10), 11);
+  lease.onHeartbeatResponse(response(2, 10), 11);
   lease.turn(75);
   expect(lease.isHeld(1, voters, 75)).toBe(false);
-  lease.answered(response(2, 60), 76);
+  lease.onHeartbeatResponse(response(2, 60), 76);
   expect(lease.isHeld(1, voters, 76)).toBe(false);
-  lease.answered(response(2, 75), 77);
+  lease.onHeartbeatResponse(response(2, 75), 77);
   expect(lease.isHeld(1, voters, 77)).toBe(true);
 });
 
@@ -85,14 +85,14 @@ test('a voter with a fast clock does not count for a lease until its clock rate 
   const lease = new Lease(config, 0);
   const beat = (atMs: number, clockMs: number): void => {
     lease.turn(atMs);
-    lease.answered(response(2, atMs, clockMs), atMs + 1);
+    lease.onHeartbeatResponse(response(2, atMs, clockMs), atMs + 1);
   };
   beat(0, 1000);
   beat(50, 1060);
   expect(lease.isHeld(1, voters, 52)).toBe(true);
   beat(100, 1140);
   expect(lease.isHeld(1, voters, 102)).toBe(false);
-  lease.answered(response(3, 100, 0), 102);
+  lease.onHeartbeatResponse(response(3, 100, 0), 102);
   expect(lease.isHeld(1, voters, 103)).toBe(true);
   // From 100 ms on, the clock runs at the right speed. This is noticed after a whole window.
   for (let atMs = 110; atMs <= 220; atMs += 10) beat(atMs, 1140 + atMs - 100);

@@ -14,7 +14,7 @@ test('a follower is probed with one request at a time', () => {
   expect([progress.kind, progress.isPaused]).toEqual(['probe', false]);
   progress.sent(15, 5);
   expect([progress.isPaused, progress.nextIndex]).toEqual([true, 11]);
-  progress.heartbeatAnswered(15);
+  progress.onHeartbeatResponse(15);
   expect(progress.isPaused).toBe(false);
 });
 
@@ -32,7 +32,7 @@ test('once the logs match, requests are pipelined up to the window limit', () =>
 test('each heartbeat response allows one more request if the window is full', () => {
   const progress = replicating();
   for (const lastIndex of [11, 12, 13]) progress.sent(lastIndex, 1);
-  progress.heartbeatAnswered(13);
+  progress.onHeartbeatResponse(13);
   expect([progress.isPaused, progress.inflight, progress.nudge]).toEqual([false, 2, true]);
 });
 
@@ -81,10 +81,10 @@ test('a snapshot is requested once, and no entries are sent meanwhile', () => {
     true,
     true,
   ]);
-  progress.snapshotAsked(20);
+  progress.snapshotRequested(20);
   progress.becomeSnapshot(20);
   expect(progress.isSnapshotDue(30)).toBe(false);
-  progress.heartbeatAnswered(30);
+  progress.onHeartbeatResponse(30);
   expect([progress.isPaused, progress.isSnapshotDue(30)]).toEqual([true, false]);
   progress.becomeSnapshot(25);
   expect(progress.isSnapshotDue(30)).toBe(true);
@@ -93,7 +93,7 @@ test('a snapshot is requested once, and no entries are sent meanwhile', () => {
 test('a snapshot in progress also serves requests for an older one', () => {
   const progress = replicating();
   progress.becomeSnapshot(20);
-  progress.snapshotAsked(30);
+  progress.snapshotRequested(30);
   progress.becomeSnapshot(25);
   expect(progress.isSnapshotDue(40)).toBe(false);
 });
@@ -101,7 +101,7 @@ test('a snapshot in progress also serves requests for an older one', () => {
 test('a follower that has caught up with the start of the log replicates normally again', () => {
   const progress = replicating();
   progress.becomeSnapshot(20);
-  progress.snapshotAsked(20);
+  progress.snapshotRequested(20);
   progress.accepted(20, 20);
   expect([progress.kind, progress.nextIndex, progress.isPaused]).toEqual(['replicate', 21, false]);
 });
@@ -109,7 +109,7 @@ test('a follower that has caught up with the start of the log replicates normall
 test('if the entries after a finished snapshot are already compacted, another snapshot follows', () => {
   const progress = replicating();
   progress.becomeSnapshot(20);
-  progress.snapshotAsked(20);
+  progress.snapshotRequested(20);
   progress.accepted(20, 35);
   expect([progress.kind, progress.isSnapshotDue(40)]).toEqual(['snapshot', true]);
 });
@@ -119,7 +119,7 @@ test('after a failed snapshot, the leader probes the follower once it responds t
   progress.becomeSnapshot(20);
   progress.snapshotFailed();
   expect([progress.kind, progress.isPaused]).toEqual(['probe', true]);
-  progress.heartbeatAnswered(30);
+  progress.onHeartbeatResponse(30);
   expect(progress.isPaused).toBe(false);
 });
 
@@ -134,7 +134,7 @@ test('matchIndex never decreases, and nextIndex always stays above it', () => {
       for (const [step, index] of steps) {
         if (step === 'accept') progress.accepted(index, 5);
         else if (step === 'reject') progress.rejected(index, index);
-        else if (step === 'beat') progress.heartbeatAnswered(30);
+        else if (step === 'beat') progress.onHeartbeatResponse(30);
         else if (step === 'snapshot') progress.becomeSnapshot(index);
         else if (step === 'fail') progress.snapshotFailed();
         else if (!progress.isPaused) progress.sent(progress.nextIndex, 1);

@@ -6,12 +6,12 @@ test('all waiting reads share one round, and get its index', () => {
   reads.add(1);
   reads.add(2);
   reads.open(7);
-  expect([reads.asked, reads.isRoundDue, reads.count]).toEqual([1, false, 2]);
+  expect([reads.requestedRound, reads.isRoundDue, reads.count]).toEqual([1, false, 2]);
   expect(reads.confirm(1)).toEqual([
     { id: 1, index: 7 },
     { id: 2, index: 7 },
   ]);
-  expect([reads.asked, reads.count]).toEqual([0, 0]);
+  expect([reads.requestedRound, reads.count]).toEqual([0, 0]);
 });
 
 test('a confirmed round also confirms all earlier ones, but no later one', () => {

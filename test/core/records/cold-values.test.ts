@@ -36,7 +36,11 @@ class Node {
   #view: { readonly view: RecordView; readonly model: Map<string, string> } | undefined;
 
   constructor(drawFault = (): 'error' | undefined => undefined) {
-    this.disk.values = new SimulatedValues(20, { afterPrefetch: (run) => run(), drawFault, mark: () => {} });
+    this.disk.values = new SimulatedValues(20, {
+      afterPrefetch: (run) => run(),
+      drawFault,
+      countCoverage: () => {},
+    });
     this.tree = this.disk.read(PACKING);
     this.tree.track();
   }

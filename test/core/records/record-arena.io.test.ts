@@ -4,7 +4,7 @@ import { type Handle, RecordArena } from '../../../src/core/records/record-arena
 
 interface StoredChunk {
   readonly handle: Handle;
-  readonly piece: Uint8Array;
+  readonly chunk: Uint8Array;
 }
 
 const sizes = fc.oneof(fc.nat(100), fc.nat(2000), fc.integer({ min: 7000, max: 70_000 }));
@@ -30,14 +30,14 @@ test('an arena chunk does not change until it is released', () => {
       const stored: StoredChunk[] = [];
       for (const { size, byte, releases, at } of list) {
         const chunk = new Uint8Array(size).fill(byte);
-        stored.push({ handle: store(arena, chunk), piece: chunk });
+        stored.push({ handle: store(arena, chunk), chunk });
         expect(new Set(stored.map(({ handle }) => handle)).size).toBe(stored.length);
         for (let times = 0; times < releases && stored.length > 0; times++) {
           const [gone] = stored.splice(at % stored.length, 1);
           arena.release(gone!.handle);
         }
       }
-      for (const { handle, piece: chunk } of stored) expect(read(arena, handle)).toEqual(chunk);
+      for (const { handle, chunk } of stored) expect(read(arena, handle)).toEqual(chunk);
     }),
   );
 });

@@ -40,11 +40,11 @@ test('keys and values are stored unchanged, and keys are ordered by their bytes'
             ? chunks.store(key, value)
             : chunks.storeBytes(range!, at % 3 === 1 ? behind! : apart!);
         range!.bytes.subarray(range!.to).fill(0xff);
-        return { key, value, range: range!, piece: chunk };
+        return { key, value, range: range!, chunk };
       });
       const gone = entries.pop()!;
-      chunks.release(gone.piece);
-      for (const { key, value, piece: chunk } of entries) {
+      chunks.release(gone.chunk);
+      for (const { key, value, chunk } of entries) {
         expect([chunks.textOf(chunk), textOf(chunks.keyOf(chunk))]).toEqual([key, key]);
         const stored = [chunks.valueOf(chunk), allOf(chunks.peekValue(chunk))];
         expect(stored.map(textOf)).toEqual([textOf(allOf(value)), textOf(allOf(value))]);
@@ -52,7 +52,7 @@ test('keys and values are stored unchanged, and keys are ordered by their bytes'
           expect(chunks.is(chunk, text)).toBe(key === text);
           expect(Math.sign(chunks.compareText(chunk, text))).toBe(byteOrder(key, text));
         }
-        for (const { key: second, piece: at, range } of entries) {
+        for (const { key: second, chunk: at, range } of entries) {
           expect(Math.sign(chunks.compare(chunk, at))).toBe(byteOrder(key, second));
           expect(Math.sign(chunks.compareBytes(chunk, range))).toBe(byteOrder(key, second));
           expect(chunks.is(chunk, second)).toBe(key === second);

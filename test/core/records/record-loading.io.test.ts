@@ -234,7 +234,7 @@ test('deleting loaded records releases all their memory', () => {
         undo: undefined,
         limits: undefined,
         dropsByteOrderMarks: false,
-        pieces: chunks,
+        chunks,
         packer: new RecordPacker({ codec: msgpackCodec, openRecordsMax: 2 }, chunks),
         deferred: new DeferredReleases((chunk) => chunks.release(chunk)),
       };

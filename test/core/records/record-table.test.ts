@@ -25,7 +25,7 @@ test('a key is found until it is removed', () => {
           const added = table.add(hashOf(key));
           expect([...rows.values()]).not.toContain(added);
           expect([table.isThere(added), table.bytesOf(added), table.stampOf(added)]).toEqual([false, 0, 0]);
-          table.place(added, chunks.store(key, NO_VALUE), ++number);
+          table.setChunk(added, chunks.store(key, NO_VALUE), ++number);
           table.stamp(added, 2 * number);
           if (number % 3 === 0) table.hold(added, key);
           rows.set(key, added);
@@ -57,7 +57,7 @@ test('an unused row cannot be read', () => {
   const chunks = new RecordChunks();
   const table = new RecordTable(chunks);
   const row = table.add(hashOf('gone'));
-  table.place(row, chunks.store('gone', NO_VALUE), 1);
+  table.setChunk(row, chunks.store('gone', NO_VALUE), 1);
   table.unlink(row);
   table.free(row);
   for (const none of [row, 1_000_000]) {

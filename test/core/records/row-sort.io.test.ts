@@ -25,7 +25,7 @@ function tableOf(keysOfRows: readonly Uint8Array[]): { readonly table: RecordTab
   const table = new RecordTable(chunks);
   const rows = keysOfRows.map((key) => {
     const row = table.add(hashOfBytes(key, 0, key.length));
-    table.place(row, chunks.storeBytes(allOf(key), allOf(new Uint8Array())), 1);
+    table.setChunk(row, chunks.storeBytes(allOf(key), allOf(new Uint8Array())), 1);
     return row;
   });
   return { table, rows };

@@ -72,7 +72,7 @@ const ABSENT_WRITES = 1000;
  * Lets a follower catch up by a snapshot while writes continue. Returns the positions of the snapshots, and
  * the largest number of entries in the log.
  */
-function catchUpUnderLoad(writesPerTick: number): { places: Set<number>; entriesMax: number } {
+function catchUpUnderLoad(writesPerTick: number): { snapshotIndexes: Set<number>; entriesMax: number } {
   const cluster = started();
   const behind = [...cluster.nodes.values()].find((node) => node !== cluster.leader)!;
   cluster.cut.add(behind.replica.status().id);
@@ -102,12 +102,12 @@ function catchUpUnderLoad(writesPerTick: number): { places: Set<number>; entries
   cluster.tick(60);
   expect(behind.replica.status().appliedIndex).toBe(leader.replica.status().appliedIndex);
   expect(behind.stored.records).toEqual(new Map(leader.replica.records.range('', undefined)));
-  return { places: snapshotIndexes, entriesMax };
+  return { snapshotIndexes, entriesMax };
 }
 
 test("a follower that installed a snapshot finds all later entries in the leader's log", () => {
   for (const writesPerTick of [20, 70]) {
-    const { places: snapshotIndexes, entriesMax } = catchUpUnderLoad(writesPerTick);
+    const { snapshotIndexes, entriesMax } = catchUpUnderLoad(writesPerTick);
     expect(snapshotIndexes.size).toBe(1);
     expect(entriesMax).toBeGreaterThanOrEqual(50);
   }

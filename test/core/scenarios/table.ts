@@ -1,7 +1,7 @@
 /** A group of scenarios from one source: this project, or a test suite of etcd's raft whose claims they check. */
 export interface ScenarioGroup {
   /** Directory of the scenarios; empty for this directory itself. */
-  readonly folder: string;
+  readonly directory: string;
   readonly title: string;
   /** Note that applies to several of the group's scenarios, shown once above their table. */
   readonly note?: string;
@@ -9,19 +9,19 @@ export interface ScenarioGroup {
 
 /** Sections of the table in README.md, in this order. */
 export const SCENARIO_GROUPS: readonly ScenarioGroup[] = [
-  { folder: '', title: 'Our own' },
+  { directory: '', title: 'Our own' },
   {
-    folder: 'etcd-data',
+    directory: 'etcd-data',
     title: 'etcd-io/raft, data-driven scenarios (testdata)',
     note: `A change of the members takes effect as soon as it is in a log (thesis, section 4.1). In etcd's raft, it takes
 effect when it is applied.`,
   },
   {
-    folder: 'etcd-paper',
+    directory: 'etcd-paper',
     title: 'etcd-io/raft, raft_paper_test.go: one test per sentence of the Raft paper',
   },
   {
-    folder: 'etcd-raft',
+    directory: 'etcd-raft',
     title: 'etcd-io/raft, raft_test.go, raft_snap_test.go and raft_flow_control_test.go',
   },
 ];
@@ -106,7 +106,7 @@ export function claimOf(text: string): string {
 
 /** Returns the text of README.md: tables of all scenarios with their claims. */
 export function renderTable(textOf: (file: string) => string, files: readonly string[]): string {
-  const sections = SCENARIO_GROUPS.map(({ folder: directory, title, note }) => {
+  const sections = SCENARIO_GROUPS.map(({ directory, title, note }) => {
     const own = files.filter((file) => (file.includes('/') ? file.split('/')[0] : '') === directory).sort();
     const rows = own.map(
       (file) => `| [${file.split('/').at(-1)}](${pathOf(file)}) | ${claimOf(textOf(file))} |`,

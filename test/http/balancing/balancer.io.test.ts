@@ -91,7 +91,7 @@ function runScenario({ seed, policy, steps }: Scenario): string {
     if (each.kind === 'answer' && running.length > 0) {
       const [choice] = running.splice(each.at % running.length, 1);
       // Two instances always fail, so that their circuit breakers open.
-      choice?.answered(/[ab]/.test(choice.instance.id) ? 503 : each.result, nowMs);
+      choice?.recordResult(/[ab]/.test(choice.instance.id) ? 503 : each.result, nowMs);
       const again = choice && balancer.retry(choice, { method: 'GET' }, nowMs);
       if (again?.kind === 'chosen') onChosen(again);
       choice?.ended(nowMs);

@@ -16,7 +16,7 @@ function respond(
   for (const result of results) {
     const choice = choose(balancer, nowMs, { stickTo: id });
     expect(choice.instance.id).toBe(id);
-    choice.answered(result, nowMs);
+    choice.recordResult(result, nowMs);
     choice.ended(nowMs);
   }
 }
@@ -113,7 +113,7 @@ test('every request succeeds while two instances are restarted one after the oth
   const ask = (down: string, nowMs: number): string | undefined => {
     let choice = choose(balancer, nowMs);
     while (choice.instance.id === down) {
-      choice.answered('unreachable', nowMs);
+      choice.recordResult('unreachable', nowMs);
       const next = balancer.retry(
         choice,
         { method: 'POST', hasIdempotencyKey: false, isBodyGone: false },
@@ -122,7 +122,7 @@ test('every request succeeds while two instances are restarted one after the oth
       if (next.kind === 'refused') return undefined;
       choice = next;
     }
-    choice.answered(200, nowMs);
+    choice.recordResult(200, nowMs);
     choice.ended(nowMs);
     return choice.instance.id;
   };

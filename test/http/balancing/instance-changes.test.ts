@@ -11,7 +11,7 @@ import { Store } from '../../core/machine/store.ts';
 import { choose, createBalancer, instance, Traffic } from './traffic.ts';
 
 const THREE = ['a', 'b', 'c'].map((id) => instance(id));
-const STEADY = { perSecond: 500, seconds: 2, serve: () => ({ tookMs: 50 }) };
+const STEADY = { perSecond: 500, seconds: 2, serve: () => ({ durationMs: 50 }) };
 
 test('slow start: the share of a new instance grows linearly for 10 s', () => {
   const traffic = new Traffic({ policy: 'round-robin' });
@@ -55,7 +55,7 @@ test.each(['draining', 'critical'] as const)('a %s instance gets no new request'
   balancer.update([instance('a', { status, modRevision: 2 }), ...THREE.slice(1)], 1);
   for (let count = 0; count < 100; count++) expect(choose(balancer, 1).instance.id).not.toBe('a');
   expect(balancer.report(1)[0]).toMatchObject({ isUsed: false, inFlight: 1 });
-  before.answered(200, 2);
+  before.recordResult(200, 2);
   before.ended(2);
   expect(balancer.report(2)[0]).toMatchObject({ isUsed: false, inFlight: 0 });
 });
@@ -66,7 +66,7 @@ test('a request can still complete after its instance was removed', () => {
   const choice = choose(balancer, 0);
   balancer.update([], 1);
   balancer.update([], 2);
-  choice.answered('broken', 3);
+  choice.recordResult('broken', 3);
   choice.ended(3);
   choice.ended(4);
   expect(balancer.inFlight).toBe(0);
@@ -96,7 +96,7 @@ test('a sticky session moves to another instance when the circuit breaker ejects
   for (let count = 0; count < 5; count++) {
     const choice = choose(balancer, 0, { stickTo: 'a' });
     expect(choice.instance.id).toBe('a');
-    choice.answered('unreachable', 0);
+    choice.recordResult('unreachable', 0);
     choice.ended(0);
   }
   expect(choose(balancer, 0, { stickTo: 'a', isStrict: true }).instance.id).not.toBe('a');
@@ -120,7 +120,7 @@ test('a process that was killed and restarted counts once', () => {
   // The host is now gone. A request that did not reach it is retried on the other host.
   for (let count = 0; count < 4; count++) {
     const first = choose(traffic.balancer, traffic.nowMs, { stickTo: 'now' });
-    first.answered('unreachable', traffic.nowMs);
+    first.recordResult('unreachable', traffic.nowMs);
     const next = traffic.balancer.retry(first, { method: 'POST' }, traffic.nowMs);
     expect(next).toMatchObject({ kind: 'chosen', instance: { id: 'b' } });
     if (next.kind === 'chosen') next.ended(traffic.nowMs);

@@ -4,11 +4,11 @@ import { choose, createBalancer, instance, type Load, Traffic, weighted } from '
 
 const POLICIES: readonly PolicyName[] = ['adaptive', 'least-requests', 'round-robin', 'random'];
 const FOUR = ['a', 'b', 'c', 'd'].map((id) => instance(id));
-const BUSY = { perSecond: 1_000, seconds: 20, serve: () => ({ tookMs: 50 }) };
+const BUSY = { perSecond: 1_000, seconds: 20, serve: () => ({ durationMs: 50 }) };
 
 /** One instance takes this long, and the others 20 ms. */
 function serveSlowly(slow: string, durationMs: number): Load['serve'] {
-  return (id) => ({ tookMs: id === slow ? durationMs : 20 });
+  return (id) => ({ durationMs: id === slow ? durationMs : 20 });
 }
 
 test.each(POLICIES)('%s spreads requests evenly over equal instances', (policy) => {
@@ -31,7 +31,7 @@ test.each(POLICIES)('%s gives an instance more requests in proportion to its wei
 test.each(POLICIES)('%s still uses a low-weight instance when there are few requests', (policy) => {
   const traffic = new Traffic({ policy });
   traffic.update(weighted('light', 1), weighted('heavy', 3));
-  const { light } = traffic.run({ perSecond: 10, seconds: 200, serve: () => ({ tookMs: 10 }) });
+  const { light } = traffic.run({ perSecond: 10, seconds: 200, serve: () => ({ durationMs: 10 }) });
   expect(light).toBeGreaterThan(policy === 'adaptive' ? 0.01 : 0.2);
   expect(light).toBeLessThan(0.3);
 });
@@ -77,7 +77,7 @@ test('by default a slow instance gets few requests, until it is fast again', () 
   traffic.update(...FOUR);
   const slow = { perSecond: 500, seconds: 30, serve: serveSlowly('a', 300) };
   expect(traffic.run(slow)['a']).toBeLessThan(0.03);
-  const healthy = { ...slow, serve: () => ({ tookMs: 20 }) };
+  const healthy = { ...slow, serve: () => ({ durationMs: 20 }) };
   traffic.run(healthy);
   expect(traffic.run(healthy)['a']).toBeGreaterThan(0.2);
 });
@@ -89,7 +89,7 @@ test('by default an instance that fails fast does not get more requests', () => 
   const load: Load = {
     perSecond: 1_000,
     seconds: 60,
-    serve: (id) => (id === 'a' ? { tookMs: 1, result: 500 } : { tookMs: 50 }),
+    serve: (id) => (id === 'a' ? { durationMs: 1, result: 500 } : { durationMs: 50 }),
   };
   expect(traffic.run(load)['a']).toBeLessThan(0.005);
   expect(traffic.balancer.report(traffic.nowMs).every(({ isUsed }) => isUsed)).toBe(true);
@@ -98,7 +98,7 @@ test('by default an instance that fails fast does not get more requests', () => 
 test('by default an instance that hangs gets few requests even before the first timeout', () => {
   const traffic = new Traffic();
   traffic.update(...FOUR);
-  traffic.run({ perSecond: 500, seconds: 5, serve: () => ({ tookMs: 20 }) });
+  traffic.run({ perSecond: 500, seconds: 5, serve: () => ({ durationMs: 20 }) });
   const hanging = { perSecond: 500, seconds: 14, serve: serveSlowly('a', 15_000) };
   expect(traffic.run(hanging)['a']).toBeLessThan(0.01);
 });
@@ -106,14 +106,14 @@ test('by default an instance that hangs gets few requests even before the first 
 test("by default a slow upload does not reduce an instance's share of other requests", () => {
   const traffic = new Traffic();
   traffic.update(...FOUR);
-  traffic.run({ perSecond: 500, seconds: 5, serve: () => ({ tookMs: 20 }) });
+  traffic.run({ perSecond: 500, seconds: 5, serve: () => ({ durationMs: 20 }) });
   const upload = choose(traffic.balancer, traffic.nowMs);
   upload.bodyBegins(traffic.nowMs);
   const { id } = upload.instance;
-  const load = { perSecond: 500, seconds: 30, serve: () => ({ tookMs: 20 }) };
+  const load = { perSecond: 500, seconds: 30, serve: () => ({ durationMs: 20 }) };
   expect(traffic.run(load)[id]).toBeGreaterThan(0.15);
   upload.bodyEnded(traffic.nowMs);
-  upload.answered(200, traffic.nowMs + 20);
+  upload.recordResult(200, traffic.nowMs + 20);
   upload.ended(traffic.nowMs + 20);
   expect(traffic.run(load)[id]).toBeGreaterThan(0.2);
 });
@@ -122,8 +122,8 @@ test('a few errors at every instance do not change the shares', () => {
   const traffic = new Traffic();
   traffic.update(...FOUR);
   let requests = 0;
-  const serve = (): { tookMs: number; result: number } => ({
-    tookMs: 20,
+  const serve = (): { durationMs: number; result: number } => ({
+    durationMs: 20,
     result: ++requests % 97 === 0 ? 500 : 200,
   });
   const shares = Object.values(traffic.run({ perSecond: 500, seconds: 60, serve }));

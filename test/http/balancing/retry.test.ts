@@ -28,7 +28,7 @@ test.each<[string, RetryInfo, Result, string]>([
   const balancer = createBalancer();
   balancer.update(TWO, 0);
   const failed = choose(balancer, 0);
-  failed.answered(result, 10);
+  failed.recordResult(result, 10);
   const decision = balancer.retry(failed, request, 10);
   if (decision.kind === 'refused') {
     expect(decision.reason).toBe(expected);
@@ -49,12 +49,12 @@ test.each<PolicyName>(['adaptive', 'least-requests', 'round-robin', 'random'])(
     const pauses = Array.from({ length: 500 }, (_, at) => {
       const nowMs = at * 100;
       const failed = choose(balancer, nowMs);
-      failed.answered(at % 2 === 0 ? 200 : 503, nowMs);
+      failed.recordResult(at % 2 === 0 ? 200 : 503, nowMs);
       const decision = balancer.retry(failed, GET, nowMs);
       failed.ended(nowMs);
       if (decision.kind === 'refused') return [];
       expect(decision.instance.id).not.toBe(failed.instance.id);
-      decision.answered(200, nowMs + decision.pauseMs);
+      decision.recordResult(200, nowMs + decision.pauseMs);
       decision.ended(nowMs + decision.pauseMs);
       return [decision.pauseMs];
     }).flat();
@@ -70,10 +70,10 @@ test('a request is retried at most once', () => {
   const balancer = createBalancer();
   balancer.update(TWO, 0);
   const first = choose(balancer, 0);
-  first.answered(503, 0);
+  first.recordResult(503, 0);
   const second = balancer.retry(first, GET, 0);
   if (second.kind === 'refused') throw new Error(second.reason);
-  second.answered(503, 100);
+  second.recordResult(503, 100);
   expect(balancer.retry(second, GET, 100)).toMatchObject({ reason: 'retried-before' });
 });
 
@@ -87,7 +87,7 @@ test('a request that no instance has received tries each of them once', () => {
   let choice = choose(balancer);
   const tried = [choice.instance.id];
   for (;;) {
-    choice.answered('unreachable', 0);
+    choice.recordResult('unreachable', 0);
     const next = balancer.retry(choice, POST, 0);
     if (next.kind === 'refused') break;
     tried.push(next.instance.id);
@@ -104,12 +104,12 @@ test('a GET is retried once, however many instances were unreachable before', ()
   );
   let choice = choose(balancer);
   for (const result of ['unreachable', 'broken', 'unreachable'] as const) {
-    choice.answered(result, 0);
+    choice.recordResult(result, 0);
     const next = balancer.retry(choice, GET, 0);
     if (next.kind === 'refused') throw new Error(next.reason);
     choice = next;
   }
-  choice.answered('broken', 0);
+  choice.recordResult('broken', 0);
   expect(balancer.retry(choice, GET, 0)).toMatchObject({ reason: 'retried-before' });
 });
 
@@ -117,7 +117,7 @@ test('a request is retried only if enough time is left', () => {
   const balancer = createBalancer();
   balancer.update(TWO, 0);
   const failed = choose(balancer, 0);
-  failed.answered(503, 0);
+  failed.recordResult(503, 0);
   expect(balancer.retry(failed, { ...GET, leftMs: 25 }, 0)).toMatchObject({ reason: 'no-time-left' });
   expect(balancer.retry(failed, { ...GET, leftMs: 251 }, 0)).toMatchObject({ kind: 'chosen' });
 });
@@ -126,8 +126,8 @@ test('a request is retried on a sole instance only if an idle connection had clo
   const balancer = createBalancer();
   balancer.update(TWO.slice(0, 1), 0);
   const [refused, closed] = [choose(balancer, 0), choose(balancer, 0)];
-  refused.answered('unreachable', 0);
-  closed.answered('not-sent', 0);
+  refused.recordResult('unreachable', 0);
+  closed.recordResult('not-sent', 0);
   expect(balancer.retry(refused, GET, 0)).toMatchObject({ reason: 'no-other-instance' });
   expect(balancer.retry(closed, POST, 0)).toMatchObject({ kind: 'chosen', pauseMs: 0 });
 });
@@ -141,7 +141,7 @@ test.each([
   const balancer = createBalancer();
   balancer.update(TWO, 0);
   const choices = Array.from({ length: inFlight }, () => choose(balancer, 0));
-  for (const choice of choices) choice.answered('not-sent', 0);
+  for (const choice of choices) choice.recordResult('not-sent', 0);
   const decisions = choices.map((choice) => balancer.retry(choice, GET, 0));
   expect(decisions.filter(({ kind }) => kind === 'chosen')).toHaveLength(expected);
   expect(balancer.inFlight).toBe(inFlight);
@@ -154,7 +154,7 @@ test('the retry budget is a fifth of the requests plus ten per second', () => {
   for (let nowMs = 0; nowMs < 200_000; nowMs++) {
     const failed = choose(balancer, nowMs);
     // This result opens no circuit breaker.
-    failed.answered('not-sent', nowMs);
+    failed.recordResult('not-sent', nowMs);
     const decision = balancer.retry(failed, GET, nowMs);
     failed.ended(nowMs);
     if (decision.kind === 'refused') continue;

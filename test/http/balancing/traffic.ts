@@ -32,7 +32,7 @@ export interface Load {
   readonly perSecond: number;
   readonly seconds: number;
   /** Returns an instance's response time and result. */
-  readonly serve: (id: string, nowMs: number) => { readonly tookMs: number; readonly result?: Result };
+  readonly serve: (id: string, nowMs: number) => { readonly durationMs: number; readonly result?: Result };
 }
 
 /** Sends requests to a service under a virtual clock. */
@@ -62,9 +62,9 @@ export class Traffic {
       const choice = choose(this.balancer, this.nowMs);
       const { id } = choice.instance;
       counts[id] = (counts[id] ?? 0) + 1;
-      const { tookMs, result = 200 } = serve(id, this.nowMs);
+      const { durationMs: tookMs, result = 200 } = serve(id, this.nowMs);
       this.#queue.after(tookMs * 1_000, () => {
-        choice.answered(result, this.nowMs);
+        choice.recordResult(result, this.nowMs);
         choice.ended(this.nowMs);
       });
       this.#queue.after(this.#gapUs(perSecond), request);

@@ -80,7 +80,7 @@ test('a retry does not queue again behind waiting requests', () => {
   balancer.update([instance('a'), instance('b')], 0);
   const [failed] = [choose(balancer), choose(balancer)];
   const { served } = wait(balancer, 1);
-  failed.answered('unreachable', 1);
+  failed.recordResult('unreachable', 1);
   const again = balancer.retry(failed, { method: 'POST' }, 1);
   expect([again.kind, served, balancer.inFlight]).toEqual(['chosen', [], 2]);
   if (again.kind === 'chosen') again.ended(2);

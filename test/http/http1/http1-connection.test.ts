@@ -99,7 +99,7 @@ test.each([
     exchange.body(new Uint8Array(), true);
   }).read(text);
   expect(recorded.written).toBe(`HTTP/1.1 200 OK\r\n${expected}`);
-  expect(recorded.connection.isOver).toBe(expected.includes('close'));
+  expect(recorded.connection.isFinished).toBe(expected.includes('close'));
 });
 
 test.each([
@@ -124,7 +124,7 @@ function responseOfThreeBytes(body: string): RecordedConnection {
 test('a response body never differs from its declared length', () => {
   expect(responseOfThreeBytes('abcdef').written).toMatch(/\r\n\r\nabc$/);
   // Closing the connection shows the client that the body is truncated.
-  expect(responseOfThreeBytes('ab').connection).toMatchObject({ isOver: true, isLingering: false });
+  expect(responseOfThreeBytes('ab').connection).toMatchObject({ isFinished: true, isLingering: false });
 });
 
 test('a header value that would inject another header is rejected', () => {
@@ -163,7 +163,7 @@ test('a client that got no 100 Continue is not assumed to send its body', () => 
   expect(refused.requests[0]?.head.isAwaitingContinue).toBe(true);
   refused.requests[0]?.exchange.head(413, [], true);
   expect(refused.written).toContain('Connection: close');
-  expect(refused.connection).toMatchObject({ isOver: true, isLingering: true });
+  expect(refused.connection).toMatchObject({ isFinished: true, isLingering: true });
   const expecting = new RecordedConnection(echo).read(ask);
   expecting.requests[0]?.exchange.head(100, [], false, 'Continue');
   expect(expecting.read(`hello${GET}`).written).toMatch(/^HTTP\/1\.1 100 Continue\r\n\r\nHTTP\/1\.1 200 /);
@@ -183,11 +183,11 @@ test('after 101, all bytes belong to the upgraded protocol until both sides have
   expect(recorded.written).toBe(
     'HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\nframe',
   );
-  recorded.connection.ended();
-  expect(recorded.connection.isOver).toBe(false);
+  recorded.connection.halfClosed();
+  expect(recorded.connection.isFinished).toBe(false);
   request?.exchange.body(Buffer.from('last'), true);
   expect(recorded.written).toMatch(/framelast$/);
-  expect(recorded.connection).toMatchObject({ isOver: true, isLingering: false });
+  expect(recorded.connection).toMatchObject({ isFinished: true, isLingering: false });
 });
 
 test('a rejected WebSocket upgrade closes the connection, since the client may send anything next', () => {
@@ -195,13 +195,13 @@ test('a rejected WebSocket upgrade closes the connection, since the client may s
     `${ASK}Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n${GET}`,
   );
   expect(recorded.statuses).toEqual([200]);
-  expect(recorded.connection.isOver).toBe(true);
+  expect(recorded.connection.isFinished).toBe(true);
 });
 
 test('the response to a request with Connection: close is the last one', () => {
   const recorded = new RecordedConnection(echo).read(`${ASK}Connection: close\r\n\r\n${GET}`);
   expect(recorded.statuses).toEqual([200]);
-  expect(recorded.connection.isOver).toBe(true);
+  expect(recorded.connection.isFinished).toBe(true);
 });
 
 test('a graceful close still responds to the requests that have already arrived', () => {
@@ -209,10 +209,10 @@ test('a graceful close still responds to the requests that have already arrived'
   recorded.connection.finish();
   for (const request of recorded.requests) echo(request);
   expect(recorded.written.match(/Connection: \S+/g)).toEqual(['Connection: keep-alive', 'Connection: close']);
-  expect(recorded.connection.isOver).toBe(true);
+  expect(recorded.connection.isFinished).toBe(true);
   const idle = new RecordedConnection(echo).read(GET).connection;
   idle.finish();
-  expect(idle.isOver).toBe(true);
+  expect(idle.isFinished).toBe(true);
 });
 
 test('the rest of a request is read after its response, and the next request is parsed', () => {
@@ -265,7 +265,7 @@ test('a handler that resets the exchange closes the connection in the middle of 
   recorded.requests[0]?.exchange.head(200, [], false);
   recorded.requests[0]?.exchange.reset('cancelled');
   expect(recorded.requests).toHaveLength(1);
-  expect(recorded.connection).toMatchObject({ isOver: true, isLingering: false });
+  expect(recorded.connection).toMatchObject({ isFinished: true, isLingering: false });
   expect(recorded.written).not.toContain('0\r\n\r\n');
 });
 
@@ -303,11 +303,11 @@ test.each([
   const recorded = new RecordedConnection(({ exchange }) => exchange.head(200, [], true), { limits });
   recorded.read(text);
   const { connection } = recorded;
-  const isWaiting = (): boolean => !connection.isOver || connection.isLingering;
+  const isWaiting = (): boolean => !connection.isFinished || connection.isLingering;
   for (let second = 0; second < seconds; second++) connection.secondPassed();
   expect(isWaiting()).toBe(true);
   connection.secondPassed();
-  expect(connection.isOver).toBe(true);
+  expect(connection.isFinished).toBe(true);
   expect(recorded.statuses).toEqual(statuses);
 });
 

@@ -56,7 +56,7 @@ test.each([
   const recorded = new RecordedConnection(echo).read(text).read(`${GET}\r\n`);
   expect(recorded.requests).toEqual([]);
   expect(recorded.written).toBe('HTTP/1.1 400 \r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
-  expect(recorded.connection).toMatchObject({ isOver: true, isLingering: true });
+  expect(recorded.connection).toMatchObject({ isFinished: true, isLingering: true });
 });
 
 test.each([

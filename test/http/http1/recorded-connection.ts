@@ -8,7 +8,7 @@ export interface RecordedRequest {
   /** Body as text, in which each character is one byte. */
   body: string;
   /** Number of calls that delivered a chunk of the body. */
-  pieces: number;
+  chunkCount: number;
   /** How the request ended: with its last byte, with its trailers, or with a reset. */
   end: string | undefined;
   /** Number of calls to `onWritable`. */
@@ -28,7 +28,7 @@ export class RecordedConnection {
   ) {
     const onRequest = (head: RequestHead, exchange: ServerExchange): BodyHandler => {
       const end = head.isEnd ? 'end' : undefined;
-      const request: RecordedRequest = { head, exchange, body: '', pieces: 0, end, rooms: 0 };
+      const request: RecordedRequest = { head, exchange, body: '', chunkCount: 0, end, rooms: 0 };
       this.requests.push(request);
       if (head.isEnd) onEnd(request);
       const ends = (how: string): void => {
@@ -38,7 +38,7 @@ export class RecordedConnection {
       return {
         onBody: (bytes, isEnd) => {
           request.body += Buffer.from(bytes).toString('latin1');
-          request.pieces++;
+          request.chunkCount++;
           if (isEnd) ends('end');
         },
         onTrailers: (fields) => ends(`trailers ${fields.join(',')}`),

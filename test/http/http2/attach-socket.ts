@@ -9,7 +9,7 @@ export function attachSocket(socket: Socket, connection: HttpConnection): () => 
     socket.cork();
     for (const chunk of connection.output.take()) isBlocked = !socket.write(chunk, 'latin1');
     socket.uncork();
-    if (connection.isOver) socket.end();
+    if (connection.isFinished) socket.end();
     if (connection.isFull) socket.pause();
     else socket.resume();
   };

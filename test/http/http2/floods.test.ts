@@ -37,9 +37,9 @@ test.each(Object.entries(FLOODS))(
   (_, [before, flood]) => {
     const patient = connect();
     patient.connection.read(bytes(GREETING + before + flood.repeat(10)));
-    expect(patient.connection.isOver).toBe(false);
+    expect(patient.connection.isFinished).toBe(false);
     patient.connection.read(bytes(flood.repeat(1_000)));
-    expect(patient.connection.isOver).toBe(true);
+    expect(patient.connection.isFinished).toBe(true);
     expect(patient.lines().at(-1)).toMatch(/^goAway 0 \d+ 11 /);
   },
 );
@@ -52,7 +52,7 @@ test('hours of PINGs do not close a connection', () => {
     written(connection.output);
     connection.secondPassed();
   }
-  expect(connection.isOver).toBe(false);
+  expect(connection.isFinished).toBe(false);
 });
 
 test('a client can cancel thousands of requests, and is throttled if it continues', () => {
@@ -73,7 +73,7 @@ test('a client can cancel thousands of requests, and is throttled if it continue
   for (let second = 0; second < 5; second++) connection.secondPassed();
   cancel(800);
   expect(connection.isFull).toBe(false);
-  expect(connection.isOver).toBe(false);
+  expect(connection.isFinished).toBe(false);
 });
 
 test('a client may send a PING for each message that it receives', () => {
@@ -85,9 +85,9 @@ test('a client may send a PING for each message that it receives', () => {
     written(connection.output);
     connection.read(bytes(PING));
   }
-  expect(connection.isOver).toBe(false);
+  expect(connection.isFinished).toBe(false);
   connection.read(bytes(PING.repeat(1_000)));
-  expect(connection.isOver).toBe(true);
+  expect(connection.isFinished).toBe(true);
 });
 
 test.each([
@@ -174,7 +174,7 @@ function uploadTo({ connection, lines }: ReturnType<typeof connect>): number {
 }
 
 test('the connection stops reading from a client that reads no responses', () => {
-  const { connection } = connect({ answers: true });
+  const { connection } = connect({ responds: true });
   connection.read(bytes(GREETING));
   for (let id = 1; !connection.isFull; id += 2) connection.read(bytes(headers(id, ORDINARY)));
   expect(connection.output.length).toBeLessThan(2_000_000);
@@ -192,7 +192,7 @@ test("a client that exceeds a stream's window loses only that stream", () => {
   const { connection, lines } = connect();
   connection.read(bytes(GREETING + BEGUN + data(1, 'x'.repeat(16_384)).repeat(4) + headers(3, ORDINARY)));
   expect(lines().at(-1)).toBe('reset 1 3');
-  expect(connection.isOver).toBe(false);
+  expect(connection.isFinished).toBe(false);
 });
 
 test('padding and data on closed streams use up no flow-control window', () => {
@@ -205,14 +205,14 @@ test('padding and data on closed streams use up no flow-control window', () => {
   expect(written.filter((line) => line.startsWith('reset'))).toEqual(['reset 1 8']);
   const credits = written.filter((line) => line.startsWith('window 0')).map((line) => Number(line.slice(9)));
   expect(credits.reduce((sum, each) => sum + each, 0)).toBeGreaterThan(3_000_000);
-  expect(connection.isOver).toBe(false);
+  expect(connection.isFinished).toBe(false);
 });
 
 function connect({
-  answers: responds = false,
+  responds = false,
   streamsMax = 1_000,
   untaken,
-}: { readonly answers?: boolean; readonly streamsMax?: number; readonly untaken?: UnconsumedBytes } = {}) {
+}: { readonly responds?: boolean; readonly streamsMax?: number; readonly untaken?: UnconsumedBytes } = {}) {
   const exchanges: ServerExchange[] = [];
   const connection = new Http2Connection({
     role: 'server',

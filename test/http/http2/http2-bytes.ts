@@ -46,8 +46,8 @@ export class FrameLines {
   readonly #decoder = new HpackDecoder(1_000_000);
   readonly #frames: FrameReader;
 
-  constructor({ isAsked: isServer }: { readonly isAsked: boolean } = { isAsked: false }) {
-    this.#frames = new FrameReader({ isAsked: isServer });
+  constructor({ isServer }: { readonly isServer: boolean } = { isServer: false }) {
+    this.#frames = new FrameReader({ isServer });
   }
 
   read(received: Buffer): readonly string[] {

@@ -18,12 +18,12 @@ const chunk = fc
 
 interface Message {
   readonly fields: Fields;
-  readonly pieces: readonly string[];
+  readonly chunks: readonly string[];
   readonly trailers: Fields | null;
 }
 const message: fc.Arbitrary<Message> = fc.record({
   fields,
-  pieces: fc.array(chunk, { maxLength: 4 }),
+  chunks: fc.array(chunk, { maxLength: 4 }),
   trailers: fc.option(fields),
 });
 
@@ -56,13 +56,13 @@ test('a message arrives as it was sent, in both directions', () => {
   );
 });
 
-function send(exchange: Exchange, { pieces: chunks, trailers }: Message): void {
+function send(exchange: Exchange, { chunks, trailers }: Message): void {
   for (const text of chunks) exchange.body(bytes(text), false);
   if (trailers === null) exchange.body(bytes(''), true);
   else exchange.trailers(trailers);
 }
 
-function callsOf({ pieces: chunks, trailers }: Message): readonly string[] {
+function callsOf({ chunks, trailers }: Message): readonly string[] {
   const body = chunks.join('');
   const end = trailers === null ? 'end' : `trailers ${JSON.stringify(trailers)}`;
   return [...(body === '' ? [] : [`body ${body}`]), end];

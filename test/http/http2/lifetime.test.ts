@@ -46,11 +46,15 @@ test('a service that shuts down gracefully completes open requests, including th
   const late = ask();
   pair.settle();
   expect(exchanges).toHaveLength(2);
-  expect([pair.client.canSendRequest, pair.server.isOver, pair.client.isOver]).toEqual([false, false, false]);
+  expect([pair.client.canSendRequest, pair.server.isFinished, pair.client.isFinished]).toEqual([
+    false,
+    false,
+    false,
+  ]);
   for (const exchange of exchanges) exchange.head(204, [], true);
-  expect(pair.server.isOver).toBe(true);
+  expect(pair.server.isFinished).toBe(true);
   pair.settle();
-  expect(pair.client.isOver).toBe(true);
+  expect(pair.client.isFinished).toBe(true);
   for (const { calls } of [first, late]) expect(calls).toEqual([expect.stringContaining('"status":204')]);
 });
 
@@ -63,7 +67,7 @@ test('the frames of a request that crosses the final GOAWAY are ignored, and ear
   const late = headers(3, ORDINARY, { isEnd: false }) + data(3, 'late') + headers(3, ['x', 'y']);
   const cancelled = frame(FRAME.window, 0, 3, uint32(1)) + frame(FRAME.reset, 0, 3, uint32(8));
   server.read(bytes(late + cancelled + data(1, 'in time', { isEnd: true })));
-  expect([exchanges.length, server.isOver]).toEqual([1, false]);
+  expect([exchanges.length, server.isFinished]).toEqual([1, false]);
   exchanges[0]?.head(204, [], true);
   const lines = new FrameLines().read(written(server.output));
   expect(lines.slice(-2)).toEqual(['goAway 0 1 0 ', 'headers 1 :status 204 end']);
@@ -76,9 +80,9 @@ test('requests that a service has not started can be retried elsewhere', () => {
   client.read(bytes(frame(FRAME.settings, 0, 0, '') + frame(FRAME.reset, 0, 3, uint32(7))));
   client.read(bytes(frame(FRAME.goAway, 0, 0, uint32(1) + uint32(0))));
   expect(calls.map((each) => each.calls)).toEqual([[], ['reset not-sent'], ['reset not-sent']]);
-  expect(client.isOver).toBe(false);
+  expect(client.isFinished).toBe(false);
   client.read(bytes(headers(1, [':status', '200'])));
-  expect(client.isOver).toBe(true);
+  expect(client.isFinished).toBe(true);
 });
 
 test('a connection accepts no more requests after the service resets a stream with ENHANCE_YOUR_CALM', () => {
@@ -86,16 +90,20 @@ test('a connection accepts no more requests after the service resets a stream wi
   const [refused, present] = [new RecordedCalls(), new RecordedCalls()];
   for (const each of [refused, present]) client.sendRequest(requestFor('/'), each);
   client.read(bytes(frame(FRAME.settings, 0, 0, '') + frame(FRAME.reset, 0, 1, uint32(11))));
-  expect([client.canSendRequest, client.isOver, refused.calls]).toEqual([false, false, ['reset cancelled']]);
+  expect([client.canSendRequest, client.isFinished, refused.calls]).toEqual([
+    false,
+    false,
+    ['reset cancelled'],
+  ]);
   client.read(bytes(headers(3, [':status', '204'])));
-  expect([client.isOver, present.calls.length]).toEqual([true, 1]);
+  expect([client.isFinished, present.calls.length]).toEqual([true, 1]);
 });
 
 test('a peer that does not acknowledge the shutdown PING does not delay the shutdown for long', () => {
   const { pair } = connect();
   pair.server.finish();
   for (let second = 0; second < 5; second++) pair.server.secondPassed();
-  expect(pair.server.isOver).toBe(true);
+  expect(pair.server.isFinished).toBe(true);
 });
 
 test('after an early response, the rest of an upload is read for a few seconds', () => {
@@ -140,7 +148,7 @@ test('an idle stream stays open for hours while both sides acknowledge PINGs', (
   expect(calls).toEqual([]);
   for (let second = 0; second < 370; second++) pair.client.secondPassed();
   expect(calls).toEqual(['reset closed']);
-  expect(pair.client.isOver).toBe(true);
+  expect(pair.client.isFinished).toBe(true);
 });
 
 test('a silent service gets a PING at most every five minutes', () => {
@@ -161,7 +169,7 @@ test('an idle connection closes after a few minutes', () => {
   pair.settle();
   for (let second = 0; second < 300; second++) pair.server.secondPassed();
   pair.settle();
-  expect(pair.client.isOver).toBe(true);
+  expect(pair.client.isFinished).toBe(true);
 });
 
 test('each side learns why its peer has reset a stream', () => {

@@ -109,7 +109,7 @@ function responsesTo(sent: string): string {
   const responses = lines
     .map((line) => line.split(' '))
     .map(([kind, , first, second]) => ({ kind, first, second }));
-  expect(connection.isOver).toBe(responses.some(({ kind }) => kind === 'goAway'));
+  expect(connection.isFinished).toBe(responses.some(({ kind }) => kind === 'goAway'));
   return responses
     .map(({ kind, first, second }) => {
       if (kind === 'headers') return second;

@@ -56,7 +56,7 @@ function add(list: EntryList, entry: Entry): void {
 
 test('a list that is written row by row has the same bytes as the encoded list of objects', () => {
   const pool = new BufferPool(2 ** 24);
-  const codec = new MsgpackCodec({ bytes: 'views', room: pool.take });
+  const codec = new MsgpackCodec({ bytes: 'views', allocate: pool.take });
   const list = (some: readonly Entry[]): unknown => {
     const written = codec.list(NAMES);
     for (const entry of some) {

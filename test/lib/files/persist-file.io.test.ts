@@ -6,7 +6,7 @@ import {
   persistFile,
   persistFileBy,
   persistFileSync,
-  makeFolder,
+  makeDirectory,
   removeFileSync,
 } from '../../../src/lib/files/persist-file.ts';
 import { LoopDisk } from '../../stress/faults/loop-disk.ts';
@@ -19,12 +19,12 @@ test.skipIf(LoopDisk.missing() !== undefined)(
     onTestFinished(() => disk.removeNow());
     await disk.create();
     const directory = join(disk.path, 'new/within');
-    makeFolder(directory);
+    makeDirectory(directory);
     writeFileSync(join(directory, 'replaced'), 'old');
     await disk.sync();
     await persistFile(join(directory, 'replaced'), 'new');
     persistFileSync(join(directory, 'key'), 'secret', 0o600);
-    makeFolder(join(disk.path, 'last/one'));
+    makeDirectory(join(disk.path, 'last/one'));
     await LoopDisk.cutPower([disk]);
     await disk.remount();
     expect(readFileSync(join(directory, 'replaced'), 'utf8')).toBe('new');
@@ -73,7 +73,7 @@ test('a directory, a device and a file in a missing directory are rejected', asy
 test('a directory is created through a path that leaves a new one', () => {
   const directory = temporaryDirectory();
   mkdirSync(join(directory, 'old'));
-  makeFolder(`${directory}/old/new/../../other`);
+  makeDirectory(`${directory}/old/new/../../other`);
   expect(readdirSync(directory)).toEqual(['old', 'other']);
 });
 

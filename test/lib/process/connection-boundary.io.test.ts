@@ -53,7 +53,7 @@ test('a node survives an exception in a handshake, an upgrade or a frame, but no
   await cluster.leader();
   const fail = vi.spyOn(ConnectionBoundary.prototype, 'fail');
   vi.spyOn(TLSSocket.prototype, 'getPeerX509Certificate').mockImplementationOnce(bug);
-  vi.spyOn(NodeTls.prototype, 'refuse').mockImplementationOnce(bug);
+  vi.spyOn(NodeTls.prototype, 'checkConnection').mockImplementationOnce(bug);
   vi.spyOn(ClientHub.prototype, 'onRequest').mockImplementationOnce(bug);
   await clientOf([cluster.address(1)], { tls: { ca: authority.pair.cert } }).kv.put('a', '1');
   expect(fail).toHaveBeenCalledTimes(3);

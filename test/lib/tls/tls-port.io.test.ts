@@ -105,14 +105,14 @@ test('a server warns about the next certificate to expire, but not about a fresh
     days: 365,
   });
   certificates.follow([short, year]);
-  expect(certificates.ending).toBeUndefined();
+  expect(certificates.expiryWarning).toBeUndefined();
   const late = writeCertificate(directory, 'late', {
     hosts: ['late.example'],
     from: daysAgo(355),
     days: 365,
   });
   certificates.follow([short, year, late]);
-  expect(certificates.ending).toMatch(/^The certificate for late\.example expires on .* UTC$/);
+  expect(certificates.expiryWarning).toMatch(/^The certificate for late\.example expires on .* UTC$/);
 });
 
 test('silent connections are closed when the server closes', async () => {

@@ -39,7 +39,9 @@ test('a node without its records admits no new caller, but keeps the callers tha
   records = undefined;
   expect(await authenticator.admit(ada)).toHaveProperty('isUnsure', true);
   expect(await authenticator.admit({ ...ada, authorization: undefined })).toHaveProperty('isUnsure', true);
-  expect(authenticator.refuse(authentication.principal, 'read', 'status')).toContain('try another one');
+  expect(authenticator.checkPermission(authentication.principal, 'read', 'status')).toContain(
+    'try another one',
+  );
   expect(authentication.principal.revalidate()).toBeUndefined();
   records = tree;
   expect(await authenticator.admit(ada)).toHaveProperty('principal');
@@ -81,7 +83,7 @@ test('a node without a checker of permissions refuses its admin API', () => {
     catchUp: () => Promise.resolve(true),
     clusterWallMs: () => 0,
   });
-  expect(authenticator.refuse({ user: 'ada', address: '::1' }, 'read', 'backup')).toContain(
+  expect(authenticator.checkPermission({ user: 'ada', address: '::1' }, 'read', 'backup')).toContain(
     'try another one',
   );
 });
@@ -95,7 +97,7 @@ test('a certificate issued before its user was deleted, or before a revocation, 
   const made = (): CheckedCertificate => ({
     identity,
     problem: undefined,
-    shown: { madeMs: nowMs(), subjectHash: new Uint8Array(32) },
+    presented: { madeMs: nowMs(), subjectHash: new Uint8Array(32) },
   });
   const [first, hour] = [made(), 3_600_000];
   store.timeMs += hour;
@@ -116,7 +118,7 @@ test('a certificate that names no user can be mapped to one, until the mapping i
   const auth = (body: object): unknown => store.run('kvorum-auth', body);
   const { checked } = authenticatorOf(store);
   const hash = new Uint8Array(32).fill(1);
-  const company = { identity: undefined, problem: undefined, shown: { madeMs: 0, subjectHash: hash } };
+  const company = { identity: undefined, problem: undefined, presented: { madeMs: 0, subjectHash: hash } };
   auth({ kind: 'put-user', name: 'billing', roles: ['service'] });
   const { id } = auth({ kind: 'add-token', user: 'billing', hash, certificate: true }) as {
     readonly id: number;

@@ -58,7 +58,7 @@ class DistantLeader {
     this.#send(CLIENTS, () => {
       this.#inFlight -= CLIENTS;
       this.#completed += CLIENTS;
-      for (const client of this.#clients) this.#gauge.answered(client, bytes);
+      for (const client of this.#clients) this.#gauge.responded(client, bytes);
       this.#gauge.update(this.#nowMs, this.pings.shortestMs);
       this.#limit = this.#gauge.inFlightMax(this.#clients[0]!);
     });

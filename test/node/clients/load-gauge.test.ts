@@ -13,14 +13,14 @@ interface Demand {
   readonly wants: readonly number[];
   readonly bytes?: number | readonly number[];
   /** Requests that the node completes every 10 ms. */
-  readonly answers: number;
+  readonly completions: number;
 }
 
 const newClient = () => ({ requests: 0, bytes: 0, meanBytes: 0 });
 
 /** Simulates clients that obey their limits, for a few seconds. Returns their in-flight requests, and the last one's limit. */
 function play(
-  { wants, bytes = 100, answers: completions }: Demand,
+  { wants, bytes = 100, completions }: Demand,
   gauge = new LoadGauge(LIMITS),
   clients = wants.map(newClient),
 ): { readonly inFlight: readonly number[]; readonly max: number } {
@@ -34,7 +34,7 @@ function play(
     if (nowMs === 5_000) break;
     for (let completed = 0; completed < completions; completed++) {
       const at = inFlight().indexOf(Math.max(...inFlight()));
-      if (clients[at]!.requests > 0) gauge.answered(clients[at]!, bytesOf(at));
+      if (clients[at]!.requests > 0) gauge.responded(clients[at]!, bytesOf(at));
     }
     gauge.update(nowMs);
     limits = clients.map((client) => gauge.inFlightMax(client));
@@ -45,17 +45,17 @@ function play(
 const sum = (numbers: readonly number[]): number => numbers.reduce((left, right) => left + right, 0);
 
 test("a lightly loaded node does not limit its clients' in-flight requests", () => {
-  expect(play({ wants: [50], answers: 20 })).toEqual({ inFlight: [50], max: 1_024 });
+  expect(play({ wants: [50], completions: 20 })).toEqual({ inFlight: [50], max: 1_024 });
 });
 
 test('a single busy client may have enough requests in flight to keep the node busy', () => {
-  const { inFlight } = play({ wants: [1_000], answers: 10 });
+  const { inFlight } = play({ wants: [1_000], completions: 10 });
   expect(sum(inFlight)).toBeGreaterThanOrEqual(80);
   expect(sum(inFlight)).toBeLessThanOrEqual(140);
 });
 
 test('busy clients share the concurrency equally, and a client with few requests is unaffected', () => {
-  const { inFlight } = play({ wants: [...Array.from({ length: 20 }, () => 60), 2], answers: 10 });
+  const { inFlight } = play({ wants: [...Array.from({ length: 20 }, () => 60), 2], completions: 10 });
   expect(sum(inFlight)).toBeGreaterThanOrEqual(60);
   expect(sum(inFlight)).toBeLessThanOrEqual(140);
   expect(new Set(inFlight.slice(0, 20)).size).toBe(1);
@@ -63,13 +63,13 @@ test('busy clients share the concurrency equally, and a client with few requests
 });
 
 test('with larger requests, fewer may be in flight', () => {
-  const { inFlight } = play({ wants: [1_000], bytes: 50_000, answers: 10 });
+  const { inFlight } = play({ wants: [1_000], bytes: 50_000, completions: 10 });
   expect(sum(inFlight)).toBeGreaterThanOrEqual(16);
   expect(sum(inFlight)).toBeLessThanOrEqual(28);
 });
 
 test('a client with few large requests learns how many more it may send at once', () => {
-  expect(play({ wants: [2], bytes: 50_000, answers: 10 }).max).toBe(20);
+  expect(play({ wants: [2], bytes: 50_000, completions: 10 }).max).toBe(20);
 });
 
 test.each([1, 4])(
@@ -79,7 +79,7 @@ test.each([1, 4])(
     const { inFlight, max } = play({
       wants: [...heavy, 5],
       bytes: [...heavy.map(() => 125_000), 100],
-      answers: 10,
+      completions: 10,
     });
     expect(125_000 * sum(inFlight.slice(0, -1))).toBeLessThanOrEqual(1.25 * LIMITS.requestBytesAtOnce);
     expect(sum(inFlight.slice(0, -1))).toBeGreaterThanOrEqual(6);
@@ -90,12 +90,12 @@ test.each([1, 4])(
 test('the limit is lifted soon after the load ends', () => {
   const gauge = new LoadGauge(LIMITS);
   const client = newClient();
-  const { inFlight } = play({ wants: [1_000], answers: 10 }, gauge, [client]);
-  for (let completed = 0; completed < sum(inFlight); completed++) gauge.answered(client, 100);
+  const { inFlight } = play({ wants: [1_000], completions: 10 }, gauge, [client]);
+  for (let completed = 0; completed < sum(inFlight); completed++) gauge.responded(client, 100);
   let max = 0;
   for (let nowMs = 10_000; nowMs < 11_000; nowMs += 50) {
     gauge.arrived(client, 100);
-    gauge.answered(client, 100);
+    gauge.responded(client, 100);
     gauge.update(nowMs);
     max = gauge.inFlightMax(client);
   }

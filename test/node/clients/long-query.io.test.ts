@@ -7,7 +7,7 @@ import { SlowQueries } from '../../../src/node/metrics/slow-queries.ts';
 import { InProcessCluster } from '../in-process-cluster.ts';
 
 test('puts complete while a long query runs', async () => {
-  const walked = { isOver: false };
+  const walked = { isFinished: false };
   const walker = defineMachine({
     name: 'walker',
     commands: {},
@@ -16,7 +16,7 @@ test('puts complete while a long query runs', async () => {
         fields: {},
         answer: function* () {
           let steps = 0;
-          for (; !walked.isOver; steps++) yield;
+          for (; !walked.isFinished; steps++) yield;
           return steps;
         },
       }),
@@ -33,12 +33,12 @@ test('puts complete while a long query runs', async () => {
     for (let put = 0; put < 20; put++) await client.kv.put('k', String(put));
     expect((await client.kv.get('k'))?.text()).toBe('19');
     expect(hasResult).toBe(false);
-    walked.isOver = true;
+    walked.isFinished = true;
     const { result, revision }: { result: number; revision: number } = await walk;
     expect(result).toBeGreaterThan(0);
     expect(revision).toBeLessThan(20);
   } finally {
-    walked.isOver = true;
+    walked.isFinished = true;
     await client.close();
   }
 });

@@ -38,10 +38,10 @@ test('the alarm is raised below the reserve or with a full log or state, and cle
     kind: 'disk-full',
     message: '99 B are free for /data, which needs 125 B; while it is the leader, this node rejects new data',
   });
-  log.room = 'full';
+  log.diskLevel = 'full';
   state.isFull = true;
   await becomes('full');
-  log.room = 'ample';
+  log.diskLevel = 'ample';
   state.isFull = false;
   free = 110;
   await becomes('low');

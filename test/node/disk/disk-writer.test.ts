@@ -30,7 +30,7 @@ class Bench {
       write: ({ id }) => this.#begin(`log ${id}`),
       writeSync: () => this.atOnce(),
       purge: () => Promise.reject(new Error('not here')),
-      room: 'ample',
+      diskLevel: 'ample',
       setPreallocation: () => undefined,
       close: () => Promise.resolve(),
     };

@@ -9,14 +9,14 @@ const listen = { host: '10.0.0.1', port: 7401 };
 const daysAgo = (days: number) => new Date(Date.now() - days * 86_400_000);
 
 test('a node that other hosts can reach warns unless it has TLS and RBAC', () => {
-  expect(exposureAlarm({ listen, tls: 'require', rights: 'on' })).toBeUndefined();
-  expect(exposureAlarm({ listen, tls: undefined, rights: 'observe' })?.message).toBe(
+  expect(exposureAlarm({ listen, tls: 'require', authMode: 'on' })).toBeUndefined();
+  expect(exposureAlarm({ listen, tls: undefined, authMode: 'observe' })?.message).toBe(
     'other hosts can reach this node at 10.0.0.1:7401, and it has no TLS (`--tls-cert`), and permissions are not enforced ' +
       '(`npx kvorum auth enable`)',
   );
-  expect(exposureAlarm({ listen, tls: 'accept', rights: 'on' })?.message).toContain('--tls require');
+  expect(exposureAlarm({ listen, tls: 'accept', authMode: 'on' })?.message).toContain('--tls require');
   for (const host of ['127.0.0.1', '::1', '::ffff:127.0.0.1'])
-    expect(exposureAlarm({ listen: { ...listen, host }, tls: undefined, rights: 'off' })).toBeUndefined();
+    expect(exposureAlarm({ listen: { ...listen, host }, tls: undefined, authMode: 'off' })).toBeUndefined();
 });
 
 test('nodes on other hosts can join without a certificate unless TLS is required', () => {

@@ -209,8 +209,8 @@ test('a node remembers all addresses of its peers, and tries the configured ones
   // An unknown caller is dialled back while it is connected.
   roster.recordCallerAddress(5, 'h:5');
   expect(addressesOf(5)).toEqual(['h:5']);
-  roster.gone(5);
-  roster.gone(4);
+  roster.forgetCaller(5);
+  roster.forgetCaller(4);
   expect([addressesOf(5), addressesOf(4)]).toEqual([undefined, ['elsewhere:4', 'h:4']]);
   // Clients are given the address that responded, until the node reports another one.
   expect([roster.reached(2, 'elsewhere:2'), roster.reached(2, 'elsewhere:2')]).toEqual([true, false]);

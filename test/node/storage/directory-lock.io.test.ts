@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { acquireDirectoryLock, LOCK_FOLDER } from '../../../src/node/storage/directory-lock.ts';
+import { acquireDirectoryLock, LOCK_DIRECTORY } from '../../../src/node/storage/directory-lock.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { lockHolder } from './lock-holder.ts';
 
@@ -40,6 +40,6 @@ test('a process holds the lock until it is killed, whatever others try', async (
 test('corrupt lock files do not block the directory', async () => {
   const directory = temporaryDirectory();
   await (await acquireDirectoryLock(directory)).release();
-  await writeFile(join(directory, LOCK_FOLDER, 'CURRENT'), 'damaged');
+  await writeFile(join(directory, LOCK_DIRECTORY, 'CURRENT'), 'damaged');
   await (await acquireDirectoryLock(directory)).release();
 });

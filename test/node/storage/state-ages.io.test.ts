@@ -95,15 +95,15 @@ test('an emptied state can store new records, even across restarts', async () =>
   }
 });
 
-function readMark(fields: readonly number[]): StateCheckpoint {
+function decodeFields(fields: readonly number[]): StateCheckpoint {
   return decodeCheckpoint(msgpackCodec, msgpackCodec.encode(fields));
 }
 
 test('a stored state mark of an earlier release can be read', () => {
   const mark = { applied: { index: 7, term: 1 }, count: 50, sum: 9 };
-  expect(readMark([4, 7, 1, 50, 9, 12])).toStrictEqual({ ...mark, ages: [1, 12] });
-  expect(readMark([5, 7, 1, 50, 9, 12, 30])).toStrictEqual({ ...mark, ages: [12, 30] });
-  expect(() => readMark([6, 7, 1, 50, 9, 12])).toThrow('from another release');
+  expect(decodeFields([4, 7, 1, 50, 9, 12])).toStrictEqual({ ...mark, ages: [1, 12] });
+  expect(decodeFields([5, 7, 1, 50, 9, 12, 30])).toStrictEqual({ ...mark, ages: [12, 30] });
+  expect(() => decodeFields([6, 7, 1, 50, 9, 12])).toThrow('from another release');
 });
 
 test('a state of an early release can be read, and is converted to blocks', async () => {

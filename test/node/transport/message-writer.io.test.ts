@@ -13,7 +13,7 @@ const LENGTHS = [0, 1, 125, 126, 127, 5_000, 65_534, 65_535, 65_536, 200_000];
 
 interface Link {
   readonly socket: WebSocket;
-  readonly wire: Socket;
+  readonly tcpSocket: Socket;
   readonly writer: MessageWriter;
   /** The messages that `ws` has received at the other end. */
   readonly received: readonly Buffer[];
@@ -36,13 +36,13 @@ async function connect(side: (typeof SIDES)[number]): Promise<Link> {
     side === 'client' ? [client, response.socket, accepted] : [accepted, request.socket, client];
   const received: Buffer[] = [];
   other.on('message', (data: Buffer) => received.push(data));
-  return { socket, wire: tcpSocket, writer: new MessageWriter(socket, tcpSocket, side), received };
+  return { socket, tcpSocket, writer: new MessageWriter(socket, tcpSocket, side), received };
 }
 
 test.each(SIDES)(
   'queued messages of a %s arrive intact and in order, though their memory is reused',
   async (side) => {
-    const { socket, wire: tcpSocket, writer, received } = await connect(side);
+    const { socket, tcpSocket, writer, received } = await connect(side);
     const allocate = withScratch(allocateBuffer);
     const expected = LENGTHS.flatMap((length, at) => [Buffer.alloc(length, at + 1), Buffer.of(at)]);
     let pending = 0;
@@ -60,7 +60,7 @@ test.each(SIDES)(
 );
 
 test('nothing is written after the close frame', async () => {
-  const { socket, wire: tcpSocket, writer } = await connect('server');
+  const { socket, tcpSocket, writer } = await connect('server');
   socket.close();
   const { bytesWritten } = tcpSocket;
   await new Promise<void>((resolve) => expect(writer.write(Uint8Array.of(1), resolve)).toBe(true));

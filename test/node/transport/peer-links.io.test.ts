@@ -16,7 +16,7 @@ class End implements AsyncDisposable {
   readonly got: Message[] = [];
   readonly reported: string[] = [];
   address = '';
-  verdict: PeerDecision = { kind: 'accept' };
+  decision: PeerDecision = { kind: 'accept' };
   readonly #server: Server = createServer();
   readonly #sockets = new WebSocketServer({ noServer: true, perMessageDeflate: false });
   #links: PeerLinks | undefined;
@@ -50,7 +50,7 @@ class End implements AsyncDisposable {
         protocolMin: 1,
         protocol: 2,
       }),
-      validateCaller: () => this.verdict,
+      validateCaller: () => this.decision,
       validateResponder: () => ({ kind: 'accept' }),
     };
     this.#links = new PeerLinks({
@@ -167,7 +167,7 @@ test('a simulated partition affects only one direction, and can be healed', asyn
 
 test('a rejection is reported once at both ends, and the node keeps dialling', async () => {
   const two = new End(2);
-  two.verdict = { kind: 'refuse', code: 'CLUSTER_MISMATCH', message: 'another cluster' };
+  two.decision = { kind: 'refuse', code: 'CLUSTER_MISMATCH', message: 'another cluster' };
   await using one = new End(1);
   const members = [
     { id: 1, address: await one.listen() },
@@ -182,7 +182,7 @@ test('a rejection is reported once at both ends, and the node keeps dialling', a
     () => two.reported.filter((reported) => reported.startsWith('refused')).length > 3 || undefined,
   );
   expect(one.reported.filter((reported) => reported.startsWith('refused'))).toHaveLength(1);
-  two.verdict = { kind: 'accept' };
+  two.decision = { kind: 'accept' };
   await one.until('up 2');
 });
 
@@ -190,7 +190,7 @@ test("a node's data loss is reported only to that node", async () => {
   const [first, second] = await pair();
   await using one = first;
   await using two = second;
-  two.verdict = { kind: 'refuse', code: 'AMNESIA', message: 'forgotten' };
+  two.decision = { kind: 'refuse', code: 'AMNESIA', message: 'forgotten' };
   one.links.setCut({ to: [2], from: [] });
   one.links.setCut({ to: [], from: [] });
   await one.until('amnesia');
@@ -221,7 +221,7 @@ test('a removed member is notified, whether it dials or is dialled', async () =>
   await using one = first;
   await using two = second;
   await Promise.all([one.until('up 2'), two.until('up 1')]);
-  one.verdict = { kind: 'refuse', code: 'MEMBER_REMOVED', message: 'removed' };
+  one.decision = { kind: 'refuse', code: 'MEMBER_REMOVED', message: 'removed' };
   one.links.update([]);
   await two.until('removed');
   await one.until('refused MEMBER_REMOVED');

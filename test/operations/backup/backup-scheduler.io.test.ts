@@ -51,7 +51,7 @@ const pipeTo = (line: string): PipeTarget => new PipeTarget(new UserCommand('--p
 /** Creates a backup target whose result the test decides for each backup. */
 function fakeTarget(store: BackupTarget['store'] = () => Promise.resolve(GOOD)): BackupTarget {
   return {
-    place: 'nowhere',
+    location: 'nowhere',
     recipients: [],
     fingerprint: '',
     store,

@@ -168,7 +168,7 @@ class World implements AsyncDisposable {
     expect(site.name).toBe(name);
   }
 
-  async addStranger(): Promise<void> {
+  async addForeignCluster(): Promise<void> {
     const [, site] = await this.#found(PROTOCOL_VERSION);
     await site.write('a');
     await until('a good backup', async () => (await site.backUp())?.fault === undefined);
@@ -286,7 +286,7 @@ const ACTIONS: Readonly<
   'back up': [2, ({ site }, pick) => site.backUp(pick % 2 === 0 ? {} : { ...keepLast(1), logMs: 0 })],
   upgrade: [2, (world) => world.upgrade()],
   fork: [2, (world, pick) => world.fork(pick, { overlaps: pick % 3 === 0 })],
-  stranger: [1, (world) => world.addStranger()],
+  stranger: [1, (world) => world.addForeignCluster()],
   fault: [4, (world, pick) => world.inject(pick)],
   lag: [1, (_, __, s3) => (s3.lags = true)],
   restore: [2, (world, pick) => world.expectExactOrRefused(pick, { isNamed: true })],

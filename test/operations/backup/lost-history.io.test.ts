@@ -34,7 +34,7 @@ test('a lost history outlives its evidence and a move, is listed, and is deleted
   const { lostHistory } = JSON.parse((await site.run('erase', '--yes', '--json')).stdout);
   expect(lostHistory).toMatchObject([{ firstIndex: expect.any(Number) }, { file }]);
 
-  renameSync(site.folder, (site.folder = join(temporaryDirectory(), 'moved')));
+  renameSync(site.directory, (site.directory = join(temporaryDirectory(), 'moved')));
   await site.prune('once');
   expect((await site.run('backup', 'prune', '--yes')).stderr).toContain(file);
   expect((await site.run('backup', 'prune', '--delete-lost', '--dry-run')).stdout).toContain(file);
@@ -42,7 +42,7 @@ test('a lost history outlives its evidence and a move, is listed, and is deleted
 
   expect(await site.run('backup', 'prune', '--delete-lost', '--yes')).toMatchObject({ status: 0 });
   expect(site.files().filter((name) => lost.includes(name))).toEqual([]);
-  expect((await backups.history({})).lost.filter(({ place }) => place === site.folder)).toEqual([]);
+  expect((await backups.history({})).lost.filter(({ place }) => place === site.directory)).toEqual([]);
   expect(await site.restore()).toEqual(site.moments.at(-1)?.keys);
 });
 
@@ -54,13 +54,13 @@ test.each(PRUNING_WAYS)(
     const lost = await site.write();
     await site.isShipped(lost);
     await site.revertNodes(60);
-    const { scheduler } = createScheduler(site.client, site.folder, site.clock);
+    const { scheduler } = createScheduler(site.client, site.directory, site.clock);
     const outdated = (await scheduler.runOnce(signal))!.file;
     await scheduler.runOnce(signal);
     site.clock.set(site.clock.nowMs() + DAY_MS);
     await site.prune(way);
     expect(site.files()).not.toContain(outdated);
-    expect(await site.restore({}, join(site.folder, base))).toEqual(lost.keys);
+    expect(await site.restore({}, join(site.directory, base))).toEqual(lost.keys);
 
     await site.run('backup', 'prune', '--delete-lost', '--yes');
     site.ship();
@@ -117,20 +117,22 @@ test('under another path of the destination, only the lost history is deleted', 
   await using site = await RevertedSite.start({ isEncrypted: true });
   await site.copyNodes();
   await site.write();
-  const { file } = (await createScheduler(site.client, site.folder, site.clock).scheduler.runOnce(signal))!;
+  const { file } = (await createScheduler(site.client, site.directory, site.clock).scheduler.runOnce(
+    signal,
+  ))!;
   await site.revert();
   const current = await site.write();
   expect(await site.isShipped(current)).toBe(true);
   await site.shipping.stop();
   const copy = temporaryDirectory();
-  cpSync(site.folder, copy, { recursive: true });
-  await site.run('backup', 'prune', site.folder, '--keep-last=99', '--yes');
+  cpSync(site.directory, copy, { recursive: true });
+  await site.run('backup', 'prune', site.directory, '--keep-last=99', '--yes');
   await site.run('backup', 'prune', copy, '--delete-lost', '--yes');
   expect((await new BackupsClient(site.client).history({})).lost).toMatchObject([
-    { file, place: site.folder },
+    { file, place: site.directory },
   ]);
   const share = join(temporaryDirectory(), 'share');
-  symlinkSync(site.folder, share);
+  symlinkSync(site.directory, share);
   expect(await site.run('backup', 'prune', share, '--delete-lost', '--yes')).toMatchObject({ status: 0 });
   expect(site.files()).not.toContain(file);
   expect(await site.restore()).toEqual(current.keys);

@@ -26,7 +26,7 @@ test('a moved destination is not read beyond the entries that the cluster still 
   );
 
   const [moved, storage] = [temporaryDirectory(), new DiskStorage()];
-  cpSync(site.folder, moved, { recursive: true });
+  cpSync(site.directory, moved, { recursive: true });
   using readWhole = vi.spyOn(storage, 'readWhole');
   const clock = new FastForwardClock('2026-01-01T13:00Z');
   site.shipping = new Shipping(site.client, directoryTarget(site.client, moved, [], storage), {}, clock);

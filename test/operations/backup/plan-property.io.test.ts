@@ -43,8 +43,8 @@ class Plan {
   readonly clock = new VirtualClock();
   /** The clock of the host, which names the backups. */
   readonly hostClock = new FastForwardClock('2026-01-01T12:00Z');
-  readonly folders = [temporaryDirectory(), temporaryDirectory()];
-  folder = this.folders[0]!;
+  readonly directories = [temporaryDirectory(), temporaryDirectory()];
+  directory = this.directories[0]!;
   key = KEYS[0]!;
   stop = (): Promise<void> => Promise.resolve();
   readonly #client: Client;
@@ -57,7 +57,7 @@ class Plan {
     await this.stop();
     change();
     const stopping = new AbortController();
-    const { clock, folder: directory, key } = this;
+    const { clock, directory, key } = this;
     const running = new LogShipper({
       client: clock.observe(this.#client),
       plan: 'main',
@@ -75,7 +75,7 @@ class Plan {
   }
 
   backUp(recipients: readonly string[], retention = {}, signal = new AbortController().signal) {
-    const target = directoryTarget(this.#client, this.folder, recipients);
+    const target = directoryTarget(this.#client, this.directory, recipients);
     this.hostClock.set(this.hostClock.nowMs() + 1_000);
     return createScheduler(this.#client, target, this.hostClock, { retention }).scheduler.runOnce(signal);
   }
@@ -90,10 +90,10 @@ class Plan {
 
   /** Applies an action to one of the files whose name matches. */
   damage(pattern: RegExp, pick: number, action: (path: string) => void): void {
-    const names = readdirSync(this.folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    const names = readdirSync(this.directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
       pattern.test(name),
     );
-    if (names.length > 0) action(join(this.folder, names.toSorted()[pick % names.length]!));
+    if (names.length > 0) action(join(this.directory, names.toSorted()[pick % names.length]!));
   }
 
   async restore(target: Partial<RecoveryTarget>): Promise<Moment['keys']> {
@@ -108,7 +108,7 @@ class Plan {
       notify: ignore,
       onProgress: ignore,
     };
-    const { replay } = await replayToPoint(this.folder, point, reading);
+    const { replay } = await replayToPoint(this.directory, point, reading);
     const rows = rangeKv(replay.records.space('kv'), 'a', 'd', {});
     return Object.fromEntries(Array.from(rows, ([key, { value }]) => [key, Buffer.from(value).toString()]));
   }
@@ -152,12 +152,12 @@ function perform(plan: Plan, address: string, [kind, value]: readonly [string, s
     'back up with any key': () => plan.backUp(KEYS[number % 3]!.recipients),
     'back up and keep little': () => plan.backUp(plan.key.recipients, { ...keepLast(1), logMs: 0 }),
     prune: () =>
-      run(['backup', 'prune', plan.folder, '--yes', '--keep-daily', '0', '--keep-log', '0s'], {
+      run(['backup', 'prune', plan.directory, '--yes', '--keep-daily', '0', '--keep-log', '0s'], {
         endpoints: [address],
       }),
     restart: () => plan.restart(),
     'change the key': () => plan.restart(() => (plan.key = KEYS[number % 3]!)),
-    'change the destination': () => plan.restart(() => (plan.folder = plan.folders[number % 2]!)),
+    'change the destination': () => plan.restart(() => (plan.directory = plan.directories[number % 2]!)),
     skew: () => plan.hostClock.set(plan.hostClock.nowMs() + (number - 50) * DAY_MS),
   };
   return actions[kind]!();

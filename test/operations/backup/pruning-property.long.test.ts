@@ -76,7 +76,7 @@ class Plan {
 
   /** Returns the moments that some full backup and the log restore exactly. */
   async #restorable(moments: readonly Moment[]): Promise<readonly Moment[]> {
-    const sources = [...this.#backups().keys()].map((file) => join(this.#site.folder, file));
+    const sources = [...this.#backups().keys()].map((file) => join(this.#site.directory, file));
     const found: Moment[] = [];
     for (const moment of moments) {
       const states = sources.map((source) =>
@@ -90,7 +90,7 @@ class Plan {
 
   #backups(): ReadonlyMap<string, string> {
     const files = this.#site.files().filter((file) => file.includes('.backup'));
-    return new Map(files.map((file) => [file, readFileSync(join(this.#site.folder, file), 'base64')]));
+    return new Map(files.map((file) => [file, readFileSync(join(this.#site.directory, file), 'base64')]));
   }
 }
 

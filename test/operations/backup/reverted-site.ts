@@ -52,7 +52,7 @@ export class RevertedSite implements AsyncDisposable {
   #copy = { directory: '', keys: [] as readonly string[] };
   #keys: readonly string[] = [];
   #onStored: (() => void) | undefined;
-  folder: string = temporaryDirectory();
+  directory: string = temporaryDirectory();
   nodes: readonly RunningNode[] = [];
   client!: Client;
   shipping!: Shipping;
@@ -80,15 +80,15 @@ export class RevertedSite implements AsyncDisposable {
   }
 
   ship(): void {
-    const storageTarget = directoryTarget(this.client, this.folder, this.#recipients);
-    const { place: location, recipients, fingerprint, inventory } = storageTarget;
-    const log = join(this.folder, 'log');
+    const storageTarget = directoryTarget(this.client, this.directory, this.#recipients);
+    const { location, recipients, fingerprint, inventory } = storageTarget;
+    const log = join(this.directory, 'log');
     const command = `sh -c 'mkdir -p ${log} && cat > ${log}/draft && mv ${log}/draft ${log}/$KVORUM_BACKUP_FILE'`;
     const segments = this.#isBlind
       ? new PipeTarget(new UserCommand('--pipe', command, process.env), recipients)
       : storageTarget;
     const target: BackupTarget = {
-      place: location,
+      location,
       recipients,
       fingerprint,
       ...(!this.#isBlind && { inventory }),
@@ -114,7 +114,7 @@ export class RevertedSite implements AsyncDisposable {
     const range = await until('the shipping', async () => {
       const last = (await this.shipping.ranges()).at(-1);
       const isRecoverable = last?.from !== undefined && (last.to?.revision ?? 0) >= revision;
-      return last?.place === this.folder && (isRecoverable || isRolledBack(last)) && last;
+      return last?.place === this.directory && (isRecoverable || isRolledBack(last)) && last;
     });
     if (!isRolledBack(range)) for (const key of keys) this.#shipped.add(key);
     return !isRolledBack(range);
@@ -169,7 +169,7 @@ export class RevertedSite implements AsyncDisposable {
 
   /** Returns the paths of the backups and segments, relative to the destination. */
   files(): readonly string[] {
-    return readdirSync(this.folder, { recursive: true, encoding: 'utf8' })
+    return readdirSync(this.directory, { recursive: true, encoding: 'utf8' })
       .filter((name) => /\.(?:backup|log)(?:\.age)?$/.test(name))
       .sort();
   }
@@ -184,13 +184,15 @@ export class RevertedSite implements AsyncDisposable {
         '--keep-monthly=0',
         `--keep-log=${logMs}ms`,
       ];
-      expect(await this.run('backup', 'prune', this.folder, '--yes', ...rules)).toMatchObject({ status: 0 });
+      expect(await this.run('backup', 'prune', this.directory, '--yes', ...rules)).toMatchObject({
+        status: 0,
+      });
       return;
     }
     const over = new AbortController();
     const { scheduler } = createScheduler(
       this.client,
-      directoryTarget(this.client, this.folder, this.#recipients),
+      directoryTarget(this.client, this.directory, this.#recipients),
       this.clock,
       {
         retention: { ...keepLast(1), logMs },
@@ -211,7 +213,7 @@ export class RevertedSite implements AsyncDisposable {
   /** Returns the restored keys. */
   async restore(
     moment: Partial<RecoveryTarget> = {},
-    source: string = this.folder,
+    source: string = this.directory,
   ): Promise<readonly string[]> {
     const target = { revision: Infinity, wallMs: Infinity, ...moment };
     const point = { target, isLatest: Object.keys(moment).length === 0, modules: [] };

@@ -23,23 +23,23 @@ test.each([false, true])(
     await using site = await RevertedSite.start({ isEncrypted });
     await writeAndBackUp(site);
     await site.revert();
-    const files = readdirSync(join(site.folder, 'log'));
+    const files = readdirSync(join(site.directory, 'log'));
     expect(await site.isShipped(await site.write())).toBe(false);
     expect(site.nodes[0]?.status().alarms).toContainEqual({
       code: 'BACKUP_LATE',
       kind: 'backup-late',
       message: expect.stringMatching(/rolled back.*another destination/),
     });
-    expect(readdirSync(join(site.folder, 'log'))).toEqual(files);
+    expect(readdirSync(join(site.directory, 'log'))).toEqual(files);
 
     const { file } = (await site.shipping.takeBackup())!;
-    for (const source of [site.folder, join(site.folder, file)])
+    for (const source of [site.directory, join(site.directory, file)])
       await expect(site.restore({}, source)).rejects.toMatchObject(refusal(/\.backup.* and .*\.log/));
     const { revision, wallMs, keys } = site.moments[0]!;
     expect([await site.restore({ revision }), await site.restore({ wallMs })]).toEqual([keys, keys]);
 
     await site.shipping.stop();
-    site.folder = temporaryDirectory();
+    site.directory = temporaryDirectory();
     site.ship();
     expect(await site.isShipped(await site.write())).toBe(true);
     expect(await site.restore()).toEqual(site.moments.at(-1)?.keys);
@@ -100,8 +100,10 @@ test.each([false, true])('the lost history is not pruned; reported: %s', async (
   }
 
   const clock = new FastForwardClock('2026-01-01T13:00Z');
-  const { scheduler, events } = createScheduler(site.client, site.folder, clock, { retention: { last: 1 } });
+  const { scheduler, events } = createScheduler(site.client, site.directory, clock, {
+    retention: { last: 1 },
+  });
   await scheduler.runOnce(new AbortController().signal);
-  expect(await site.restore({}, join(site.folder, file))).toEqual(lost.keys);
+  expect(await site.restore({}, join(site.directory, file))).toEqual(lost.keys);
   expect(events).toContainEqual({ kind: 'trouble', message: expect.stringMatching(/pruned.*rolled back/) });
 });

@@ -14,13 +14,13 @@ const PROGRESS: MemberProgress = {
 
 test("a learner's progress report shows its lag, and later also its catch-up rate", async () => {
   const catchUp = new CatchUpTracker();
-  expect(catchUp.words({ ...PROGRESS, recentlyActive: false })).toBe('it has not responded yet');
-  expect(catchUp.words(PROGRESS)).toBe('90 entries (8.8 KiB) behind');
+  expect(catchUp.describe({ ...PROGRESS, recentlyActive: false })).toBe('it has not responded yet');
+  expect(catchUp.describe(PROGRESS)).toBe('90 entries (8.8 KiB) behind');
   const snapshot = { ...PROGRESS, state: 'snapshot', bytesBehind: 2 ** 21, snapshotPercent: 60 } as const;
-  expect(catchUp.words(snapshot)).toBe('snapshot 60%, 2.0 MiB to go');
+  expect(catchUp.describe(snapshot)).toBe('snapshot 60%, 2.0 MiB to go');
   const lookedMs = performance.now();
   while (performance.now() - lookedMs < 5) await new Promise((resolve) => setImmediate(resolve));
-  expect(catchUp.words({ ...snapshot, bytesBehind: 2 ** 20 })).toMatch(
+  expect(catchUp.describe({ ...snapshot, bytesBehind: 2 ** 20 })).toMatch(
     /^snapshot 60%, 1\.0 MiB to go, \d+(\.\d)? [MG]iB\/s$/,
   );
   expect(catchUp.fields({ ...snapshot, bytesBehind: 2 ** 20 })).toMatchObject({ snapshotPercent: 60 });

@@ -7,13 +7,13 @@ import { until } from '../../support/until.ts';
 
 test('a new node does not start in a directory whose disk is not mounted yet', async () => {
   const directory = temporaryDirectory();
-  const tables = { wanted: join(directory, 'fstab'), mounted: join(directory, 'mounts') };
+  const tables = { configured: join(directory, 'fstab'), mounted: join(directory, 'mounts') };
   const disk = join(directory, 'my disk');
   const mountPoint = disk.replace(' ', String.raw`\040`);
   await mkdir(disk);
   const root = '/dev/sda1 / ext4 rw 0 0\n';
   await writeFile(
-    tables.wanted,
+    tables.configured,
     `# disks\n${root}UUID=2 ${mountPoint}/ ext4 nofail 0 2\nUUID=3 none swap sw 0 0\n`,
   );
   await writeFile(tables.mounted, root);

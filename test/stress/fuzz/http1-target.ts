@@ -71,5 +71,5 @@ export function oddRequests(random: SeededRandom): string {
 function seen(text: string, cuts: readonly number[]): string {
   const recorded = new RecordedConnection(echo).read(text, cuts);
   const requests = recorded.requests.map(({ head, body, end }) => ({ head, body, end }));
-  return JSON.stringify({ requests, written: recorded.written, isOver: recorded.connection.isOver });
+  return JSON.stringify({ requests, written: recorded.written, isFinished: recorded.connection.isFinished });
 }

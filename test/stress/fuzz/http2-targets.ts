@@ -173,7 +173,7 @@ const RESPONSES: Target = {
   name: 'HTTP/2, answers',
   attack: (random) => {
     const connection = new Http2Connection({ role: 'client' });
-    const lines = new FrameLines({ isAsked: true });
+    const lines = new FrameLines({ isServer: true });
     const handlers = Array.from({ length: 5 }, () => new CheckedResponseHandler());
     connection.read(bytes(frame(FRAME.settings, 0, 0, '')));
     for (const handler of handlers) {

@@ -35,7 +35,7 @@ export async function buildDisk(): Promise<string> {
   rmSync(CACHE, { recursive: true, force: true });
   mkdirSync(CACHE);
   await using sweeper = new Sweeper('guest-disk');
-  const { folder: directory } = sweeper;
+  const { directory } = sweeper;
   // Overlay layers cannot sit on the overlay of a container in which this may run.
   await shell('mount', '-t', 'tmpfs', 'tmpfs', directory);
   const root = join(directory, 'root');

@@ -57,7 +57,7 @@ if (failed.length > 0) {
 }
 
 async function runScenario(name: string): Promise<boolean> {
-  const directory = mkdtempSync(join(sweeper.folder, name));
+  const directory = mkdtempSync(join(sweeper.directory, name));
   await shell('cp', '--sparse=always', disk, join(directory, 'disk.img'));
   cpSync(join(ROOT, 'test/stress/guest/inside'), join(directory, 'share'), { recursive: true });
   cpSync(join(ROOT, 'src/docs'), join(directory, 'share/docs'), { recursive: true });

@@ -6,7 +6,7 @@ import type { ReceivedRequest } from './recording-services.ts';
 export interface ProxyResult {
   /** The request as a service received it; undefined if no service did. */
   readonly arrival: ReceivedRequest | undefined;
-  readonly answer: RawResponse;
+  readonly response: RawResponse;
 }
 
 /** An intended difference between the gateway and nginx. */
@@ -50,11 +50,11 @@ function normalizePath(path: string): string {
 /** Returns the differences between a request through the gateway and through nginx, except those that the rules allow. */
 export function differences(head: string, ours: ProxyResult, theirs: ProxyResult): readonly string[] {
   const [firstLine = ''] = head.split('\r\n', 1);
-  if (ours.answer.status === 'none') return ['gateway gives no answer'];
+  if (ours.response.status === 'none') return ['gateway gives no answer'];
   const mayRefuse = RULES.some(({ refuses }) => refuses?.test(firstLine) === true);
-  if (mayRefuse && ours.arrival === undefined && statusOf(ours.answer) === '400') return [];
+  if (mayRefuse && ours.arrival === undefined && statusOf(ours.response) === '400') return [];
   const isMended = RULES.some(({ mends }) => mends?.test(firstLine) === true);
-  if (isMended && theirs.arrival === undefined && statusOf(theirs.answer) === '400') return [];
+  if (isMended && theirs.arrival === undefined && statusOf(theirs.response) === '400') return [];
   const left = linesOf(ours, (path) => path);
   const right = linesOf(theirs, normalizePath);
   if (left.join('\n') === right.join('\n')) return [];
@@ -72,10 +72,7 @@ function only(who: string, lines: readonly string[], others: readonly string[]):
   return left.map((line) => `${who} ${JSON.stringify(line).slice(0, 300)}`);
 }
 
-function linesOf(
-  { arrival, answer: response }: ProxyResult,
-  formOf: (path: string) => string,
-): readonly string[] {
+function linesOf({ arrival, response }: ProxyResult, formOf: (path: string) => string): readonly string[] {
   const { status, headers, body } = response;
   // Each proxy has its own error pages for the requests that it rejects.
   if (arrival === undefined) return [`answer: ${statusOf(response)}`];

@@ -173,7 +173,7 @@ class Lane {
     const id = line?.slice('X-Arrival: '.length) ?? '';
     const arrival = this.#services.arrivals.get(id);
     this.#services.arrivals.delete(id);
-    return { arrival, answer: response };
+    return { arrival, response };
   }
 }
 

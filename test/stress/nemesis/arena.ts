@@ -88,7 +88,7 @@ export class Arena {
       path,
       size: nodes,
       firstPort: 0,
-      places: addresses,
+      addresses,
       nodeFlags,
       openFilesMax,
       environment: (id) => ({
@@ -118,7 +118,7 @@ export class Arena {
       wantsVote,
       replaces,
       timeoutMs: JOIN_TIMEOUT_MS,
-      place: nodeAddress,
+      nodeAddress,
       prepare: (id) => {
         onNamed(id);
         return this.#equip({ id, ...nodeAddress });

@@ -16,10 +16,10 @@ const REQUESTS_PER_STORE = 500;
 
 export interface Difference {
   readonly user: string;
-  readonly asked: AccessRequest;
+  readonly request: AccessRequest;
   /** Decision according to the rules in the manual. */
   readonly expected: 'allowed' | 'refused';
-  readonly told: string;
+  readonly actual: string;
 }
 
 export interface Comparison {
@@ -38,7 +38,7 @@ export function comparePermissions(seed: number, requests: number): Comparison {
   for (let done = 0; done < requests; done++) {
     if (done % REQUESTS_PER_STORE === REQUESTS_PER_STORE - 1) world = createWorld(random);
     const user = random.pick([...world.content.users.keys()]);
-    const { asked: request, need } = drawAccessRequest(new Draw(random, world.content, user), world);
+    const { request, need } = drawAccessRequest(new Draw(random, world.content, user), world);
     const may = mayOf(world.content.users.get(user) ?? []);
     const isAllowed = need(may);
     if (isAllowed) allowed++;
@@ -50,16 +50,16 @@ export function comparePermissions(seed: number, requests: number): Comparison {
     const expected = isAllowed ? 'allowed' : 'refused';
     differences.push({
       user,
-      asked: request,
+      request,
       expected,
-      told: missing === undefined ? 'allowed' : describeDenial(user, missing),
+      actual: missing === undefined ? 'allowed' : describeDenial(user, missing),
     });
   }
   return { requests, allowed, differences };
 }
 
 interface Drawn {
-  readonly asked: AccessRequest;
+  readonly request: AccessRequest;
   readonly need: Need;
 }
 
@@ -68,15 +68,15 @@ export function drawAccessRequest(draw: Draw, { store }: World): Drawn {
   if (kind === 1) {
     const part = draw.pick(CLUSTER_PARTS);
     const verb = draw.pick(['read', 'write'] as const);
-    return { asked: { kind: 'part', may: verb, part }, need: (may) => may(verb, 'cluster', only(part)) };
+    return { request: { kind: 'part', may: verb, part }, need: (may) => may(verb, 'cluster', only(part)) };
   }
   if (kind <= 3) {
     const { machine, selection, need } = drawWatch(draw);
-    return { asked: { kind: 'watch', machine, selection: selection as KeySelection }, need };
+    return { request: { kind: 'watch', machine, selection: selection as KeySelection }, need };
   }
   const { type, machine, body, need } = kind <= 5 ? drawTxn(draw) : drawRequest(draw, draw.pick(KINDS));
   const parsed =
     type === 'command' ? store.root.parseCommand(machine, body) : store.root.parseQuery(machine, body);
   if (parsed.kind !== 'parsed') throw new Error(`${machine} ${JSON.stringify(body)}: ${parsed.message}`);
-  return { asked: { kind: type, machine, body: parsed.value }, need };
+  return { request: { kind: type, machine, body: parsed.value }, need };
 }

@@ -75,7 +75,7 @@ class GuardedStore {
   /** Makes one request, and reports any problem with its response. */
   request(random: SeededRandom, user: string): LeakCheck {
     const { content, store } = this.world;
-    const { asked: request, need } = drawAccessRequest(new Draw(random, content, user), this.world);
+    const { request, need } = drawAccessRequest(new Draw(random, content, user), this.world);
     if (request.kind === 'part') return NO_SECRETS;
     const may = mayOf(content.users.get(user) ?? []);
     const isAllowed = need(may);

@@ -59,7 +59,7 @@ export async function runRestores(options: RestoresOptions): Promise<RestoresRes
   const load = new ModelledLoad(client, random);
   try {
     await cluster.start();
-    await loadUnderFaults({ ...options, cluster, client, folder: backupDirectory }, load);
+    await loadUnderFaults({ ...options, cluster, client, backupDirectory }, load);
     const { logRanges = [], runs } = await new BackupsClient(client).list();
     await client.close();
     await cluster.killAll();
@@ -96,11 +96,11 @@ export async function runRestores(options: RestoresOptions): Promise<RestoresRes
 interface Field extends RestoresOptions {
   readonly cluster: LocalCluster;
   readonly client: Client;
-  readonly folder: string;
+  readonly backupDirectory: string;
 }
 
 async function loadUnderFaults(field: Field, load: ModelledLoad): Promise<void> {
-  const { path, cluster, client, folder: backupDirectory, kills, say } = field;
+  const { path, cluster, client, backupDirectory, kills, say } = field;
   const args = [
     'backup',
     'run',

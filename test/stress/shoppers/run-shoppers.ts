@@ -14,7 +14,7 @@ export interface ShoppersOptions {
   /** Number of carts that each shopper fills, one at a time. */
   readonly carts: number;
   /** Initial stock of the product that all shoppers want. */
-  readonly pieces: number;
+  readonly stock: number;
   /** Number of leader kills, spread evenly over the run. */
   readonly kills: number;
   readonly seed: number;
@@ -38,7 +38,7 @@ const SIGN_UP_CONCURRENCY = 16;
  * shop's records with the responses that the shoppers received.
  */
 export async function runShoppers(options: ShoppersOptions): Promise<ShoppersResult> {
-  const { path, firstPort, pieces: stock, say } = options;
+  const { path, firstPort, stock, say } = options;
   const cluster = await LocalCluster.create({ path, firstPort, size: 3 });
   const { shop } = cluster;
   await cluster.start();

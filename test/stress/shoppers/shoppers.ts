@@ -26,7 +26,7 @@ const result = await runShoppers({
   firstPort: randomInt(20_000, 30_000),
   shoppers: Number(flags.shoppers),
   carts: Number(flags.carts),
-  pieces: stock,
+  stock,
   kills: Number(flags.kills),
   seed: Number(flags.seed),
   say: (line) => console.info(line),

@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 const TIMEOUT_MS = 60_000;
 
 /** Creates a home directory with `kvorum` on the path, and one file in the directory where the shell starts. */
-function home(): { readonly folder: string; readonly env: NodeJS.ProcessEnv } {
+function home(): { readonly directory: string; readonly env: NodeJS.ProcessEnv } {
   const directory = temporaryDirectory();
   mkdirSync(join(directory, 'bin'));
   const program = join(directory, 'bin', 'kvorum');
@@ -20,11 +20,11 @@ function home(): { readonly folder: string; readonly env: NodeJS.ProcessEnv } {
   mkdirSync(join(directory, 'here'));
   writeFileSync(join(directory, 'here', 'my keys.pem'), '');
   const path = `${join(directory, 'bin')}:${process.env['PATH']}`;
-  return { folder: directory, env: { PATH: path, HOME: directory, TERM: 'dumb', LANG: 'C.UTF-8' } };
+  return { directory, env: { PATH: path, HOME: directory, TERM: 'dumb', LANG: 'C.UTF-8' } };
 }
 
 test('zsh completes commands and files on the first Tab', async () => {
-  const { folder: directory, env } = home();
+  const { directory, env } = home();
   writeFileSync(join(directory, '_kvorum'), SCRIPTS.zsh);
   writeFileSync(
     join(directory, '.zshrc'),
@@ -52,7 +52,7 @@ test('zsh completes commands and files on the first Tab', async () => {
 });
 
 test('fish completes commands and files', async () => {
-  const { folder: directory, env } = home();
+  const { directory, env } = home();
   const completions = join(directory, '.config', 'fish', 'completions');
   mkdirSync(completions, { recursive: true });
   writeFileSync(join(completions, 'kvorum.fish'), SCRIPTS.fish);

@@ -20,12 +20,11 @@ test('the comparison with nginx detects a different service, path, header, body 
   const arrival = { service: 'a', method: 'GET', target: '/a', headers: ['A: 1', 'B: 2'], body: 'b' };
   const response = { status: 'HTTP/1.1 200 OK', headers: ['A: 1'], body: 'b' };
   const compare = (ours: Partial<ProxyResult>): number =>
-    differences('GET /a HTTP/1.1', { arrival, answer: response, ...ours }, { arrival, answer: response })
-      .length;
+    differences('GET /a HTTP/1.1', { arrival, response, ...ours }, { arrival, response }).length;
   expect(compare({})).toBe(0);
   expect(compare({ arrival: undefined })).toBeGreaterThan(0);
   const others = [{ service: 'b' }, { target: '/a/' }, { headers: ['B: 2', 'A: 1'] }, { body: '' }];
   for (const other of others) expect(compare({ arrival: { ...arrival, ...other } })).toBeGreaterThan(0);
   for (const other of [{ status: 'none' }, { headers: ['A:  1'] }, { body: '' }])
-    expect(compare({ answer: { ...response, ...other } })).toBeGreaterThan(0);
+    expect(compare({ response: { ...response, ...other } })).toBeGreaterThan(0);
 });

@@ -23,16 +23,16 @@ rm -rf "$0"`;
  * a separate process, so it also works if the test is killed.
  */
 export class Sweeper implements AsyncDisposable {
-  readonly folder: string;
+  readonly directory: string;
   /** Must be in the environment of every process that the test starts. */
   readonly variables: Readonly<Record<string, string>>;
   readonly #process: ChildProcess;
 
   constructor(name: string) {
-    this.folder = mkdtempSync(join(tmpdir(), `kvorum-${name}-`));
-    this.variables = { [MARK]: this.folder };
+    this.directory = mkdtempSync(join(tmpdir(), `kvorum-${name}-`));
+    this.variables = { [MARK]: this.directory };
     // Detached, since Ctrl-C reaches the test's whole process group.
-    this.#process = spawn('sh', ['-c', SWEEP, this.folder], {
+    this.#process = spawn('sh', ['-c', SWEEP, this.directory], {
       detached: true,
       cwd: '/',
       stdio: ['pipe', 'ignore', 'inherit'],
@@ -41,7 +41,7 @@ export class Sweeper implements AsyncDisposable {
 
   /** Names of network namespaces start with this and a dash. */
   get name(): string {
-    return basename(this.folder);
+    return basename(this.directory);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -25,15 +25,15 @@ const roles = async () => (await status()).nodes.map(({ member }) => member).joi
 test('a cluster grows from 1 to 3 to 5 nodes, running or stopped, and loses no write', async () => {
   await start('--nodes', '1');
   await using client = connect((await status()).endpoints, { timeoutMs: 120_000 });
-  const writer = { count: 0, isOver: false };
+  const writer = { count: 0, isFinished: false };
   const writing = (async () => {
-    while (!writer.isOver) await client.kv.put(`key/${writer.count++}`, '');
+    while (!writer.isFinished) await client.kv.put(`key/${writer.count++}`, '');
   })();
   await start('--nodes', '3');
   await cluster('add', '--learner');
   await cluster('stop');
   await start('--nodes', '5');
-  writer.isOver = true;
+  writer.isFinished = true;
   await writing;
   expect(await roles()).toBe('voter,voter,voter,learner,voter');
   expect(await client.kv.count({ prefix: 'key/' })).toBe(writer.count);

@@ -149,7 +149,7 @@ async function openSite(): Promise<Site> {
     path: join(cwd, 'cluster'),
     size: 3,
     firstPort: ports[0] ?? 0,
-    places: addresses,
+    addresses,
   });
   const { endpoints } = cluster;
   await Promise.all(addresses.map((address) => proxies.add(address)));

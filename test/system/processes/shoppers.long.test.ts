@@ -10,7 +10,7 @@ test('competing shoppers buy each unit exactly once while leaders are killed', a
     firstPort: clusterPort(),
     shoppers: 8,
     carts: 10,
-    pieces: 10,
+    stock: 10,
     kills: 2,
     seed: Number(process.env['SEED']),
     say: () => undefined,

@@ -14,7 +14,7 @@ const SERVER = `
 `;
 
 interface Site {
-  readonly folder: string;
+  readonly directory: string;
   readonly endpoints: readonly string[];
   /** Port of the gateway. */
   readonly port: number;
@@ -53,7 +53,7 @@ services:
       readdirSync(join(directory, 'data')).find((name) => name.startsWith('up-')) ?? '',
     );
   return {
-    folder: directory,
+    directory,
     endpoints,
     port,
     up: () => {
@@ -88,7 +88,7 @@ test('one command runs a whole site, and restarts each process that dies', async
   const here = await site();
   const program = here.up();
   const client = connect(here.endpoints, {
-    tls: { ca: join(here.folder, 'ca.pem') },
+    tls: { ca: join(here.directory, 'ca.pem') },
     timeoutMs: TIMEOUT_MS,
   });
   onTestFinished(() => client.close());
@@ -114,11 +114,11 @@ test('one command runs a whole site, and restarts each process that dies', async
     return found.length === 1 || undefined;
   });
   // A changed file takes effect after SIGHUP. Until then, this host is reported as running with the old file.
-  const file = join(here.folder, 'kvorum.yaml');
+  const file = join(here.directory, 'kvorum.yaml');
   writeFileSync(file, readFileSync(file, 'utf8').replace('log: off', 'log: errors'));
   const words = '127.0.0.1 runs with a different configuration in `gateway`';
   await until('its registration', async () => {
-    const { stderr } = await run(['config', 'check'], { cwd: here.folder });
+    const { stderr } = await run(['config', 'check'], { cwd: here.directory });
     return stderr.includes(words) || undefined;
   });
   const former = here.pids();

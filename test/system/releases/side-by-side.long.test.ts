@@ -44,7 +44,7 @@ beforeAll(async () => {
 /** Sends requests through a gateway sequentially, until it is stopped. */
 class GatewayTraffic {
   readonly failures: string[] = [];
-  answered = 0;
+  responseCount = 0;
   #isFinished = false;
   readonly #done: Promise<void>;
 
@@ -63,7 +63,7 @@ class GatewayTraffic {
         async (response) => `${response.status} ${await response.text()}`,
         String,
       );
-      if (response === '200 hi') this.answered++;
+      if (response === '200 hi') this.responseCount++;
       else this.failures.push(response);
       await sleep(10);
     }
@@ -147,9 +147,9 @@ test('clients, gateways and services of earlier releases work while the nodes ar
     for (const id of [1, 3]) await change(cluster, id, unbatched.program);
     await reach(cluster, PROTOCOL_12);
     await finishUpgrade(cluster, client);
-    const countsBefore = visitors.map((each) => each.answered);
+    const countsBefore = visitors.map((each) => each.responseCount);
     await until({ what: 'more requests', timeoutMs: 90_000 }, () =>
-      visitors.every((each, at) => each.answered > (countsBefore[at] ?? 0) + 20),
+      visitors.every((each, at) => each.responseCount > (countsBefore[at] ?? 0) + 20),
     );
 
     for (const each of visitors) {

@@ -136,7 +136,7 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
       }),
     http,
     dns: dns && {
-      place: dns,
+      hostPort: dns,
       domain: dnsDomain,
       negativeTtl: dnsNegativeTtl / 1_000,
       ...withoutUndefined({ ttls: dnsTtl, recursors: recursor }),

@@ -51,7 +51,7 @@ function addListCommand(parent: Command): void {
     .addHelpText('after', LIST_HELP);
   addLimitFlag(command);
   onCluster(command, async (cli, flags: DataFlags & LimitFlag) => {
-    const { nodes, answering: respondingCount, fault } = await inspectCluster(cli);
+    const { nodes, respondingCount, fault } = await inspectCluster(cli);
     if (respondingCount === 0 && fault !== undefined) throw fault;
     const machines = summarizeMachines(nodes.flatMap(({ status }) => status ?? [])).slice(0, flags.limit);
     if (flags.json === true) return printJson(machines);

@@ -115,7 +115,7 @@ async function drill(
   const keys = await cluster.check();
   printDrillResult(file, cluster, {
     keys,
-    tookMs: performance.now() - beganMs,
+    durationMs: performance.now() - beganMs,
     json,
     stays: check !== true,
   });
@@ -124,7 +124,7 @@ async function drill(
 
 interface DrillResult {
   readonly keys: number;
-  readonly tookMs: number;
+  readonly durationMs: number;
   readonly json: boolean;
   /** Whether the cluster continues to run after the check. */
   readonly stays: boolean;
@@ -133,7 +133,7 @@ interface DrillResult {
 function printDrillResult(
   file: string,
   { header, counts, address, tokenFile, authMode }: DrillCluster,
-  { keys, tookMs: durationMs, json, stays }: DrillResult,
+  { keys, durationMs, json, stays }: DrillResult,
 ): void {
   const { collections, documents, services, users, products, orders } = counts;
   const { revision, takenMs } = header;

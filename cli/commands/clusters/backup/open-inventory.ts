@@ -5,6 +5,6 @@ import { openStorage } from '../../../../src/operations/backup/storage/open-stor
 export async function openInventory(destination: string): Promise<Inventory> {
   const { Inventory } = await import('../../../../src/operations/backup/plan/inventory.ts');
   const inventory = new Inventory(await openStorage(destination), destination);
-  await inventory.storage.check(inventory.place);
+  await inventory.storage.check(inventory.directory);
   return inventory;
 }

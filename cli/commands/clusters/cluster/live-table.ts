@@ -15,7 +15,7 @@ export interface LiveTableOptions {
   /** Stops the display when aborted. */
   readonly signal: AbortSignal;
   /** Returns true when the display should stop. */
-  readonly isOver: () => boolean;
+  readonly isFinished: () => boolean;
   /** Returns pending lines to print above the table, for example about a restarted process. Each line is returned once. */
   readonly takeMessages: () => readonly string[];
 }
@@ -29,7 +29,7 @@ type Show = (nodes: readonly NodeReport[], shop: readonly ShopReport[], messages
 export async function showLiveTable(cluster: LocalCluster, options: LiveTableOptions): Promise<void> {
   const show = context().stdout.isTTY && !options.json ? inPlace() : onChange(options);
   const members = new MemberReports(cluster);
-  while (!options.signal.aborted && !options.isOver()) {
+  while (!options.signal.aborted && !options.isFinished()) {
     const [nodes, shop] = await Promise.all([members.read(), cluster.shop.report()]);
     if (options.signal.aborted) return;
     show(nodes, shop, options.takeMessages());

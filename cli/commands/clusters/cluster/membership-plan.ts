@@ -201,7 +201,7 @@ async function waitUntilReady(
       if (settled && (wantsVote ? found?.role === 'voter' : found?.progress?.caughtUp === true)) return true;
       if (found?.progress !== undefined && performance.now() - reportedMs >= PROGRESS_INTERVAL_MS) {
         reportedMs = performance.now();
-        const description = progress.words(found.progress);
+        const description = progress.describe(found.progress);
         if (description !== reported) note(`node ${id}: ${description}`);
         reported = description;
       }

@@ -169,7 +169,7 @@ async function onceCaughtUp(
     }
     const { members } = await client.members.list(left());
     const found = members.find((member) => member.id === learner);
-    if (found?.progress !== undefined) show(progress.words(found.progress));
+    if (found?.progress !== undefined) show(progress.describe(found.progress));
     return undefined;
   });
 }

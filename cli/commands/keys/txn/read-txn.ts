@@ -15,7 +15,7 @@ export interface Step {
   readonly line: (result: unknown) => string;
   readonly json: (result: unknown) => unknown;
   /** Returns a warning if the printed result is truncated; undefined if it is complete. */
-  readonly lack?: (result: unknown) => string | undefined;
+  readonly warningOf?: (result: unknown) => string | undefined;
   /** The key or the range that the operation deletes. */
   readonly deletes?: string | TextRange;
 }
@@ -151,7 +151,7 @@ function readGet(flags: OperationArguments): Step {
     ({ entries, more }) => ({ entries: entries.map(jsonOf), more }),
   );
   const name = JSON.stringify('prefix' in keys ? keys.prefix : keys.from);
-  return { ...range, lack: (result) => truncationWarning(name, result as RangeResult, limit) };
+  return { ...range, warningOf: (result) => truncationWarning(name, result as RangeResult, limit) };
 }
 
 function truncationWarning(

@@ -33,7 +33,7 @@ export async function replayFile(
   advanceTo(run, saved.endUs, printEvents);
   const { trace } = run;
   const isSame = saved.trace === undefined || saved.trace === trace;
-  const failure = run.stage.failure ?? run.verdict();
+  const failure = run.stage.failure ?? run.checkGuarantees();
   const { setup, actions } = run;
   const broken = failure && failureView(failure, setup);
   if (json) {

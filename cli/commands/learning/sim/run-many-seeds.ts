@@ -19,7 +19,7 @@ export interface ManySeedsOptions {
 
 interface Tally {
   readonly failures: { readonly options: RunOptions; readonly result: RunResult }[];
-  readonly marks: Map<string, number>;
+  readonly coverage: Map<string, number>;
   done: number;
   repeated: number;
   simulatedMs: number;
@@ -56,7 +56,7 @@ export async function runManySeeds(
   const canary = findCanary(options, subjectOf);
   const tally: Tally = {
     failures: [],
-    marks: new Map(),
+    coverage: new Map(),
     done: 0,
     repeated: 0,
     simulatedMs: 0,
@@ -128,7 +128,7 @@ function count(tally: Tally, { options, result, repeated }: SimWorkerReply, { te
   tally.turns += result.turns;
   tally.operations += result.operations;
   for (const [name, times] of Object.entries(result.marks))
-    tally.marks.set(name, (tally.marks.get(name) ?? 0) + times);
+    tally.coverage.set(name, (tally.coverage.get(name) ?? 0) + times);
   if (result.failure === undefined) return;
   tally.failures.push({ options, result });
   if (tally.failures.length <= FAILURES_REPORTED_MAX) explainFailure(options, result, test);
@@ -150,7 +150,7 @@ interface ReportOptions {
 }
 
 function report(tally: Tally, { wallMs, json, canary, never }: ReportOptions): void {
-  const { done, repeated, simulatedMs, events, turns, operations, failures, marks: coverage } = tally;
+  const { done, repeated, simulatedMs, events, turns, operations, failures, coverage } = tally;
   const sorted = Object.fromEntries([...coverage].sort(([a], [b]) => (a < b ? -1 : 1)));
   const summary = {
     seeds: done,
@@ -188,7 +188,7 @@ function report(tally: Tally, { wallMs, json, canary, never }: ReportOptions): v
 }
 
 /** Coverage check: returns the entries of `SITUATIONS` that occurred in none of the runs. */
-function neverSeen({ marks: coverage }: Tally, { nodes }: RunOptions): readonly string[] {
+function neverSeen({ coverage }: Tally, { nodes }: RunOptions): readonly string[] {
   // Many situations cannot occur with one or two nodes.
   if (nodes !== undefined && nodes < 3) return [];
   return SITUATIONS.filter((name) => !coverage.has(name));

@@ -223,13 +223,7 @@ function simulateShapes(firstSeed: number, seeds: number, json: boolean): boolea
 /** Simulates a sale of 100 units to the given number of shoppers. Returns whether an invariant was violated. */
 function simulateShoppers(seed: number, shoppers: number, json: boolean): boolean {
   const startedMs = performance.now();
-  const {
-    failure,
-    figures: statistics,
-    kills,
-    simulatedMs,
-    calls,
-  } = simulateSale({
+  const { failure, statistics, kills, simulatedMs, calls } = simulateSale({
     seed,
     shoppers,
     pieces: STOCK_UNITS,

@@ -50,7 +50,7 @@ async function showTraffic(
     import('./cluster-tables.ts'),
   ]);
   const state = evaluateCluster({ reports: await client.statusAll(call) });
-  if (state.answering === 0) throw noResponseError(state);
+  if (state.respondingCount === 0) throw noResponseError(state);
   const { signal } = abortWhenReplaced(client, interrupted);
   const aborted = new Promise<undefined>((resolve) => onAbort(signal, () => resolve(undefined)));
   const view = new ClusterView(client, DASHBOARD_LIMITS);

@@ -68,7 +68,7 @@ function receiveRoute({ waitMsMax }: ApiLimits): ApiRoute {
     summary: 'Receive jobs to work on',
     changes: true,
     body: strictObject(fields),
-    answers: { 200: Type.Object({ jobs: Type.Array(RECEIVED) }) },
+    responses: { 200: Type.Object({ jobs: Type.Array(RECEIVED) }) },
     async handle({ client, definitions, path, body, waitSignal }) {
       const job = definitions.get('job', path['job']);
       if (job.schedule !== undefined)
@@ -134,7 +134,7 @@ function cancelRoute(kind: 'job' | 'workflow'): ApiRoute {
     summary: kind === 'job' ? 'Cancel a job' : 'Cancel a run',
     changes: true,
     body: strictObject(fields),
-    answers: { 200: Type.Object({ accepted }) },
+    responses: { 200: Type.Object({ accepted }) },
     problems: ['not-found'],
     async handle(api) {
       const { client, definitions, path, body, call } = api;
@@ -160,7 +160,7 @@ const GET_JOB: ApiRoute = {
   method: 'GET',
   path: `${JOB}/runs/{id}`,
   summary: 'Read the state and the result of a job',
-  answers: { 200: RUN },
+  responses: { 200: RUN },
   problems: ['not-found'],
   async handle(api) {
     const { name, hasResult, output } = api.definitions.get('job', api.path['job']);
@@ -188,7 +188,7 @@ const GET_RUN: ApiRoute = {
   method: 'GET',
   path: `${WORKFLOW}/runs/{id}`,
   summary: 'Read the state and the result of a run',
-  answers: { 200: RUN },
+  responses: { 200: RUN },
   problems: ['not-found'],
   async handle(api) {
     const { name, job } = api.definitions.get('workflow', api.path['workflow']);

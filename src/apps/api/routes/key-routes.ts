@@ -41,7 +41,7 @@ const GET_KEY = apiRoute({
   summary: 'Read a key',
   headers: CONDITION_HEADERS,
   responseHeaders: ETAG_HEADER,
-  answers: { 200: ENTRY, 304: undefined },
+  responses: { 200: ENTRY, 304: undefined },
   problems: ['not-found', 'changed'],
   async handle({ client, request, path: { key = '' }, call }) {
     const entry = await client.kv.get(key, call);
@@ -60,7 +60,7 @@ const LIST_KEYS = apiRoute({
     limit: optionalInteger(`Maximum number of keys; ${PAGE_SIZE} by default`, 1, RANGE_LIMIT_MAX),
     cursor: optionalText('From the previous page'),
   },
-  answers: { 200: Type.Object({ entries: Type.Array(ENTRY), revision: Type.Integer(), cursor: CURSOR }) },
+  responses: { 200: Type.Object({ entries: Type.Array(ENTRY), revision: Type.Integer(), cursor: CURSOR }) },
   problems: ['revision-gone'],
   async handle({ client, query: { prefix = '', limit = PAGE_SIZE, cursor }, call }) {
     const start = cursor === undefined ? undefined : readCursor(prefix, cursor);
@@ -109,7 +109,7 @@ function watchRoute(): ApiRoute {
     },
     headers: { 'last-event-id': optionalInteger('Overrides `after`', 0, Number.MAX_SAFE_INTEGER) },
     contentType: 'text/event-stream',
-    answers: {
+    responses: {
       200: Type.String({
         description: 'Events whose data is `{revision, changes}`; each change is `{kind, key, value}`',
       }),

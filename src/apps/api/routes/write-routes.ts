@@ -78,7 +78,7 @@ export function singleRoute(name: Name, method: Method, path: string, options: S
     ...(method !== 'DELETE' && {
       body: document ? payload('NewDocument') : strictObject(Object.fromEntries(inBody)),
     }),
-    answers: { [status]: result, ...(operation.result?.['created'] && { 201: result }) },
+    responses: { [status]: result, ...(operation.result?.['created'] && { 201: result }) },
     problems: ['key-reused', ...(ifMatch ? (['changed'] as const) : []), ...(operation.problems ?? [])],
     async handle(call) {
       const committed = await commit(call, { steps: [() => readStep(call)], locate });
@@ -127,7 +127,7 @@ export function transactionRoute({ operationsMax: maxItems }: ApiLimits): ApiRou
     changes: true,
     headers: { ...KEY_HEADER, ...PREFER_HEADER },
     body: strictObject({ operations: Type.Array(Type.Union(schemas), { maxItems }) }),
-    answers: { 200: Type.Object({ results: Type.Array(result), ...REVISION }) },
+    responses: { 200: Type.Object({ results: Type.Array(result), ...REVISION }) },
     problems: ['key-reused', 'changed', 'unknown-path', ...all.flatMap(([, { problems = [] }]) => problems)],
     async handle(call) {
       const { body } = validator.check({ path: {}, query: [], headers: {}, body: call.body });

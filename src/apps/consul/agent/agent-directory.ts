@@ -4,7 +4,7 @@ import { readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { tryOr } from '../../../lib/base/try-or.ts';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
-import { persistFile, makeFolder } from '../../../lib/files/persist-file.ts';
+import { persistFile, makeDirectory } from '../../../lib/files/persist-file.ts';
 import { trySyncDirectory } from '../../../lib/platform/sync-directory.ts';
 import { DRAIN_REASON } from '../catalog/check-shapes.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
@@ -76,7 +76,7 @@ export class AgentDirectory {
   constructor(path: string | undefined) {
     this.#path = path === undefined ? undefined : join(path, 'services');
     this.#hostFile = path === undefined ? undefined : join(path, 'host.json');
-    if (this.#path !== undefined) makeFolder(this.#path);
+    if (this.#path !== undefined) makeDirectory(this.#path);
   }
 
   /**

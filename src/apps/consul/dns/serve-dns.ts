@@ -19,12 +19,12 @@ const IDLE_MS = 10_000;
 const RECEIVE_BUFFER_BYTES = 4 * 1_024 * 1_024;
 
 export interface DnsServer {
-  readonly place: HostPort;
+  readonly hostPort: HostPort;
   close(): Promise<void>;
 }
 
 export interface DnsOptions {
-  readonly place: HostPort;
+  readonly hostPort: HostPort;
   readonly zone: Zone;
   readonly recursors: Recursors;
   readonly onBug: (error: unknown) => void;
@@ -35,7 +35,7 @@ export interface DnsOptions {
  *
  * @throws StoreError PORT_IN_USE
  */
-export async function serveDns({ place: hostPort, zone, recursors, onBug }: DnsOptions): Promise<DnsServer> {
+export async function serveDns({ hostPort, zone, recursors, onBug }: DnsOptions): Promise<DnsServer> {
   const { tcp, udp, port } = await openPorts(hostPort);
   const boundary = new ConnectionBoundary({ onError: (error) => onBug(error) });
   const writer = new MessageWriter();
@@ -73,7 +73,7 @@ export async function serveDns({ place: hostPort, zone, recursors, onBug }: DnsO
     serveConnection(connection, (bytes) => handleQuery(bytes, true), boundary);
   });
   return {
-    place: { address: hostPort.address, port },
+    hostPort: { address: hostPort.address, port },
     close: async () => {
       const closed = [once(udp, 'close'), once(tcp, 'close')];
       udp.close();
@@ -94,7 +94,7 @@ async function respondTo(
   if (kind === 'other') return { rcode: RCODES.unknownRequest, items: [] };
   if (kind === 'strange') return { rcode: RCODES.noName, items: [] };
   try {
-    return await zone.answer(name, type);
+    return await zone.respond(name, type);
   } catch (error) {
     // A StoreError is not a bug: it occurs when the store is unavailable and permissions cannot be checked.
     if (!(error instanceof StoreError)) boundary.report(error);

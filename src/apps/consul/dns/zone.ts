@@ -36,7 +36,7 @@ interface Lookup {
   /** The services whose data the response may contain. */
   readonly shows: readonly string[];
   /** @param visible - those of them that anonymous callers may see */
-  answer(visible: readonly string[]): DnsResponse | Promise<DnsResponse>;
+  respond(visible: readonly string[]): DnsResponse | Promise<DnsResponse>;
 }
 
 const EMPTY: readonly ResponseItem[] = [];
@@ -65,7 +65,7 @@ export class Zone {
     service: ({ name, type, labels }) => {
       const found = this.#findService(labels);
       const shows = found === undefined ? [] : [found.service];
-      return { shows, answer: ([service]) => this.#ofService(name, type, service, found?.tag) };
+      return { shows, respond: ([service]) => this.#ofService(name, type, service, found?.tag) };
     },
     node: ({ name, type, labels }) => {
       const node = this.#lowerCaseNames().nodes.get(labels.join('.'));
@@ -106,7 +106,7 @@ export class Zone {
   }
 
   /** @param type - record type, such as `SRV` */
-  async answer(name: string, type: string): Promise<DnsResponse> {
+  async respond(name: string, type: string): Promise<DnsResponse> {
     const { isLive } = this.#options.catalog;
     const response = await this.#buildResponse(name, type);
     // The catalog on disk may lack names that exist. Respond with SERVFAIL, because resolvers would cache NXDOMAIN.
@@ -129,7 +129,7 @@ export class Zone {
     const [kind, labels] = parseName(name.toLowerCase(), type, this.#options.domain);
     if (kind === undefined) return this.#responseOf(undefined, type);
     const lookup = this.#kinds[kind]({ name, type, labels });
-    return lookup.answer(lookup.shows.length === 0 ? [] : await this.#options.visible(lookup.shows));
+    return lookup.respond(lookup.shows.length === 0 ? [] : await this.#options.visible(lookup.shows));
   }
 
   async #ofService(name: string, type: string, service?: string, tag?: string): Promise<DnsResponse> {
@@ -296,7 +296,7 @@ function lookUpIn(
 ): Lookup {
   return {
     shows: [...new Set(instances.map(({ service }) => service))],
-    answer: (visible) => {
+    respond: (visible) => {
       const names = new Set(visible);
       return respond(instances.filter(({ service }) => names.has(service)));
     },

@@ -52,13 +52,13 @@ export const CATALOG_ENDPOINTS: readonly Endpoint[] = [
 ];
 
 interface Registration {
-  readonly wanted: ServiceDefinition;
+  readonly requested: ServiceDefinition;
   /** Checks for other services of the same host. */
   readonly foreign: readonly { readonly check: CheckDefinition; readonly other: ServiceDefinition }[];
 }
 
 function needsToRegister({ fields }: ConsulRequest, dependencies: ConsulDependencies): readonly Need[] {
-  const { wanted: requested, foreign } = readRegistration(fields, dependencies);
+  const { requested, foreign } = readRegistration(fields, dependencies);
   const definitions = [requested, ...foreign.map(({ check, other }) => ({ ...other, checks: [check] }))];
   return toWrite(definitions.flatMap((each) => dependencies.agent.changedBy(each)));
 }
@@ -66,7 +66,7 @@ function needsToRegister({ fields }: ConsulRequest, dependencies: ConsulDependen
 async function register(request: ConsulRequest, dependencies: ConsulDependencies): Promise<ConsulResponse> {
   const { fields } = request;
   const { agent, scopes } = dependencies;
-  const { wanted: requested, foreign } = readRegistration(fields, dependencies);
+  const { requested, foreign } = readRegistration(fields, dependencies);
   const inherited = await checksToTakeOver(requested, dependencies);
   await scopes.admit('put', request, fields);
   const headers = warnOfMesh(objectIn(fields, 'service'), requested, dependencies);
@@ -106,7 +106,7 @@ function readRegistration(fields: LowerFields, dependencies: ConsulDependencies)
     checks: checks.flatMap(({ check, other }) => (other === undefined ? check : [])),
   };
   return {
-    wanted: requested,
+    requested,
     foreign: checks.flatMap(({ check, other }) => (other === undefined ? [] : { check, other })),
   };
 }

@@ -14,7 +14,7 @@ export interface ActionButtonProps {
   /** Confirmation prompt that says what will happen. */
   readonly question: string;
   /** Builds the action. `reason` is empty unless the viewer is asked for one. */
-  readonly act: (reason: string) => DashboardAction;
+  readonly buildAction: (reason: string) => DashboardAction;
   readonly asksReason?: boolean;
   /** Hides the button. Its open dialog stays, so that the viewer sees the result of an action that has made it needless. */
   readonly isHidden?: boolean;
@@ -56,7 +56,7 @@ interface ConfirmDialogProps extends ActionButtonProps {
 function ConfirmDialog({
   label,
   question,
-  act: buildAction,
+  buildAction,
   asksReason = false,
   endpoints,
   children,

@@ -11,15 +11,15 @@ import type { View } from './views/view.ts';
 import { VIEW_GROUPS, viewNamed } from './views/views.ts';
 
 export interface AppProps {
-  readonly shown: PageState;
-  readonly place: PageLocation;
+  readonly pageState: PageState;
+  readonly location: PageLocation;
   readonly isConnected: boolean;
 }
 
 /** The state at the time the viewer paused the page, and the view that was showing. */
 interface Pause {
-  readonly shown: PageState;
-  readonly question: string;
+  readonly pageState: PageState;
+  readonly query: string;
 }
 
 const MISSING_PERMISSIONS = {
@@ -27,13 +27,13 @@ const MISSING_PERMISSIONS = {
   services: 'To see the services, you need a role with --read registry.',
 } as const;
 
-export function App({ shown: live, place: location, isConnected }: AppProps): JSX.Element {
+export function App({ pageState: live, location, isConnected }: AppProps): JSX.Element {
   const [pause, setPause] = useState<Pause>();
   const view = viewNamed(location.get('view'));
   const query = serverQueryOf(location);
   // A pause applies only to the view in which it started.
-  const isPaused = pause?.question === query;
-  const page = isPaused ? pause.shown : live;
+  const isPaused = pause?.query === query;
+  const page = isPaused ? pause.pageState : live;
   const cluster = live.summary?.cluster;
   useEffect(() => {
     document.title = [view.title, cluster, 'Kvorum'].filter(Boolean).join(' – ');
@@ -55,11 +55,11 @@ export function App({ shown: live, place: location, isConnected }: AppProps): JS
         <Headline summary={page.summary} isConnected={isConnected} />
         <div class="controls toolbar">
           <h2>{view.title}</h2>
-          {!isOneItem && <SearchControls view={view} place={location} />}
+          {!isOneItem && <SearchControls view={view} location={location} />}
           <button
             type="button"
             aria-pressed={isPaused}
-            onClick={() => setPause(isPaused ? undefined : { shown: live, question: query })}
+            onClick={() => setPause(isPaused ? undefined : { pageState: live, query })}
           >
             Pause
           </button>
@@ -70,7 +70,7 @@ export function App({ shown: live, place: location, isConnected }: AppProps): JS
           </p>
         )}
         <Endpoints.Provider value={endpointsOf(page)}>
-          <view.Content key={view.name} shown={page} place={location} filter={filterIn(location)} />
+          <view.Content key={view.name} pageState={page} location={location} filter={filterIn(location)} />
         </Endpoints.Provider>
       </main>
     </>

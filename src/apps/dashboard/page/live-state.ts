@@ -74,7 +74,7 @@ export class LiveState {
   }
 
   /** An immutable snapshot of the current state. */
-  get shown(): PageState {
+  get snapshot(): PageState {
     this.#sorted ??= [...this.#services.values()].toSorted((one, other) => (one.name < other.name ? -1 : 1));
     return {
       hasSql: this.#hasSql,

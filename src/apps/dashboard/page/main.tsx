@@ -22,7 +22,10 @@ function draw(): void {
   isDue = true;
   requestAnimationFrame(() => {
     isDue = false;
-    render(<App shown={state.shown} place={pageLocation} isConnected={isConnected} />, document.body);
+    render(
+      <App pageState={state.snapshot} location={pageLocation} isConnected={isConnected} />,
+      document.body,
+    );
   });
 }
 

@@ -5,11 +5,11 @@ import type { Search, View } from './views/view.ts';
 
 export interface SearchControlsProps {
   readonly view: View;
-  readonly place: PageLocation;
+  readonly location: PageLocation;
 }
 
 /** The page's search field, and the checkbox that hides healthy rows. */
-export function SearchControls({ view, place: location }: SearchControlsProps): JSX.Element {
+export function SearchControls({ view, location }: SearchControlsProps): JSX.Element {
   const ownSearch = view.searchAt?.(location);
   const { label, placeholder, text, urlOnInput, urlOnSubmit } = ownSearch ?? plainFilter(location);
   return (

@@ -41,7 +41,7 @@ export const VIEWS_OF_SERVICES: ReadonlySet<string> = new Set(['', 'services']);
 
 async function readTraffic({ client, query, signal }: SourceContext): Promise<TrafficReport> {
   const service = query.get('service') ?? '';
-  const call = { signal, consistency: 'stale', timeoutMs: DASHBOARD_LIMITS.answerMs } as const;
+  const call = { signal, consistency: 'stale', timeoutMs: DASHBOARD_LIMITS.responseTimeoutMs } as const;
   // Check the viewer's permission here. Instances serve their metrics to any internal caller, and a collector remembers
   // their addresses, so it would keep reading them after the registry has denied this viewer.
   if ((await ifAllowed(client.registry.services(call)).catch(() => [])) === undefined) {

@@ -108,7 +108,7 @@ export class ClusterView {
   }
 
   async #pollOnce(signal: AbortSignal): Promise<void> {
-    const call = { signal, timeoutMs: this.#limits.answerMs };
+    const call = { signal, timeoutMs: this.#limits.responseTimeoutMs };
     const stale = { ...call, consistency: 'stale' } as const;
     const [reports, list, holds, alerts, queues] = await Promise.all([
       this.client.statusAll(call),

@@ -39,7 +39,7 @@ export function summarize({
   readonly health: Health;
   readonly text: string;
 } {
-  const { leader, answering, fault } = state;
+  const { leader, respondingCount: answering, fault } = state;
   if (fault?.code === 'UNREACHABLE') {
     const addresses = nodes.map(({ address }) => address).join(', ');
     return { health: 'sick', text: `No node responds at ${addresses}.` };

@@ -12,14 +12,14 @@ export const AUTH_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/Authenticate',
     path: '/v3/auth/authenticate',
     request: 'AuthenticateRequest',
-    answer: 'AuthenticateResponse',
+    response: 'AuthenticateResponse',
     handle: authenticate,
   }),
   unary({
     name: 'etcdserverpb.Auth/AuthStatus',
     path: '/v3/auth/status',
     request: 'EmptyRequest',
-    answer: 'AuthStatusResponse',
+    response: 'AuthStatusResponse',
     handle: async (_, { client, timeoutMs, header }) => {
       const mode = await client.auth.mode({ timeoutMs });
       return { header: header(), enabled: mode === 'on' };
@@ -29,14 +29,14 @@ export const AUTH_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/AuthEnable',
     path: '/v3/auth/enable',
     request: 'EmptyRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: (_, context) => enableAuth(context).then(() => ({ header: context.header() })),
   }),
   unary({
     name: 'etcdserverpb.Auth/AuthDisable',
     path: '/v3/auth/disable',
     request: 'EmptyRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: (_, context) => disableAuth(context).then(() => ({ header: context.header() })),
   }),
   ...USER_CALLS,

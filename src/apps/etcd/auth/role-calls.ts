@@ -24,7 +24,7 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/RoleAdd',
     path: '/v3/auth/role/add',
     request: 'AuthNamed',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ name }, context) => {
       if (name === '') throw new EtcdError('invalid-argument', 'role name is empty');
       if (name === ROOT) return addRootRole(context).then(() => ({ header: context.header() }));
@@ -35,7 +35,7 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/RoleGet',
     path: '/v3/auth/role/get',
     request: 'AuthRoleNamed',
-    answer: 'AuthRoleGetResponse',
+    response: 'AuthRoleGetResponse',
     handle: async ({ role }, context) => {
       const { rights: permissions } = await findRole(role, context).catch((error: unknown) =>
         findOwnRole(role, error, context),
@@ -47,7 +47,7 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/RoleList',
     path: '/v3/auth/role/list',
     request: 'EmptyRequest',
-    answer: 'AuthRolesResponse',
+    response: 'AuthRolesResponse',
     handle: async (_, { client, timeoutMs, header }) => {
       const [roles, users] = await Promise.all([
         client.auth.roles({ timeoutMs }),
@@ -64,14 +64,14 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/RoleDelete',
     path: '/v3/auth/role/delete',
     request: 'AuthRoleNamed',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: deleteRole,
   }),
   unary({
     name: 'etcdserverpb.Auth/RoleGrantPermission',
     path: '/v3/auth/role/grant',
     request: 'AuthRoleGrantPermissionRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ name, perm }, context) => {
       if (perm === undefined) throw new EtcdError('invalid-argument', 'permission is not given');
       const { rights: permissions, roles } = await findRole(name, context);
@@ -86,7 +86,7 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/RoleRevokePermission',
     path: '/v3/auth/role/revoke',
     request: 'AuthRoleRevokePermissionRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ role: name, ...keys }, context) => {
       const { rights: permissions, roles } = await findRole(name, context);
       const left = without(permissions, keys);

@@ -11,7 +11,7 @@ export const USER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/UserAdd',
     path: '/v3/auth/user/add',
     request: 'AuthUserAddRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: ({ name, password, options }, context) => {
       checkUserName(name);
       const login = options?.no_password === true ? {} : { password };
@@ -22,7 +22,7 @@ export const USER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/UserGet',
     path: '/v3/auth/user/get',
     request: 'AuthNamed',
-    answer: 'AuthRolesResponse',
+    response: 'AuthRolesResponse',
     handle: async ({ name }, context) => {
       const { roles } = await findUser(name, context);
       return { header: context.header(), roles };
@@ -32,7 +32,7 @@ export const USER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/UserList',
     path: '/v3/auth/user/list',
     request: 'EmptyRequest',
-    answer: 'AuthUserListResponse',
+    response: 'AuthUserListResponse',
     handle: async (_, { client, timeoutMs, header }) => {
       const users = await client.auth.users({ timeoutMs });
       return { header: header(), users: users.map(({ name }) => name) };
@@ -42,7 +42,7 @@ export const USER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/UserDelete',
     path: '/v3/auth/user/delete',
     request: 'AuthNamed',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ name }, context) => {
       const { roles } = await findUser(name, context);
       if (name === ROOT || roles.includes(PUBLIC_ROLE)) await refuseWhileEnabled(context);
@@ -53,7 +53,7 @@ export const USER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/UserChangePassword',
     path: '/v3/auth/user/changepw',
     request: 'AuthUserChangePasswordRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: ({ name, password }, context) =>
       applyAuthChange(context, (call) => context.client.auth.updateUser(name, { password }, call)),
   }),
@@ -61,7 +61,7 @@ export const USER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/UserGrantRole',
     path: '/v3/auth/user/grant',
     request: 'AuthUserGrantRoleRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ user, role }, context) => {
       if (role === ROOT) await findUser(user, context).then(() => ensureRootRole(context));
       return applyAuthChange(context, (call) => context.client.auth.grant(user, role, call));
@@ -71,7 +71,7 @@ export const USER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Auth/UserRevokeRole',
     path: '/v3/auth/user/revoke',
     request: 'AuthUserRevokeRoleRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ name, role }, context) => {
       const { roles } = await findUser(name, context);
       if (!roles.includes(role))

@@ -92,7 +92,7 @@ interface CallName {
 export interface UnaryCall<Request extends MessageName, Response extends MessageName> extends CallName {
   readonly kind: 'unary';
   readonly request: Request;
-  readonly answer: Response;
+  readonly response: Response;
   /** Set if the call waits for other clients, as a lock does. Such a call may block for as long as the caller allows. */
   readonly mayWait?: true;
   /** @throws EtcdError, or a StoreError, which the server translates to the equivalent etcd error */
@@ -103,7 +103,7 @@ export interface UnaryCall<Request extends MessageName, Response extends Message
 export interface StreamCall<Request extends MessageName, Response extends MessageName> extends CallName {
   readonly kind: 'stream';
   readonly request: Request;
-  readonly answer: Response;
+  readonly response: Response;
   /**
    * Settles when the call is complete. `requests` ends after the caller's last request.
    *

@@ -13,14 +13,14 @@ export const HEALTH_CALLS: readonly EtcdCall[] = [
     name: 'grpc.health.v1.Health/Check',
     path: '',
     request: 'HealthCheckRequest',
-    answer: 'HealthCheckResponse',
+    response: 'HealthCheckResponse',
     handle: check,
   }),
   stream({
     name: 'grpc.health.v1.Health/Watch',
     path: '',
     request: 'HealthCheckRequest',
-    answer: 'HealthCheckResponse',
+    response: 'HealthCheckResponse',
     handle: async (requests, send, context) => {
       for await (const { service } of requests) return watch(service, send, context);
     },

@@ -9,7 +9,7 @@ export const KEY_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.KV/Range',
     path: '/v3/kv/range',
     request: 'RangeRequest',
-    answer: 'RangeResponse',
+    response: 'RangeResponse',
     handle: (request, context) =>
       isHealthProbe(request)
         ? checkLinearizableRead(context.node, context.timeoutMs).then(() => range(request, context))
@@ -19,28 +19,28 @@ export const KEY_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.KV/Put',
     path: '/v3/kv/put',
     request: 'PutRequest',
-    answer: 'PutResponse',
+    response: 'PutResponse',
     handle: put,
   }),
   unary({
     name: 'etcdserverpb.KV/DeleteRange',
     path: '/v3/kv/deleterange',
     request: 'DeleteRangeRequest',
-    answer: 'DeleteRangeResponse',
+    response: 'DeleteRangeResponse',
     handle: deleteRange,
   }),
   unary({
     name: 'etcdserverpb.KV/Txn',
     path: '/v3/kv/txn',
     request: 'TxnRequest',
-    answer: 'TxnResponse',
+    response: 'TxnResponse',
     handle: transact,
   }),
   unary({
     name: 'etcdserverpb.KV/Compact',
     path: '/v3/kv/compaction',
     request: 'CompactionRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: compact,
   }),
 ];

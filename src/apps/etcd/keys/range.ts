@@ -25,12 +25,7 @@ export async function range(request: Request, context: CallContext): Promise<Dra
   if (keys === undefined) return readKey(request, context, options);
   if (request.count_only) return count(keys, request, context, options);
 
-  const {
-    entries,
-    revision,
-    shown: dataRevision,
-    isWhole,
-  } = await readPages(keys, request, context, options);
+  const { entries, revision, dataRevision, isWhole } = await readPages(keys, request, context, options);
   const filter = filterOf(request);
   const isFiltered = Object.keys(filter).length > 0;
   const { sortBy, reverse = false } = orderOf(request);
@@ -82,7 +77,7 @@ interface Pages {
   /** Latest revision of the store at the time the first page was read; used for the response header. */
   readonly revision: number;
   /** Revision whose data the pages contain: the requested revision, or else `revision`. */
-  readonly shown: number;
+  readonly dataRevision: number;
   /** Whether `entries` extends to the end of the range. */
   readonly isWhole: boolean;
 }
@@ -127,7 +122,7 @@ export async function readPages(
     dataRevision ??= page.revision;
     next = page.next;
   }
-  return { entries, revision: revision ?? 0, shown: dataRevision ?? 0, isWhole: next === undefined };
+  return { entries, revision: revision ?? 0, dataRevision: dataRevision ?? 0, isWhole: next === undefined };
 }
 
 /** Returns a comparator that sorts entries by a field. */

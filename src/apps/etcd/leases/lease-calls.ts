@@ -19,35 +19,35 @@ export const LEASE_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Lease/LeaseGrant',
     path: '/v3/lease/grant',
     request: 'LeaseGrantRequest',
-    answer: 'LeaseGrantResponse',
+    response: 'LeaseGrantResponse',
     handle: grant,
   }),
   unary({
     name: 'etcdserverpb.Lease/LeaseRevoke',
     path: '/v3/lease/revoke',
     request: 'LeaseNamed',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: revoke,
   }),
   stream({
     name: 'etcdserverpb.Lease/LeaseKeepAlive',
     path: '/v3/lease/keepalive',
     request: 'LeaseNamed',
-    answer: 'LeaseKeepAliveResponse',
+    response: 'LeaseKeepAliveResponse',
     handle: keepAlive,
   }),
   unary({
     name: 'etcdserverpb.Lease/LeaseTimeToLive',
     path: '/v3/lease/timetolive',
     request: 'LeaseTimeToLiveRequest',
-    answer: 'LeaseTimeToLiveResponse',
+    response: 'LeaseTimeToLiveResponse',
     handle: timeToLive,
   }),
   unary({
     name: 'etcdserverpb.Lease/LeaseLeases',
     path: '/v3/lease/leases',
     request: 'EmptyRequest',
-    answer: 'LeaseLeasesResponse',
+    response: 'LeaseLeasesResponse',
     handle: async (_, { client, timeoutMs, header }) => {
       const leases = await client.leases.list({ timeoutMs });
       return { header: header(), leases: leases.map(({ id }) => ({ ID: id })) };

@@ -11,7 +11,7 @@ export const ELECTION_CALLS: readonly EtcdCall[] = [
     name: 'v3electionpb.Election/Campaign',
     path: '/v3/election/campaign',
     request: 'CampaignRequest',
-    answer: 'CampaignResponse',
+    response: 'CampaignResponse',
     mayWait: true,
     handle: campaign,
   }),
@@ -19,7 +19,7 @@ export const ELECTION_CALLS: readonly EtcdCall[] = [
     name: 'v3electionpb.Election/Proclaim',
     path: '/v3/election/proclaim',
     request: 'ProclaimRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ leader, value }, context) => {
       const revision = await setValue(context, present(leader), value);
       if (revision === undefined) throw refusal('election: not leader');
@@ -30,7 +30,7 @@ export const ELECTION_CALLS: readonly EtcdCall[] = [
     name: 'v3electionpb.Election/Leader',
     path: '/v3/election/leader',
     request: 'LeaderRequest',
-    answer: 'LeaderResponse',
+    response: 'LeaderResponse',
     handle: async ({ name }, context) => {
       const { entry, revision } = await findWaiter(context, waiterPrefix(name));
       if (entry === undefined) throw refusal('election: no leader');
@@ -41,14 +41,14 @@ export const ELECTION_CALLS: readonly EtcdCall[] = [
     name: 'v3electionpb.Election/Observe',
     path: '/v3/election/observe',
     request: 'LeaderRequest',
-    answer: 'LeaderResponse',
+    response: 'LeaderResponse',
     handle: observe,
   }),
   unary({
     name: 'v3electionpb.Election/Resign',
     path: '/v3/election/resign',
     request: 'ResignRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ leader }, { client, timeoutMs, header }) => ({
       header: header(await dequeue(client, present(leader), timeoutMs)),
     }),
@@ -59,7 +59,7 @@ async function campaign(
   { name, lease, value }: Message<'CampaignRequest'>,
   context: CallContext,
 ): Promise<Draft<'CampaignResponse'>> {
-  const waiter = (await enqueueAndWait({ name, lease, value }, context))?.place;
+  const waiter = (await enqueueAndWait({ name, lease, value }, context))?.waiter;
   if (waiter === undefined) throw refusal('election: session is expired');
   return { header: context.header(waiter.rev), leader: { ...waiter, name } };
 }

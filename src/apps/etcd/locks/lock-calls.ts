@@ -8,7 +8,7 @@ export const LOCK_CALLS: readonly EtcdCall[] = [
     name: 'v3lockpb.Lock/Lock',
     path: '/v3/lock/lock',
     request: 'LockRequest',
-    answer: 'LockResponse',
+    response: 'LockResponse',
     mayWait: true,
     handle: lock,
   }),
@@ -16,7 +16,7 @@ export const LOCK_CALLS: readonly EtcdCall[] = [
     name: 'v3lockpb.Lock/Unlock',
     path: '/v3/lock/unlock',
     request: 'UnlockRequest',
-    answer: 'EmptyResponse',
+    response: 'EmptyResponse',
     handle: async ({ key }, { client, timeoutMs, header }) => {
       await client.kv.delete(key, { timeoutMs });
       return { header: header() };
@@ -30,5 +30,5 @@ async function lock(
 ): Promise<Draft<'LockResponse'>> {
   const holder = await enqueueAndWait({ name, lease, value: new Uint8Array(0) }, context);
   if (holder === undefined) throw new EtcdError('unknown', 'mutex: session is expired', { prefix: '' });
-  return { header: context.header(holder.revision), key: holder.place.key };
+  return { header: context.header(holder.revision), key: holder.waiter.key };
 }

@@ -33,7 +33,7 @@ export interface Waiter {
 
 /** A waiter that has reached the front of the queue. */
 export interface Holder {
-  readonly place: Waiter;
+  readonly waiter: Waiter;
   /** A revision at which the waiter is the holder. It is later than every write of the previous holder. */
   readonly revision: Revision;
 }
@@ -56,10 +56,10 @@ export async function enqueueAndWait(
   const prefix = waiterPrefix(request.name);
   try {
     let revision = await frontRevision(prefix, waiter, context);
-    if (revision !== undefined) return { place: waiter, revision };
+    if (revision !== undefined) return { waiter, revision };
     while (revision === undefined) revision = await frontRevision(prefix, waiter, context);
     const entry = await client.kv.get(waiter.key, { timeoutMs });
-    return entry?.createRevision === waiter.rev ? { place: waiter, revision } : undefined;
+    return entry?.createRevision === waiter.rev ? { waiter, revision } : undefined;
   } catch (error) {
     await dequeue(client, waiter, DEQUEUE_TIMEOUT_MS).catch(() => undefined);
     throw error;

@@ -15,7 +15,7 @@ export const MEMBER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Cluster/MemberList',
     path: '/v3/cluster/member/list',
     request: 'MemberListRequest',
-    answer: 'MemberListResponse',
+    response: 'MemberListResponse',
     handle: ({ linearizable }, context) =>
       listMembers(context, { consistency: linearizable ? 'linearizable' : 'stale' }),
   }),
@@ -23,14 +23,14 @@ export const MEMBER_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Cluster/MemberRemove',
     path: '/v3/cluster/member/remove',
     request: 'MemberNamed',
-    answer: 'MemberListResponse',
+    response: 'MemberListResponse',
     handle: ({ ID }, context) => change(ID, context, (id, call) => context.client.members.remove(id, call)),
   }),
   unary({
     name: 'etcdserverpb.Cluster/MemberPromote',
     path: '/v3/cluster/member/promote',
     request: 'MemberNamed',
-    answer: 'MemberListResponse',
+    response: 'MemberListResponse',
     handle: ({ ID }, context) =>
       change(ID, context, (id, call) => context.client.members.promote(id, call).catch(refusePromotion)),
   }),

@@ -16,14 +16,14 @@ export const SNAPSHOT_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Maintenance/HashKV',
     path: '/v3/maintenance/hashkv',
     request: 'HashKVRequest',
-    answer: 'HashKVResponse',
+    response: 'HashKVResponse',
     handle: hashKeys,
   }),
   stream({
     name: 'etcdserverpb.Maintenance/Snapshot',
     path: '/v3/maintenance/snapshot',
     request: 'EmptyRequest',
-    answer: 'SnapshotResponse',
+    response: 'SnapshotResponse',
     handle: sendBackup,
   }),
 ];

@@ -45,7 +45,7 @@ export class GrpcResponse {
     this.#dependencies = dependencies;
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#isFinished;
   }
 

@@ -61,7 +61,7 @@ export class GrpcStream implements BodyHandler, CallOwner {
     try {
       this.#running = this.#calls.begin(fields, this, NO_TIMEOUT);
       this.#response.begin();
-      await call.handle(this.#requests, (response) => this.#send(call.answer, response), this.#running);
+      await call.handle(this.#requests, (response) => this.#send(call.response, response), this.#running);
       this.#response.finish();
     } catch (error) {
       this.#response.refuse(this.#calls.explain(error, this.#running));
@@ -71,7 +71,7 @@ export class GrpcStream implements BodyHandler, CallOwner {
 
   #send(name: MessageName, response: object): Promise<void> {
     const drained = this.#response.send(name, response);
-    if (!this.#response.isOver) return drained ?? DONE;
+    if (!this.#response.isFinished) return drained ?? DONE;
     this.#leave();
     // Yield to the event loop, so that a handler that has not checked its signal yet cannot block the process.
     return nextTurn();

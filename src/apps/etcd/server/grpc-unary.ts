@@ -33,7 +33,7 @@ export class GrpcUnary implements BodyHandler, CallOwner {
 
   onBody(bytes: Uint8Array, isEnd: boolean): void {
     if (!isEnd) this.#response.took(bytes.length);
-    if (this.#response.isOver) return;
+    if (this.#response.isFinished) return;
     const { limits } = this.#calls;
     if (isEnd && this.#frames === undefined) {
       const message = wholeMessage(bytes, limits);
@@ -69,7 +69,7 @@ export class GrpcUnary implements BodyHandler, CallOwner {
 
   /** @param fullMessage - the request, if it arrived in one chunk */
   #begin(fullMessage?: Uint8Array): void {
-    const { request, answer: name } = this.#call;
+    const { request, response: name } = this.#call;
     try {
       const message = fullMessage ?? this.#frames?.next();
       if (message === undefined) throw unexpectedEofError();

@@ -89,7 +89,7 @@ export class JsonGateway {
     const result = await call.handle(message, running);
     if (response.writableEnded) return;
     response.setHeader('content-type', 'application/json');
-    response.end(JSON.stringify(MESSAGES[call.answer].toJson(result)));
+    response.end(JSON.stringify(MESSAGES[call.response].toJson(result)));
   }
 
   async #stream(
@@ -102,7 +102,7 @@ export class JsonGateway {
     response.setHeader('content-type', 'application/json');
     const send = async (result: object): Promise<void> => {
       if (response.writableEnded || response.destroyed) return;
-      const line = `${JSON.stringify({ result: MESSAGES[call.answer].toJson(result) })}\n`;
+      const line = `${JSON.stringify({ result: MESSAGES[call.response].toJson(result) })}\n`;
       if (response.write(line)) return;
       await once(response, 'drain', { signal: running.signal }).catch(() => undefined);
     };

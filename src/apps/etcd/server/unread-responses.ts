@@ -3,7 +3,7 @@ import type { HttpLink } from '../../../http/sockets/http-link.ts';
 /** Bytes buffered on one connection, and the number of responses that they belong to. */
 interface Waiting {
   bytes: number;
-  answers: number;
+  responses: number;
 }
 
 /** Tracks, per connection, the responses that callers have requested but not read. */
@@ -20,11 +20,11 @@ export class UnreadResponses {
    * unless only one response is buffered.
    */
   add(link: HttpLink, bytes: number, { isFirst }: { readonly isFirst: boolean }): boolean {
-    const waiting = this.#byLink.get(link) ?? { bytes: 0, answers: 0 };
+    const waiting = this.#byLink.get(link) ?? { bytes: 0, responses: 0 };
     this.#byLink.set(link, waiting);
     waiting.bytes += bytes;
-    if (isFirst) waiting.answers += 1;
-    return waiting.answers === 1 || waiting.bytes <= this.#bytesMax;
+    if (isFirst) waiting.responses += 1;
+    return waiting.responses === 1 || waiting.bytes <= this.#bytesMax;
   }
 
   /** @param bytes - total bytes recorded for the response */
@@ -32,6 +32,6 @@ export class UnreadResponses {
     const waiting = this.#byLink.get(link);
     if (waiting === undefined) return;
     waiting.bytes -= bytes;
-    waiting.answers -= 1;
+    waiting.responses -= 1;
   }
 }

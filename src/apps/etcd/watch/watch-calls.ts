@@ -10,7 +10,7 @@ export const WATCH_CALLS: readonly EtcdCall[] = [
     name: 'etcdserverpb.Watch/Watch',
     path: '/v3/watch',
     request: 'WatchRequest',
-    answer: 'WatchResponse',
+    response: 'WatchResponse',
     handle: watch,
   }),
 ];

@@ -7,13 +7,13 @@ import { searchWithoutTokens } from '../token-locations.ts';
 import { canonicalName, isListed, VARIABLE, type VariableName } from './header-rules.ts';
 
 const VALUES: Readonly<Record<VariableName, (context: ProxyContext, route: GatewayRoute) => string>> = {
-  clientAddress: ({ facts: clientInfo }) => clientInfo.address,
-  scheme: ({ facts: clientInfo }) => clientInfo.proto,
-  host: ({ facts: clientInfo }) => clientInfo.forwardedHost,
+  clientAddress: ({ clientInfo }) => clientInfo.address,
+  scheme: ({ clientInfo }) => clientInfo.proto,
+  host: ({ clientInfo }) => clientInfo.forwardedHost,
   method: ({ call }) => call.method,
   path: (context, route) => clientUri(context, route).split('?', 1)[0] ?? '',
   uri: clientUri,
-  requestId: ({ facts: clientInfo }) => clientInfo.requestId,
+  requestId: ({ clientInfo }) => clientInfo.requestId,
   route: (_, { name }) => Buffer.from(name).toString('latin1'),
 };
 

@@ -28,7 +28,7 @@ const CACHE_TTL_MS = 60_000;
 const SUBJECT_LENGTH_MAX = 255;
 
 interface CachedToken {
-  readonly proof: AuthenticatedCaller;
+  readonly caller: AuthenticatedCaller;
   /** Expiry of the cache entry, in wall-clock ms since 1970. */
   readonly endMs: number;
 }
@@ -63,7 +63,7 @@ export class AccessTokens {
    */
   async check(token: string): Promise<AuthenticatedCaller | string | undefined> {
     const known = this.#cache.get(token);
-    if (known !== undefined && Date.now() < known.endMs) return known.proof;
+    if (known !== undefined && Date.now() < known.endMs) return known.caller;
     this.#cache.delete(token);
     if (issuerOf(token) !== this.#settings.issuer) return undefined;
     try {
@@ -118,7 +118,7 @@ export class AccessTokens {
     const scopes = [...textsOf(payload['scope']), ...textsOf(payload['scp'])];
     const caller = { identity: { kind: 'token', id, roles, issuer: this.#name }, scopes } as const;
     const endMs = Math.min(((payload.exp ?? 0) + TOLERANCE_S) * 1_000, Date.now() + CACHE_TTL_MS);
-    setWithEviction(this.#cache, token, { proof: caller, endMs }, CACHE_SIZE_MAX);
+    setWithEviction(this.#cache, token, { caller, endMs }, CACHE_SIZE_MAX);
     return caller;
   }
 }

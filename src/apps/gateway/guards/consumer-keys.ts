@@ -13,7 +13,7 @@ const KEY_LENGTH_MIN = 32;
 interface KnownKey {
   /** SHA-256 of the key. */
   readonly digest: Buffer;
-  readonly proof: AuthenticatedCaller;
+  readonly caller: AuthenticatedCaller;
 }
 
 /** The API keys of the configured consumers. */
@@ -34,7 +34,7 @@ export class ConsumerKeys {
       else
         this.#add({
           digest,
-          proof: { identity: { kind: 'consumer', id, roles }, credential: { kind: 'key', digest } },
+          caller: { identity: { kind: 'consumer', id, roles }, credential: { kind: 'key', digest } },
         });
     }
     this.problems = problems;
@@ -47,7 +47,7 @@ export class ConsumerKeys {
 
   findByDigest(digest: Buffer): AuthenticatedCaller | undefined {
     const found = this.#keys.get(digest.readUInt16BE()) ?? [];
-    return found.find((known) => timingSafeEqual(known.digest, digest))?.proof;
+    return found.find((known) => timingSafeEqual(known.digest, digest))?.caller;
   }
 
   #add(key: KnownKey): void {

@@ -70,7 +70,7 @@ const OPEN: Admitted = { kind: 'admitted', headers: {} };
 interface CheckResults {
   /** Headers for every response. */
   headers: Headers;
-  proof: AuthenticatedCaller | undefined;
+  caller: AuthenticatedCaller | undefined;
 }
 
 class RouteGuard implements GatewayGuard {
@@ -144,10 +144,10 @@ class RouteGuard implements GatewayGuard {
     { hasVersions }: { readonly hasVersions: boolean },
   ): Promise<GuardDecision> {
     const startMs = performance.now();
-    const results: CheckResults = { headers: {}, proof: undefined };
+    const results: CheckResults = { headers: {}, caller: undefined };
     const onStatus = (status: number): void => {
       if (route.api !== undefined)
-        this.#usage.note(route.api, results.proof?.identity, status, performance.now() - startMs);
+        this.#usage.note(route.api, results.caller?.identity, status, performance.now() - startMs);
     };
     try {
       const { headers, preflight } = corsHeadersFor(request, route.guards.origins);
@@ -161,13 +161,13 @@ class RouteGuard implements GatewayGuard {
         }),
       };
       const limitHeaders = await this.#check(request, route, address, results);
-      const { identity, credential } = results.proof ?? {};
+      const { identity, credential } = results.caller ?? {};
       // Wait for the signing keys; otherwise services could not verify the caller's headers.
       if (identity !== undefined) await this.#keys.started;
       return {
         kind: 'admitted',
         headers: { ...results.headers, ...limitHeaders },
-        ended: onStatus,
+        onStatus,
         ...(identity !== undefined && { identity, callerHeaders: this.#sign(identity) }),
         ...(credential !== undefined && {
           watch: (onRevoked: () => void) => this.#revocations.watch(credential, onRevoked),
@@ -211,7 +211,7 @@ class RouteGuard implements GatewayGuard {
         throw error;
       }
     }
-    results.proof = caller;
+    results.caller = caller;
     if (isRetired) throw new Problem('api-ended', `${nameOfApi(api)} is past its sunset date`);
     checkPermissions(caller, guards);
     return this.#limits.take(route, caller?.identity, address);

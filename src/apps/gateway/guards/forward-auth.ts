@@ -110,7 +110,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
   }
 
   requestFor(instance: GatewayInstance): OutgoingRequest {
-    const { call, facts: clientInfo } = this.#context;
+    const { call, clientInfo } = this.#context;
     const { service } = this.upstream;
     const { authority, method } = call.head;
     // Authentication services decide by host and address. So they get the host by which the request was routed and the

@@ -129,7 +129,7 @@ export class GatewayCertificates {
 
   /** Registry metadata that warns operators of a certificate that expires soon. */
   get expiryMetadata(): Readonly<Record<string, string>> {
-    const { ending } = this.hosts;
+    const { expiryWarning: ending } = this.hosts;
     return ending === undefined ? {} : { ending };
   }
 

@@ -15,7 +15,7 @@ export class HealthChecks {
   /** Ids of instances with a check in flight. They are skipped, because more checks would only slow down a busy instance. */
   readonly #inFlight = new Set<string>();
   /** Consecutive failures and the last error, by instance id. */
-  readonly #failures = new Map<string, { readonly count: number; readonly fault: string }>();
+  readonly #failures = new Map<string, { readonly count: number; readonly error: string }>();
 
   /** @param probe - checks an instance and returns its problem, if any */
   constructor(
@@ -62,7 +62,7 @@ export class HealthChecks {
   }
 
   #problemOf(id: string): string | undefined {
-    const { count, fault: error } = this.#failures.get(id) ?? { count: 0, fault: '' };
+    const { count, error } = this.#failures.get(id) ?? { count: 0, error: '' };
     return count >= FAILURES_MAX ? error : undefined;
   }
 
@@ -74,7 +74,7 @@ export class HealthChecks {
     this.#inFlight.delete(id);
     if (!this.#instances.has(id)) return;
     if (error === undefined) this.#failures.delete(id);
-    else this.#failures.set(id, { count: (this.#failures.get(id)?.count ?? 0) + 1, fault: error });
+    else this.#failures.set(id, { count: (this.#failures.get(id)?.count ?? 0) + 1, error });
     if (this.#problemOf(id) !== before) this.#changes.note();
   }
 }

@@ -64,7 +64,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
     this.#target = target;
     this.#admitted = admitted;
     this.#dependencies = dependencies;
-    this.#destination = destinationOf(context.call, route, context.facts.proto, dependencies);
+    this.#destination = destinationOf(context.call, route, context.clientInfo.proto, dependencies);
     const { upstream, stickTo } = this.#destination;
     const { name, sticky, responseHeaders } = upstream.service;
     const { grpcTimeoutMs, bodyBytesMax, filters } = route;
@@ -106,7 +106,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
     const { record } = this.#context;
     const { instance, span, triedMs } = record;
     const durationMs = performance.now() - record.startMs - triedMs;
-    record.earlier = [...record.earlier, { instance, span, triedMs, tookMs: durationMs, result }];
+    record.earlier = [...record.earlier, { instance, span, triedMs, durationMs, result }];
     record.error = reason ?? record.error;
   }
 
@@ -130,7 +130,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
     const { status, reason, length, isEnd, upgrade } = head;
     const { filters } = this.#route;
     const { isStopping, compressionBudget } = this.#dependencies;
-    record.answeredMs = performance.now() - record.startMs;
+    record.respondedMs = performance.now() - record.startMs;
     if (isStopping()) call.link.connection.finish();
     const theirs = this.#withPublicPaths(head.fields, instance);
     const fields = clientHeaders(
@@ -168,7 +168,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
     if (!mayHavePaths(fields, route)) return fields;
     const { table } = this.#dependencies;
     return withPublicPaths(fields, {
-      visit: this.#context,
+      context: this.#context,
       table,
       route,
       service,

@@ -8,7 +8,7 @@ import type { RequestRecord } from './request-record.ts';
 export interface ProxyContext {
   readonly call: ServerCall;
   readonly record: RequestRecord;
-  readonly facts: ClientInfo;
+  readonly clientInfo: ClientInfo;
   pages: ErrorPages | undefined;
   /** Configured changes to the response headers. */
   rules: HeaderRules | undefined;

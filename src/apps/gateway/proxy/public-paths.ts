@@ -11,7 +11,7 @@ import { hostIn } from './response-headers.ts';
 
 /** How a request was forwarded. */
 export interface ForwardedPath {
-  readonly visit: ProxyContext;
+  readonly context: ProxyContext;
   readonly table: Pick<RouteTable, 'find'>;
   readonly route: GatewayRoute;
   readonly service: GatewayService;
@@ -40,13 +40,13 @@ export function withPublicPaths(fields: Fields, forwarded: ForwardedPath): Field
 }
 
 function publicLocation(location: string, forwarded: ForwardedPath): string {
-  const { visit: context, route, service, instance } = forwarded;
+  const { context, route, service, instance } = forwarded;
   const [, origin = '', host, path = '', rest = ''] = LOCATION.exec(location) ?? [];
   const withoutPort = (text: string): string =>
     text.toLowerCase().replace(/^https/i.test(origin) ? /:443$/ : /:80$/, '');
   const namesAny = (...hosts: readonly (string | undefined)[]): boolean =>
     hosts.some((each) => each !== undefined && host !== undefined && withoutPort(each) === withoutPort(host));
-  const isPublicHost = namesAny(context.call.head.authority, context.facts.forwardedHost);
+  const isPublicHost = namesAny(context.call.head.authority, context.clientInfo.forwardedHost);
   const address = formatHostPort(instance.address, instance.port);
   const isMapped =
     host === undefined
@@ -63,9 +63,9 @@ function publicLocation(location: string, forwarded: ForwardedPath): string {
 }
 
 /** Whether the client reaches another route than this one or `/*` if it follows the redirect unchanged. */
-function isForOtherRoute(url: string, { visit: context, table, route }: ForwardedPath): boolean {
+function isForOtherRoute(url: string, { context, table, route }: ForwardedPath): boolean {
   if (route.mapsLocation === true) return false;
-  const outerPrefix = context.facts.forwardedPrefix.replace(/\/$/, '');
+  const outerPrefix = context.clientInfo.forwardedPrefix.replace(/\/$/, '');
   const [own = ''] = (url.startsWith(`${outerPrefix}/`) ? url.slice(outerPrefix.length) : url).split('#', 1);
   const target = readTarget(own);
   if (target.kind === 'bad') return false;
@@ -87,12 +87,9 @@ function publicCookie(cookie: string, forwarded: ForwardedPath): string {
 }
 
 /** Returns the client's path for a path of the service; undefined if it is neither below the base path nor public. */
-function publicPath(
-  path: string,
-  { visit: context, route, instance, target }: ForwardedPath,
-): string | undefined {
+function publicPath(path: string, { context, route, instance, target }: ForwardedPath): string | undefined {
   const inner = `${instance.basePath ?? ''}${target.inner}`;
-  const outerPrefix = context.facts.forwardedPrefix.replace(/\/$/, '');
+  const outerPrefix = context.clientInfo.forwardedPrefix.replace(/\/$/, '');
   const isInner = isBelow(path, inner);
   // If a path is below both a public prefix and the service's, the longer one decides.
   const isPublic = (prefix: string): boolean =>

@@ -11,7 +11,7 @@ export interface EarlierAttempt {
   readonly span: string;
   /** Time in ms from the start of the request to the start of the attempt. */
   readonly triedMs: number;
-  readonly tookMs: number;
+  readonly durationMs: number;
   readonly result: Result;
 }
 
@@ -46,7 +46,7 @@ export interface RequestRecord {
   /** Time in ms until the last attempt started. */
   triedMs: number;
   /** Time in ms until the response headers arrived. */
-  answeredMs: number;
+  respondedMs: number;
   /** Time in ms until the response finished. */
   endedMs: number;
   /** Final status of the request. That of a gRPC call is the HTTP equivalent of its `grpc-status`. */
@@ -86,7 +86,7 @@ export function beginRecord(
     admittedMs: 0,
     chosenMs: 0,
     triedMs: 0,
-    answeredMs: 0,
+    respondedMs: 0,
     endedMs: 0,
     status: 0,
     grpcStatus: undefined,

@@ -29,7 +29,7 @@ export function requestFor(
   route: GatewayRoute,
   { callerHeaders, hidden }: Pick<Admitted, 'callerHeaders' | 'hidden'>,
 ): OutgoingRequest {
-  const { call, record, facts: clientInfo } = context;
+  const { call, record, clientInfo } = context;
   const { tokenLocations, filters } = route;
   const { method, authority } = call.head;
   const rules = requestRulesOf(service, context, route);

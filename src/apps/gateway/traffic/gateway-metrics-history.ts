@@ -25,7 +25,7 @@ export class GatewayMetricsHistory {
     this.#instancePolls = new AvailabilitySampler(() =>
       upstreams.all.map(({ service: { name }, balancer }) => ({
         name,
-        answering: (nowMs) => balancer.answering(nowMs),
+        healthByInstance: (nowMs) => balancer.healthByInstance(nowMs),
       })),
     );
     this.#sampler = new MetricsSampler(() => this.#samples).start();

@@ -20,15 +20,15 @@ import { TimeBar } from './time-bar.tsx';
 import { useLesson } from './use-lesson.ts';
 
 export interface AppProps {
-  readonly shown: PageSnapshot;
+  readonly snapshot: PageSnapshot;
   readonly time: SmoothTime;
   readonly isConnected: boolean;
   readonly send: Send;
   readonly textOf: () => string;
 }
 
-export function App({ shown: snapshot, time, isConnected, send, textOf }: AppProps): JSX.Element {
-  const { view, film: frames, notice } = snapshot;
+export function App({ snapshot, time, isConnected, send, textOf }: AppProps): JSX.Element {
+  const { view, frames, notice } = snapshot;
   return (
     <>
       <header>
@@ -51,10 +51,10 @@ export function App({ shown: snapshot, time, isConnected, send, textOf }: AppPro
           <Prose text={notice} />
         </p>
         {frames.length > 0 && (
-          <ScenarioPlayer film={frames} onClose={() => void send({ kind: 'open', text: textOf() })} />
+          <ScenarioPlayer frames={frames} onClose={() => void send({ kind: 'open', text: textOf() })} />
         )}
         {frames.length === 0 && view !== undefined && (
-          <Board shown={snapshot} view={view} time={time} send={send} textOf={textOf} />
+          <Board snapshot={snapshot} view={view} time={time} send={send} textOf={textOf} />
         )}
       </main>
     </>
@@ -69,8 +69,8 @@ interface BoardProps extends Omit<AppProps, 'isConnected'> {
 }
 
 /** The cluster and all of its controls. Only the parts that changed are re-rendered. */
-function Board({ shown: snapshot, view, time, send, textOf }: BoardProps): JSX.Element {
-  const { deeds: actions, story: timeline, clock, guide } = snapshot;
+function Board({ snapshot, view, time, send, textOf }: BoardProps): JSX.Element {
+  const { actions, timeline, clock, guide } = snapshot;
   const { nodes, cuts, calls, done, setup, nowMs } = view;
   const [chosen, setChosen] = useState(1);
   const onAction = useCallback(async (text: string) => (await send({ kind: 'do', text })).isDone, [send]);
@@ -81,7 +81,7 @@ function Board({ shown: snapshot, view, time, send, textOf }: BoardProps): JSX.E
     () => node && <NodeControls nodes={nodes} cuts={cuts} node={node} onAction={doIt} />,
     [nodes, cuts, node, doIt],
   );
-  const narration = useMemo(() => <TimelineList story={timeline} />, [timeline]);
+  const narration = useMemo(() => <TimelineList timeline={timeline} />, [timeline]);
   const lists = useMemo(
     () => (
       <div class="lists">
@@ -107,7 +107,7 @@ function Board({ shown: snapshot, view, time, send, textOf }: BoardProps): JSX.E
   return (
     <div class="board">
       <div class="stage">
-        <InvariantStatus view={view} story={timeline} send={send} />
+        <InvariantStatus view={view} timeline={timeline} send={send} />
         <LessonStep followed={followed} view={view} onAction={doIt} />
         <TimeBar clock={clock} nowMs={nowMs} send={send} />
         <div class="scene">
@@ -132,7 +132,7 @@ function Board({ shown: snapshot, view, time, send, textOf }: BoardProps): JSX.E
   );
 }
 
-function titleOf({ view, film: frames }: PageSnapshot): string {
+function titleOf({ view, frames }: PageSnapshot): string {
   if (frames.length > 0) return 'A scenario of the Raft core';
   return view === undefined ? 'The cluster is starting.' : headlineOf(view.nodes);
 }

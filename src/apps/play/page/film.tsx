@@ -10,12 +10,12 @@ import { SmoothTime } from './smooth-time.ts';
 const STILL = new SmoothTime();
 
 export interface ScenarioPlayerProps {
-  readonly film: readonly Frame[];
+  readonly frames: readonly Frame[];
   readonly onClose: () => void;
 }
 
 /** Shows a scenario of the Raft core frame by frame. */
-export function ScenarioPlayer({ film: frames, onClose }: ScenarioPlayerProps): JSX.Element | null {
+export function ScenarioPlayer({ frames, onClose }: ScenarioPlayerProps): JSX.Element | null {
   const [at, setAt] = useState(0);
   const [chosen, setChosen] = useState(1);
   const frame = frames[Math.min(at, frames.length - 1)];
@@ -64,7 +64,7 @@ export function ScenarioPlayer({ film: frames, onClose }: ScenarioPlayerProps): 
           </p>
           {frame.printed.length > 0 && <pre>{frame.printed.join('\n')}</pre>}
         </section>
-        <Commands film={frames} frame={frame} onChoose={(next) => setAt(frames.indexOf(next))} />
+        <Commands frames={frames} frame={frame} onChoose={(next) => setAt(frames.indexOf(next))} />
         {node !== undefined && <LogOf node={node} />}
       </div>
     </main>
@@ -72,13 +72,13 @@ export function ScenarioPlayer({ film: frames, onClose }: ScenarioPlayerProps): 
 }
 
 interface CommandsProps {
-  readonly film: readonly Frame[];
+  readonly frames: readonly Frame[];
   readonly frame: Frame;
   readonly onChoose: (frame: Frame) => void;
 }
 
 /** Lists the scenario commands under the same comment as the current frame. Each links to the frame after it has run. */
-function Commands({ film: frames, frame, onChoose }: CommandsProps): JSX.Element {
+function Commands({ frames, frame, onChoose }: CommandsProps): JSX.Element {
   const last = frames.filter(
     ({ line, comment }, at) => comment === frame.comment && frames[at + 1]?.line !== line,
   );

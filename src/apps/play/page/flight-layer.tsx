@@ -8,7 +8,7 @@ import type { SmoothTime } from './smooth-time.ts';
 export interface FlightLayerProps {
   readonly messages: readonly MessageView[];
   readonly ended: readonly EndedView[];
-  readonly places: ReadonlyMap<NodeId, Point>;
+  readonly positions: ReadonlyMap<NodeId, Point>;
   readonly time: SmoothTime;
 }
 
@@ -28,14 +28,14 @@ export function FlightLayer(props: FlightLayerProps): JSX.Element {
     };
     draw();
     return () => cancelAnimationFrame(frame);
-  }, [props.messages, props.ended, props.places]);
+  }, [props.messages, props.ended, props.positions]);
   return <g ref={group} aria-hidden="true" />;
 }
 
 function drawFlights(
   group: SVGGElement,
   shapes: Map<number, SVGPathElement>,
-  { messages, ended, places: positions }: FlightLayerProps,
+  { messages, ended, positions }: FlightLayerProps,
   atMs: number,
 ): void {
   const left = new Set(shapes.keys());

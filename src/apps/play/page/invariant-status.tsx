@@ -7,7 +7,7 @@ import { TimelineEvents } from './story-lines.tsx';
 
 export interface InvariantStatusProps {
   readonly view: Omit<PlayView, 'deeds'>;
-  readonly story: readonly TimelineEvent[];
+  readonly timeline: readonly TimelineEvent[];
   readonly send: Send;
 }
 
@@ -43,9 +43,9 @@ const VIOLATION_TEXTS: Readonly<Record<string, string>> = {
 };
 
 /** Shows an invariant violation or, if the run has a planted bug (mutant), asks the user to find it. */
-export function InvariantStatus({ view, story: timeline, send }: InvariantStatusProps): JSX.Element | null {
+export function InvariantStatus({ view, timeline, send }: InvariantStatusProps): JSX.Element | null {
   const { failure, setup } = view;
-  if (failure !== undefined) return <Failure failure={failure} story={timeline} send={send} />;
+  if (failure !== undefined) return <Failure failure={failure} timeline={timeline} send={send} />;
   if (setup.bug === undefined) return null;
   return (
     <p class="card hint">
@@ -57,11 +57,11 @@ export function InvariantStatus({ view, story: timeline, send }: InvariantStatus
 
 function Failure({
   failure: { property, detail, atMs, bug },
-  story: timeline,
+  timeline,
   send,
 }: {
   readonly failure: FailureView;
-  readonly story: readonly TimelineEvent[];
+  readonly timeline: readonly TimelineEvent[];
   readonly send: Send;
 }): JSX.Element {
   const card = useRef<HTMLElement>(null);

@@ -30,7 +30,13 @@ function draw(): void {
   requestAnimationFrame(() => {
     isDue = false;
     render(
-      <App shown={state.shown} time={state.time} isConnected={isConnected} send={send} textOf={textOf} />,
+      <App
+        snapshot={state.snapshot}
+        time={state.time}
+        isConnected={isConnected}
+        send={send}
+        textOf={textOf}
+      />,
       document.body,
     );
   });

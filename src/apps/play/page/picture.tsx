@@ -38,7 +38,7 @@ export function Picture({ view, time, chosen, onChoose, onAction }: PictureProps
   );
   // Links and nodes change far less often than messages, so they are memoized.
   const linkLines = useMemo(
-    () => <NetworkLinks places={positions} cuts={cuts} onAction={onAction} />,
+    () => <NetworkLinks positions={positions} cuts={cuts} onAction={onAction} />,
     [positions, cuts, onAction],
   );
   const shapes = useMemo(
@@ -47,7 +47,7 @@ export function Picture({ view, time, chosen, onChoose, onAction }: PictureProps
         const position = positions.get(node.id);
         const isChosen = node.id === chosen;
         const more = { geometry, isChosen, onChoose };
-        return position && <NodeShape key={node.id} node={node} place={position} {...more} />;
+        return position && <NodeShape key={node.id} node={node} position={position} {...more} />;
       }),
     [nodes, positions, chosen, onChoose],
   );
@@ -60,7 +60,7 @@ export function Picture({ view, time, chosen, onChoose, onAction }: PictureProps
         aria-label="Cluster"
       >
         {linkLines}
-        <FlightLayer messages={view.messages} ended={view.ended} places={positions} time={time} />
+        <FlightLayer messages={view.messages} ended={view.ended} positions={positions} time={time} />
         {shapes}
       </svg>
       <Legend />
@@ -69,12 +69,12 @@ export function Picture({ view, time, chosen, onChoose, onAction }: PictureProps
 }
 
 interface NetworkLinksProps {
-  readonly places: ReadonlyMap<NodeId, Point>;
+  readonly positions: ReadonlyMap<NodeId, Point>;
   readonly cuts: PlayView['cuts'];
   readonly onAction: ((text: string) => void) | undefined;
 }
 
-function NetworkLinks({ places: positions, cuts, onAction }: NetworkLinksProps): JSX.Element {
+function NetworkLinks({ positions, cuts, onAction }: NetworkLinksProps): JSX.Element {
   const cut = new Set(cuts.map(([from, to]) => `${from}>${to}`));
   const ids = [...positions.keys()];
   return (
@@ -86,7 +86,7 @@ function NetworkLinks({ places: positions, cuts, onAction }: NetworkLinksProps):
             <NetworkLink
               key={`${one} ${other}`}
               ends={[one, other]}
-              places={positions}
+              positions={positions}
               cut={cut}
               onAction={onAction}
             />
@@ -98,19 +98,14 @@ function NetworkLinks({ places: positions, cuts, onAction }: NetworkLinksProps):
 
 interface NetworkLinkProps {
   readonly ends: readonly [NodeId, NodeId];
-  readonly places: ReadonlyMap<NodeId, Point>;
+  readonly positions: ReadonlyMap<NodeId, Point>;
   /** Directions that are cut, such as `1>2`. */
   readonly cut: ReadonlySet<string>;
   readonly onAction: ((text: string) => void) | undefined;
 }
 
 /** A link between two nodes. A click cuts or restores it. */
-function NetworkLink({
-  ends: [one, other],
-  places: positions,
-  cut,
-  onAction,
-}: NetworkLinkProps): JSX.Element | null {
+function NetworkLink({ ends: [one, other], positions, cut, onAction }: NetworkLinkProps): JSX.Element | null {
   const start = positions.get(one);
   const end = positions.get(other);
   if (start === undefined || end === undefined) return null;
@@ -149,13 +144,13 @@ function NetworkLink({
 
 interface NodeShapeProps {
   readonly node: NodeView;
-  readonly place: Point;
+  readonly position: Point;
   readonly geometry: Geometry;
   readonly isChosen: boolean;
   readonly onChoose: (node: NodeId) => void;
 }
 
-function NodeShape({ node, place: { x, y }, geometry, isChosen, onChoose }: NodeShapeProps): JSX.Element {
+function NodeShape({ node, position: { x, y }, geometry, isChosen, onChoose }: NodeShapeProps): JSX.Element {
   const { id, state, term, votedFor, disk } = node;
   const choose = (): void => onChoose(id);
   const below = y + NODE_RADIUS + 6;

@@ -7,13 +7,13 @@ import { SmoothTime } from './smooth-time.ts';
 /** A snapshot of everything that the page displays. */
 export interface PageSnapshot {
   readonly view: PlayUpdate['view'];
-  readonly deeds: readonly PlayAction[];
-  readonly story: readonly TimelineEvent[];
+  readonly actions: readonly PlayAction[];
+  readonly timeline: readonly TimelineEvent[];
   readonly clock: PlayClock;
   readonly guide: PlayGuide;
   readonly notice: string;
   /** Frames of a scenario. If there are any, the page shows them instead of the run. */
-  readonly film: readonly Frame[];
+  readonly frames: readonly Frame[];
 }
 
 /**
@@ -24,16 +24,16 @@ export class PlayState {
   readonly time: SmoothTime = new SmoothTime();
   #page: PageSnapshot = {
     view: undefined,
-    deeds: [],
-    story: [],
+    actions: [],
+    timeline: [],
     clock: { isPlaying: false, speed: 1, furthestMs: 0 },
     guide: { deeds: [], faults: [] },
     notice: '',
-    film: [],
+    frames: [],
   };
 
   /** An immutable snapshot of the current state. */
-  get shown(): PageSnapshot {
+  get snapshot(): PageSnapshot {
     return this.#page;
   }
 
@@ -42,12 +42,12 @@ export class PlayState {
     if (view !== undefined) this.time.setTarget(view.nowMs, nowMs);
     this.#page = {
       view: view === undefined ? before.view : reuseUnchangedParts(view, before.view),
-      deeds: deeds ?? before.deeds,
-      story: story ?? before.story,
+      actions: deeds ?? before.actions,
+      timeline: story ?? before.timeline,
       clock: clock ?? before.clock,
       guide: guide ?? before.guide,
       notice: notice ?? before.notice,
-      film: film ?? before.film,
+      frames: film ?? before.frames,
     };
   }
 
@@ -57,7 +57,7 @@ export class PlayState {
 
   /** The run so far, as text; undefined before the first view. */
   get text(): string | undefined {
-    const { view, deeds: actions } = this.#page;
+    const { view, actions } = this.#page;
     if (view === undefined) return undefined;
     const { setup, nowMs, done, trace } = view;
     return writeRun({ setup, actions: actions.slice(0, done), endUs: Math.round(nowMs * 1_000), trace });

@@ -51,7 +51,7 @@ function waitingText(reason: string | undefined): string {
   return reason === undefined ? 'waiting for a response' : `no response: ${reason}`;
 }
 
-export function TimelineList({ story: timeline }: { readonly story: readonly TimelineEvent[] }): JSX.Element {
+export function TimelineList({ timeline }: { readonly timeline: readonly TimelineEvent[] }): JSX.Element {
   return (
     <section class="card narration" aria-label="What happened" tabIndex={0}>
       <h2>What happened</h2>

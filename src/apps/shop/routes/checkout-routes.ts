@@ -56,7 +56,7 @@ export function checkoutRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'POST',
       path: '/v1/orders',
       summary: 'Open a cart, or order immediately; as text/plain, the response is only the id',
-      gate: gates.known,
+      gate: gates.authenticated,
       headers: KEY_HEADER,
       query: {
         checkout: Type.Optional(
@@ -66,7 +66,7 @@ export function checkoutRoutes(shop: ShopDependencies): readonly Route[] {
         ),
       },
       body: NEW_ORDER,
-      answers: { 201: ORDER },
+      responses: { 201: ORDER },
       problems: [...PROBLEMS, 'unknown-user', 'order-limit', 'key-reused'],
       handle: async ({ body: { lines = [], userId, ...fields }, query, headers, caller, call }) => {
         const owner = ownerOf(caller, userId);
@@ -88,11 +88,11 @@ export function checkoutRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'POST',
       path: '/v1/orders/{id}/checkout',
       summary: 'Check out a cart: its prices are fixed, and its items are reserved',
-      gate: gates.known,
+      gate: gates.authenticated,
       parameters: { id: ID },
       headers: CHANGE_HEADERS,
       body: DETAILS_OBJECT,
-      answers: { 200: ORDER },
+      responses: { 200: ORDER },
       problems: [...PROBLEMS, ...changeProblems('already-paid', 'already-cancelled')],
       handle: async ({ path, body, ...request }) => {
         const { caller, call } = request;
@@ -111,11 +111,11 @@ function addressRoute(shop: ShopDependencies): Route {
     method: 'PATCH',
     path: '/v1/orders/{id}',
     summary: 'Correct the address of an order until it is confirmed, even if it is paid',
-    gate: shop.gates.known,
+    gate: shop.gates.authenticated,
     parameters: { id: ID },
     headers: CHANGE_HEADERS,
     body: Type.Object({ address: ADDRESS }, STRICT),
-    answers: { 200: ORDER },
+    responses: { 200: ORDER },
     problems: changeProblems('is-a-cart', 'already-confirmed', 'already-cancelled'),
     handle: async ({ path, body, ...request }) => {
       await findOrder(shop, path.id, request.caller, request.call);

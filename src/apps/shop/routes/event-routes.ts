@@ -33,10 +33,10 @@ export function eventRoutes({ gates, currency }: ShopDependencies, feed: EventFe
       summary:
         'Stream the changes of the shop. Customers get changes to products, their own account and their own ' +
         'orders. The event `reset` means that older events were compacted: read everything again',
-      gate: gates.known,
+      gate: gates.authenticated,
       query: { after: Type.Optional(REVISION) },
       headers: { 'last-event-id': Type.Optional(REVISION) },
-      answers: { 200: EVENT },
+      responses: { 200: EVENT },
       contentType: 'text/event-stream',
       problems: ['too-many-streams'],
       handle: async ({ query, headers, call }) => {
@@ -51,7 +51,7 @@ export function eventRoutes({ gates, currency }: ShopDependencies, feed: EventFe
             feed.send(response, {
               after: headers['last-event-id'] ?? query.after,
               authorize: async () => {
-                const caller = await gates.known.admit(response.req, checkCall);
+                const caller = await gates.authenticated.admit(response.req, checkCall);
                 return (event) => eventBody(event, caller, unit);
               },
             }),

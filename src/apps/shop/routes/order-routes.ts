@@ -45,9 +45,9 @@ export function orderRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'GET',
       path: '/v1/orders',
       summary: 'List orders, oldest first: staff see those of all users; customers see their own',
-      gate: gates.known,
+      gate: gates.authenticated,
       query: QUERY,
-      answers: { 200: pageOf(ORDER) },
+      responses: { 200: pageOf(ORDER) },
       problems: ['unknown-user'],
       handle: async ({ query, caller, call }) => {
         const { state, refundDue, after } = query;
@@ -69,10 +69,10 @@ export function orderRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'GET',
       path: '/v1/orders/{id}',
       summary: 'Read an order or a cart; a cart shows current prices',
-      gate: gates.known,
+      gate: gates.authenticated,
       parameters: { id: ID },
       headers: MATCH_HEADERS,
-      answers: { 200: ORDER, 304: undefined },
+      responses: { 200: ORDER, 304: undefined },
       problems: [...NO_ORDER, 'changed'],
       handle: async ({ path, headers, caller, call }) => {
         const order = await findOrder(shop, path.id, caller, call);
@@ -90,9 +90,9 @@ export function cartRoutes(shop: ShopDependencies): readonly Route[] {
   const { client, gates } = shop;
   const { orders } = client.shop;
   const common = {
-    gate: gates.known,
+    gate: gates.authenticated,
     headers: MATCH_HEADERS,
-    answers: { 200: ORDER },
+    responses: { 200: ORDER },
     parameters: { id: ID, product: PRODUCT },
     query: {
       by: Type.Optional(
@@ -133,10 +133,10 @@ export function cartRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'POST',
       path: '/v1/orders/{id}/cancel',
       summary: 'Cancel an order, or delete a cart; any payment becomes due for a refund',
-      gate: gates.known,
+      gate: gates.authenticated,
       parameters: { id: ID },
       headers: CHANGE_HEADERS,
-      answers: { 200: ORDER },
+      responses: { 200: ORDER },
       problems: [...NO_ORDER, 'already-confirmed', 'already-cancelled', 'key-reused', 'changed'],
       handle: async ({ path, headers, caller, call }) => {
         // Skips the lookup for a retry whose first attempt may have deleted the cart: it must get the original response.
@@ -157,10 +157,10 @@ function receiptRoute(shop: ShopDependencies): Route {
     method: 'POST',
     path: '/v1/orders/{id}/receipt',
     summary: 'Confirm, as its customer, that a confirmed order has arrived',
-    gate: shop.gates.known,
+    gate: shop.gates.authenticated,
     parameters: { id: ID },
     headers: CHANGE_HEADERS,
-    answers: { 200: ORDER },
+    responses: { 200: ORDER },
     problems: [...NO_ORDER, 'not-allowed', 'not-confirmed', 'already-received', 'key-reused', 'changed'],
     handle: async ({ path, ...request }) => {
       const { userId } = await findOrder(shop, path.id, request.caller, request.call);

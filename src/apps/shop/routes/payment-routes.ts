@@ -59,7 +59,7 @@ const REFUND = Type.Object(
 );
 
 const MONEY_HEADERS = { ...CHANGE_HEADERS, 'idempotency-key': KEY };
-const STEP = { answers: { 200: ORDER }, parameters: { id: ID }, headers: CHANGE_HEADERS };
+const STEP = { responses: { 200: ORDER }, parameters: { id: ID }, headers: CHANGE_HEADERS };
 
 /** Routes for payments. The shop calls no payment provider: staff and applications record what a provider reported. */
 export function paymentRoutes(shop: ShopDependencies): readonly Route[] {

@@ -89,7 +89,7 @@ export function productRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'List products',
       gate: gates.anyone,
       query: QUERY,
-      answers: { 200: pageOf(PRODUCT) },
+      responses: { 200: pageOf(PRODUCT) },
       handle: async ({ query, caller, call }) => {
         const view = { currency: await currency.read(call), isStaff: caller.isStaff };
         const { search, sku, active, after } = query;
@@ -118,7 +118,7 @@ export function productRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.anyone,
       parameters: { id: ID },
       headers: MATCH_HEADERS,
-      answers: { 200: PRODUCT, 304: undefined },
+      responses: { 200: PRODUCT, 304: undefined },
       problems: ['unknown-product', 'changed'],
       handle: async ({ path, headers, caller, call }) => {
         const product = await findProduct(shop, path.id, call);
@@ -141,7 +141,7 @@ export function productStaffRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.staff,
       headers: KEY_HEADER,
       body: NEW_PRODUCT,
-      answers: { 201: PRODUCT },
+      responses: { 201: PRODUCT },
       problems: ['sku-taken', 'key-reused'],
       handle: async ({ body: { price, ...fields }, headers, caller, call }) => {
         const priceMinor = await currency.toMinorUnits(price, '/price', call);
@@ -158,7 +158,7 @@ export function productStaffRoutes(shop: ShopDependencies): readonly Route[] {
       parameters,
       headers: MATCH_HEADERS,
       body: CHANGE,
-      answers: { 200: PRODUCT },
+      responses: { 200: PRODUCT },
       problems: ['unknown-product', 'sku-taken', 'changed'],
       handle: async ({ path, body: { price, ...fields }, headers, caller, call }) => {
         const priced =
@@ -175,7 +175,7 @@ export function productStaffRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.staff,
       parameters,
       headers: MATCH_HEADERS,
-      answers: { 204: undefined },
+      responses: { 204: undefined },
       problems: ['unknown-product', 'product-in-use', 'changed'],
       handle: async ({ path, headers, call }) => {
         const condition = await conditionOf(headers, () => findProduct(shop, path.id, call));
@@ -198,7 +198,7 @@ export function stockRoutes(shop: ShopDependencies): readonly Route[] {
       parameters: { id: ID },
       headers: CHANGE_HEADERS,
       body: STOCK_CHANGE,
-      answers: { 200: PRODUCT },
+      responses: { 200: PRODUCT },
       problems: ['unknown-product', 'out-of-stock', 'stock-limit', 'key-reused', 'changed'],
       handle: async ({ path, body: { change, ...reason }, headers, caller, call }) => {
         const condition = await conditionOf(headers, () => findProduct(shop, path.id, call));

@@ -49,7 +49,7 @@ export function sessionRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.visitor,
       headers: KEY_HEADER,
       body: LOGIN,
-      answers: { 201: STARTED },
+      responses: { 201: STARTED },
       problems: ['login-failed', 'too-many-logins'],
       handle: async ({ body, headers, call }) => {
         const options = { ...call, ...keyOfLogin(body.name, headers['idempotency-key']) };
@@ -72,7 +72,7 @@ export function sessionRoutes(shop: ShopDependencies): readonly Route[] {
       path: '/v1/sessions',
       summary: 'List your sessions',
       gate: gates.person,
-      answers: { 200: pageOf(SESSION) },
+      responses: { 200: pageOf(SESSION) },
       handle: async ({ caller, call }) => {
         const sessions = await users.sessions(caller.user.userId, call);
         return { status: 200, body: { items: sessions.map((each) => sessionBody(each, caller.sessionId)) } };
@@ -83,7 +83,7 @@ export function sessionRoutes(shop: ShopDependencies): readonly Route[] {
       path: '/v1/sessions/current',
       summary: 'Log out',
       gate: gates.person,
-      answers: { 204: undefined },
+      responses: { 204: undefined },
       handle: ({ caller, call }) => endSession(shop, caller, caller.sessionId, call),
     }),
     route({
@@ -92,7 +92,7 @@ export function sessionRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Revoke one of your sessions',
       gate: gates.person,
       parameters: { id: ID },
-      answers: { 204: undefined },
+      responses: { 204: undefined },
       handle: ({ caller, path, call }) => endSession(shop, caller, path.id, call),
     }),
   ];
@@ -109,7 +109,7 @@ export function passwordResetRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Issue a single-use password reset token, valid for an hour',
       gate: gates.staff,
       parameters: { id: ID },
-      answers: { 200: RESET },
+      responses: { 200: RESET },
       problems: ['unknown-user'],
       handle: async ({ path, caller, call }) => {
         if (!caller.isAdmin) await requireCustomer(shop, path.id, call);
@@ -133,7 +133,7 @@ export function passwordResetRoutes(shop: ShopDependencies): readonly Route[] {
         { token: Type.String({ minLength: 1, maxLength: 100 }), password: newPassword(shop.policy) },
         STRICT,
       ),
-      answers: { 204: undefined },
+      responses: { 204: undefined },
       problems: ['unknown-token', 'too-many-logins'],
       handle: async ({ body, call }) => {
         const reset = () => users.resetPassword(body.token, body.password, call);

@@ -62,7 +62,7 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.visitor,
       headers: KEY_HEADER,
       body: newUserSchema(shop),
-      answers: { 201: USER },
+      responses: { 201: USER },
       problems: ['name-taken', 'email-taken', 'too-many-logins', 'key-reused'],
       handle: async ({ body, headers, caller, call }) => {
         const options = { ...call, ...idempotencyOptions(headers, caller) };
@@ -83,7 +83,7 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Read your account',
       gate: gates.person,
       headers: MATCH_HEADERS,
-      answers: { 200: USER, 304: undefined },
+      responses: { 200: USER, 304: undefined },
       problems: ['changed'],
       handle: async ({ caller, headers, call }) => {
         const user = await findUser(shop, caller.user.userId, call);
@@ -97,7 +97,7 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.person,
       headers: MATCH_HEADERS,
       body: changeSchema(shop),
-      answers: { 200: USER },
+      responses: { 200: USER },
       problems: ['name-taken', 'email-taken', 'changed', 'too-many-logins'],
       handle: async ({ body, headers, caller, call }) => {
         if (body.role !== undefined && !caller.isAdmin)
@@ -112,7 +112,7 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Delete your account; your orders remain, without your address',
       gate: gates.person,
       headers: MATCH_HEADERS,
-      answers: { 204: undefined },
+      responses: { 204: undefined },
       problems: ['changed'],
       handle: ({ caller, headers, call }) => deleteUser(shop, caller.user.userId, headers, call),
     }),
@@ -130,7 +130,7 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       summary: 'Find a user by name or email address',
       gate: gates.staff,
       query: { name: LOGIN_NAME },
-      answers: { 200: pageOf(USER) },
+      responses: { 200: pageOf(USER) },
       handle: async ({ query, call }) => {
         const user = await client.shop.users.find(query.name, call);
         return { status: 200, body: { items: user === undefined ? [] : [userBody(user)] } };
@@ -140,10 +140,10 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       method: 'GET',
       path: '/v1/users/{id}',
       summary: 'Read a user; customers read only themselves',
-      gate: gates.known,
+      gate: gates.authenticated,
       parameters,
       headers: MATCH_HEADERS,
-      answers: { 200: USER, 304: undefined },
+      responses: { 200: USER, 304: undefined },
       problems: ['unknown-user', 'changed'],
       handle: async ({ path, headers, caller, call }) => {
         if (!caller.isStaff && caller.user?.userId !== path.id) throw unknownUser(path.id);
@@ -159,7 +159,7 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       parameters,
       headers: MATCH_HEADERS,
       body: changeSchema(shop),
-      answers: { 200: USER },
+      responses: { 200: USER },
       problems: ['unknown-user', 'name-taken', 'email-taken', 'changed', 'too-many-logins'],
       handle: ({ path, body, ...request }) => changeUser(shop, path.id, body, request),
     }),
@@ -170,7 +170,7 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.admin,
       parameters,
       headers: MATCH_HEADERS,
-      answers: { 204: undefined },
+      responses: { 204: undefined },
       problems: ['unknown-user', 'changed'],
       handle: ({ path, headers, call }) => deleteUser(shop, path.id, headers, call),
     }),

@@ -17,7 +17,7 @@ export type Versions = Readonly<Record<'stored' | 'known' | 'changed' | 'output'
 
 /** A stored field that the schema drops, and what may happen to it, with the cure. */
 export interface Guess {
-  readonly place: DocumentPath;
+  readonly documentPath: DocumentPath;
   readonly problem: string;
 }
 
@@ -63,7 +63,7 @@ export function findGuesses(update: Update): readonly Guess[] {
   };
   const guesses = unknown.flatMap((documentPath) => {
     const problem = problemAt(documentPath);
-    return problem === undefined ? [] : [{ place: documentPath, problem }];
+    return problem === undefined ? [] : [{ documentPath, problem }];
   });
   if (isRewrite) return guesses;
   const fields = new Set(unknown.map((path) => describeField(stored, path)));
@@ -71,7 +71,7 @@ export function findGuesses(update: Update): readonly Guess[] {
     const field = describeField(changed, path);
     return fields.has(field) && describeField(result, path) !== field;
   });
-  return [...guesses, ...moved.map((documentPath) => ({ place: documentPath, problem: PROBLEMS.moved }))];
+  return [...guesses, ...moved.map((documentPath) => ({ documentPath, problem: PROBLEMS.moved }))];
 }
 
 /** Whether a stored item with unknown fields is not passed back, and the items that equal it in the others may be other ones. */

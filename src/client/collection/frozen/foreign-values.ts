@@ -33,7 +33,7 @@ interface Foreign {
   /** For the text of each stored value, the text of the schema's output. */
   readonly texts: Map<string, string>;
   /** One of these values' paths, with list positions, at which the schema has an output. */
-  place: DocumentPath | undefined;
+  samplePath: DocumentPath | undefined;
   origin?: Origin;
 }
 
@@ -56,7 +56,7 @@ export class ForeignValues {
   /** The paths at which a stored value has replaced the schema's output. */
   readonly #kept: DocumentPath[] = [];
   /** The paths of derived values that the caller has passed along, and whether their sources are unchanged. */
-  readonly #derived: { readonly place: DocumentPath; readonly isSame: boolean }[] = [];
+  readonly #derived: { readonly path: DocumentPath; readonly isSame: boolean }[] = [];
 
   /** @param sum - the path of an increment's result, if the schema has transformed that */
   constructor(stored: unknown, view: KnownDocument, sum: string | undefined) {
@@ -79,15 +79,15 @@ export class ForeignValues {
     if (this.#kept.length === 0 || this.#derived.length === 0) return restored;
     // The schema has seen the kept values transformed twice, so what it derives from them is wrong.
     const effectOn = tryValues(
-      this.#runFor(this.#derived.flatMap(({ place: path }) => path)),
+      this.#runFor(this.#derived.flatMap(({ path }) => path)),
       withoutUnset(changed),
       this.#kept.map((path) => [path, withoutGaps(valueIn(output, path))]),
     );
-    const wrong = this.#derived.filter(({ place: path }) => effectOn?.(path) === 'changed');
-    this.stale.push(...wrong.filter(({ isSame }) => !isSame).map(({ place: path }) => path.join('.')));
+    const wrong = this.#derived.filter(({ path }) => effectOn?.(path) === 'changed');
+    this.stale.push(...wrong.filter(({ isSame }) => !isSame).map(({ path }) => path.join('.')));
     return withValues(
       restored,
-      wrong.map(({ place: path }) => [path, valueIn(changed, path)]),
+      wrong.map(({ path }) => [path, valueIn(changed, path)]),
     );
   }
 
@@ -109,10 +109,10 @@ export class ForeignValues {
     const knownText = textOf(known);
     if (text === knownText) return;
     const path = documentPath.reduce(pathOf, '');
-    const foreign = this.#byPath.get(path) ?? { texts: new Map(), place: undefined };
+    const foreign = this.#byPath.get(path) ?? { texts: new Map(), samplePath: undefined };
     this.#byPath.set(path, foreign);
     foreign.texts.set(text, knownText);
-    if (known !== undefined) foreign.place ??= documentPath;
+    if (known !== undefined) foreign.samplePath ??= documentPath;
   }
 
   /** Stores the foreign values that the caller has passed along as they are. */
@@ -154,12 +154,12 @@ export class ForeignValues {
     const isGiven = patch !== undefined && !(isInList && textOf(changed) === textOf(stored));
     // Nothing is known of a stored item that the schema had filtered out.
     if (!isGiven && knownText === '' && typeof path.at(-1) === 'number') return true;
-    if (isGiven || foreign.place === undefined) return false;
-    foreign.origin ??= originOf(this.#runFor(foreign.place), this.#view.input, foreign.place);
+    if (isGiven || foreign.samplePath === undefined) return false;
+    foreign.origin ??= originOf(this.#runFor(foreign.samplePath), this.#view.input, foreign.samplePath);
     const isSame = textOf(output) === knownText;
     const keeps = foreign.origin === 'input' || (foreign.origin === 'fallback' && isSame);
     if (keeps) this.#kept.push(path);
-    else this.#derived.push({ place: path, isSame });
+    else this.#derived.push({ path, isSame });
     return keeps;
   }
 }

@@ -262,7 +262,7 @@ export class Replay {
     const end = await runStep(this.#log, this.#context, {
       call,
       parents: parent?.path ?? [],
-      act: (tx, attempt) => this.#callAction(step, tx, attempt),
+      callAction: (tx, attempt) => this.#callAction(step, tx, attempt),
       onError: (error) => this.failures.withdraw(error, name),
     });
     if (end.kind === 'failed') step.thrown = end;

@@ -40,7 +40,7 @@ export interface StepRun {
   readonly call: StepCall;
   readonly parents: readonly string[];
   /** Calls the action. It is called again if its transaction has a conflict. */
-  readonly act: (tx: Transaction, attempt: number) => Promise<unknown>;
+  readonly callAction: (tx: Transaction, attempt: number) => Promise<unknown>;
   /** Called with the step's error before that is recorded. */
   readonly onError: (error: unknown) => Promise<void>;
 }
@@ -68,7 +68,7 @@ export async function runStep(
   const done = { ...entry, state: 'done', hasUndo: call.undo !== undefined } as const;
   const startMs = performance.now();
   const failure = await log.run(before === 0 ? done : { ...done, attempts: before + 1 }, (tx) =>
-    inStepSpan('step', call.name, attempt, () => run.act(tx, attempt)),
+    inStepSpan('step', call.name, attempt, () => run.callAction(tx, attempt)),
   );
   if (failure === undefined) return { kind: 'done' };
   const { error } = failure;

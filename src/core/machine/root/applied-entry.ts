@@ -33,7 +33,7 @@ export interface AppliedEntry {
   readonly rules: Rules;
   readonly tree: RecordTree;
   readonly logged: LoggedCommand;
-  readonly place: EntryPosition;
+  readonly position: EntryPosition;
   readonly observer: ChangeObserver | undefined;
   readonly progress: EntryProgress | undefined;
 }

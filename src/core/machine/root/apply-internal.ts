@@ -33,7 +33,7 @@ import { activate, migrateRecords, stopMigration } from './versions/migration.ts
 
 /** Applies an internal command, and then continues the root's own background work: history retention and erasure. */
 export function applyInternal(entry: AppliedEntry, before: RootState, command: InternalCommand): MachineStep {
-  const { rules, tree, logged, place: position, progress } = entry;
+  const { rules, tree, logged, position, progress } = entry;
   const at = new AppliedAt(tree, before, logged, position);
   switch (command.kind) {
     case 'upgrade':

@@ -34,7 +34,7 @@ const ROUND_RECORDS = expireRecordsMax({ clusterVersion: SINCE.expiryPerWrite })
  * many records as it writes.
  */
 export function expireDue(entry: AppliedEntry, state: RootState, hasTimeMoved: boolean): RootState {
-  const { tree, logged, place: position, progress } = entry;
+  const { tree, logged, position, progress } = entry;
   const { builtIn, expiring, history } = entry.rules;
   const version = readVersion(tree);
   const isRoundDue = hasTimeMoved || version < SINCE.expiryOnlyAsTimeMoves;
@@ -73,7 +73,7 @@ function expireBacklog(
   state: RootState,
   recordsMax: number,
 ): RootState {
-  const { rules, tree, logged, place: position, progress } = entry;
+  const { rules, tree, logged, position, progress } = entry;
   let reached = state;
   for (let left = recordsMax; left > 0;) {
     if (!hasPassed(deadlineOf(machine, tree).ms, logged.timeMs - 1)) break;

@@ -35,7 +35,7 @@ export class Stragglers {
     if (this.#ticks % POLL_INTERVAL_TICKS === 0) this.#poll(members(), lastIndex);
   }
 
-  get found(): readonly Straggler[] {
+  get current(): readonly Straggler[] {
     return [...this.#behind.values()].filter(({ looks }) => looks >= STALLED_POLLS_MAX);
   }
 

@@ -39,7 +39,7 @@ interface RunningQuery extends WaitingQuery {
   readonly open: OpenQuery;
   readonly index: Index;
   /** Total time of its slices; measured only under a time limit. */
-  tookMs: number;
+  durationMs: number;
 }
 
 /** Time slice of one query, as a fraction of `queryWorkPerTurn`. After a slice, the next query runs (round-robin). */
@@ -95,7 +95,7 @@ export class LongQueries {
     const completed: CompletedQuery[] = [];
     const begin = (query: WaitingQuery): RunningQuery => {
       const { machine, body, codec } = query.due.query;
-      return { ...query, open: root.openQuery(tree, machine, body, codec), index: applied, tookMs: 0 };
+      return { ...query, open: root.openQuery(tree, machine, body, codec), index: applied, durationMs: 0 };
     };
     if (!this.#runSlices(root, this.#new, begin, completed)) return completed;
     const freeSlots = Math.max(0, this.#limits.queriesOpenMax - this.#open.length);
@@ -206,9 +206,9 @@ export class LongQueries {
 function goOnInTime(query: RunningQuery, work: number, limit: TimeLimit): QueryOutcome | undefined {
   const sinceMs = limit.nowMs();
   const outcome = query.open.advance(work);
-  query.tookMs += limit.nowMs() - sinceMs;
+  query.durationMs += limit.nowMs() - sinceMs;
   const limitMs = TOTAL_FACTOR * limit.limitMs;
-  if (outcome !== undefined || query.tookMs <= limitMs) return outcome;
+  if (outcome !== undefined || query.durationMs <= limitMs) return outcome;
   const { machine, body } = query.due.query;
   return overran(limit, { machine, what: 'query', kind: kindOf(body), limitMs, wasStarved: false });
 }

@@ -5,7 +5,7 @@ import type { QueryInput } from '../shared/input.ts';
 
 interface PendingQuery {
   /** When the read was requested, by this node's monotonic clock. Undefined if the read index may come from a lease. */
-  readonly askedMs: number | undefined;
+  readonly requestedMs: number | undefined;
   readonly queries: readonly QueryInput[];
 }
 
@@ -55,7 +55,7 @@ export class PendingQueries {
    */
   add(queries: readonly QueryInput[], requestedMs: number | undefined): number {
     const read = this.#nextRead++;
-    this.#requested.set(read, { askedMs: requestedMs, queries });
+    this.#requested.set(read, { requestedMs, queries });
     this.#size += queries.length;
     return read;
   }
@@ -65,19 +65,19 @@ export class PendingQueries {
     const pending = this.#requested.get(id);
     if (pending === undefined) return;
     this.#requested.delete(id);
-    const { askedMs: requestedMs, queries } = pending;
-    this.#confirmed.push({ askedMs: requestedMs, queries, index, ticks: 0 });
+    const { requestedMs, queries } = pending;
+    this.#confirmed.push({ requestedMs, queries, index, ticks: 0 });
   }
 
   /** Removes and returns the queries that may be served from the state as of `applied`. */
-  takeAnswerable(applied: Index): ReadyQueries {
+  takeReady(applied: Index): ReadyQueries {
     if (this.#confirmed.length === 0) return NOTHING;
     const reached = this.#confirmed.filter(({ index }) => index <= applied);
     if (reached.length === 0) return NOTHING;
     this.#confirmed = this.#confirmed.filter(({ index }) => index > applied);
     const queries = reached.flatMap((each) => each.queries);
     this.#size -= queries.length;
-    const requestedMs = reached.flatMap((each) => each.askedMs ?? []);
+    const requestedMs = reached.flatMap((each) => each.requestedMs ?? []);
     return { queries, asOfMs: requestedMs.length === 0 ? undefined : Math.max(...requestedMs) };
   }
 

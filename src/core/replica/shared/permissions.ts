@@ -38,7 +38,7 @@ export class Permissions {
    * Checks RBAC permissions: returns why the user may not make the request; undefined if it is allowed. The node's
    * internal requests are always allowed.
    */
-  refuse(tree: RecordTree, by: Requester, request: AccessRequest): string | undefined {
+  check(tree: RecordTree, by: Requester, request: AccessRequest): string | undefined {
     if (by === 'internal') return undefined;
     const mode = authMode(tree);
     if (mode === 'off') return undefined;
@@ -47,7 +47,7 @@ export class Permissions {
       // A server that acts on behalf of a user (`via`) must have the permissions for a command too. Otherwise it could
       // change that user's password.
       if (by.via === undefined || request.kind !== 'command') return undefined;
-      return this.refuse(tree, { user: by.via, address: by.address }, request);
+      return this.check(tree, { user: by.via, address: by.address }, request);
     }
     const message = explainDenial(by.user, missing);
     if (mode === 'on') return message;

@@ -45,7 +45,7 @@ export type SnapshotChunk =
        */
       readonly sizes?: readonly number[] | undefined;
       /** Digest over all ranges; only in the last chunk. */
-      readonly whole: Uint8Array | undefined;
+      readonly totalDigest: Uint8Array | undefined;
     };
 
 /** A follower's acknowledgement of a chunk. The number of the next chunk that it expects is in `SnapshotResponse`. */
@@ -57,7 +57,7 @@ export interface SnapshotAck {
    * - `again`: a chunk is missing or was damaged; resend from `nextChunk` on.
    * - `unusable`: this attempt cannot succeed; start a new one.
    */
-  readonly verdict: 'taken' | 'again' | 'unusable';
+  readonly status: 'taken' | 'again' | 'unusable';
   /**
    * Ranges that the follower has kept from earlier transfer attempts, beyond those accepted in this one, in order.
    * The list may be incomplete: see `holdsMore`.
@@ -69,7 +69,7 @@ export interface SnapshotAck {
 
 const OFFER = 1;
 const RANGE = 2;
-const STATUSES: readonly SnapshotAck['verdict'][] = ['taken', 'again', 'unusable'];
+const STATUSES: readonly SnapshotAck['status'][] = ['taken', 'again', 'unusable'];
 const DIGEST_BYTES = 16;
 
 /** Encodes a chunk as the data of a `SnapshotRequest`. */
@@ -77,7 +77,7 @@ export function encodeChunk(codec: Codec, chunk: SnapshotChunk): Uint8Array {
   if (chunk.kind === 'offer') {
     return codec.encode([OFFER, chunk.stream, chunk.total.records, chunk.total.bytes]);
   }
-  const { stream, range, data = null, whole: totalDigest = null, sizes } = chunk;
+  const { stream, range, data = null, totalDigest = null, sizes } = chunk;
   const fields = [RANGE, stream, range.after, range.upTo ?? null, range.digest, data, totalDigest];
   return codec.encode(sizes === undefined ? fields : [...fields, sizes]);
 }
@@ -98,13 +98,20 @@ export function decodeChunk(codec: Codec, bytes: Uint8Array): SnapshotChunk | un
   if (!isOptional(totalDigest, isDigest) || (totalDigest === null) !== (range.upTo !== undefined))
     return undefined;
   if (sizes !== undefined && !isSizes(sizes)) return undefined;
-  return { kind: 'range', stream, range, data: data ?? undefined, whole: totalDigest ?? undefined, sizes };
+  return {
+    kind: 'range',
+    stream,
+    range,
+    data: data ?? undefined,
+    totalDigest: totalDigest ?? undefined,
+    sizes,
+  };
 }
 
 /** Encodes an acknowledgement as the data of a `SnapshotResponse`. */
 export function encodeAck(codec: Codec, response: SnapshotAck): Uint8Array {
   const held = response.held.map(({ after, upTo, digest }) => [after, upTo ?? null, digest]);
-  return codec.encode([response.stream, STATUSES.indexOf(response.verdict), held, response.holdsMore]);
+  return codec.encode([response.stream, STATUSES.indexOf(response.status), held, response.holdsMore]);
 }
 
 /** Decodes an acknowledgement. Returns undefined if the bytes are not a valid one. */
@@ -121,7 +128,7 @@ export function decodeAck(codec: Codec, bytes: Uint8Array): SnapshotAck | undefi
     if (range === undefined || (before !== undefined && !follows(before, range))) return undefined;
     held.push(range);
   }
-  return { stream, verdict: status, held, holdsMore };
+  return { stream, status, held, holdsMore };
 }
 
 /** Encodes the records of a range as the data of its chunk. */

@@ -178,11 +178,7 @@ export class SnapshotReceiver {
     this.#staged.rewind();
   }
 
-  #take(
-    request: SnapshotRequest,
-    stream: Stream,
-    { range, data, sizes, whole: totalDigest }: Range,
-  ): Received {
+  #take(request: SnapshotRequest, stream: Stream, { range, data, sizes, totalDigest }: Range): Received {
     const { packing, digest, bytesMax } = this.#options;
     const { codec } = packing;
     const staged = this.#staged;
@@ -251,23 +247,23 @@ export class SnapshotReceiver {
   #respond(
     request: SnapshotRequest,
     number: number,
-    status: SnapshotAck['verdict'],
+    status: SnapshotAck['status'],
     nextChunk: number,
   ): Received {
     const stream = this.#stream;
     if (stream?.number === number && stream.from === request.from && stream.term === request.term) {
       return { ...NOTHING, response: this.#response(stream, status, nextChunk) };
     }
-    const response = { stream: number, verdict: status, held: [], holdsMore: false };
+    const response = { stream: number, status, held: [], holdsMore: false };
     return { ...NOTHING, response: this.#message(request, request.snapshot, nextChunk, response) };
   }
 
-  #response(stream: Stream, status: SnapshotAck['verdict'], nextChunk: number): SnapshotResponse {
+  #response(stream: Stream, status: SnapshotAck['status'], nextChunk: number): SnapshotResponse {
     const { number, position, isDead } = stream;
     const behind = this.#staged?.remainingRanges ?? { held: [], holdsMore: false };
     const response: SnapshotAck = isDead
-      ? { stream: number, verdict: 'unusable', held: [], holdsMore: false }
-      : { stream: number, verdict: status, ...behind };
+      ? { stream: number, status: 'unusable', held: [], holdsMore: false }
+      : { stream: number, status, ...behind };
     return this.#message(stream, position, nextChunk, response);
   }
 

@@ -127,7 +127,9 @@ function checkSpace(
 /** Refuses a command that needs a later cluster version. At this release's version, every command is supported. */
 function isSupported(command: Command, { root, maintenance: { versions } }: WriteContext): Checked {
   if (versions.cluster >= PROTOCOL_VERSION) return command;
-  return versions.refuse(`this command of ${command.machine}`, root.versionNeeded(command)) ?? command;
+  return (
+    versions.checkSupported(`this command of ${command.machine}`, root.versionNeeded(command)) ?? command
+  );
 }
 
 /** Refuses a custom command that not every member can apply, or a transaction that contains one. */
@@ -136,8 +138,8 @@ function isRolledOut(
   { maintenance: { rollout } }: WriteContext,
   tree: RecordTree,
 ): Checked {
-  let refusal = rollout.refuse(command, tree);
-  for (const part of commandsIn(command)) refusal ??= rollout.refuse(part, tree);
+  let refusal = rollout.checkCommand(command, tree);
+  for (const part of commandsIn(command)) refusal ??= rollout.checkCommand(part, tree);
   return refusal ?? command;
 }
 
@@ -179,7 +181,7 @@ function isAuthorized(
     return { code: 'SESSION_EXPIRED', message: `session ${id} does not belong to ${by.user}` };
   if (mode === 'off') return command;
   return admitted(command, 'DENIED', (each) =>
-    permissions.refuse(tree, by, { kind: 'command', machine, body: each.body }),
+    permissions.check(tree, by, { kind: 'command', machine, body: each.body }),
   );
 }
 

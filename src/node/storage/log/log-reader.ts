@@ -25,8 +25,8 @@ const WINDOW_BYTES = 1024 * 1024;
  * segment header or seal (the record of the last durable frame).
  */
 export class LogReader {
-  readonly held: RecoveredEntries;
-  readonly flaws: Corruption[];
+  readonly recovered: RecoveredEntries;
+  readonly corruptions: Corruption[];
   readonly #segments: readonly Segment[];
   readonly #seal: Seal | undefined;
   #tail: LogTail;
@@ -40,11 +40,11 @@ export class LogReader {
     const { before, firstFrame } = present(segments[0], 'there is a segment').header;
     this.#segments = segments;
     this.#seal = seal;
-    this.flaws = corruptions;
+    this.corruptions = corruptions;
     this.#tail = new LogTail(before);
     this.#nextFrame = firstFrame;
-    this.held = new RecoveredEntries(before.compacted.index);
-    this.held.skipTo(before.lastIndex, () => undefined);
+    this.recovered = new RecoveredEntries(before.compacted.index);
+    this.recovered.skipTo(before.lastIndex, () => undefined);
   }
 
   get tail(): LogTail {
@@ -133,11 +133,11 @@ export class LogReader {
     this.#nextFrame = nextFrame;
     this.#tail = new LogTail(before, this.#tail);
     const { compacted, lastIndex } = before;
-    if (this.held.lastIndex < compacted.index || compacted.index < this.held.base)
-      this.held.reset(compacted.index);
-    else this.held.dropTo(compacted.index);
-    this.held.skipTo(lastIndex, (index) => this.#tail.termAt(index));
-    if (gap !== undefined) this.flaws.push({ ...gap, first: this.held.firstGap });
+    if (this.recovered.lastIndex < compacted.index || compacted.index < this.recovered.base)
+      this.recovered.reset(compacted.index);
+    else this.recovered.dropTo(compacted.index);
+    this.recovered.skipTo(lastIndex, (index) => this.#tail.termAt(index));
+    if (gap !== undefined) this.corruptions.push({ ...gap, first: this.recovered.firstGap });
   }
 
   /**
@@ -161,22 +161,22 @@ export class LogReader {
     switch (record.kind) {
       case 'entry':
         // Copy the data: the file window reuses its buffer, and a view would keep the whole frame in memory.
-        this.held.append({ ...record.entry, data: record.entry.data.slice() });
+        this.recovered.append({ ...record.entry, data: record.entry.data.slice() });
         return;
       case 'fill':
-        this.held.place({ ...record.entry, data: record.entry.data.slice() });
+        this.recovered.put({ ...record.entry, data: record.entry.data.slice() });
         return;
       case 'reset':
-        this.held.reset(record.position.index);
+        this.recovered.reset(record.position.index);
         return;
       case 'rebase':
-        this.held.dropTo(record.position.index);
+        this.recovered.dropTo(record.position.index);
         return;
       case 'truncate':
-        this.held.truncateFrom(record.from);
+        this.recovered.truncateFrom(record.from);
         return;
       case 'compact':
-        this.held.dropTo(record.to);
+        this.recovered.dropTo(record.to);
         return;
       default:
         return;

@@ -76,10 +76,7 @@ function checkNewest(
   if (sealed > last.sequence) throw corrupt(last.path, 0, `the later segment ${sealed} is missing`);
 }
 
-function contentsOf(
-  { tail, held: recovered, flaws: corruptions }: LogReader,
-  directory: string,
-): LogContents {
+function contentsOf({ tail, recovered, corruptions }: LogReader, directory: string): LogContents {
   const { hardState, compacted: base, last: anchor } = tail;
   const { entries, beyond } = recovered.split();
   assert(recovered.lastIndex === tail.lastIndex, 'entries reach the end of the log');

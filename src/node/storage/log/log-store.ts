@@ -84,7 +84,7 @@ export class LogStore implements LogStorage {
     };
   }
 
-  get room(): DiskCapacity {
+  get diskLevel(): DiskCapacity {
     return this.#diskLevel;
   }
 

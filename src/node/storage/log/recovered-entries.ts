@@ -26,7 +26,7 @@ export class RecoveredEntries {
   }
 
   /** Stores an entry at its index within the log. */
-  place(entry: Entry): void {
+  put(entry: Entry): void {
     const at = entry.index - this.#base - 1;
     assert(at >= 0 && at < this.#slots.length, 'a gap lies within the log');
     this.#slots[at] = entry;

@@ -59,14 +59,14 @@ interface Views {
   readonly words: Int32Array<SharedArrayBuffer>;
   readonly times: Float64Array<SharedArrayBuffer>;
   /** Write position of the next frame. Owned by the sender while no write is pending, and by the receiver otherwise. */
-  readonly place: DataView;
+  readonly cursor: DataView;
 }
 
 function viewsOf(memory: SharedArrayBuffer): Views {
   return {
     words: new Int32Array(memory, 0, WORDS),
     times: new Float64Array(memory, TIMES_AT, 2 * TIMES),
-    place: new DataView(memory, CURSOR_AT, CURSOR_BYTES),
+    cursor: new DataView(memory, CURSOR_AT, CURSOR_BYTES),
   };
 }
 
@@ -131,14 +131,14 @@ export class WriteSender {
 
   /** Write position of the next frame. Read it only while all writes that were sent are durable. */
   get position(): FrameCursor {
-    return readFrameCursor(this.#views.place);
+    return readFrameCursor(this.#views.cursor);
   }
 
   /**
    * Tells the receiver where to continue, after frames that the sender wrote itself. Set it before sending the next write.
    */
   set position(position: FrameCursor) {
-    writeFrameCursor(this.#views.place, position);
+    writeFrameCursor(this.#views.cursor, position);
   }
 
   /** Returns the write and sync durations of the frames written since the last call, for at most the last `TIMES` frames. */
@@ -222,13 +222,13 @@ export class WriteReceiver {
    * `sequence` is still next. Call this only after a request has arrived.
    */
   positionAfter(sequence: number): FrameCursor | undefined {
-    const { place: position } = this.#views;
+    const { cursor: position } = this.#views;
     return sequenceAt(position) === sequence ? undefined : readFrameCursor(position);
   }
 
   /** Passes the next frame's write position to the sender. Call it before `durableUpTo` reports the last write. */
   publishPosition(position: FrameCursor): void {
-    writeFrameCursor(this.#views.place, position);
+    writeFrameCursor(this.#views.cursor, position);
   }
 
   /**

@@ -9,7 +9,7 @@ export interface NextDatabase {
   readonly generation: number;
   readonly database: StateDatabase;
   /** Summary of its records. While a snapshot is staged, their log position is not known yet. */
-  readonly mark: StateCheckpoint;
+  readonly checkpoint: StateCheckpoint;
 }
 
 /** What `rewriteDatabase` writes, and where. */
@@ -21,7 +21,7 @@ export interface Rewrite {
   /** All records of the current database. */
   readonly records: RecordChanges;
   /** Summary of the current database. */
-  readonly mark: StateCheckpoint;
+  readonly checkpoint: StateCheckpoint;
   /** Called for each record. It may throw to abort the rewrite. */
   readonly onRecord: () => void;
 }
@@ -34,7 +34,7 @@ export interface Rewrite {
  * with an age earlier than `StorageAges` expects.
  */
 export async function rewriteDatabase(rewrite: Rewrite): Promise<NextDatabase> {
-  const { directory, create, remove, records, mark: old, onRecord } = rewrite;
+  const { directory, create, remove, records, checkpoint: old, onRecord } = rewrite;
   const generation = await directory.nextGeneration();
   const observed: RecordChanges = {
     length: records.length,
@@ -55,7 +55,7 @@ export async function rewriteDatabase(rewrite: Rewrite): Promise<NextDatabase> {
       'a rewritten state has the same records',
     );
     await database.sync(checkpoint);
-    return { generation, database, mark: checkpoint };
+    return { generation, database, checkpoint };
   } catch (error) {
     await database?.close().catch(() => undefined);
     await remove(generation);

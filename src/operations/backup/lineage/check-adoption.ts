@@ -16,7 +16,7 @@ export async function checkAdoption(
   adopted: readonly ClusterIdentity[],
   revision: number,
 ): Promise<void> {
-  const { storage, place: directory } = inventory;
+  const { storage, directory } = inventory;
   const listed = adopted.length === 0 ? [] : await listBackups(storage, directory, []);
   for (const identity of adopted) {
     const files = listed.filter(({ path }) => hasFileName(ownGeneration(identity), basename(path)));

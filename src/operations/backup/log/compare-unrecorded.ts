@@ -52,7 +52,10 @@ export async function compareUnrecorded(
   // The barrier is a new entry, so a file that reaches its index must belong to another history. No segment has the
   // barrier, so it also leaves a gap that keeps a restore from joining unknown segments to those of a new range.
   const endIndex = await backups.appendBarrier(call);
-  const full = bases.map(({ file, index }) => ({ path: childPath(inventory.place, file), lastIndex: index }));
+  const full = bases.map(({ file, index }) => ({
+    path: childPath(inventory.directory, file),
+    lastIndex: index,
+  }));
   const beyond = [...segments, ...full].find(({ lastIndex }) => lastIndex >= endIndex);
   let unknown: Discrepancy | undefined;
   for (const segment of segments.filter(({ lastIndex }) => lastIndex < endIndex).toReversed()) {

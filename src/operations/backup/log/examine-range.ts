@@ -96,7 +96,7 @@ export async function findBases(
  * exist.
  */
 async function findUnlisted(
-  { storage, logPlace: logDirectory }: Inventory,
+  { storage, logDirectory }: Inventory,
   { files, afterIndex: firstIndex, unlisted = [] }: LogRange,
   spans: readonly LogSpan[],
 ): Promise<readonly LogSpan[]> {

@@ -67,7 +67,7 @@ export class RangeVerifier {
     // pruning before it is deleted. So a file that both reads include must exist.
     const before = await this.#backups.list(call);
     const names = new BackupNames(lineageOf(cluster, before), plan);
-    const location = sanitizeText(this.#inventory.place);
+    const location = sanitizeText(this.#inventory.directory);
     const ranges = (before.logRanges ?? []).filter(
       (range) => range.place === location && names.hasPrefix(range.files),
     );
@@ -98,7 +98,7 @@ export class RangeVerifier {
   ): Promise<ReadonlyMap<LogRange, Finding | Error>> {
     const inventory = this.#inventory.withSignal(signal);
     const runs = list.runs.filter(
-      ({ fault, place }) => fault === undefined && place === sanitizeText(inventory.place),
+      ({ fault, place }) => fault === undefined && place === sanitizeText(inventory.directory),
     );
     await inventory.check(() => Promise.resolve(list));
     // The mount is checked before and after listing, because an unmounted disk would look as if all files were missing.

@@ -39,7 +39,7 @@ export interface SegmentTask extends StoreTask, Omit<SegmentFile, 'path'> {
 /** A destination for backups and log segments. */
 export interface BackupTarget {
   /** Describes the destination, without secrets. */
-  readonly place: string;
+  readonly location: string;
   /** Public keys to which everything at the destination is encrypted. */
   readonly recipients: Recipients;
   /** A hash of the destination and its recipients; see `fingerprintOf`. */

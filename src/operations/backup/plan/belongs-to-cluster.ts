@@ -17,7 +17,7 @@ export type StoredRun = Pick<BackupReport, 'file' | 'bytes' | 'revision'>;
  * another reason, returns that error.
  */
 export async function belongsToCluster(
-  { storage, place: directory }: Inventory,
+  { storage, directory }: Inventory,
   names: BackupNames,
   name: string,
   runs: readonly StoredRun[],

@@ -43,7 +43,7 @@ async function isTaken(
 ): Promise<boolean | undefined> {
   if (usedMs.has(timeMs)) return true;
   if (inventory === undefined) return undefined;
-  const { storage, place: directory } = inventory;
+  const { storage, directory } = inventory;
   const path = childPath(directory, names.nameAt(timeMs));
   const twin = path.endsWith(AGE_SUFFIX) ? path.slice(0, -AGE_SUFFIX.length) : path + AGE_SUFFIX;
   try {

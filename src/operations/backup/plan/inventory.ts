@@ -48,18 +48,18 @@ export const LABEL_SUFFIX = '.label';
 /** The files at a destination: full backups, and in a subdirectory the log segments and the backups' labels. */
 export class Inventory {
   readonly storage: BackupStorage;
-  readonly place: string;
-  readonly logPlace: string;
+  readonly directory: string;
+  readonly logDirectory: string;
 
   constructor(storage: BackupStorage, directory: string) {
     this.storage = storage;
-    this.place = normalizeDirectory(directory);
-    this.logPlace = childPath(this.place, LOG_DIRECTORY);
+    this.directory = normalizeDirectory(directory);
+    this.logDirectory = childPath(this.directory, LOG_DIRECTORY);
   }
 
   /** Returns the same inventory, whose requests this signal aborts. */
   withSignal(signal: AbortSignal): Inventory {
-    return new Inventory(this.storage.withSignal(signal), this.place);
+    return new Inventory(this.storage.withSignal(signal), this.directory);
   }
 
   /**
@@ -69,9 +69,9 @@ export class Inventory {
    * @throws StoreError CONFIG_INVALID
    */
   check(list: () => Promise<BackupList>): Promise<void> {
-    return this.storage.check(this.place, async () => {
+    return this.storage.check(this.directory, async () => {
       const { good, runs, retentions = [] } = await list();
-      const [host, location] = [hostname(), this.place].map(sanitizeText);
+      const [host, location] = [hostname(), this.directory].map(sanitizeText);
       // A release that recorded no retention policy wrote no marker file either. Its directory may be empty although
       // the disk is mounted, so its runs do not count.
       const isMarked = (plan: string): boolean => retentions.some((each) => each.plan === plan);
@@ -83,7 +83,7 @@ export class Inventory {
 
   /** Returns the names of a plan's backups, with the times at which they were due. */
   async backups(names: BackupNames): Promise<readonly NamedBackup[]> {
-    return (await this.storage.list(this.place)).flatMap((file) => {
+    return (await this.storage.list(this.directory)).flatMap((file) => {
       const slotMs = names.slotOf(file);
       return slotMs === undefined ? [] : [{ file, slotMs }];
     });
@@ -94,8 +94,8 @@ export class Inventory {
     names: BackupNames,
     options?: { readonly skipsArchived: boolean },
   ): Promise<readonly SegmentFile[]> {
-    const listed = await this.storage.list(this.logPlace, options);
-    return segmentsAmong(this.logPlace, listed).filter(({ files }) => names.hasPrefix(files));
+    const listed = await this.storage.list(this.logDirectory, options);
+    return segmentsAmong(this.logDirectory, listed).filter(({ files }) => names.hasPrefix(files));
   }
 
   /**
@@ -123,7 +123,7 @@ export class Inventory {
     file: string,
     runs: readonly Pick<BackupReport, 'file' | 'bytes'>[],
   ): Promise<'intact' | 'archived' | 'broken' | Error> {
-    const status = await this.storage.stat(childPath(this.place, file)).catch(returnAccessFailure);
+    const status = await this.storage.stat(childPath(this.directory, file)).catch(returnAccessFailure);
     if (status instanceof Error) return status;
     const run = runs.find((each) => each.file === file);
     if (status === undefined || status.bytes !== (run ?? status).bytes) return 'broken';
@@ -147,7 +147,7 @@ export class Inventory {
   }
 
   labelPath(file: string): string {
-    return childPath(this.logPlace, file + LABEL_SUFFIX);
+    return childPath(this.logDirectory, file + LABEL_SUFFIX);
   }
 
   writeJson(path: string, value: object, signal: AbortSignal): Promise<void> {

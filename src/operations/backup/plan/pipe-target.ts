@@ -17,7 +17,7 @@ import type { UserCommand } from './user-command.ts';
 
 /** Pipes each backup and log segment to a user command, which is also responsible for retention. */
 export class PipeTarget implements BackupTarget {
-  readonly place: string;
+  readonly location: string;
   readonly recipients: Recipients;
   readonly fingerprint: string;
   readonly #command: UserCommand;
@@ -26,7 +26,7 @@ export class PipeTarget implements BackupTarget {
 
   constructor(command: UserCommand, recipients: Recipients = []) {
     this.recipients = recipients;
-    this.place = PIPE_PREFIX + command.program;
+    this.location = PIPE_PREFIX + command.program;
     this.fingerprint = fingerprintOf(command.words, recipients);
     this.#command = command;
   }

@@ -21,7 +21,7 @@ import type { Inventory } from './inventory.ts';
 
 /** Stores backups and log segments in a directory or in S3. */
 export class StorageTarget implements BackupTarget {
-  readonly place: string;
+  readonly location: string;
   readonly recipients: Recipients;
   readonly fingerprint: string;
   readonly inventory: Inventory;
@@ -30,24 +30,24 @@ export class StorageTarget implements BackupTarget {
 
   /** @param list - see `Inventory.check` */
   constructor(inventory: Inventory, recipients: Recipients, list: () => Promise<BackupList>) {
-    this.place = inventory.place;
+    this.location = inventory.directory;
     this.recipients = recipients;
-    this.fingerprint = fingerprintOf([this.place], recipients);
+    this.fingerprint = fingerprintOf([this.location], recipients);
     this.inventory = inventory;
     this.#list = list;
   }
 
   async store(task: BackupTask): Promise<StoredBackup> {
     const { backup, names, slotMs, isBase, hasLog, isCompressed, signal, onProgress } = task;
-    const { storage, logPlace: logDirectory } = this.inventory.withSignal(signal);
+    const { storage, logDirectory } = this.inventory.withSignal(signal);
     await this.inventory.check(this.#list);
-    await this.#removeDrafts(this.place, (name) => {
+    await this.#removeDrafts(this.location, (name) => {
       const draftMs = names.slotOf(name);
       // Keeps a recent partial file without a cluster number: another cluster with the same id may still be writing it.
       return draftMs !== undefined && !(names.lacksClusterNumber(name) && slotMs - draftMs < DAY_MS);
     });
     const file = names.nameAt(slotMs);
-    const path = childPath(this.place, file);
+    const path = childPath(this.location, file);
     const encoded = await encodeStream(backup, { recipients: this.recipients, isCompressed });
     let bytes = 0;
     async function* counted(stored: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -71,7 +71,7 @@ export class StorageTarget implements BackupTarget {
 
   async storeSegment(task: SegmentTask): Promise<void> {
     const { files, chunks, isCompressed, signal } = task;
-    const { storage, logPlace: logDirectory } = this.inventory;
+    const { storage, logDirectory } = this.inventory;
     await this.inventory.check(this.#list);
     if (!this.#hasStoredSegment)
       await this.#removeDrafts(

@@ -15,7 +15,7 @@ const NAME = 'past';
 
 interface HistoryRead {
   /** The requested revision. For a query of a key's changes, it is the last revision included. */
-  readonly asked: number;
+  readonly requestedRevision: number;
   readonly query: KvGet | KvRange | KvChanges;
   readonly result: KvQueryResult;
   /** Revision of the store when it responded. */
@@ -35,7 +35,7 @@ export function checkHistoryReads(calls: readonly CallRecord[], expected: readon
   for (const read of readsOf(calls)) {
     for (
       let event = events[next];
-      event !== undefined && event.revision <= read.asked;
+      event !== undefined && event.revision <= read.requestedRevision;
       event = events[++next]
     )
       perform(state, event);
@@ -54,12 +54,17 @@ function readsOf(calls: readonly CallRecord[]): readonly HistoryRead[] {
     const { revision } = answer;
     const result = answer.result as KvQueryResult;
     if (query.kind === 'changes') {
-      reads.push({ asked: Math.min(revision, (query.before ?? Infinity) - 1), query, result, revision });
+      reads.push({
+        requestedRevision: Math.min(revision, (query.before ?? Infinity) - 1),
+        query,
+        result,
+        revision,
+      });
     } else if (query.kind !== 'list' && query.revision !== undefined) {
-      reads.push({ asked: query.revision, query, result, revision });
+      reads.push({ requestedRevision: query.revision, query, result, revision });
     }
   }
-  return reads.sort((left, right) => left.asked - right.asked);
+  return reads.sort((left, right) => left.requestedRevision - right.requestedRevision);
 }
 
 function perform(state: Map<string, KvRecord>, { kind, key, value }: StoreEvent): void {
@@ -68,7 +73,7 @@ function perform(state: Map<string, KvRecord>, { kind, key, value }: StoreEvent)
 }
 
 function checkRefusal(
-  { asked: requestedRevision, revision }: HistoryRead,
+  { requestedRevision, revision }: HistoryRead,
   { reason, compactedRevision }: KvQueryResult & { readonly kind: 'refused' },
 ): void {
   const isRight =

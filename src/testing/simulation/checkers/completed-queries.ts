@@ -5,7 +5,7 @@ export interface CompletedQuery<Query, Answer> {
   /** Log index of the state that the result reflects. */
   readonly index: Index;
   readonly query: Query;
-  readonly answer: Answer;
+  readonly result: Answer;
   readonly wallMs?: number | undefined;
 }
 
@@ -18,7 +18,7 @@ export class CompletedQueries<Query, Answer> {
     this.#queries = calls
       .flatMap(({ call, answer }) =>
         call.machine === machine && call.kind === 'query' && answer.kind === 'ok'
-          ? [{ ...answer, query: call.body as Query, answer: answer.result as Answer }]
+          ? [{ ...answer, query: call.body as Query, result: answer.result as Answer }]
           : [],
       )
       .sort((a, b) => a.index - b.index);

@@ -54,7 +54,7 @@ function isLeased(body: unknown): boolean {
 
 function check(
   model: ReadonlyMap<string, KvRecord>,
-  { index, query, answer: result }: CompletedQuery<KvQuery, unknown>,
+  { index, query, result }: CompletedQuery<KvQuery, unknown>,
 ): void {
   if (isLeased(query) || query.kind === 'list' || query.kind === 'changes' || query.revision !== undefined)
     return;

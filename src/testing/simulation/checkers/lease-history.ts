@@ -170,10 +170,7 @@ function checkExpired(
   claim(actual === expected, NAME, () => `entry ${index} ended [${actual}] instead of [${expected}]`);
 }
 
-function checkRead(
-  { keys }: Model,
-  { index, query, answer: result }: CompletedQuery<KvQuery, KvQueryResult>,
-): void {
+function checkRead({ keys }: Model, { index, query, result }: CompletedQuery<KvQuery, KvQueryResult>): void {
   if (query.kind !== 'get' || result.kind !== 'get' || !query.key.startsWith(LEASED_KEYS)) return;
   const { key } = query;
   const expiry = keys.get(key);

@@ -22,7 +22,7 @@ interface LockRequest {
 }
 
 interface LockQueue {
-  held: readonly LockRequest[];
+  holders: readonly LockRequest[];
   waiting: readonly LockRequest[];
 }
 
@@ -77,7 +77,7 @@ class LockModel {
   /** Returns all held locks, sorted. Each element consists of a lock name and a fencing token. */
   holders(): readonly string[] {
     return [...this.#queues]
-      .flatMap(([name, { held }]) => held.map(({ token }) => `${name} ${token}`))
+      .flatMap(([name, { holders: held }]) => held.map(({ token }) => `${name} ${token}`))
       .sort();
   }
 
@@ -123,11 +123,11 @@ class LockModel {
     const { name } = command;
     const line = this.#queueOf(name);
     if (command.kind !== 'acquire') {
-      const existed = [...line.held, ...line.waiting].some(({ token }) => token === command.token);
+      const existed = [...line.holders, ...line.waiting].some(({ token }) => token === command.token);
       this.#drop(({ token }) => token === command.token, name);
       return String(existed);
     }
-    const existing = [...line.held, ...line.waiting].find(
+    const existing = [...line.holders, ...line.waiting].find(
       ({ lease, request }) => lease === command.lease && request === command.request,
     );
     if (existing === undefined) {
@@ -144,11 +144,11 @@ class LockModel {
   }
 
   #queueOf(name: string): LockQueue {
-    return getOrInsert(this.#queues, name, () => ({ held: [], waiting: [] }));
+    return getOrInsert(this.#queues, name, () => ({ holders: [], waiting: [] }));
   }
 
   #holds(name: string, fencingToken: number): boolean {
-    return this.#queueOf(name).held.some(({ token }) => token === fencingToken);
+    return this.#queueOf(name).holders.some(({ token }) => token === fencingToken);
   }
 
   #endLease(id: string): void {
@@ -159,7 +159,7 @@ class LockModel {
   #drop(isGone: (request: LockRequest) => boolean, name?: string): void {
     for (const [each, line] of this.#queues) {
       if (name !== undefined && each !== name) continue;
-      line.held = line.held.filter((request) => !isGone(request));
+      line.holders = line.holders.filter((request) => !isGone(request));
       line.waiting = line.waiting.filter((request) => !isGone(request));
       grantWaiters(line);
     }
@@ -176,9 +176,9 @@ function lockRequestOf({ lease, request, holders }: LockAcquire, token: number):
  */
 function grantWaiters(line: LockQueue): void {
   for (let [next] = line.waiting; next !== undefined; [next] = line.waiting) {
-    const allowed = Math.min(next.allowed, ...line.held.map((request) => request.allowed));
-    if (line.held.length >= allowed) return;
-    line.held = [...line.held, next];
+    const allowed = Math.min(next.allowed, ...line.holders.map((request) => request.allowed));
+    if (line.holders.length >= allowed) return;
+    line.holders = [...line.holders, next];
     line.waiting = line.waiting.slice(1);
   }
 }

@@ -132,7 +132,7 @@ function statusOf({ critical, draining }: Instance): InstanceStatus {
 
 function check(
   model: Model,
-  { index, query, answer: result }: CompletedQuery<RegistryQuery, RegistryQueryResult>,
+  { index, query, result }: CompletedQuery<RegistryQuery, RegistryQueryResult>,
 ): void {
   if (query.kind !== 'lookup' || result.kind !== 'lookup') return;
   const expected = [...model]

@@ -60,7 +60,7 @@ export function checkTxnHistory(
 
 function checkRead(
   model: ReadonlyMap<string, KvRecord>,
-  { index, query, answer: result }: CompletedQuery<Txn, unknown>,
+  { index, query, result }: CompletedQuery<Txn, unknown>,
 ): void {
   const expected = new Attempt(model, 0).txn(query, '', result);
   claim(

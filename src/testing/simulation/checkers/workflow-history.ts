@@ -25,7 +25,7 @@ const NAME = 'workflow model';
 interface StepModel {
   readonly key: string;
   /** Number of attempts that may have had an effect. */
-  doubts: number;
+  attemptsInDoubt: number;
   isDone: boolean;
   isUndone: boolean;
 }
@@ -120,14 +120,14 @@ function applyTurn(
     const key = `${view?.seed}/${view?.restarts}/${attempt.generation}`;
     const what = `${name} of run ${run.id}`;
     const before = run.steps.get(name);
-    const step = before?.key === key ? before : { key, doubts: 0, isDone: false, isUndone: false };
-    const mayChange = before === undefined || before.isUndone || before.doubts === 0;
+    const step = before?.key === key ? before : { key, attemptsInDoubt: 0, isDone: false, isUndone: false };
+    const mayChange = before === undefined || before.isUndone || before.attemptsInDoubt === 0;
     claim(step === before || mayChange, NAME, () => `${what} began under a second key`);
     claim(!step.isUndone, NAME, () => `${what} began again under the key with which it was undone`);
     claim(!run.isCancelled, NAME, () => `${what} began after its cancellation`);
     if (before !== undefined)
       countCoverage(step === before ? 'step repeated under its key' : 'step got a new key');
-    step.doubts++;
+    step.attemptsInDoubt++;
     step.isDone = false;
     run.steps.set(name, step);
   }
@@ -144,7 +144,7 @@ function applyReport(run: RunModel, { call, error, hadNoEffect }: AttemptReport)
     if (error === undefined) run.undoneChildren.add(name);
   } else if (attempt.isUndo) step.isUndone = error === undefined;
   else if (error === undefined) step.isDone = true;
-  else if (hadNoEffect === true) step.doubts--;
+  else if (hadNoEffect === true) step.attemptsInDoubt--;
 }
 
 function checkSteps(
@@ -155,7 +155,7 @@ function checkSteps(
   const { inDoubt = [], notUndone = [] } = workflow ?? {};
   for (const { kind, name, hasUndo = false } of stagesOf(run.queue, run.version).flat()) {
     if (kind !== 'step') continue;
-    const { doubts: attemptsInDoubt = 0, isDone = false, isUndone = false } = run.steps.get(name) ?? {};
+    const { attemptsInDoubt = 0, isDone = false, isUndone = false } = run.steps.get(name) ?? {};
     const what = `${name} of the ${state} run ${run.id}`;
     if (state === 'completed') {
       claim(isDone && !isUndone && !run.isCancelled, NAME, () => `${what} has no effect, or was cancelled`);

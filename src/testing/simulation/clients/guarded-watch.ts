@@ -32,7 +32,7 @@ function guardOf(world: World, user: string): WatchGuard {
       const records = world.node(node).replica?.records;
       if (output.kind === 'ended' && output.code === 'DENIED') {
         // No retry is needed here: the watcher reconnects when its connection closes.
-        world.marks.count('watch denied');
+        world.coverage.count('watch denied');
         return false;
       }
       // Only events are checked: a watch may start in the same batch of inputs in which its user loses the permission,

@@ -17,21 +17,21 @@ interface PendingRequest {
   readonly call: CallRecord['call'];
   readonly node: SimulatedNode;
   /** The node's incarnation when the request reached it. */
-  readonly life: number;
+  readonly incarnation: number;
   /** Virtual time at which the request reached the node. */
-  readonly askedUs: number;
-  readonly answer: (reply: ReplicaReply) => void;
+  readonly receivedUs: number;
+  readonly onReply: (reply: ReplicaReply) => void;
 }
 
 interface RequestsDependencies {
   readonly events: EventQueue;
-  readonly marks: Coverage;
+  readonly coverage: Coverage;
   readonly swarm: Swarm;
-  readonly safety: Pick<Safety, 'answered'>;
+  readonly safety: Pick<Safety, 'checkReply'>;
   /** Whether the faults have stopped. From then on, nothing is dropped or delayed. */
   readonly calmed: boolean;
   /** Hook for mutation testing: a mutant (a deliberately injected bug) may alter the requests that nodes receive. */
-  readonly plant: { asked?(input: Input): Input };
+  readonly plant: { onInput?(input: Input): Input };
   /** Set if the nodes may run different modules of the custom state machines. */
   readonly upgrade:
     | {
@@ -90,9 +90,15 @@ export class Requests {
         refuse('BAD_REQUEST', rejection);
         return;
       }
-      this.#pending.set(caller, { call, node, life: node.life, askedUs: events.nowUs, answer: onReply });
+      this.#pending.set(caller, {
+        call,
+        node,
+        incarnation: node.incarnation,
+        receivedUs: events.nowUs,
+        onReply,
+      });
       const input = this.#confineLeaseRead(makeInput(caller));
-      if (!node.give(this.#dependencies.plant.asked?.(input) ?? input)) this.#pending.delete(caller);
+      if (!node.give(this.#dependencies.plant.onInput?.(input) ?? input)) this.#pending.delete(caller);
     });
   }
 
@@ -106,26 +112,27 @@ export class Requests {
   }
 
   /** Checks a node's reply and delivers it to the client. */
-  answered(node: SimulatedNode, nodeReply: ReplicaReply): void {
-    const { events, marks: coverage, swarm, safety, calmed } = this.#dependencies;
+  deliverReply(node: SimulatedNode, nodeReply: ReplicaReply): void {
+    const { events, coverage, swarm, safety, calmed } = this.#dependencies;
     const pending = this.#pending.get(nodeReply.caller);
     assert(pending !== undefined, 'a caller is answered once');
     this.#pending.delete(nodeReply.caller);
-    const judged = this.#readGuarantees.judge(node, pending.call, pending.askedUs, nodeReply);
+    const judged = this.#readGuarantees.judge(node, pending.call, pending.receivedUs, nodeReply);
     const reply = { ...judged, wallMs: node.replica?.clusterWallMs(node.clock.now(events.nowUs)) };
-    const aborted = reply.kind === 'error' && pending.call.kind === 'query' && events.nowUs > pending.askedUs;
+    const aborted =
+      reply.kind === 'error' && pending.call.kind === 'query' && events.nowUs > pending.receivedUs;
     if (aborted && reply.code !== 'TOO_BUSY') coverage.count('read given up by a node that no longer leads');
-    safety.answered(pending.call, reply, this.#dependencies.upgrade?.rootOf(node));
+    safety.checkReply(pending.call, reply, this.#dependencies.upgrade?.rootOf(node));
     if (reply.kind === 'error' && reply.code === 'TOO_BUSY') coverage.count(busyMark(reply.message));
     const { latencyMinUs, latencyMaxUs, dropChance } = swarm.network;
     if (!calmed && this.#random.chance(dropChance / 2)) return;
-    events.after(this.#random.integer(latencyMinUs, latencyMaxUs), () => pending.answer(reply));
+    events.after(this.#random.integer(latencyMinUs, latencyMaxUs), () => pending.onReply(reply));
   }
 
   /** Whether any node still owes a reply. Discards requests whose node has crashed meanwhile, as they get no reply. */
-  hasUnanswered(): boolean {
-    for (const [caller, { node, life: incarnation }] of this.#pending) {
-      if (node.life === incarnation) return true;
+  hasPending(): boolean {
+    for (const [caller, { node, incarnation }] of this.#pending) {
+      if (node.incarnation === incarnation) return true;
       this.#pending.delete(caller);
     }
     return false;
@@ -140,7 +147,7 @@ export class Requests {
   /** Delivers a node's watch output to the readers of those watches. */
   onWatchOutput(output: WatchOutput): void {
     const watches = output.kind === 'events' ? output.watches : [output.watch];
-    if (watches.length > 1) this.#dependencies.marks.count('watches notified together');
+    if (watches.length > 1) this.#dependencies.coverage.count('watches notified together');
     for (const watch of watches) this.#watches.get(watch)?.take(watch, output);
   }
 }

@@ -10,7 +10,7 @@ import type { WatcherDependencies } from './watcher.ts';
 
 export interface SimulatedClientDependencies extends Pick<
   WatcherDependencies,
-  'events' | 'marks' | 'endpoints'
+  'events' | 'coverage' | 'endpoints'
 > {
   readonly timeoutMs: number;
   readonly sessionTtlMs: number;
@@ -108,7 +108,7 @@ export class SimulatedClient {
   crash(): void {
     const queue = this.#queue.splice(0);
     this.#session = undefined;
-    if (this.#inFlight.size > 0) this.#dependencies.marks.count('client crashed with calls in flight');
+    if (this.#inFlight.size > 0) this.#dependencies.coverage.count('client crashed with calls in flight');
     // Copies the set, because a failed call's callback may start new calls, which belong to the restarted client.
     const lost = Array.from(this.#inFlight);
     for (const pending of lost) {
@@ -200,11 +200,11 @@ export class SimulatedClient {
       return;
     }
     pending.attempts++;
-    if (pending.attempts > 1) this.#dependencies.marks.count('call retried');
+    if (pending.attempts > 1) this.#dependencies.coverage.count('call retried');
     const target = this.#targetOf(pending);
     this.#send(pending, target);
     if (this.#random.chance(this.#dependencies.doubleChance)) {
-      this.#dependencies.marks.count('request doubled');
+      this.#dependencies.coverage.count('request doubled');
       this.#send(pending, target);
     }
     // Sometimes sends the command to a second node as well. The session deduplicates it.
@@ -249,7 +249,7 @@ export class SimulatedClient {
     if (ERROR_FACTS[code].outcome === 'not-applied') pending.ruledOut++;
     if (code === 'SESSION_EXPIRED' && pending.stamp?.id === this.#session) {
       this.#session = undefined;
-      this.#dependencies.marks.count('session expired under its client');
+      this.#dependencies.coverage.count('session expired under its client');
     }
     if (!ERROR_FACTS[code].retryable) this.#fail(pending, code);
     // A late error from an earlier attempt does not fail the current attempt.
@@ -268,7 +268,7 @@ export class SimulatedClient {
 
   #fail(pending: Pending, code: ErrorCode): void {
     const certain = pending.call.kind === 'query' || pending.ruledOut === pending.sent;
-    if (!certain) this.#dependencies.marks.count('call of unknown outcome');
+    if (!certain) this.#dependencies.coverage.count('call of unknown outcome');
     this.#settle(pending, certain ? { kind: 'refused', code } : { kind: 'unknown' });
   }
 

@@ -73,7 +73,7 @@ export class SimulatedJobRunner implements WatchReader {
       if (this.#waiter !== undefined && this.#random.chance(0.5))
         this.#submit({ kind: 'leave', queue: JOBS, waiter: this.#waiter });
       this.stop();
-      this.#world.marks.count('program replaced');
+      this.#world.coverage.count('program replaced');
       this.#later(this.#random.integer(1, 2_000), () => this.start());
     });
   }
@@ -88,7 +88,7 @@ export class SimulatedJobRunner implements WatchReader {
   take(watch: WatchId, output: WatchOutput): void {
     if (watch !== this.#watch || output.kind === 'started') return;
     this.#unwatch();
-    if (output.kind === 'events') this.#world.marks.count('consumer woken');
+    if (output.kind === 'events') this.#world.coverage.count('consumer woken');
     if (output.kind === 'events' || output.code === 'REVISION_COMPACTED') this.#receive();
     else this.#later(RETRY_DELAY_MS, () => this.#listen());
   }
@@ -131,7 +131,7 @@ export class SimulatedJobRunner implements WatchReader {
     const connection = ++this.#connections;
     const selection = { machine: 'kvorum-queue', key: `w${JOBS}${orderedKey(this.#waiter)}`, prefix: false };
     const fromRevision = this.#after + 1;
-    this.#world.tell(this.#node, {
+    this.#world.sendInput(this.#node, {
       kind: 'watch',
       watch: this.#watch,
       selection,
@@ -145,7 +145,7 @@ export class SimulatedJobRunner implements WatchReader {
 
   #unwatch(): void {
     this.#connections++;
-    if (this.#watch !== undefined) this.#world.tell(this.#node, { kind: 'unwatch', watch: this.#watch });
+    if (this.#watch !== undefined) this.#world.sendInput(this.#node, { kind: 'unwatch', watch: this.#watch });
     this.#watch = undefined;
   }
 

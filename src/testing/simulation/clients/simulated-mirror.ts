@@ -81,7 +81,7 @@ class SimulatedMirror implements WatchReader {
       if (response.kind !== 'ok') return this.#retryLater(() => this.read());
       const { entries } = response.result as KvQueryResult & { readonly kind: 'range' };
       const found = entries.map(({ key, modRevision, value }) => ({ key, modRevision, entry: value }));
-      if (this.#states.length > 0) this.#world.marks.count('mirror read again');
+      if (this.#states.length > 0) this.#world.coverage.count('mirror read again');
       this.#recordChanges(this.#keys.replace(found, response.revision));
       this.#connect();
     });
@@ -138,7 +138,7 @@ class SimulatedMirror implements WatchReader {
     // Takes the connection number before calling `sendInput`, because the node may cancel the watch during that call,
     // which starts the next connection.
     const connection = ++this.#connections;
-    const isUp = this.#world.tell(this.#node, {
+    const isUp = this.#world.sendInput(this.#node, {
       kind: 'watch',
       watch: this.#watch,
       selection: SELECTION,
@@ -155,7 +155,7 @@ class SimulatedMirror implements WatchReader {
   }
 
   #unwatch(): void {
-    if (this.#watch !== undefined) this.#world.tell(this.#node, { kind: 'unwatch', watch: this.#watch });
+    if (this.#watch !== undefined) this.#world.sendInput(this.#node, { kind: 'unwatch', watch: this.#watch });
     this.#watch = undefined;
   }
 

@@ -12,11 +12,11 @@ import { claim } from '../violation.ts';
 
 export interface WatcherDependencies {
   readonly events: EventQueue;
-  readonly marks: Coverage;
+  readonly coverage: Coverage;
   /** Nodes that clients can send requests to. The list changes with the cluster. */
   readonly endpoints: readonly NodeId[];
   /** Sends the input to a node. Returns false if the node is down. */
-  tell(node: NodeId, input: Input): boolean;
+  sendInput(node: NodeId, input: Input): boolean;
   readonly requests: { newWatchId(watcher: Watcher): WatchId };
   /** `compactedRevision` is the newest revision that any node may have compacted out of its history by now. */
   readonly safety: { readonly reference: { readonly compactedRevision: Revision } };
@@ -79,7 +79,7 @@ export class Watcher implements WatchReader {
 
   /** Opens the watch at a random node, and moves it to another node after a while. */
   connect(): void {
-    const { events, endpoints, marks: coverage } = this.#dependencies;
+    const { events, endpoints, coverage } = this.#dependencies;
     this.#unwatch();
     this.#node = this.#random.pick(endpoints);
     this.#watch = this.#dependencies.requests.newWatchId(this);
@@ -94,7 +94,7 @@ export class Watcher implements WatchReader {
       fromRevision,
       by: this.#guard?.by ?? 'internal',
     };
-    const connected = this.#dependencies.tell(this.#node, input);
+    const connected = this.#dependencies.sendInput(this.#node, input);
     if (connected && resumes) coverage.count('watch resumed');
     const lastsMs = connected
       ? this.#random.integer(1, CONNECTION_MAX_MS)
@@ -153,7 +153,7 @@ export class Watcher implements WatchReader {
   #restart(message: string): void {
     const compacted = this.#dependencies.safety.reference.compactedRevision;
     claim(this.#receivedRevision + 1 <= compacted, 'watch', () => `${this.name}: ${message}, but it is not`);
-    this.#dependencies.marks.count('history compacted under a watch');
+    this.#dependencies.coverage.count('history compacted under a watch');
     this.#earlierRecords.push(this.#record(this.#receivedRevision));
     this.#fromRevision = undefined;
     this.#seen = [];
@@ -173,14 +173,14 @@ export class Watcher implements WatchReader {
 
   #unwatch(): void {
     if (this.#watch !== undefined)
-      this.#dependencies.tell(this.#node, { kind: 'unwatch', watch: this.#watch });
+      this.#dependencies.sendInput(this.#node, { kind: 'unwatch', watch: this.#watch });
     this.#watch = undefined;
   }
 
   #pauseForAWhile(watch: WatchId): void {
-    this.#dependencies.tell(this.#node, { kind: 'watch-pause', watch });
+    this.#dependencies.sendInput(this.#node, { kind: 'watch-pause', watch });
     this.#dependencies.events.after(this.#random.integer(1, 2000) * 1000, () => {
-      if (this.#watch === watch) this.#dependencies.tell(this.#node, { kind: 'watch-resume', watch });
+      if (this.#watch === watch) this.#dependencies.sendInput(this.#node, { kind: 'watch-resume', watch });
     });
   }
 }

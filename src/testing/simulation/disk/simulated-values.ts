@@ -16,7 +16,7 @@ export interface ValuesHost {
   afterPrefetch(run: () => void): void;
   /** Decides whether a read fails: once, or because the value is damaged. */
   drawFault(): SimulatedValues['fault'];
-  mark(what: string): void;
+  countCoverage(what: string): void;
 }
 
 /** The cold values of one run of a node. Each is an extent of its own, which disappears as soon as a real one may. */
@@ -77,12 +77,12 @@ export class SimulatedValues implements ValueSource {
       NAME,
       () => `extent ${extent} holds another value`,
     );
-    if (this.isInTurn) this.#host.mark('cold value read');
+    if (this.isInTurn) this.#host.countCoverage('cold value read');
     return bytes;
   }
 
   prefetch(_: readonly ColdLocation[], onDone: () => void): void {
-    this.#host.mark('cold values prefetched');
+    this.#host.countCoverage('cold values prefetched');
     this.#host.afterPrefetch(onDone);
   }
 }

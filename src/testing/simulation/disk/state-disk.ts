@@ -96,8 +96,7 @@ export class StateDisk {
       else this.#stage.set(key, { encoded, bytes, stamp, step: 0 });
       const source = this.values;
       const location = encoded && this.#storeValue(key, encoded, this.#stagedExtents);
-      if (source && location)
-        offloads.push(() => tree?.offloadLoaded(key, stamp, { place: location, source }));
+      if (source && location) offloads.push(() => tree?.offloadLoaded(key, stamp, { location, source }));
     }
     return () => offloads.forEach((offload) => offload());
   }
@@ -172,7 +171,7 @@ export class StateDisk {
       tree.load(key, encoded, bytes, stamp);
       const source = this.values;
       const location = this.#storeValue(key, encoded, this.#extents[age]);
-      if (source && location) tree.offloadLoaded(key, stamp, { place: location, source });
+      if (source && location) tree.offloadLoaded(key, stamp, { location, source });
     }
     return tree;
   }

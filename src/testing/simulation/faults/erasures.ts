@@ -39,5 +39,5 @@ export function settleErasures(world: World): void {
     world.run(COMMAND_INTERVAL_MS);
   }
   claim(isDone(), NAME, () => `step ${readPendingErasure(records)?.step}, missing nodes ${missing().join()}`);
-  if (readPurgeIndex(records) > 0) world.marks.count('erasure complete on every member');
+  if (readPurgeIndex(records) > 0) world.coverage.count('erasure complete on every member');
 }

@@ -23,7 +23,7 @@ interface UpgradedCluster {
   readonly leader: SimulatedNode | undefined;
   readonly calmed: boolean;
   readonly events: EventQueue;
-  readonly marks: Coverage;
+  readonly coverage: Coverage;
   readonly swarm: Swarm;
   readonly safety: Pick<Safety, 'reference'>;
   perform(action: FaultAction): void;
@@ -97,10 +97,10 @@ export class MachineUpgrade {
     const reason = outdated ? node.replica?.status().outdatedModule : undefined;
     if (reason === undefined) return false;
     claim(this.#old.has(node.id), this.name, () => `node ${node.id} has the new modules, but ${reason}`);
-    const { life: incarnation } = node;
+    const { incarnation } = node;
     this.#world.events.after(0, () => {
-      if (node.life !== incarnation) return;
-      this.#world.marks.count('node stopped because its module is too old');
+      if (node.incarnation !== incarnation) return;
+      this.#world.coverage.count('node stopped because its module is too old');
       this.#deploy(node.id, { isNew: true });
     });
     return true;
@@ -108,7 +108,7 @@ export class MachineUpgrade {
 
   #round(aborts: number): void {
     this.#after(PAUSE_MAX_MS, () => {
-      const all = this.#world.nodes.filter(({ gone }) => !gone).map(({ id }) => id);
+      const all = this.#world.nodes.filter(({ isRetired: gone }) => !gone).map(({ id }) => id);
       const first = this.#random.integer(0, all.length - 1);
       const ids = [...all.slice(first), ...all.slice(0, first)];
       if (aborts === 0) return this.#roll(ids, { isNew: true }, () => this.#complete());
@@ -116,7 +116,7 @@ export class MachineUpgrade {
         ? ids
         : ids.slice(0, this.#random.integer(1, ids.length) - 1);
       this.#roll(reached, { isNew: true }, () => {
-        if (reached.length > 0) this.#world.marks.count('upgrade of a state machine aborted');
+        if (reached.length > 0) this.#world.coverage.count('upgrade of a state machine aborted');
         this.#roll(reached, { isNew: false }, () => this.#round(aborts - 1));
       });
     });
@@ -166,10 +166,10 @@ export class MachineUpgrade {
   }
 
   begin(): void {
-    if (this.isDone) this.#world.marks.count('upgrade of a state machine completed under faults');
+    if (this.isDone) this.#world.coverage.count('upgrade of a state machine completed under faults');
   }
 
   stop(): void {
-    this.#world.marks.count('upgrade of a state machine completed');
+    this.#world.coverage.count('upgrade of a state machine completed');
   }
 }

@@ -17,7 +17,7 @@ import type { Coverage } from '../reports/coverage-marks.ts';
 import type { MemberAction } from './actions.ts';
 
 export interface MemberNemesisDependencies {
-  readonly marks: Coverage;
+  readonly coverage: Coverage;
   readonly events: EventQueue;
   /** Whether the faults have stopped. */
   readonly calmed: boolean;
@@ -106,7 +106,7 @@ export class MemberNemesis {
       leader.id,
       (caller) => ({ kind: 'transfer', caller, to, ...options }),
       (reply) => {
-        this.#dependencies.marks.count(
+        this.#dependencies.coverage.count(
           reply.kind === 'result' ? 'leadership transferred' : 'leader transfer failed',
         );
       },
@@ -118,7 +118,7 @@ export class MemberNemesis {
       leader.id,
       (caller) => ({ kind: 'leave-joint', caller }),
       (reply) => {
-        if (reply.kind === 'result') this.#dependencies.marks.count('joint configuration left by hand');
+        if (reply.kind === 'result') this.#dependencies.coverage.count('joint configuration left by hand');
       },
     );
   }
@@ -178,7 +178,7 @@ export class MemberNemesis {
   }
 
   #requestChange(leader: SimulatedNode, what: string, change: ConfigurationChange): void {
-    const { marks: coverage } = this.#dependencies;
+    const { coverage } = this.#dependencies;
     if (change.changes.length === 0) return;
     coverage.count(`asked for: ${what}`);
     this.#dependencies.administer(
@@ -196,7 +196,7 @@ export class MemberNemesis {
   }
 
   #markDone(change: MemberChange, leader: NodeId): void {
-    const { marks: coverage } = this.#dependencies;
+    const { coverage } = this.#dependencies;
     if (change.kind === 'promote') coverage.count('learner promoted');
     if (change.kind !== 'remove') return;
     if (change.id === leader) coverage.count('leader removed');

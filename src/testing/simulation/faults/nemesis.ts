@@ -197,18 +197,18 @@ export class Nemesis {
       this.#crash(each, downMs, { keepsWrites: true });
     if (!this.#mayLose(node) || !node.disk.rot()) return;
     this.#damaged.add(node.id);
-    this.#dependencies.marks.count('part of a log spoiled');
+    this.#dependencies.coverage.count('part of a log spoiled');
   }
 
   /** Destroys the node's disk permanently. Only a minority may lose their disks, or acknowledged writes would be lost. */
   #wipe(node: SimulatedNode): void {
-    const { marks: coverage, nodes, requests } = this.#dependencies;
+    const { coverage, nodes, requests } = this.#dependencies;
     // Skips the wipe unless all configurations are known. A node that is down, or has a membership change in its inbox,
     // may use a configuration that is not known here.
     const isKnown = nodes.every(
-      ({ up, gone: isRetired, isAskedToChange: hasPendingChange }) => isRetired || (up && !hasPendingChange),
+      ({ up, isRetired, hasPendingChange }) => isRetired || (up && !hasPendingChange),
     );
-    if (node.gone || !isKnown || requests.administering > 0 || !this.#mayLose(node)) return;
+    if (node.isRetired || !isKnown || requests.administering > 0 || !this.#mayLose(node)) return;
     coverage.count('node lost its disk');
     this.#dependencies.retire(node);
   }
@@ -224,7 +224,7 @@ export class Nemesis {
 
   #lost(): Set<NodeId> {
     this.#updateStateless();
-    const gone = this.#dependencies.nodes.filter((each) => each.gone).map(({ id }) => id);
+    const gone = this.#dependencies.nodes.filter((each) => each.isRetired).map(({ id }) => id);
     return new Set([...gone, ...this.#stateless, ...this.#damaged]);
   }
 
@@ -232,7 +232,7 @@ export class Nemesis {
     const { events } = this.#dependencies;
     const untilUs = events.nowUs + lastsMs * 1000;
     const again = (): void => {
-      if (this.#dependencies.calmed || node.gone || events.nowUs > untilUs) return;
+      if (this.#dependencies.calmed || node.isRetired || events.nowUs > untilUs) return;
       this.#crash(node, downMs);
       events.after((downMs + upMs) * 1000, again);
     };
@@ -241,7 +241,7 @@ export class Nemesis {
 
   /** Restarts a node that could not read a cold value. */
   reload(node: SimulatedNode, { losesState }: { readonly losesState: boolean }): void {
-    this.#dependencies.marks.count(losesState ? 'cold value damaged' : 'cold value unreadable');
+    this.#dependencies.coverage.count(losesState ? 'cold value damaged' : 'cold value unreadable');
     this.#crash(node, this.#random.integer(1, 1_000), { losesState, keepsWrites: true });
   }
 
@@ -260,7 +260,7 @@ export class Nemesis {
   }
 
   #crash(node: SimulatedNode, downMs: number, { losesState = false, keepsWrites = false } = {}): void {
-    const { marks: coverage, readers, events } = this.#dependencies;
+    const { coverage, readers, events } = this.#dependencies;
     const raft = node.replica?.inspect();
     if (raft === undefined) return;
     if (raft.role === 'leader') {
@@ -278,9 +278,9 @@ export class Nemesis {
     }
     for (const reader of readers) reader.nodeDown(node.id);
     this.#breakConnections(node);
-    const { life: incarnation } = node;
+    const { incarnation } = node;
     events.after(downMs * 1000, () => {
-      if (!node.up && node.life === incarnation) node.start();
+      if (!node.up && node.incarnation === incarnation) node.start();
     });
   }
 
@@ -291,7 +291,7 @@ export class Nemesis {
   #updateStateless(): void {
     for (const { id, disk, replica } of this.#dependencies.nodes) {
       if (replica !== undefined && replica.status().damagedTo === undefined && this.#damaged.delete(id))
-        this.#dependencies.marks.count('log whole again after damage');
+        this.#dependencies.coverage.count('log whole again after damage');
       if (disk.stateIndex > 0 && disk.stateIndex >= disk.base.index) this.#stateless.delete(id);
     }
   }

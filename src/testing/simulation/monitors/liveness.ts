@@ -50,7 +50,7 @@ export function settle(world: World): Revision {
     chore.stop();
   }
   finishCalls(world);
-  const isDrained = world.runUntil(() => !world.requests.hasUnanswered(), RESPONSE_LIMIT_MS);
+  const isDrained = world.runUntil(() => !world.requests.hasPending(), RESPONSE_LIMIT_MS);
   claim(isDrained, 'every request is answered', () => `a request has got no answer: ${describe(world)}`);
   mustSucceed(world, { kind: 'command', machine: 'sessions', body: { kind: 'open', ttlMs: 3_600_000 } });
   mustSucceed(world, {
@@ -70,7 +70,7 @@ export function settle(world: World): Revision {
 
 /** Stops nodes that are no longer members but missed their removal. In a real cluster, their peers would notify them. */
 function retireOthers(world: World, { members }: Configuration): void {
-  for (const node of world.nodes) if (!node.gone && !members.has(node.id)) world.retire(node);
+  for (const node of world.nodes) if (!node.isRetired && !members.has(node.id)) world.retire(node);
 }
 
 const ignore = (): void => undefined;
@@ -87,7 +87,7 @@ function settleMembers(world: World): void {
     // Waits for the configuration to commit before stopping any node, because an uncommitted one may be rolled back.
     const { configurationIndex = 0, commitIndex = 0 } = leader.replica?.inspect() ?? {};
     if (configurationIndex > commitIndex) return false;
-    const lost = [...configuration.members.keys()].filter((id) => world.node(id).gone);
+    const lost = [...configuration.members.keys()].filter((id) => world.node(id).isRetired);
     if (!isJoint(configuration) && lost.length === 0) {
       retireOthers(world, configuration);
       return true;
@@ -175,7 +175,7 @@ function haveConverged(world: World): boolean {
 
 function describe(world: World): string {
   return world.nodes
-    .map(({ id, replica, gone }) => {
+    .map(({ id, replica, isRetired: gone }) => {
       if (gone) return `node ${id} gone`;
       const status = replica?.status();
       return `node ${id} ${status?.role} of term ${status?.term} applied ${status?.appliedIndex} of ${status?.lastIndex}`;

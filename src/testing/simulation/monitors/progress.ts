@@ -51,7 +51,7 @@ export class ProgressChecker {
   }
 
   #check(): void {
-    const { events, safety, marks: coverage } = this.#world;
+    const { events, safety, coverage } = this.#world;
     const { lastIndex } = safety.ledger;
     const isDisturbed = this.#actions !== this.#world.memberActions;
     if (lastIndex > this.#lastIndex || isDisturbed || !this.#isQuorumIntact()) {

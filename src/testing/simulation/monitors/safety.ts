@@ -50,7 +50,7 @@ export interface SafetyOptions {
   readonly cluster: ClusterView;
   readonly root: Root;
   readonly codec: Codec;
-  readonly marks: Coverage;
+  readonly coverage: Coverage;
   /** Maximum number of in-flight append requests to one follower. */
   readonly inflightAppendsMax: number;
   /** Whether clock drift has been within the limit that leader leases assume, for at least the last lease duration. */
@@ -94,15 +94,7 @@ export class Safety {
   readonly #spareReplacement: SpareReplacementChecker;
   readonly #configurationIndex = new Map<NodeId, Index>();
 
-  constructor({
-    nodes,
-    cluster,
-    root,
-    codec,
-    marks: coverage,
-    inflightAppendsMax,
-    areClocksBound,
-  }: SafetyOptions) {
+  constructor({ nodes, cluster, root, codec, coverage, inflightAppendsMax, areClocksBound }: SafetyOptions) {
     this.#nodes = nodes;
     this.#cluster = cluster;
     this.#root = root;
@@ -176,7 +168,7 @@ export class Safety {
    *
    * @param root - the state machines of the node that responded
    */
-  answered(call: CallRecord['call'], reply: TimedReply, root: Root = this.#root): void {
+  checkReply(call: CallRecord['call'], reply: TimedReply, root: Root = this.#root): void {
     if (reply.kind !== 'result' || call.kind !== 'query' || reply.index !== this.reference.index) return;
     const expected = root.query(this.reference.tree, call.machine, call.body);
     const visible = (result: unknown): unknown =>
@@ -294,8 +286,8 @@ class SnapshotMarks {
     if (message.kind === 'snapshot-request') this.#request(message);
     if (message.kind !== 'snapshot-response') return;
     const response = decodeAck(this.#codec, message.data);
-    if (response?.verdict === 'again') this.#coverage.count('snapshot chunk asked for again');
-    if (response?.verdict === 'unusable') this.#coverage.count('snapshot stream refused');
+    if (response?.status === 'again') this.#coverage.count('snapshot chunk asked for again');
+    if (response?.status === 'unusable') this.#coverage.count('snapshot stream refused');
     if (response?.holdsMore === true) this.#coverage.count('snapshot held of which a part was reported');
   }
 

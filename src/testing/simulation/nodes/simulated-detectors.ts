@@ -20,7 +20,7 @@ interface Detecting {
   readonly inbox: Arrival[];
 }
 
-interface DetectorsDependencies extends Pick<SimulatedNodeDependencies, 'events' | 'swarm' | 'marks'> {
+interface DetectorsDependencies extends Pick<SimulatedNodeDependencies, 'events' | 'swarm' | 'coverage'> {
   readonly network: SimulatedNetwork;
 }
 
@@ -38,7 +38,7 @@ export class SimulatedDetectors {
   }
 
   started(node: SimulatedNode): void {
-    const { swarm, marks: coverage } = this.#world;
+    const { swarm, coverage } = this.#world;
     const { id, replica, protocol } = node;
     if (swarm.slowNodes === undefined || replica === undefined || protocol < SINCE.slowNodes) return;
     const meter = new WaitMeter(swarm.tickMs);

@@ -45,7 +45,7 @@ export class Flights {
   }
 
   /** The last messages that have arrived or were lost. */
-  get ended(): readonly EndedFlight[] {
+  get finished(): readonly EndedFlight[] {
     return this.#finished;
   }
 

@@ -108,7 +108,7 @@ export class ManualCalls {
     this.#world.readers.push(reader);
     const watch = this.#world.requests.newWatchId(reader);
     const selection = { machine: 'kv', key, prefix: false };
-    const isDelivered = this.#world.tell(node, {
+    const isDelivered = this.#world.sendInput(node, {
       kind: 'watch',
       watch,
       selection,

@@ -15,22 +15,22 @@ export const MUTANTS: Readonly<Record<MutantName, MutantKind>> = {
   ash: {
     what: 'A node that restarts has forgotten its vote, so it can vote twice in one term.',
     make: () => ({
-      found: (restored) => ({ ...restored, hardState: { ...restored.hardState, vote: undefined } }),
+      onRestore: (restored) => ({ ...restored, hardState: { ...restored.hardState, vote: undefined } }),
     }),
   },
   birch: {
     what: 'A node serves reads from its own data, without checking that it is up to date.',
     make: () => ({
-      asked: (input) =>
+      onInput: (input) =>
         input.kind === 'query' && input.consistency === 'linearizable'
           ? { ...input, consistency: 'stale' }
           : input,
-      answered: (reply) => (reply.kind === 'result' ? { ...reply, staleMs: 0 } : reply),
+      onReply: (reply) => (reply.kind === 'result' ? { ...reply, staleMs: 0 } : reply),
     }),
   },
   cedar: {
     what: 'A node acknowledges entries on behalf of the next node, if that one is down.',
-    make: (world) => ({ sent: (message) => [message, ...forged(world, message)] }),
+    make: (world) => ({ onSend: (message) => [message, ...forged(world, message)] }),
   },
 };
 

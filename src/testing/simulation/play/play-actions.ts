@@ -68,8 +68,8 @@ const lead: ActionHandler = (stage, [word]) => {
 const wipe: ActionHandler = (stage, [word]) => {
   const { world } = stage;
   const { id } = nodeOf(stage, word);
-  if (world.nodes.some(({ gone, up }) => !gone && !up)) refuse('start all nodes first');
-  const lost = new Set(world.nodes.filter(({ gone }) => gone).map((node) => node.id)).add(id);
+  if (world.nodes.some(({ isRetired: gone, up }) => !gone && !up)) refuse('start all nodes first');
+  const lost = new Set(world.nodes.filter(({ isRetired: gone }) => gone).map((node) => node.id)).add(id);
   for (const { voters } of world.configurations())
     if (2 * voters.filter((voter) => lost.has(voter)).length >= voters.length)
       refuse('a majority must keep its disks: remove lost nodes and add others first');

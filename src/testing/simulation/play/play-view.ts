@@ -98,7 +98,7 @@ export function viewOf(run: PlayedRun): PlayView {
       stage.ids.filter((to) => network.isCut(from, to)).map((to) => [from, to] as const),
     ),
     messages: flights.all.slice(0, MESSAGES_MAX).map(messageView),
-    ended: flights.ended
+    ended: flights.finished
       .filter(({ arrivesUs }) => arrivesUs > stage.nowUs - ENDED_US)
       .map((flight) => ({ ...messageView(flight), isLost: flight.isLost })),
     calls: calls.all.slice(-CALLS_MAX).map((call) => ({ ...call })),
@@ -132,7 +132,7 @@ function nodeView(node: SimulatedNode, isMember: boolean): NodeView {
   const lastEntries = entries.slice(-ENTRIES_MAX);
   return {
     id,
-    state: node.gone ? 'gone' : glyphOf(node),
+    state: node.isRetired ? 'gone' : glyphOf(node),
     term: raft?.term ?? disk.hardState.term,
     votedFor: raft === undefined ? disk.hardState.vote : raft.vote,
     isMember,

@@ -102,7 +102,7 @@ export class PlayedRun {
   }
 
   /** Stops all faults in a copy of the run, and checks every guarantee there. Returns the violation, if there is one. */
-  verdict(): Failure | undefined {
+  checkGuarantees(): Failure | undefined {
     const copy = new PlayedRun(this.setup, this.#subjectOf);
     copy.#actions.push(...this.#actions.slice(0, this.#done));
     copy.goTo(this.nowUs);

@@ -20,5 +20,5 @@ export function replayRun(text: string, simulation?: () => Simulation): ReplayRe
   const saved = readRun(text);
   const run = replay(saved, simulation && (() => subjectOf(simulation())));
   const isSame = saved.trace === undefined || saved.trace === run.trace;
-  return { failure: run.stage.failure ?? run.verdict(), isSame };
+  return { failure: run.stage.failure ?? run.checkGuarantees(), isSame };
 }

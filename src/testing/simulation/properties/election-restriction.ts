@@ -16,7 +16,7 @@ interface CastVote {
 /** A vote or pre-vote to check: the voter, the end of its log, and a description for the violation message. */
 interface VoteToCheck {
   readonly id: NodeId;
-  readonly own: Position;
+  readonly voterLast: Position;
   readonly does: string;
 }
 
@@ -92,7 +92,11 @@ export class ElectionRestriction implements Property {
     const last = this.#voteRequests.get(keyInTerm(candidate, term));
     if (cast?.term !== term || cast.vote !== candidate || cast.last === undefined || last === undefined)
       return;
-    this.#checkUpToDate(last, { id, own: cast.last, does: `votes in term ${term} for node ${candidate}` });
+    this.#checkUpToDate(last, {
+      id,
+      voterLast: cast.last,
+      does: `votes in term ${term} for node ${candidate}`,
+    });
   }
 
   /**
@@ -105,10 +109,10 @@ export class ElectionRestriction implements Property {
     const voterLast = this.#lost.endOf(id) ?? this.#ends.get(id);
     // Skips the check if a leader's message arrived in the same batch, since that message may have changed the log.
     if (last === undefined || voterLast === undefined || inputs.some(isFromLeader)) return;
-    this.#checkUpToDate(last, { id, own: voterLast, does: `would vote in term ${term} for node ${to}` });
+    this.#checkUpToDate(last, { id, voterLast, does: `would vote in term ${term} for node ${to}` });
   }
 
-  #checkUpToDate(last: Position, { id, own: voterLast, does }: VoteToCheck): void {
+  #checkUpToDate(last: Position, { id, voterLast, does }: VoteToCheck): void {
     claim(
       isNoOlder(last, voterLast),
       this.name,

@@ -23,7 +23,7 @@ interface LeaderReads {
   readonly configurations: Configuration[];
   rounds: number;
   /** The latest round that each follower has acknowledged. */
-  readonly answered: Map<NodeId, number>;
+  readonly acknowledged: Map<NodeId, number>;
 }
 
 /**
@@ -77,7 +77,7 @@ export class ReadsAreConfirmed implements Property {
   #leaderReadsOf({ id, term, configuration }: RaftInspection): LeaderReads {
     let leaderReads = this.#leaders.get(id);
     if (leaderReads?.term !== term) {
-      leaderReads = { term, configurations: [], rounds: 0, answered: new Map() };
+      leaderReads = { term, configurations: [], rounds: 0, acknowledged: new Map() };
       this.#leaders.set(id, leaderReads);
     }
     if (leaderReads.configurations.at(-1) !== configuration) leaderReads.configurations.push(configuration);
@@ -92,7 +92,7 @@ export class ReadsAreConfirmed implements Property {
       if (input.kind !== 'message' || input.message.term !== raft.term || leaderReads === undefined) continue;
       const { message } = input;
       if (message.kind === 'heartbeat-response' && message.readRound > 0) {
-        const { answered: acknowledged } = leaderReads;
+        const { acknowledged } = leaderReads;
         acknowledged.set(message.from, Math.max(message.readRound, acknowledged.get(message.from) ?? 0));
       }
       if (message.kind !== 'read-index-request') continue;
@@ -134,7 +134,7 @@ export class ReadsAreConfirmed implements Property {
       () => `node ${id} answered a read in term ${term}, of which it has committed nothing`,
     );
     if (consistency !== 'linearizable') return;
-    const { answered: acknowledged, configurations } = leaderReads;
+    const { acknowledged, configurations } = leaderReads;
     const holders = [id, ...acknowledged.keys()].filter(
       (each) => each === id || (acknowledged.get(each) ?? 0) > rounds,
     );

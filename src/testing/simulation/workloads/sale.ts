@@ -19,7 +19,7 @@ export interface SaleOptions {
 export interface SaleResult {
   readonly failure: Failure | undefined;
   /** Result of the sale. Undefined if the run failed before its end. */
-  readonly figures: SaleStatistics | undefined;
+  readonly statistics: SaleStatistics | undefined;
   /** Number of leaders that were killed. */
   readonly kills: number;
   readonly simulatedMs: number;
@@ -57,12 +57,12 @@ export function simulateSale({ seed, shoppers, pieces, kills }: SaleOptions): Sa
       world.runUntil(() => workload.came >= due && world.leader !== undefined, SALE_MS + FINISH_TIMEOUT_MS);
       world.perform({ kind: 'crash', target: 'leader', downMs: DOWN_MS });
     }
-    world.runUntil(() => workload.isOver, SALE_MS + FINISH_TIMEOUT_MS);
+    world.runUntil(() => workload.isFinished, SALE_MS + FINISH_TIMEOUT_MS);
     workload.close();
   });
   const { failure, simulatedMs, operations, marks } = result;
   const killed = marks['leader crashed'] ?? 0;
-  return { failure, figures: workload.statistics, kills: killed, simulatedMs, calls: operations };
+  return { failure, statistics: workload.statistics, kills: killed, simulatedMs, calls: operations };
 }
 
 function saleSwarm(): Swarm {

@@ -34,7 +34,7 @@ export class ShoppersWorkload implements Workload {
   #came = 0;
   #productId = 0;
   /** Delayed payments of shoppers who pay late. Each runs once `next` has been called `after` times (see `#turns`). */
-  readonly #waiting: { readonly after: number; readonly act: () => void }[] = [];
+  readonly #waiting: { readonly after: number; readonly action: () => void }[] = [];
   #turns = 0;
   #isClosed = false;
   /** Statistics of the sale, set by `check`. */
@@ -49,7 +49,7 @@ export class ShoppersWorkload implements Workload {
     return this.#came;
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#came === this.#shoppers && this.#open === 0;
   }
 
@@ -65,7 +65,7 @@ export class ShoppersWorkload implements Workload {
   next(random: Random, submit: Submit): void {
     if (this.#productId === 0) return;
     this.#turns++;
-    while ((this.#waiting[0]?.after ?? Infinity) <= this.#turns) this.#waiting.shift()?.act();
+    while ((this.#waiting[0]?.after ?? Infinity) <= this.#turns) this.#waiting.shift()?.action();
     if (this.#came === this.#shoppers) return;
     const name = `shopper-${++this.#came}`;
     const isLast = this.#came > this.#shoppers * (1 - LAST_SHARE);
@@ -104,7 +104,7 @@ export class ShoppersWorkload implements Workload {
       const pay = (): void => this.#pay(random, submit, shopper, result.order);
       if (shopper.habit !== 'late') pay();
       // Delays the payment so long that the reservation often expires, and another shopper may take the unit.
-      else this.#waiting.push({ after: this.#turns + Math.ceil(this.#shoppers / 20), act: pay });
+      else this.#waiting.push({ after: this.#turns + Math.ceil(this.#shoppers / 20), action: pay });
     });
   }
 

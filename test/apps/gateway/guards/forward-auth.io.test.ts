@@ -12,7 +12,7 @@ import { PlainClient, startInstance, untilIdle } from '../proxy/gateway-fixture.
 interface Guarded {
   readonly url: string;
   /** The requests that the authentication service and the guarded service have got. */
-  readonly asked: IncomingMessage[];
+  readonly authRequests: IncomingMessage[];
   readonly served: IncomingMessage[];
 }
 
@@ -42,7 +42,7 @@ async function start(decide: RequestListener, more: GatewaySettings = {}, timeou
   };
   return {
     url: await startBySettings(settings, { limits: { authBodyBytesMax: 1_000 } }),
-    asked: authRequests,
+    authRequests,
     served,
   };
 }
@@ -97,11 +97,7 @@ test('a 2xx admits the request with the listed headers, which no client can forg
 });
 
 test('the authentication service learns the request as it was routed, even behind a trusted proxy', async () => {
-  const {
-    url,
-    asked: authRequests,
-    served,
-  } = await start((_, response) => response.end(), {
+  const { url, authRequests, served } = await start((_, response) => response.end(), {
     trustedProxies: ['127.0.0.1'],
   });
   const names =
@@ -188,7 +184,7 @@ test('the route fails closed if the authentication service has no instance', asy
 });
 
 test('a client that leaves cancels its authentication request', async () => {
-  const { url, asked: authRequests, served } = await start(() => undefined);
+  const { url, authRequests, served } = await start(() => undefined);
   const client = new PlainClient(url).send('GET /a HTTP/1.1\r\nHost: a\r\n\r\n');
   const { socket } = await until('the authentication request', () => authRequests[0]);
   client.socket.resetAndDestroy();

@@ -71,7 +71,7 @@ export async function startGate(
     const forwarded =
       kind === 'admitted' ? decision.callerHeaders?.(request.method ?? 'GET', url) : undefined;
     response.end(JSON.stringify({ ...decision, headers: undefined, forwarded }));
-    if (kind === 'admitted') decision.ended?.(200);
+    if (kind === 'admitted') decision.onStatus?.(200);
   };
   const server = await listen((request, response) => void respond(request, response));
   // On a busy host, more than the default 5 s may pass between two requests.

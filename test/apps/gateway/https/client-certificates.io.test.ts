@@ -62,7 +62,7 @@ async function start({ closesConnections = true } = {}) {
     const { status, body } = await requestSecurely(gateway.port, HOST, { ...shown, path, headers, ...more });
     return [status, status === 200 ? body : (JSON.parse(body) as { readonly detail: string }).detail];
   };
-  return { ask, client, document, settings: gateway.settings, clientCa, folder: directory };
+  return { ask, client, document, settings: gateway.settings, clientCa, directory };
 }
 
 test('a route admits callers with a certificate, and the service learns their name', async () => {
@@ -94,7 +94,7 @@ test.each([
 ])(
   'a caller on an open connection loses access %s when the gateway stops trusting its CA',
   async (_, closesConnections) => {
-    const { ask, document, settings, folder: directory } = await start({ closesConnections });
+    const { ask, document, settings, directory } = await start({ closesConnections });
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     onTestFinished(() => agent.destroy());
     const ann = userOf(CLIENTS, 'ann');

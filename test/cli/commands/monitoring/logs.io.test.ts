@@ -16,7 +16,7 @@ function json(second: number, event: string, more: object = {}): string {
 
 async function logsWith(
   files: Readonly<Record<string, string>>,
-): Promise<{ folder: string; logs: OpenLogs }> {
+): Promise<{ directory: string; logs: OpenLogs }> {
   const directory = temporaryDirectory();
   for (const [name, text] of Object.entries(files)) {
     await mkdir(dirname(join(directory, name)), { recursive: true });
@@ -25,7 +25,7 @@ async function logsWith(
   const logs = new OpenLogs([directory]);
   await logs.open();
   onTestFinished(() => logs[Symbol.asyncDispose]());
-  return { folder: directory, logs };
+  return { directory, logs };
 }
 
 async function linesOf(logs: OpenLogs): Promise<SourcedLogLine[]> {
@@ -88,7 +88,7 @@ test('lines in a long log are found without reading it from the beginning', asyn
 });
 
 test('a log is still followed after it grows, is truncated, or is replaced by a new file', async () => {
-  const { folder: directory, logs } = await logsWith({ 'a/a.log': json(1, 'one') });
+  const { directory, logs } = await logsWith({ 'a/a.log': json(1, 'one') });
   const path = join(directory, 'a/a.log');
   expect(messages(await linesOf(logs))).toEqual(['a: one']);
   await appendFile(path, json(2, 'two').slice(0, 20));
@@ -113,7 +113,7 @@ test('a log is still followed after it grows, is truncated, or is replaced by a 
 });
 
 test('no line is lost or repeated when logs are rotated, even twice between two reads', async () => {
-  const { folder: directory, logs } = await logsWith({
+  const { directory, logs } = await logsWith({
     'a.log-20260131': json(0, 'zero'),
     'a.log.1': json(1, 'one'),
     'a.log': json(2, 'two'),
@@ -208,7 +208,7 @@ test('each line in the common format has its time, level and process name', () =
 });
 
 test('the command shows the last lines of a time range', async () => {
-  const { folder: directory } = await logsWith({
+  const { directory } = await logsWith({
     'a.log': [1, 2, 3, 4].map((at) => json(at, `line ${at}`)).join(''),
   });
   const lines = async (...flags: string[]): Promise<readonly string[]> => {

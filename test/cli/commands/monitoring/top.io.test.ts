@@ -47,7 +47,7 @@ test('the tables list processes without metrics, and user-supplied names cannot 
     services: [],
     name: 'g',
     address: 'gate:8080',
-    figures: metrics,
+    metrics,
   } as const;
   const silent = {
     kind: 'instance',
@@ -56,7 +56,7 @@ test('the tables list processes without metrics, and user-supplied names cannot 
     address: 'i:1',
     reason: 'it hangs',
   } as const;
-  const report = reportTraffic({ told: [source], silent: [silent], addresses: new Map() });
+  const report = reportTraffic({ reported: [source], silent: [silent], addresses: new Map() });
   const { head, tables } = viewOfCluster('n1 leads.', NODES, report, undefined);
   expect(head).toEqual([
     'n1 leads.',
@@ -83,9 +83,9 @@ test('the table of ten thousand services fits into a small window', () => {
     services: [],
     name: 'g',
     address: 'g:1',
-    figures: metricsOf(names, [1, 1]),
+    metrics: metricsOf(names, [1, 1]),
   } as const;
-  const report = reportTraffic({ told: [source], silent: [], addresses: new Map() });
+  const report = reportTraffic({ reported: [source], silent: [], addresses: new Map() });
   expect(report.services).toMatchObject({ total: 10_000 });
   expect(report.services.rows).toHaveLength(100);
   const { head, tables } = viewOfCluster('n1 leads.', NODES, report, 80);

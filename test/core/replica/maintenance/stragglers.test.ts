@@ -28,7 +28,7 @@ function after100Polls(seen: (look: number) => Seen): readonly unknown[] {
     const look = Math.floor(tick / 50);
     stragglers.tick(() => [follower(seen(look), 1000 + 10 * look)], 1000 + 10 * look);
   }
-  return stragglers.found;
+  return stragglers.current;
 }
 
 test('a follower that needs one snapshot after another is a straggler', () => {

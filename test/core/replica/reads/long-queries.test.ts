@@ -58,7 +58,7 @@ class QueryFixture {
   /** Runs turns until every query is complete. Calls `between` after each turn. */
   finish(between: () => void = () => undefined): {
     readonly turns: number;
-    readonly answers: CompletedQuery[];
+    readonly completed: CompletedQuery[];
   } {
     const completed: CompletedQuery[] = [];
     let turns = 0;
@@ -66,7 +66,7 @@ class QueryFixture {
       completed.push(...this.turn());
       between();
     }
-    return { turns, answers: completed };
+    return { turns, completed };
   }
 }
 
@@ -79,7 +79,7 @@ test('a long query takes several turns, and returns the state as it was when the
   const { index, revision } = turns.store;
   turns.ask(ALL);
   let key = 0;
-  const { turns: count, answers: completed } = turns.finish(() => {
+  const { turns: count, completed } = turns.finish(() => {
     turns.put(`k${key}`, 2);
     turns.put(`new${key}`);
     turns.store.run('kv', { kind: 'delete', key: `k${99 - key++}` });
@@ -99,7 +99,7 @@ test('a short query completes immediately, even while many long queries run', ()
   for (let turn = 0; turn < 4; turn++) turns.turn();
   const short = turns.ask({ kind: 'range', prefix: 'k1', limit: 3 });
   expect(callers(turns.turn())).toEqual([short]);
-  expect(callers(turns.finish().answers).toSorted((a, b) => a - b)).toEqual(long);
+  expect(callers(turns.finish().completed).toSorted((a, b) => a - b)).toEqual(long);
 });
 
 test('large results are sent in separate turns', () => {
@@ -144,7 +144,7 @@ test('a query restarts if a snapshot replaces the state meanwhile', () => {
   turns.store.tree = new QueryFixture().store.tree;
   turns.store.run('kv', { kind: 'delete-prefix', prefix: 'k1' });
   turns.long.stateReplaced();
-  const [completed] = turns.finish().answers;
+  const [completed] = turns.finish().completed;
   expect(completed?.outcome).toMatchObject({ result: { count: 89 } });
 });
 

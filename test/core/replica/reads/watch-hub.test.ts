@@ -21,7 +21,7 @@ class History implements HistorySource {
   /** Number of events that the hub has read. */
   wanted = 0;
 
-  refuse(by: Requester): string | undefined {
+  checkAccess(by: Requester): string | undefined {
     return by !== 'internal' && this.denied.has(by.user) ? `${by.user} may not read this` : undefined;
   }
 

@@ -306,7 +306,7 @@ test('a damaged chunk is rejected and resent', () => {
   if (chunk.kind !== 'range' || chunk.data === undefined) throw new TypeError('it bears records');
   const damaged = chunk.data.map((byte, at) => (at === 12 ? byte ^ 1 : byte));
   const [refusal] = to.take({ ...message, data: encodeChunk(msgpackCodec, { ...chunk, data: damaged }) });
-  expect(decodeAck(msgpackCodec, refusal!.data)).toMatchObject({ verdict: 'again' });
+  expect(decodeAck(msgpackCodec, refusal!.data)).toMatchObject({ status: 'again' });
   expect([refusal!.nextChunk, to.staged.size]).toEqual([1, 0]);
   from.onResponse(refusal!);
   expect(from.next()?.message).toEqual(message);
@@ -327,9 +327,9 @@ test('a snapshot with a wrong checksum is not installed, but fetched again', () 
   if (chunk.kind !== 'range') throw new TypeError('it is a range');
   const [refusal] = to.take({
     ...last,
-    data: encodeChunk(msgpackCodec, { ...chunk, whole: new Uint8Array(16) }),
+    data: encodeChunk(msgpackCodec, { ...chunk, totalDigest: new Uint8Array(16) }),
   });
-  expect(decodeAck(msgpackCodec, refusal!.data)).toMatchObject({ verdict: 'unusable' });
+  expect(decodeAck(msgpackCodec, refusal!.data)).toMatchObject({ status: 'unusable' });
   expect([to.complete, to.staged.size]).toEqual([undefined, 0]);
   const again = sender(records, { stream: 2 });
   expect(loaded(stream(again, to))).toBe(requests.length);

@@ -55,7 +55,7 @@ function acknowledge(
   { to: from, from: to, term, snapshot, chunk, data }: SnapshotRequest,
 ): void {
   const stream = decodeChunk(msgpackCodec, data)?.stream ?? 0;
-  const taken = encodeAck(msgpackCodec, { stream, verdict: 'taken', held: [], holdsMore: false });
+  const taken = encodeAck(msgpackCodec, { stream, status: 'taken', held: [], holdsMore: false });
   snapshots.onResponse({
     kind: 'snapshot-response',
     from,

@@ -74,7 +74,7 @@ async function setUp({ hasToken = true, nodes = 1, protocol = undefined as numbe
     const [client, hostPort] = [connectAs(own), { address: '127.0.0.1', port: 0 }];
     const host = {
       http: hostPort,
-      dns: { place: hostPort },
+      dns: { hostPort },
       node: 'one',
       address: hostPort.address,
       directory,

@@ -88,7 +88,7 @@ async function serve({ connect, timeoutMs }: AppAccess) {
     connect,
     guide: GATEWAY_GUIDE,
     signals: false,
-    limits: { answerMs: timeoutMs, pollMs: 200, sqlStatementsMax: 8 },
+    limits: { responseTimeoutMs: timeoutMs, pollMs: 200, sqlStatementsMax: 8 },
     onBug: (error) => expect.soft(error).toBeUndefined(),
   });
   onTestFinished(() => server.close());

@@ -130,7 +130,7 @@ async function setUp(protocol?: number, nodes = 1) {
   const [directory, notes] = [temporaryDirectory(), [] as string[]];
   const start = (startMs = 60_000) =>
     startGuardedGateway(clientOf([cluster.nodes.address(1)], cluster.serverOptions(token)), {
-      folder: directory,
+      directory,
       startMs,
       certificate: { cert, key },
       onCertificateFault: (note) => void notes.push(note),
@@ -141,7 +141,7 @@ async function setUp(protocol?: number, nodes = 1) {
     token,
     canaries,
     configure,
-    folder: directory,
+    directory,
     notes,
     start,
     tls: { clientCa, cert, key },
@@ -227,7 +227,7 @@ test.each(orderedStates())(
       await cluster.admin.auth.revokeCertificates(name);
       await until('the closed connections', () => sockets.every(({ destroyed }) => destroyed));
     }
-    const saved = (name: string) => readFileSync(`${world.folder}/${name}`, 'utf8');
+    const saved = (name: string) => readFileSync(`${world.directory}/${name}`, 'utf8');
     await until('the saved configuration', () => JSON.parse(saved('settings')).revision === 2);
     if (protocol >= SINCE.accessChanges)
       await until('the saved list', () => saved('revocations').includes(holderFingerprint('second')));
@@ -333,7 +333,7 @@ test('a route admits only callers with one of its roles, and nothing public pass
 });
 
 test('a gateway that may not read its configuration serves no default routes, also after a restart in an outage', async () => {
-  const { cluster, start, folder: directory } = await setUp();
+  const { cluster, start, directory } = await setUp();
   await cluster.admin.auth.updateUser('server', { roles: ['service'] });
   const denied = await start(0);
   expect(await until('the denial', () => denied.settings.problem)).toContain('server may not read gateway');

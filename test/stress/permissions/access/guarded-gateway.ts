@@ -17,9 +17,9 @@ export function consumersOf(names: readonly string[]): Record<string, { key: str
 /** Starts a gateway as the command does, with its caches in `directory`. */
 export async function startGuardedGateway(
   client: Client,
-  options: Partial<GatewayOptions> & { folder?: string; startMs?: number } = {},
+  options: Partial<GatewayOptions> & { directory?: string; startMs?: number } = {},
 ): Promise<{ url: string; port: number; settings: SettingsSource }> {
-  const { folder: directory = temporaryDirectory(), startMs = 60_000, ...rest } = options;
+  const { directory = temporaryDirectory(), startMs = 60_000, ...rest } = options;
   const settings = await followSettings(client, {
     keep: `${directory}/settings`,
     keepInstances: `${directory}/instances`,

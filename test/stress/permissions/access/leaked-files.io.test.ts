@@ -83,7 +83,7 @@ async function startGateway(client: Client, clientCa: string) {
   const { directory } = await new AcmeAuthority(() => String(port)).start();
   const urls = [await startInstance((_, response) => response.end())];
   const gateway = await startGuardedGateway(client, {
-    folder: cacheDirectory,
+    directory: cacheDirectory,
     keepCertificates: join(cacheDirectory, 'certificates'),
     pollIntervalMs: 50,
   });
@@ -92,7 +92,7 @@ async function startGateway(client: Client, clientCa: string) {
   const routing = { routes: [{ to: 'app', use: 'known' }], policies: { known: { auth: 'certificate' } } };
   await client.gateway.apply({ ...routing, shop: false, services: { app: { urls } }, https }, { base: 0 });
   await until('the cached keys', () => secretsIn(cacheDirectory).size === 2);
-  return { folder: cacheDirectory, port };
+  return { directory: cacheDirectory, port };
 }
 
 /** Returns the text of each file with a secret. A node's log and state hold the records, which a backup has too. */
@@ -172,7 +172,7 @@ test("after the manual's steps, a leaked data directory and a leaked cache open 
   const address = disks.addresses[0]!;
   const gateway = await startGateway(connectAsServer(), ca);
   await until('the operator token', () => existsSync(join(disks.directory(3), 'operator-token')));
-  const [directory, cache] = [secretsIn(disks.directory(3)), secretsIn(gateway.folder)];
+  const [directory, cache] = [secretsIn(disks.directory(3)), secretsIn(gateway.directory)];
   // A further file with a secret needs a step in the manual, and an attempt here.
   expect([...directory.keys(), ...cache.keys()]).toEqual([
     'node.pem',

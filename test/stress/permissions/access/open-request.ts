@@ -8,7 +8,7 @@ export class OpenRequest {
   /** 0 until the headers arrive. */
   status = 0;
   text = '';
-  isOver = false;
+  isClosed = false;
   readonly close: () => void;
   readonly #line: string;
 
@@ -22,9 +22,9 @@ export class OpenRequest {
     const send = url.startsWith('https:') ? requestSecurely : requestPlainly;
     const request = send(new URL(path, url), { method, agent: false, ...options }, (response) => {
       this.status = response.statusCode ?? 0;
-      response.on('data', (chunk) => (this.text += String(chunk))).on('close', () => (this.isOver = true));
+      response.on('data', (chunk) => (this.text += String(chunk))).on('close', () => (this.isClosed = true));
     });
-    request.on('error', () => (this.isOver = true));
+    request.on('error', () => (this.isClosed = true));
     if (body !== undefined) request.setHeader('content-type', 'application/json');
     if (body instanceof Promise) request.flushHeaders();
     void Promise.resolve(body).then((value) => request.end(JSON.stringify(value)));
@@ -38,7 +38,7 @@ export class OpenRequest {
 
   /** Closes the request once its response has ended, or has sent `enough`. */
   async finish(enough?: RegExp): Promise<this> {
-    await until(`the response to ${this.#line}`, () => this.isOver || enough?.test(this.text));
+    await until(`the response to ${this.#line}`, () => this.isClosed || enough?.test(this.text));
     this.close();
     return this;
   }

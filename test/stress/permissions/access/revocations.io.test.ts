@@ -16,7 +16,7 @@ import { LATE_MARKER, MARKER } from './matrix.ts';
 import { OpenRequest } from './open-request.ts';
 
 type Credential = Pick<Caller, 'token' | 'certificate'>;
-type Stream = Pick<OpenRequest, 'text' | 'isOver'>;
+type Stream = Pick<OpenRequest, 'text' | 'isClosed'>;
 
 const FOREIGN_CA = foreignAuthority('Company');
 const password = 'correct horse';
@@ -84,13 +84,13 @@ async function startServers(cluster: DisturbedCluster, token: string) {
         { create_request: { key: btoa('private'), start_revision: 1 } },
       ),
     node({ token: own, certificate }) {
-      const stream = { text: '', isOver: false };
+      const stream = { text: '', isClosed: false };
       const read = async () => {
         await using client = connect({ token: own, tls: { ca, ...certificate } });
         for await (const event of client.watch({ key: 'private', fromRevision: 1 }))
           stream.text += Object(event).entry.text();
       };
-      read().catch(() => (stream.isOver = true));
+      read().catch(() => (stream.isClosed = true));
       return stream;
     },
   };
@@ -139,7 +139,7 @@ function credentialsOf({ admin, authority, nodes }: DisturbedCluster, removeKey:
 }
 
 const shows = ({ text }: Stream, marker: string) => text.includes(marker) || text.includes(btoa(marker));
-const isClosed = ({ text, isOver }: Stream) => isOver || text.includes('"canceled"');
+const isClosed = ({ text, isClosed: isOver }: Stream) => isOver || text.includes('"canceled"');
 
 test('a revocation closes the streams of its credential, and no others', async () => {
   const cluster = await DisturbedCluster.start(1);

@@ -14,7 +14,7 @@ afterAll(async () => {
   await fixture.close();
 });
 
-const DNS = { place: { address: '127.0.0.1', port: 0 } };
+const DNS = { hostPort: { address: '127.0.0.1', port: 0 } };
 
 test('the npm package consul registers, watches, locks and reads keys', async () => {
   const agent = await fixture.agent();

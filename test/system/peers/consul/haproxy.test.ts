@@ -50,7 +50,7 @@ async function startInstances(agent: ConsulAgent): Promise<ReadonlyMap<number, S
 async function startProxy(
   dns: string,
   payloadBytes: number,
-): Promise<{ readonly port: number; readonly stats: number; readonly said: () => string }> {
+): Promise<{ readonly port: number; readonly stats: number; readonly readStderr: () => string }> {
   const shown = codeBlocks('src/docs/migration/from-consul.md').find(
     ({ language }) => language === 'haproxy',
   );
@@ -71,7 +71,7 @@ async function startProxy(
     proxy.kill();
     await ended;
   });
-  return { port, stats, said: () => stderr };
+  return { port, stats, readStderr: () => stderr };
 }
 
 /**
@@ -110,10 +110,10 @@ test.each([
 ])(
   'HAProxy discovers 81 instances over %s, and no request fails while most of them leave',
   async (_, kind, bytes) => {
-    const agent = await fixture.agent({ dns: { place: { address: '127.0.0.1', port: 0 } } });
+    const agent = await fixture.agent({ dns: { hostPort: { address: '127.0.0.1', port: 0 } } });
     const servers = await startInstances(agent);
     const { address = '', port: dnsPort = 0 } = agent.server.dns ?? {};
-    const { port, stats, said: readStderr } = await startProxy(`${kind}${address}:${dnsPort}`, bytes);
+    const { port, stats, readStderr } = await startProxy(`${kind}${address}:${dnsPort}`, bytes);
     await until('all instances in HAProxy', async () => (await portsInUse(stats))?.size === INSTANCES);
     const statuses = new Map<number, number>();
     const connections = new Agent({ keepAlive: true, maxSockets: CALLERS });

@@ -321,7 +321,7 @@ test('a user can retry failed jobs by keyboard', async () => {
 });
 
 test("the page's headline changes after the leader stops, and the limits allow that within 3 s", async () => {
-  const { pollMs, answerMs: responseTimeoutMs, collectMs } = DASHBOARD_LIMITS;
+  const { pollMs, responseTimeoutMs, collectMs } = DASHBOARD_LIMITS;
   expect(pollMs + responseTimeoutMs + collectMs).toBeLessThan(3_000);
   const leader = await cluster.leader();
   void cluster.stop(leader);

@@ -93,7 +93,7 @@ export class Container {
   /** Runs another command in the container, as `docker exec` does, and returns its output. */
   async run(command: readonly string[], input?: Uint8Array): Promise<string> {
     const pid = this.#first;
-    const { environment, folder: workingDirectory } = this.#image;
+    const { environment, workingDirectory } = this.#image;
     const [uid = '0', gid = '0'] = this.#options.user.split(':');
     const variables = { ...environment, ...this.#options.environment };
     const entered = ['--all', '--target', String(pid), '--root', `--setuid=${uid}`, `--setgid=${gid}`];
@@ -131,7 +131,7 @@ export class Container {
       volumes,
       isReadOnly = false,
     } = this.#options;
-    const { root, environment: preset, folder: workingDirectory } = this.#image;
+    const { root, environment: preset, workingDirectory } = this.#image;
     const mounts = Object.entries(volumes).flat();
     const script = `hostname "$HOST"\n${ASSEMBLE}\nexec chroot --userspec=${user} "$0/root" env -i --chdir=${workingDirectory} "$@"`;
     const variables = assignments({ ...preset, HOSTNAME: name, ...environment, ...marks });

@@ -20,7 +20,7 @@ const BUILD_TIMEOUT_MS = 1_800_000;
 const NODES = ['kvorum-0', 'kvorum-1', 'kvorum-2'];
 
 const sweeper = new Sweeper('deploy');
-const directory = sweeper.folder;
+const directory = sweeper.directory;
 let image: Image;
 
 beforeAll(async () => {

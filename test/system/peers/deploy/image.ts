@@ -8,7 +8,7 @@ export interface Image {
   /** The mounted root file system. */
   readonly root: string;
   readonly environment: Readonly<Record<string, string>>;
-  readonly folder: string;
+  readonly workingDirectory: string;
   readonly command: readonly string[];
   /** All settings, in Docker's format. */
   readonly config: object;
@@ -49,7 +49,7 @@ export async function buildImage(directory: string, clone: string = ROOT): Promi
     config,
     root: await buildah('mount', container),
     environment: Object.fromEntries(Env.map((each) => each.split(/=(.*)/, 2))),
-    folder: WorkingDir,
+    workingDirectory: WorkingDir,
     command: Cmd,
   };
 }

@@ -64,7 +64,7 @@ const COMMANDS: readonly (readonly [string, string?])[] = [
 
 interface EtcdctlOutput {
   readonly status: number | null;
-  readonly said: string;
+  readonly output: string;
 }
 
 async function etcdctl(address: string, words: string, input = ''): Promise<EtcdctlOutput> {
@@ -75,7 +75,7 @@ async function etcdctl(address: string, words: string, input = ''): Promise<Etcd
     running.once('close', resolve);
   });
   const parts = await Promise.all([text(running.stdout), text(running.stderr)]);
-  return { status: await ended, said: plain(parts.join('')) };
+  return { status: await ended, output: plain(parts.join('')) };
 }
 
 /** Masks what differs between runs: ids, revisions, times and addresses. */

@@ -125,8 +125,8 @@ const call = fc.oneof(
 interface Call {
   readonly path: string;
   readonly request: MessageName;
-  readonly answer: MessageName;
-  readonly wish: Payload;
+  readonly responseName: MessageName;
+  readonly payload: Payload;
 }
 
 function of(
@@ -138,8 +138,8 @@ function of(
   return payload.map((each) => ({
     path: `/etcdserverpb.${path}`,
     request,
-    answer: responseName,
-    wish: each,
+    responseName,
+    payload: each,
   }));
 }
 
@@ -172,7 +172,7 @@ class ServerUnderTest {
   }
 
   /** Sends a call, and returns the normalized response, with revisions counted from the start of the test case. */
-  async send({ path, request, answer: responseName, wish: payload }: Call): Promise<unknown> {
+  async send({ path, request, responseName, payload }: Call): Promise<unknown> {
     const draft = this.#withAbsoluteRevisions(payload) as Draft<'PutRequest'>;
     try {
       const found = await this.#caller.ask(path, request as 'PutRequest', draft, responseName);

@@ -64,9 +64,9 @@ class Fleet {
 /** A gateway for HTTP and HTTPS on one port, in front of services whose instances are constantly replaced. */
 export class ChangingServices implements AsyncDisposable {
   /** Directory for the files of the tests. */
-  readonly folder: string = temporaryDirectory();
+  readonly directory: string = temporaryDirectory();
   /** File with the CA of the gateway's certificate. */
-  readonly ca: string = join(this.folder, 'ca.pem');
+  readonly ca: string = join(this.directory, 'ca.pem');
   readonly #publish = (): Promise<boolean> => this.#settings.replace(++this.#revision, this.#document);
   readonly web: Fleet = new Fleet(startWeb, 20, this.#publish);
   /** A service whose instances are killed. There are more responses between two crashes than requests in flight. */
@@ -78,7 +78,7 @@ export class ChangingServices implements AsyncDisposable {
 
   static async open(): Promise<ChangingServices> {
     const services = new ChangingServices();
-    const { folder: directory, ca } = services;
+    const { directory, ca } = services;
     const authority = createAuthority({ name: 'Test CA' });
     const issued = issueCertificate(authority, { hosts: ['127.0.0.1'] });
     const certificate = { cert: join(directory, 'gateway.pem'), key: join(directory, 'gateway-key.pem') };

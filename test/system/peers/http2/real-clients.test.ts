@@ -41,7 +41,7 @@ test.each([
   'curl uploads and downloads over HTTP/2 %s, even if the response comes early',
   async (_, scheme, protocol) => {
     const url = `${scheme}://${services.host}/web`;
-    const [sent, received] = [join(services.folder, 'sent'), join(services.folder, 'received')];
+    const [sent, received] = [join(services.directory, 'sent'), join(services.directory, 'received')];
     writeFileSync(sent, randomBytes(5_000_000));
     expect(await curl(protocol, '--data-binary', `@${sent}`, '--output', received, url)).toEqual(['2 200']);
     expect(readFileSync(received).equals(readFileSync(sent))).toBe(true);
@@ -88,8 +88,8 @@ test('h2load sees no failure while instances crash', async () => {
 });
 
 test('grpcurl makes unary and bidirectional streaming calls', async () => {
-  writeFileSync(join(services.folder, 'echo.proto'), ECHO_DEFINITION);
-  const definition = ['-import-path', services.folder, '-proto', 'echo.proto'];
+  writeFileSync(join(services.directory, 'echo.proto'), ECHO_DEFINITION);
+  const definition = ['-import-path', services.directory, '-proto', 'echo.proto'];
   const words = Array.from({ length: 100 }, (_, at) => JSON.stringify({ text: `wörd ${at}` }));
   const call = async (...options: readonly string[]): Promise<unknown> =>
     (await run('grpcurl', '-format', 'json', ...definition, ...options)).replaceAll(/\s+/g, ' ').trim();

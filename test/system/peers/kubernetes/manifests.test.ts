@@ -33,13 +33,13 @@ const READY = {
 
 /** A copy of the manifests, and the control plane to which they are applied. */
 class Deployment {
-  readonly folder: string;
+  readonly directory: string;
   readonly #plane: ControlPlane;
 
   constructor(plane: ControlPlane) {
     this.#plane = plane;
-    this.folder = join(plane.directory, 'deploy');
-    cpSync(join(ROOT, 'cluster/deploy'), this.folder, { recursive: true });
+    this.directory = join(plane.directory, 'deploy');
+    cpSync(join(ROOT, 'cluster/deploy'), this.directory, { recursive: true });
   }
 
   run(command: string): Promise<string> {
@@ -47,7 +47,7 @@ class Deployment {
     const words = command
       .split(' ')
       .slice(1)
-      .map((word) => word.replace('cluster/deploy', this.folder));
+      .map((word) => word.replace('cluster/deploy', this.directory));
     return shell('kubectl', `--kubeconfig=${directory}/login`, `--cache-dir=${directory}/cache`, ...words);
   }
 
@@ -58,7 +58,7 @@ class Deployment {
   }
 
   edit(file: string, old: string | RegExp, text: string): void {
-    const path = join(this.folder, 'kubernetes', file);
+    const path = join(this.directory, 'kubernetes', file);
     expect(readFileSync(path, 'utf8')).toMatch(old);
     writeFileSync(path, readFileSync(path, 'utf8').replace(old, text));
   }
@@ -134,6 +134,6 @@ test('scaling and upgrading keep every claim, and stop no majority unasked', asy
   await site.follow('kubectl delete pvc data-kvorum-3 data-kvorum-4');
   expect(await site.claims()).toEqual(first);
 
-  await run(['cert', 'ca'], { cwd: join(site.folder, 'kubernetes-tls') });
+  await run(['cert', 'ca'], { cwd: join(site.directory, 'kubernetes-tls') });
   expect(await site.run(`${APPLY}-tls --dry-run=server`)).toContain('statefulset.apps/kvorum configured');
 });

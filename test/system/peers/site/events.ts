@@ -51,7 +51,7 @@ export const EVENTS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     const { host } = site.machines.host(3);
     await host.type('sudo systemctl stop kvorum');
     // Only the node gets a new port. The gateway keeps the port by which callers know it.
-    host.place = { ...host.place, name: 'kv4', node: site.machines.places.of(4).node };
+    host.address = { ...host.address, name: 'kv4', node: site.machines.addresses.of(4).node };
     await host.type(site.page.commands('s/10.0.0.3/10.0.0.4/'));
     await ready(site, 3);
     await site.load.untilServing();
@@ -59,7 +59,7 @@ export const EVENTS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   'everything restarts, host by host': async (site) => {
     const [, restart = ''] = site.page.commands('until curl').split(/^sudo npm install .*\n/m);
     for (const { host } of site.machines.hosts) {
-      await host.type(restart.replace('10.0.0.1:7401', nodeOf(host.place)));
+      await host.type(restart.replace('10.0.0.1:7401', nodeOf(host.address)));
       await site.load.untilServing();
     }
   },
@@ -106,5 +106,5 @@ export async function cutAllPower({ machines, load }: Site): Promise<void> {
 async function ready(site: Site, number: number): Promise<void> {
   const { host } = site.machines.host(number);
   const [, wait = ''] = site.page.commands('until curl').split(/^sudo systemctl restart .*\n/m);
-  await host.type(wait.replace('10.0.0.1:7401', nodeOf(host.place)));
+  await host.type(wait.replace('10.0.0.1:7401', nodeOf(host.address)));
 }

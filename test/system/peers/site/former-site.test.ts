@@ -42,7 +42,7 @@ function withTestAddresses(text: string, { gateway, shop, service }: HostAddress
 function command(words: string): Promise<string> {
   const { host } = machines.host(1);
   const lines = page.commands('npx kvorum status').replace('status', `${words} 2>&1 || true`);
-  return host.type(withTestAddresses(lines, host.place));
+  return host.type(withTestAddresses(lines, host.address));
 }
 
 async function untilServing(): Promise<void> {
@@ -57,12 +57,12 @@ async function untilServing(): Promise<void> {
 test('a site still works with the systemd units from the former manual', async () => {
   await machines.open();
   const { host } = await machines.add();
-  const type = (lines: string): Promise<string> => host.type(withTestAddresses(lines, host.place));
+  const type = (lines: string): Promise<string> => host.type(withTestAddresses(lines, host.address));
   await type('cp kvorum.tgz /srv');
   await type(page.commands('useradd'));
   await type(page.commands('openssl'));
   for (const [path, text] of page.units())
-    writeFileSync(host.path(path), withTestAddresses(text, host.place));
+    writeFileSync(host.path(path), withTestAddresses(text, host.address));
   mkdirSync(host.path('/srv/search'));
   writeFileSync(host.path('/srv/search/server.js'), SEARCH);
   await type(page.commands('KVORUM_MEMBERS'));
@@ -80,7 +80,7 @@ test('a host can migrate from the former units to one configuration file, and ke
   // Stands in for `npm install --global`.
   await host.type('ln -s /srv/kvorum/node_modules/.bin/kvorum /usr/local/bin/kvorum');
   await host.type("kvorum init --hosts 10.0.0.1 --names '' --backups ''");
-  writeFileSync(host.path(`${CONFIG_DIRECTORY}/kvorum.yaml`), machines.places.substitute(SETTINGS));
+  writeFileSync(host.path(`${CONFIG_DIRECTORY}/kvorum.yaml`), machines.addresses.substitute(SETTINGS));
   cpSync(host.path(`${HOME}/kvorum-site/kvorum.service`), host.path('/etc/systemd/system/kvorum.service'));
   await host.type(`sudo systemctl disable --now kvorum-gateway kvorum-shop search kvorum-node
 sudo chown kvorum ${CONFIG_DIRECTORY}/site.env
@@ -88,5 +88,5 @@ sudo systemctl daemon-reload
 sudo systemctl enable --now kvorum`);
   await untilServing();
   expect(await command('get greeting')).toBe('hi');
-  expect(await host.type(`curl -s http://127.0.0.1:${host.place.gateway}/search/shoes`)).toBe('shoes');
+  expect(await host.type(`curl -s http://127.0.0.1:${host.address.gateway}/search/shoes`)).toBe('shoes');
 });

@@ -30,8 +30,8 @@ const SUDO = `sudo() {
 }`;
 
 interface HostOptions {
-  readonly place: HostAddress;
-  readonly places: SiteAddresses;
+  readonly address: HostAddress;
+  readonly addresses: SiteAddresses;
   readonly files: string;
   /** Environment variables of every process. */
   readonly variables: Readonly<Record<string, string>>;
@@ -42,13 +42,13 @@ interface HostOptions {
 /** One host of a site, with private directories and its own ports on 127.0.0.1. */
 export class Host {
   /** Name and ports of the host. They change when the host moves. */
-  place: HostAddress;
+  address: HostAddress;
   readonly #addresses: SiteAddresses;
   readonly #files: string;
   readonly #variables: Readonly<Record<string, string>>;
 
-  constructor({ place: address, places: addresses, files, variables, like }: HostOptions) {
-    this.place = address;
+  constructor({ address, addresses, files, variables, like }: HostOptions) {
+    this.address = address;
     this.#addresses = addresses;
     this.#files = files;
     this.#variables = variables;
@@ -86,7 +86,7 @@ export class Host {
   /** Starts a process in its own session. Its output goes to the file descriptor `log`. */
   spawn(command: readonly string[], variables: Readonly<Record<string, string>>, log: number): ChildProcess {
     const [file, ...args] = this.enter(command);
-    const env = { PATH, ...this.#variables, ...this.#addresses.variables(this.place), ...variables };
+    const env = { PATH, ...this.#variables, ...this.#addresses.variables(this.address), ...variables };
     return spawn(file, args, { cwd: '/', env, detached: true, stdio: ['ignore', log, log] });
   }
 

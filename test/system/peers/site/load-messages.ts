@@ -67,7 +67,7 @@ export interface PaidOrders {
  */
 export type LoadRequest =
   | { readonly kind: 'count'; readonly count: number }
-  | { readonly kind: 'patience'; readonly patience: ClientTimeouts }
+  | { readonly kind: 'patience'; readonly timeouts: ClientTimeouts }
   | { readonly kind: 'figures' }
   | { readonly kind: 'state' }
   | { readonly kind: 'orders' };

@@ -36,7 +36,7 @@ export class Load implements Disposable {
 
   /** Sets the timeouts of later calls. */
   async setTimeouts(timeouts: ClientTimeouts): Promise<void> {
-    await this.#ask({ kind: 'patience', patience: timeouts });
+    await this.#ask({ kind: 'patience', timeouts });
   }
 
   /** Returns the metrics of the calls started since the last report, once all of them have finished. */

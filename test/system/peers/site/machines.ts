@@ -28,11 +28,11 @@ export class Machines implements AsyncDisposable {
 
   async open(): Promise<void> {
     // The disks of all hosts are in memory, because one real disk shared by three nodes stalls all of them while it is busy.
-    await shell('mount', '-t', 'tmpfs', 'tmpfs', this.#sweeper.folder);
+    await shell('mount', '-t', 'tmpfs', 'tmpfs', this.#sweeper.directory);
     this.#addresses = await SiteAddresses.find();
   }
 
-  get places(): SiteAddresses {
+  get addresses(): SiteAddresses {
     return present(this.#addresses, 'the machines are open');
   }
 
@@ -42,11 +42,11 @@ export class Machines implements AsyncDisposable {
    */
   async add(): Promise<SiteHost> {
     const [first] = this.hosts;
-    const address = this.places.of(this.hosts.length + 1);
-    const files = join(this.#sweeper.folder, address.name);
+    const address = this.addresses.of(this.hosts.length + 1);
+    const files = join(this.#sweeper.directory, address.name);
     const host = new Host({
-      place: address,
-      places: this.places,
+      address,
+      addresses: this.addresses,
       files,
       variables: this.#sweeper.variables,
       like: first?.host,
@@ -62,7 +62,7 @@ export class Machines implements AsyncDisposable {
 
   #supervise(host: Host): Supervisor {
     return new Supervisor(host, (directory, name) => {
-      const to = this.hosts.find((each) => each.host.place.name === name);
+      const to = this.hosts.find((each) => each.host.address.name === name);
       const path = join(HOME, directory);
       cpSync(host.path(path), present(to, `there is ${name}`).host.path(path), { recursive: true });
     });
@@ -82,7 +82,9 @@ export class Machines implements AsyncDisposable {
     try {
       await until(what, async () => ((await probe()) ? true : undefined));
     } catch (cause) {
-      const logs = this.hosts.map(({ host, supervisor }) => `${host.place.name}:\n${supervisor.lastLines()}`);
+      const logs = this.hosts.map(
+        ({ host, supervisor }) => `${host.address.name}:\n${supervisor.lastLines()}`,
+      );
       throw new Error(`${what} did not come\n${logs.join('\n')}`, { cause });
     }
   }

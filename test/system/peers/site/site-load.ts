@@ -190,7 +190,7 @@ async function respond(request: LoadRequest): Promise<string | LoadMetrics | Pai
       await sleep(request.count * CALL_INTERVAL_MS);
       return 'begun';
     case 'patience':
-      ({ patience: timeouts } = request);
+      ({ timeouts } = request);
       return 'set';
     case 'figures': {
       const ended = calls;

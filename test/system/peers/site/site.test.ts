@@ -95,7 +95,7 @@ test('the site can be recovered from its last host, and new hosts can join', asy
 });
 
 test('a removed node is not restarted, but the other processes of its host continue', async () => {
-  const address = nodeOf(machines.host(3).host.place);
+  const address = nodeOf(machines.host(3).host.address);
   const [, id = ''] = new RegExp(`^n(\\d+) .*${address}$`, 'm').exec(await site.command('member list')) ?? [];
   await site.command(`member remove ${id}`);
   const unit = machines.host(3).supervisor.unit('kvorum');

@@ -51,7 +51,7 @@ export class Site implements AsyncDisposable {
     const product = JSON.parse(await this.type('kvorum shop product list --json')).products[0];
     const file = (name: string): string =>
       readFileSync(this.machines.host(1).host.path(join(HOME, name)), 'utf8');
-    const addresses = this.machines.hosts.map(({ host }) => host.place);
+    const addresses = this.machines.hosts.map(({ host }) => host.address);
     this.#load = Load.start(this.machines.host(1).host, {
       endpoints: addresses.map(nodeOf),
       gateways: addresses.map(({ gateway }) => gateway),

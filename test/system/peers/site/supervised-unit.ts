@@ -45,7 +45,7 @@ export class SupervisedUnit {
   }
 
   /** Whether nothing runs, and no automatic restart is pending. */
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#child === undefined && this.#restart === undefined;
   }
 

@@ -105,7 +105,7 @@ export class Supervisor {
       case 'start':
       case 'reload-or-restart':
         for (const unit of units) {
-          if (unit.isOver || verb === 'start') unit.start();
+          if (unit.isFinished || verb === 'start') unit.start();
           else unit.reload();
         }
         return;

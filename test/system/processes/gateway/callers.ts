@@ -6,7 +6,7 @@ const CALLERS = 16;
 /** Callers that send requests sequentially, and record the responses. */
 export class Callers {
   /** How often each response body was received. */
-  readonly answers: Map<string, number> = new Map();
+  readonly responseCounts: Map<string, number> = new Map();
   readonly failures: unknown[] = [];
   readonly #loops: readonly Promise<void>[];
   #isFinished = false;
@@ -18,10 +18,10 @@ export class Callers {
 
   /** Waits until this many more responses had this body. */
   async more(text: string, count = 50): Promise<void> {
-    const before = this.answers.get(text) ?? 0;
+    const before = this.responseCounts.get(text) ?? 0;
     await until(
       { what: `answers of ${text}`, timeoutMs: TIMEOUT_MS },
-      () => (this.answers.get(text) ?? 0) >= before + count,
+      () => (this.responseCounts.get(text) ?? 0) >= before + count,
     );
   }
 
@@ -37,7 +37,7 @@ export class Callers {
       try {
         const response = await fetch(url, request);
         const text = await response.text();
-        if (response.ok) this.answers.set(text, (this.answers.get(text) ?? 0) + 1);
+        if (response.ok) this.responseCounts.set(text, (this.responseCounts.get(text) ?? 0) + 1);
         else this.failures.push(`${response.status} ${text}`);
       } catch (error) {
         this.failures.push(error);

@@ -12,7 +12,7 @@ const shared = useGatewayDeployment();
 
 // "Sticky sessions stick to dead instances": traefik#1299, #2192, #5177; kong#7169
 test('with sticky sessions, a client gets another instance as soon as its own is killed', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   const instances = await startInstances(deployment, 'sticky', ['one', 'two', 'three']);
   await deployment.apply({
     routes: [{ path: '/sticky', to: 'sticky' }],

@@ -9,7 +9,7 @@ const shared = useGatewayDeployment();
 
 // "A retried POST takes effect twice": traefik#1104, #8990, #4578
 test('a POST is not retried if the connection broke after it was sent', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   const written: string[] = [];
   const start = (): Promise<string> =>
     startInstance((request) => {
@@ -33,7 +33,7 @@ test('a POST is not retried if the connection broke after it was sent', async ()
 
 // "The instance that fails fast gets the traffic": ingress-nginx#5540; envoy#20907; haproxy#1570; traefik#11840
 test('an instance that fails fast gets at most a tenth of the requests', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   let failures = 0;
   const failing = await startInstance((_, response) => {
     failures++;

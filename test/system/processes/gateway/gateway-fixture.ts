@@ -6,14 +6,14 @@ import { GatewayDeployment } from './gateway-deployment.ts';
 export const TIMEOUT_MS = 90_000;
 
 /** Shares one cluster and its gateways among all tests of a file. Each test has its own services and configuration. */
-export function useGatewayDeployment(gateways = 1): { readonly place: GatewayDeployment } {
+export function useGatewayDeployment(gateways = 1): { readonly deployment: GatewayDeployment } {
   let deployment: GatewayDeployment | undefined;
   beforeAll(async () => {
     deployment = await GatewayDeployment.start(gateways);
   });
   afterAll(() => deployment?.[Symbol.asyncDispose]());
   return {
-    get place() {
+    get deployment() {
       if (deployment === undefined) throw new Error('it has started before the first test');
       return deployment;
     },

@@ -51,7 +51,7 @@ function startPlain(): Promise<string> {
 
 // nodejs/node#20256, #59193; taskcluster#6692; growthbook-proxy#134; twentyhq/twenty#22327
 test('connections that are idle for 5 s get no error, for either GET or POST', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   const seed = Number(process.env['SEED']);
   const urls = [await startPlain(), await startPlain()];
   await startInstances(deployment, 'joined', ['one', 'two']);

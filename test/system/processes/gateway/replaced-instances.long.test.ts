@@ -9,7 +9,7 @@ const shared = useGatewayDeployment();
 
 // "There is no discovery of instances": http-proxy-middleware#883; fastify-reply-from#208
 test('the gateway discovers two instances without an address in its configuration', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   await startInstances(deployment, 'search', ['one', 'two']);
   await deployment.apply({ routes: [{ path: '/search/*', to: 'search' }] });
   const callers = new Callers(`${deployment.url}/search/shoes`, [{}]);
@@ -19,7 +19,7 @@ test('the gateway discovers two instances without an address in its configuratio
 
 // "A rolling update causes 502": traefik#41, #1480, #4452, #7373
 test('no request fails while three instances are replaced under load', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   const old = await startInstances(deployment, 'rolling', ['old-0', 'old-1', 'old-2']);
   await deployment.apply({ routes: [{ path: '/rolling', to: 'rolling' }] });
   const callers = new Callers(`${deployment.url}/rolling`, [{}, { method: 'POST', body: 'x' }]);

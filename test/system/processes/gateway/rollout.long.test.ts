@@ -69,7 +69,7 @@ function startClients(urls: readonly string[]): () => Promise<readonly Latencies
 }
 
 test('clients of one service are unaffected while 3,000 instances of another are replaced', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   const shop = await startInstance((_, response) => void response.end('shop'));
   const crowd = await Promise.all(
     Array.from({ length: 50 }, () => startInstance((_, response) => void response.end('crowd'))),

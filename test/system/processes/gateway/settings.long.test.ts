@@ -24,7 +24,7 @@ async function numberAt(url: string): Promise<number> {
 
 // "Settings are not checked before they are live": traefik#6451, #6694, #9916, #10804, #11602
 test('plan reports a shadowed route, an unknown service and an unauthenticated route', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   await startInstances(deployment, 'orders', ['one']);
   const before = await deployment.apply(numbered(1));
   const wrong = await deployment.command(
@@ -51,7 +51,7 @@ test('plan reports a shadowed route, an unknown service and an unauthenticated r
 
 // "There is no way back to earlier settings": apisix#4408; apisix-dashboard#1099, #2537
 test('rollback restores the routes of an earlier revision', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   const wanted = await deployment.apply({
     ...numbered(12),
     routes: [...(numbered(12).routes ?? []), { path: '/old', to: 'old' }],
@@ -67,7 +67,7 @@ test('rollback restores the routes of an earlier revision', async () => {
 
 // "Each change needs a restart": krakend-ce#223, #535, #787; lura#108
 test('apply updates all running gateways before it exits', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   for (let number = 1; number <= 3; number++) {
     const applied = await deployment.command('apply', deployment.write(numbered(number)));
     expect(applied.stdout).toContain('2 of 2 gateways');
@@ -78,7 +78,7 @@ test('apply updates all running gateways before it exits', async () => {
 
 // "Changing a route costs latency": kong#4974, #8318; apisix PR#13073
 test('requests continue through 20 changes of 1,000 routes', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   await startInstances(deployment, 'steady', ['one', 'two']);
   const routes = Array.from({ length: 1_000 }, (_, at) => ({ path: `/steady/${at}/*`, to: 'steady' }));
   await deployment.change({ routes });
@@ -94,7 +94,7 @@ test('requests continue through 20 changes of 1,000 routes', async () => {
 
 // "A reload closes WebSockets": caddy#5471, #6420, #7222
 test('a WebSocket and an event stream stay open through 100 configuration changes', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   let stream: ServerResponse | undefined;
   const instance = await startInstance(
     (_, response) => {

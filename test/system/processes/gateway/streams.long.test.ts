@@ -21,7 +21,7 @@ function* chunks(): Generator<Buffer> {
 
 // "Streams of events stall": traefik#9319, #11323; tyk#3214; moleculer-web#228
 test('the first event of a stream arrives before the second one is sent', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   const url = await startInstance((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: 1\n\n');
   });
@@ -35,7 +35,7 @@ test('the first event of a stream arrives before the second one is sent', async 
 });
 
 test('a response of 1 GiB needs less than 50 MiB of memory', async () => {
-  const { place: deployment } = shared;
+  const { deployment } = shared;
   const url = await startInstance((_, response) => void Readable.from(chunks()).pipe(response));
   await deployment.apply({ routes: [{ path: '/large', to: 'large' }], services: { large: { urls: [url] } } });
   const before = await deployment.first.holdings();

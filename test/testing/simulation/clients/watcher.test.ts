@@ -11,9 +11,9 @@ function sentInputKinds(seed: number, isCalm: boolean): readonly Input['kind'][]
   const events = new EventQueue();
   const dependencies = {
     events,
-    marks: new Coverage(),
+    coverage: new Coverage(),
     endpoints: [1],
-    tell: (_: number, input: Input): boolean => inputs.push(input.kind) > 0,
+    sendInput: (_: number, input: Input): boolean => inputs.push(input.kind) > 0,
     requests: { newWatchId: () => inputs.length + 1 },
     safety: { reference: { compactedRevision: 0 } },
     calmed: isCalm,

@@ -19,7 +19,7 @@ test('input that arrives while a node delivers its output is handled in the next
   const dependencies: SimulatedNodeDependencies = {
     events: new EventQueue(),
     swarm,
-    marks: new Coverage(),
+    coverage: new Coverage(),
     codec: msgpackCodec,
     coldRandom: new SeededRandom(1),
     isCalmed: () => false,
@@ -31,7 +31,7 @@ test('input that arrives while a node delivers its output is handled in the next
     interrupted: () => undefined,
     lost: () => undefined,
     turned: () => undefined,
-    found: (restored) => restored,
+    onRestore: (restored) => restored,
     say: (node) => {
       order.push('begins');
       if (order.length < 5) node.give({ kind: 'tick' });

@@ -14,43 +14,43 @@ interface LessonEnd {
   /** The expected leader; undefined if the lesson does not depend on it. */
   readonly leader?: NodeId;
   /** Expected results of all calls, in order; undefined for a call that is still pending. */
-  readonly answers: readonly (string | undefined)[];
+  readonly results: readonly (string | undefined)[];
   /** The guarantee that is violated; undefined if all guarantees hold. */
   readonly broken?: string;
 }
 
 const ENDS: Readonly<Record<string, LessonEnd>> = {
-  election: { leader: 2, answers: [] },
-  majority: { leader: 1, answers: ['stored, revision 2', 'stored, revision 3'] },
+  election: { leader: 2, results: [] },
+  majority: { leader: 1, results: ['stored, revision 2', 'stored, revision 3'] },
   split: {
-    answers: ['stored, revision 2', 'refused, without effect: TIMEOUT', 'stored, revision 3', 'blue'],
+    results: ['stored, revision 2', 'refused, without effect: TIMEOUT', 'stored, revision 3', 'blue'],
   },
   'stale-leader': {
     leader: 3,
-    answers: [
+    results: [
       'stored, revision 2',
       'no answer in time: it may have taken effect, or may still do so',
       'stored, revision 3',
     ],
   },
-  'one-way': { leader: 2, answers: [] },
-  'fresh-read': { answers: ['stored, revision 2', 'stored, revision 3', 'blue'] },
+  'one-way': { leader: 2, results: [] },
+  'fresh-read': { results: ['stored, revision 2', 'stored, revision 3', 'blue'] },
   retry: {
     leader: 2,
-    answers: ['stored, revision 2', 'red (revision 2), blue (revision 3)', 'stored, revision 3'],
+    results: ['stored, revision 2', 'red (revision 2), blue (revision 3)', 'stored, revision 3'],
   },
   'paused-lock': {
     leader: 1,
-    answers: ['held, token 2', 'held, token 3', 'refused: the lock is no longer held', 'stored, revision 5'],
+    results: ['held, token 2', 'held, token 3', 'refused: the lock is no longer held', 'stored, revision 5'],
   },
-  'power-cut': { answers: ['stored, revision 2', 'red'] },
+  'power-cut': { results: ['stored, revision 2', 'red'] },
   disks: {
     leader: 1,
-    answers: ['stored, revision 2', 'stored, revision 3', undefined],
+    results: ['stored, revision 2', 'stored, revision 3', undefined],
     broken: 'durable before the answer',
   },
-  'lost-disk': { answers: ['stored, revision 2', 'done', 'done', 'red'] },
-  grow: { leader: 1, answers: ['stored, revision 2', 'done', 'done', 'stored, revision 3'] },
+  'lost-disk': { results: ['stored, revision 2', 'done', 'done', 'red'] },
+  grow: { leader: 1, results: ['stored, revision 2', 'done', 'done', 'stored, revision 3'] },
 };
 
 test.each(LESSONS)('the lesson $name has its expected outcome', ({ name, setup, steps }) => {
@@ -64,7 +64,7 @@ test.each(LESSONS)('the lesson $name has its expected outcome', ({ name, setup, 
       expect(viewOf(run).nodes.find(({ state }) => state === 'leader')?.term).toBe(Number(term));
   }
   const { calls, failure } = viewOf(run);
-  expect(calls.map(({ answer }) => answer)).toEqual(end.answers);
+  expect(calls.map(({ answer }) => answer)).toEqual(end.results);
   expect(failure?.property).toBe(end.broken);
   if (end.leader !== undefined) expect(run.stage.world.leader?.id).toBe(end.leader);
   expect(readRun(run.text).actions).toEqual(run.actions);

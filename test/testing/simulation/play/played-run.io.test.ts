@@ -46,7 +46,7 @@ test('an isolated leader cannot write, and the other nodes can', () => {
   run.do(`get ${old} size`);
   pass(run, 2);
   expect(viewOf(run).calls.at(-1)?.answer).toBe('large');
-  expect(run.verdict()).toBeUndefined();
+  expect(run.checkGuarantees()).toBeUndefined();
 });
 
 test('a node that is down shows the log and the vote on its disk', () => {
@@ -83,7 +83,7 @@ test('simultaneous actions have the same effect when they are replayed', () => {
   for (const action of ['kill leader', 'power', 'put 1 a 2', 'start 2']) run.do(action);
   pass(run, 9);
   expect(replay(readRun(run.text)).trace).toBe(run.trace);
-  expect(run.verdict()).toBeUndefined();
+  expect(run.checkGuarantees()).toBeUndefined();
 });
 
 test('a restart exposes a node that forgets its vote', () => {
@@ -144,7 +144,7 @@ test('a lock can be released, and only a minority may lose its disks', () => {
   pass(run, 3);
   const results = viewOf(run).calls.map(({ answer }) => answer);
   expect(results).toEqual([expect.stringMatching(/^held/), expect.stringMatching(/^held/), 'released']);
-  expect(run.verdict()).toBeUndefined();
+  expect(run.checkGuarantees()).toBeUndefined();
 });
 
 test.each([

@@ -73,5 +73,5 @@ test.each([0, 1, 2])('run %i replays identically after it was rewound a hundred 
   const again = replay(readRun(text));
   expect(again.trace).toBe(trace);
   expect(again.text).toBe(text);
-  expect(again.verdict()).toBeUndefined();
+  expect(again.checkGuarantees()).toBeUndefined();
 });

@@ -26,7 +26,7 @@ function play(seed: number): readonly string[] {
     });
   }
   workload.check({ calls: log.calls, reference: log });
-  return Object.keys(workload.marks.all());
+  return Object.keys(workload.coverage.all());
 }
 
 test('random operations on collections have the same results as in an independent model', () => {

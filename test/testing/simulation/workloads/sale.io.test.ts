@@ -5,7 +5,7 @@ import { simulateSale } from '../../../../src/testing/simulation/workloads/sale.
 
 test('many shoppers buy each of a few units exactly once while leaders are killed', () => {
   const seed = Number(process.env['SEED']);
-  const { failure, figures: statistics, kills } = simulateSale({ seed, shoppers: 300, pieces: 20, kills: 5 });
+  const { failure, statistics, kills } = simulateSale({ seed, shoppers: 300, pieces: 20, kills: 5 });
   expect(failure?.detail, `seed ${seed}`).toBeUndefined();
   expect(statistics).toMatchObject({ sold: 20, overcharged: 0 });
   expect(kills).toBe(5);
@@ -17,7 +17,7 @@ test('all nodes of a simulated sale run the current release, so the sale can sta
 });
 
 test('a sale with too few shoppers need not sell out', () => {
-  const { failure, figures: statistics } = simulateSale({ seed: 1, shoppers: 10, pieces: 11, kills: 0 });
+  const { failure, statistics } = simulateSale({ seed: 1, shoppers: 10, pieces: 11, kills: 0 });
   expect(failure?.detail).toBeUndefined();
   expect(statistics?.sold).toBe(10);
 });

@@ -168,7 +168,7 @@ export class WorkflowWorkload implements Workload {
           this.#isBlocked = true;
         if (response.kind !== 'ok') return;
         if ((response.result as QueueResult).kind === 'refused')
-          world.marks.count('step of a lost job refused');
+          world.coverage.count('step of a lost job refused');
         else then(response.result);
       };
       world.events.after(durationMs * 1_000, () => random.pick(world.clients).submit(call, done));
@@ -188,7 +188,7 @@ export class WorkflowWorkload implements Workload {
       const next = nextStep(history, { isDeclined: !isOld && random.chance(0.4) });
       if (next === 'end')
         return submit(withPut(effect('end'), { kind: 'acknowledge', ...delivery }), () =>
-          world.marks.count(
+          world.coverage.count(
             history.has('cancelled gave-up')
               ? 'workflow cancelled'
               : history.has('ship done')
@@ -201,7 +201,7 @@ export class WorkflowWorkload implements Workload {
           const { step } = result as QueueResult & { kind: 'waited' };
           if (step.state !== 'waiting') resume(new Set([...history, labelOf(step)]));
         });
-      if (next.state === 'failed') world.marks.count('failure caught');
+      if (next.state === 'failed') world.coverage.count('failure caught');
       const key = effect(
         next.state === 'undone' ? `undo-${next.name}` : next.state === 'failed' ? 'declined' : next.name,
       );

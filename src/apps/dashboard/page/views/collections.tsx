@@ -12,7 +12,7 @@ import { SelectedDocument } from './selected-document.tsx';
 import type { Search, ViewProps } from './view.ts';
 
 /** Shows all collections, or the collection named in the URL. */
-export function Collections({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
+export function Collections({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
   const name = location.get('collection') ?? '';
   const data = parts as Partial<CollectionsData>;
   // Ignore the rows if they still belong to the previously selected collection.
@@ -37,7 +37,7 @@ export function Collections({ shown: { parts }, place: location, filter }: ViewP
         </p>
         {rows?.length === 0 && <p class="card">There is no collection {name}.</p>}
         {rows?.map((row) => (
-          <Selected key={name} row={row} data={data} place={location} />
+          <Selected key={name} row={row} data={data} location={location} />
         ))}
       </>
     );
@@ -105,7 +105,7 @@ function sizeText({ bytes, bytesMax }: CollectionRow): string {
 }
 
 /** Shows a document of a collection, or else a page of its documents and its indexes. */
-function Selected({ row, data, place: location }: SelectedProps): JSX.Element {
+function Selected({ row, data, location }: SelectedProps): JSX.Element {
   const { page, document, history = false, found } = data;
   const isLoaded = isCurrent(data, location);
   if (location.has('key'))
@@ -117,7 +117,7 @@ function Selected({ row, data, place: location }: SelectedProps): JSX.Element {
   return (
     <>
       {isLoaded && found && <Redirect to={urlOfResult(row.name, found, location)} />}
-      {page && <Documents collection={row} page={page} place={location} isCurrent={isLoaded} />}
+      {page && <Documents collection={row} page={page} location={location} isCurrent={isLoaded} />}
       {row.indexes.length > 0 && (
         <DataTable
           title="Indexes"
@@ -145,7 +145,7 @@ function urlOfResult(
 interface SelectedProps {
   readonly row: CollectionRow;
   readonly data: Partial<CollectionsData>;
-  readonly place: PageLocation;
+  readonly location: PageLocation;
 }
 
 const INDEX_COLUMNS: readonly Column<IndexRow>[] = [

@@ -10,13 +10,13 @@ import { timeText } from '../time-text.ts';
 import type { ViewProps } from './view.ts';
 
 /** Shows the revisions of the gateway configuration, and the diff between two of them. */
-export function Configuration({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
+export function Configuration({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
   const { revisions, diff = false } = parts as Partial<ConfigurationData>;
   const all = revisions ?? [];
   if (revisions?.length === 0) return <GettingStarted area="configuration" />;
   return (
     <>
-      {diff !== false && <Difference diff={diff} live={all[0]?.revision} place={location} />}
+      {diff !== false && <Difference diff={diff} live={all[0]?.revision} location={location} />}
       <DataTable
         title="Configuration revisions"
         rows={all}
@@ -59,11 +59,11 @@ function columnsAt(location: PageLocation, live: number | undefined): readonly C
 function Difference({
   diff: { from, to, lines, more },
   live,
-  place: location,
+  location,
 }: {
   readonly diff: SettingsDiff;
   readonly live: number | undefined;
-  readonly place: PageLocation;
+  readonly location: PageLocation;
 }): JSX.Element {
   const revision = String(to);
   return (
@@ -87,7 +87,7 @@ function Difference({
           <ActionButton
             label="Roll back"
             question={`Roll back to the configuration of revision ${to}?`}
-            act={(reason) => ({ kind: 'rollback', revision: to, base: live, reason })}
+            buildAction={(reason) => ({ kind: 'rollback', revision: to, base: live, reason })}
             asksReason
           />
         </p>

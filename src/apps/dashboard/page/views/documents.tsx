@@ -7,7 +7,7 @@ import { goTo, type PageLocation, urlWith } from '../page-location.ts';
 export interface DocumentsProps {
   readonly collection: CollectionRow;
   readonly page: DocumentsPage;
-  readonly place: PageLocation;
+  readonly location: PageLocation;
   /** Whether the page belongs to the current URL, rather than to the previous one. */
   readonly isCurrent: boolean;
 }
@@ -21,7 +21,7 @@ export function collectionUrl(collection: string, changes: Readonly<Record<strin
 const SHORT_LENGTH_MAX = 24;
 
 /** Shows one page of documents with a column for each field, and the controls that select a range of an index. */
-export function Documents({ collection, page, place: location, isCurrent }: DocumentsProps): JSX.Element {
+export function Documents({ collection, page, location, isCurrent }: DocumentsProps): JSX.Element {
   const { name, key, indexes } = collection;
   const { documents, moreFields, total, next, problem } = page;
   const usable = [{ name: key, on: [key] }, ...indexes.filter(({ isReady }) => isReady)];
@@ -41,7 +41,11 @@ export function Documents({ collection, page, place: location, isCurrent }: Docu
           {isDescending ? 'Sort ascending' : 'Sort descending'}
         </a>
       </nav>
-      <RangeForm key={chosen} on={usable.find((index) => index.name === chosen)?.on ?? []} place={location} />
+      <RangeForm
+        key={chosen}
+        on={usable.find((index) => index.name === chosen)?.on ?? []}
+        location={location}
+      />
       {problem === '' ? (
         <DataTable
           title={`Documents by ${chosen}`}
@@ -103,10 +107,10 @@ function columnsOf(
 /** Asks for the values of an index's first fields, and for bounds on the next field. It is collapsed unless it is in use. */
 function RangeForm({
   on,
-  place: location,
+  location,
 }: {
   readonly on: readonly string[];
-  readonly place: PageLocation;
+  readonly location: PageLocation;
 }): JSX.Element {
   const inputs = [
     ...on.map((field, at) => ({ name: `eq${at}`, label: `${field} =` })),

@@ -44,7 +44,7 @@ export function EditKey({ name, entry }: EditKeyProps): JSX.Element {
         <ActionButton
           label="Delete"
           question={`Delete ${name}?`}
-          act={() => ({ kind: 'delete', key: name, ifRevision: modRevision })}
+          buildAction={() => ({ kind: 'delete', key: name, ifRevision: modRevision })}
           isHidden={entry === false}
         />
       </p>
@@ -67,7 +67,7 @@ export function EditKey({ name, entry }: EditKeyProps): JSX.Element {
         <ActionButton
           label="Save"
           question={`Save this value to ${name}?`}
-          act={() => ({ kind: 'put', key: name, value: text, ifRevision, keepTtl })}
+          buildAction={() => ({ kind: 'put', key: name, value: text, ifRevision, keepTtl })}
           onDone={() => setDraft(undefined)}
         >
           <DiffLines lines={diffLines(before.split('\n'), text.split('\n'))} />

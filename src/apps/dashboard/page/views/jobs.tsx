@@ -14,7 +14,7 @@ import { SelectedRun } from './selected-run.tsx';
 import type { ViewProps } from './view.ts';
 
 /** Shows all queues, or the queue or run that the URL names. */
-export function Jobs({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
+export function Jobs({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
   const name = location.get('queue') ?? '';
   const data = parts as Partial<JobsData>;
   const { total = 0, page, run, found } = data;
@@ -58,7 +58,9 @@ export function Jobs({ shown: { parts }, place: location, filter }: ViewProps): 
       {isLoaded && found && (
         <RunTable runs={found} coverage={`Looked for this exact ID in ${searched}.`} hasQueues />
       )}
-      {selected && page && <QueueRuns queue={selected} page={page} place={location} isCurrent={isLoaded} />}
+      {selected && page && (
+        <QueueRuns queue={selected} page={page} location={location} isCurrent={isLoaded} />
+      )}
       {name === '' && <AllQueues rows={rows} total={total} filter={filter} />}
     </>
   );

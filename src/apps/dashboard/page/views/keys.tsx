@@ -9,7 +9,7 @@ import { SelectedKey } from './selected-key.tsx';
 import type { Search, ViewProps } from './view.ts';
 
 /** Shows the keys as a tree with `/` as the separator, and the selected key. */
-export function Keys({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
+export function Keys({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
   const { keys, more = false, key: known, entry, changes = [] } = parts as Partial<KeysData>;
   const prefix = location.get('in') ?? '';
   const key = location.get('key') ?? '';
@@ -24,7 +24,7 @@ export function Keys({ shown: { parts }, place: location, filter }: ViewProps): 
         <GettingStarted area="keys" />
       ) : (
         <DataTable
-          title={<Path prefix={prefix} place={location} />}
+          title={<Path prefix={prefix} location={location} />}
           rows={keys ?? []}
           empty="No key has this prefix."
           keyOf={({ name }) => name}
@@ -103,10 +103,10 @@ function columnsAt(prefix: string, location: PageLocation): readonly Column<KeyR
 /** Breadcrumb links to all parent levels. */
 function Path({
   prefix,
-  place: location,
+  location,
 }: {
   readonly prefix: string;
-  readonly place: PageLocation;
+  readonly location: PageLocation;
 }): JSX.Element {
   const ends = Array.from(prefix.matchAll(/\//g), ({ index }) => index + 1);
   const starts = [0, ...ends];

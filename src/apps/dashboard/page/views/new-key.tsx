@@ -54,7 +54,7 @@ export function NewKey({ prefix, onCreated }: NewKeyProps): JSX.Element {
         <ActionButton
           label="Create"
           question={`Create ${name}?`}
-          act={() => ({ kind: 'put', key: name, value, ifRevision: 0, keepTtl: false })}
+          buildAction={() => ({ kind: 'put', key: name, value, ifRevision: 0, keepTtl: false })}
           onDone={() => {
             close();
             onCreated(name);

@@ -34,7 +34,7 @@ const UNSERVED: readonly Column<UnservedRow>[] = [
 ];
 
 /** Shows alerts, nodes, collections, queues and services, unhealthy ones first, and the most recent changes. */
-export function Overview({ shown: pageState, filter }: ViewProps): JSX.Element {
+export function Overview({ pageState, filter }: ViewProps): JSX.Element {
   const { nodes, services, unserved, parts } = pageState;
   const {
     alerts = [],
@@ -47,8 +47,8 @@ export function Overview({ shown: pageState, filter }: ViewProps): JSX.Element {
   const { denied = [] } = pageState.summary ?? {};
   return (
     <>
-      <Tiles shown={pageState} alerts={alerts} more={moreAlerts} />
-      {alerts.length > 0 && <Alerts shown={pageState} alerts={alerts} more={moreAlerts} />}
+      <Tiles pageState={pageState} alerts={alerts} more={moreAlerts} />
+      {alerts.length > 0 && <Alerts pageState={pageState} alerts={alerts} more={moreAlerts} />}
       {unserved.length > 0 && (
         <DataTable
           title="Routes without instances"
@@ -145,7 +145,7 @@ function dataSizeOf({ stateBytes, limits }: NodeRow): JSX.Element {
 }
 
 interface AlertsProps {
-  readonly shown: PageState;
+  readonly pageState: PageState;
   readonly alerts: readonly AlertRow[];
   /** Number of open alerts that are not listed. */
   readonly more: number;
@@ -153,7 +153,7 @@ interface AlertsProps {
 
 /** The cluster's key metrics, as far as the viewer may see them. */
 function Tiles({
-  shown: { nodes, services, rates, summary, parts },
+  pageState: { nodes, services, rates, summary, parts },
   alerts,
   more,
 }: AlertsProps): JSX.Element {
@@ -199,7 +199,7 @@ function HealthTile({
   );
 }
 
-function Alerts({ shown: { services }, alerts, more }: AlertsProps): JSX.Element {
+function Alerts({ pageState: { services }, alerts, more }: AlertsProps): JSX.Element {
   const isGone = ({ name, subject }: AlertRow): boolean =>
     name === SERVICE_DOWN && subject !== '' && !services.some((service) => service.name === subject);
   return (
@@ -231,7 +231,7 @@ function Alert({ alert, isGone }: { readonly alert: AlertRow; readonly isGone: b
         <ActionButton
           label="Dismiss"
           question={`Is ${subject} gone for good? Its alert returns if it registers and fails again.`}
-          act={(reason) => ({ kind: 'dismiss', service: subject, reason })}
+          buildAction={(reason) => ({ kind: 'dismiss', service: subject, reason })}
           asksReason
         />
       )}
@@ -239,7 +239,7 @@ function Alert({ alert, isGone }: { readonly alert: AlertRow; readonly isGone: b
         <ActionButton
           label="Silence"
           question={`Silence “${name}” for ${SILENT_HOURS} hours?`}
-          act={(reason) => ({ kind: 'silence', name, subject, hours: SILENT_HOURS, reason })}
+          buildAction={(reason) => ({ kind: 'silence', name, subject, hours: SILENT_HOURS, reason })}
           asksReason
         />
       )}

@@ -20,7 +20,7 @@ const HEALTH: Readonly<Record<RequestState, Health>> = {
 };
 
 /** Shows the recent requests that failed or were slow at the gateways. */
-export function Requests({ shown: { parts }, place: location, filter }: ViewProps): JSX.Element {
+export function Requests({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
   const { requests = [], silent = [], followed = false, hasNoGateway } = parts as Partial<RequestsData>;
   return (
     <>
@@ -114,7 +114,7 @@ function RequestTrace({ followed: { id, rows, errors } }: { readonly followed: T
               title: 'Timeline',
               kind: 'optional',
               cellOf: ({ startMs, tookMs }) => (
-                <TimeBar startMs={startMs} tookMs={tookMs} wholeMs={wholeMs} />
+                <TimeBar startMs={startMs} durationMs={tookMs} wholeMs={wholeMs} />
               ),
             },
           ]}

@@ -31,7 +31,7 @@ const COLUMNS: readonly Column<CheckedRoute>[] = [
 ];
 
 /** Shows the routes in the order in which gateways match them, and where a test request would go. */
-export function Routes({ shown: { parts, unserved }, place: location, filter }: ViewProps): JSX.Element {
+export function Routes({ pageState: { parts, unserved }, location, filter }: ViewProps): JSX.Element {
   const { revision, routes = [], total = 0, byFile = 0, tried, hasNoGateway } = parts as Partial<RoutesData>;
   const rows = useMemo(() => withHealth(routes, unserved), [routes, unserved]);
   if (revision === 0 && !location.has('try') && hasNoGateway === true)

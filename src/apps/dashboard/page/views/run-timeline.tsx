@@ -52,7 +52,7 @@ export function RunTimeline({ run }: { readonly run: ShownRun }): JSX.Element | 
           cellOf: ({ state, startMs, endMs }) => (
             <TimeBar
               startMs={startMs - run.sentMs}
-              tookMs={endMs - startMs}
+              durationMs={endMs - startMs}
               wholeMs={wholeMs}
               kind={colourOf(state)}
             />

@@ -86,7 +86,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
           <ActionButton
             label="Save"
             question={`Save these changes to ${base.key}?`}
-            act={() => ({ kind: 'edit-document', ...target, set, unset, ...(force && { force }) })}
+            buildAction={() => ({ kind: 'edit-document', ...target, set, unset, ...(force && { force }) })}
             onDone={() => setDraft(undefined)}
             isHidden={set.length + unset.length === 0 || (hasError && !force)}
             isDefault
@@ -102,7 +102,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
           <ActionButton
             label="Delete"
             question={`Delete ${base.key} from ${collection.name}?`}
-            act={() => ({ kind: 'delete-document', ...target })}
+            buildAction={() => ({ kind: 'delete-document', ...target })}
             isHidden={!exists || draft !== undefined}
           />
         </div>

@@ -15,7 +15,7 @@ export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Elem
     <ActionButton
       label={label}
       question={question}
-      act={() => ({ kind: 'queue', queue: name, verb })}
+      buildAction={() => ({ kind: 'queue', queue: name, verb })}
       isHidden={isHidden}
     />
   );
@@ -63,13 +63,13 @@ export function queueNotes({ missedMs, skippedRuns = 0, failing }: QueueRow): re
 export interface QueueRunsProps {
   readonly queue: QueueRow;
   readonly page: RunsPage;
-  readonly place: PageLocation;
+  readonly location: PageLocation;
   /** Whether the page belongs to the current URL, rather than to the previous one. */
   readonly isCurrent: boolean;
 }
 
 /** Lists the runs of a queue, in all states or in one. */
-export function QueueRuns({ queue, page, place: location, isCurrent }: QueueRunsProps): JSX.Element {
+export function QueueRuns({ queue, page, location, isCurrent }: QueueRunsProps): JSX.Element {
   const counts: Partial<Record<RunState, number>> = queue.counts;
   const chosen = location.get('state') ?? '';
   const link = (state: string, label: string): JSX.Element => (

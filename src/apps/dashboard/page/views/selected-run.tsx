@@ -90,20 +90,20 @@ function Actions({ run }: RunProps): JSX.Element {
       <ActionButton
         label="Retry"
         question={`Retry ${label}? It resumes at the step that failed.`}
-        act={() => ({ kind: 'retry-run', queue, id })}
+        buildAction={() => ({ kind: 'retry-run', queue, id })}
         isHidden={state !== 'failed'}
       />
       {run.workflow && <RetryFrom run={run} force={force} />}
       <ActionButton
         label="Run now"
         question={`Make the next attempt of ${label} now?`}
-        act={() => ({ kind: 'promote-run', queue, id })}
+        buildAction={() => ({ kind: 'promote-run', queue, id })}
         isHidden={nextAttemptMs === undefined}
       />
       <ActionButton
         label="Cancel run"
         question={`Cancel ${label}? A worker undoes the steps that it has completed.`}
-        act={(reason) => ({ kind: 'cancel-run', queue, id, reason, force })}
+        buildAction={(reason) => ({ kind: 'cancel-run', queue, id, reason, force })}
         isHidden={hasEnded}
         asksReason
       />
@@ -134,7 +134,7 @@ function RetryFrom({ run, force }: RunProps & { readonly force: boolean }): JSX.
       <ActionButton
         label="Retry from step"
         question={`Undo ${step} and the later steps of run ${customId || id}, and repeat them?`}
-        act={() => ({ kind: 'retry-from', queue, id, step, force })}
+        buildAction={() => ({ kind: 'retry-from', queue, id, step, force })}
         isHidden={state !== 'failed' || step === ''}
       />
     </>
@@ -157,7 +157,7 @@ function SignalForm({ run: { queue, id, customId, endedMs, waitsFor } }: RunProp
       <ActionButton
         label="Send signal"
         question={`Send the signal ${name} to run ${customId || id}?`}
-        act={() => ({ kind: 'signal-run', queue, id, name, data })}
+        buildAction={() => ({ kind: 'signal-run', queue, id, name, data })}
         onDone={() => setTyped(undefined)}
         isHidden={hasEnded || name === ''}
         isDefault

@@ -11,7 +11,7 @@ import type { ViewProps } from './view.ts';
 const RANDOM_START = /^[\da-f]{8}(?=-)/;
 
 /** Shows all services, or the instances of the service named in the URL. */
-export function Services({ shown: pageState, place: location, filter }: ViewProps): JSX.Element {
+export function Services({ pageState, location, filter }: ViewProps): JSX.Element {
   const service = location.get('service') ?? '';
   if (pageState.summary?.denied?.includes('services') === true) return <></>;
   if (service === '' && pageState.hasNoServices) return <GettingStarted area="services" />;
@@ -73,7 +73,7 @@ function columnsOf(service: string): readonly Column<InstanceRow>[] {
             <ActionButton
               label={isDraining ? 'Undrain' : 'Drain'}
               question={question}
-              act={() => ({ kind: 'drain', service, id, undo: isDraining })}
+              buildAction={() => ({ kind: 'drain', service, id, undo: isDraining })}
             />
           )
         );

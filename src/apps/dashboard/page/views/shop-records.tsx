@@ -73,7 +73,7 @@ export function SelectedUser({ user }: Pick<ShopData, 'user'>): JSX.Element {
     Role: user.role ?? 'customer',
     Registered: timeText(user.registeredWallMs),
   };
-  return <PropertyList title={`User ${user.name}`} facts={properties} />;
+  return <PropertyList title={`User ${user.name}`} properties={properties} />;
 }
 
 export function SelectedOrder({
@@ -93,7 +93,7 @@ export function SelectedOrder({
     <>
       <PropertyList
         title={`Order ${order.orderId}`}
-        facts={orderProperties(order, userNames[order.userId], money)}
+        properties={orderProperties(order, userNames[order.userId], money)}
       />
       <DataTable
         title="Lines"
@@ -175,10 +175,10 @@ function formatIfSet(value: number | undefined, format: (value: number) => strin
 /** Shows the properties that have a value. */
 function PropertyList({
   title,
-  facts: properties,
+  properties,
 }: {
   readonly title: string;
-  readonly facts: PropertyValues;
+  readonly properties: PropertyValues;
 }): JSX.Element {
   const defined = Object.entries(properties).filter(([, value]) => value !== undefined);
   return (

@@ -10,7 +10,7 @@ const EXAMPLE = 'SELECT status, count(*) FROM tickets GROUP BY status';
 const STARTED: SqlEvent = { kind: 'progress', documents: 0, total: 0 };
 
 /** Runs a statement with the viewer's permissions. The statement is not in the URL, since it may quote personal data. */
-export function Sql({ shown: pageState, filter }: ViewProps): JSX.Element {
+export function Sql({ pageState, filter }: ViewProps): JSX.Element {
   const [statement, setStatement] = useState('');
   const [event, setEvent] = useState<SqlEvent>();
   const running = useRef<AbortController>(undefined);

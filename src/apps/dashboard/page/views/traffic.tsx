@@ -63,7 +63,7 @@ const SILENT_COLUMNS: readonly Column<UnresponsiveSource>[] = [
 ];
 
 /** Shows request rates, errors, latency and availability of the last hour, for all services or the one named in the URL. */
-export function Traffic({ shown: pageState, place: location, filter }: ViewProps): JSX.Element {
+export function Traffic({ pageState, location, filter }: ViewProps): JSX.Element {
   const report = pageState.parts as unknown as Partial<TrafficReport>;
   // Show nothing here, because the page's headline already names the missing permissions.
   if (pageState.summary?.denied?.length === 2) return <></>;

@@ -4,9 +4,9 @@ import type { PageFilter } from '../page-filter.ts';
 import type { PageLocation } from '../page-location.ts';
 
 export interface ViewProps {
-  readonly shown: PageState;
+  readonly pageState: PageState;
   /** Query parameters of the page's URL, including those of the view. */
-  readonly place: PageLocation;
+  readonly location: PageLocation;
   readonly filter: PageFilter;
 }
 

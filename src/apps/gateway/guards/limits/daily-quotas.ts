@@ -24,7 +24,7 @@ interface Allowance {
   /** Requests that this gateway has reserved and not used yet. */
   left: number;
   /** Requests that all gateways together have reserved. */
-  taken: number;
+  reserved: number;
   /** Resolves when the next block has been reserved. */
   refill: Promise<void> | undefined;
 }
@@ -56,8 +56,8 @@ export class DailyQuotas {
     const nowMs = Date.now();
     const allowance = this.#allowance(key, dayOf(nowMs));
     const fullMs = DAY_MS - (nowMs % DAY_MS);
-    const uncounted = { isAllowed: true, isCounted: false, left: requests - allowance.taken, fullMs };
-    while (allowance.left === 0 && allowance.taken < requests) {
+    const uncounted = { isAllowed: true, isCounted: false, left: requests - allowance.reserved, fullMs };
+    while (allowance.left === 0 && allowance.reserved < requests) {
       if (performance.now() < this.#retryAtMs) return uncounted;
       try {
         allowance.refill ??= this.#refill(key, requests, allowance).finally(() => {
@@ -72,7 +72,7 @@ export class DailyQuotas {
     }
     const isAllowed = allowance.left > 0;
     if (isAllowed) allowance.left--;
-    return { isAllowed, isCounted: isAllowed, left: allowance.left + requests - allowance.taken, fullMs };
+    return { isAllowed, isCounted: isAllowed, left: allowance.left + requests - allowance.reserved, fullMs };
   }
 
   /** Refunds a deducted request, because another limit has rejected it. */
@@ -89,7 +89,7 @@ export class DailyQuotas {
     }
     const known = this.#allowances.get(key);
     if (known !== undefined) return known;
-    const allowance = { day, left: 0, taken: 0, refill: undefined };
+    const allowance = { day, left: 0, reserved: 0, refill: undefined };
     setWithEviction(this.#allowances, key, allowance, CALLERS_MAX);
     return allowance;
   }
@@ -102,12 +102,12 @@ export class DailyQuotas {
     for (;;) {
       const taken = Math.min(requests, countOf(entry));
       const block = Math.min(requests - taken, BLOCK_MAX, Math.max(1, Math.floor(requests * BLOCK_SHARE)));
-      allowance.taken = taken;
+      allowance.reserved = taken;
       if (block === 0) return;
       const expected = { modRevision: entry?.modRevision ?? 0 };
       const put = await kv.compareAndSet(name, expected, String(taken + block), call);
       if (put.kind === 'put') {
-        allowance.taken = taken + block;
+        allowance.reserved = taken + block;
         allowance.left += block;
         return;
       }

@@ -25,7 +25,7 @@ interface CountedLimit extends RateLimit {
   /**
    * Prefix of the limit's bucket keys: service name and limit. Routes with the same service and limit share their buckets.
    */
-  readonly place: string;
+  readonly keyPrefix: string;
   /** Entry for the `RateLimit-Policy` header. */
   readonly policy: string;
   /** Whether the limit is a daily quota, counted across all gateways. */
@@ -88,7 +88,7 @@ export class RateLimits {
     const nowMs = performance.now();
     const counted = limits.map((limit) => ({
       limit,
-      key: `${limit.place}${callerOf(limit, identity, address)}`,
+      key: `${limit.keyPrefix}${callerOf(limit, identity, address)}`,
       size: this.#sizeOf(limit),
     }));
     const steady = counted.filter(({ limit }) => !limit.isDaily);
@@ -191,7 +191,7 @@ function countedLimits({ name, targets, guards }: GatewayRoute): readonly Counte
     return {
       ...limit,
       name: text,
-      place: `${service}\n${text}\n`,
+      keyPrefix: `${service}\n${text}\n`,
       policy: `"${text}";q=${requests};w=${seconds}`,
       isDaily: periodMs >= DAY_MS,
     };

@@ -35,7 +35,7 @@ export class SharedUsage {
     this.#buckets = buckets;
     this.#messages = new UsageMessages(client, {
       add: (use) => this.#add(use),
-      known: (max) => this.#recentUsage(max),
+      recentUsage: (max) => this.#recentUsage(max),
       learn: (use) => this.#learn(use),
     });
   }

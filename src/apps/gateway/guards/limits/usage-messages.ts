@@ -28,7 +28,7 @@ export interface UsageCounts {
   /** Called when another gateway reports additional requests by a caller. */
   add(use: CallerUsage): void;
   /** Lists callers with their total usage across all gateways. */
-  known(max: number): readonly CallerUsage[];
+  recentUsage(max: number): readonly CallerUsage[];
   /** Called with a caller's total usage from before this gateway started. */
   learn(use: CallerUsage): void;
 }
@@ -104,7 +104,7 @@ export class UsageMessages {
     for (const use of usesIn(uses)) this.#counts.add(use);
     if (to === this.#id) for (const use of usesIn(known)) this.#counts.learn(use);
     if (asks !== true) return;
-    const usage = this.#counts.known(CALLERS_MAX);
+    const usage = this.#counts.recentUsage(CALLERS_MAX);
     if (usage.length > 0) void this.#put({ to: from, known: usage }).catch(() => undefined);
   }
 }

@@ -27,7 +27,7 @@ function* validationSteps(value: unknown, options: CheckOptions): Slices<readonl
   const ambiguities = new Ambiguities(issues, value as object);
   const unknownNames = nameErrors(settings, value as object, {
     registered: options.services,
-    doubts: ambiguities,
+    ambiguities,
   });
   yield;
   return [...issues, ...unknownNames, ...(yield* routeErrors(settings, ambiguities))];

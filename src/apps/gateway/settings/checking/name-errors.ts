@@ -15,14 +15,14 @@ export type Definitions = Partial<Record<NamingGroup, object>>;
 export interface KnownNames {
   /** Registered services; undefined if the registry is not known. */
   readonly registered: readonly string[] | undefined;
-  readonly doubts: Ambiguities;
+  readonly ambiguities: Ambiguities;
 }
 
 /** Returns errors for undefined names: policies, issuers and, if the registry is known, services. */
 export function nameErrors(
   settings: GatewaySettings,
   definitions: Definitions,
-  { registered, doubts: ambiguities }: KnownNames,
+  { registered, ambiguities }: KnownNames,
 ): readonly SettingsIssue[] {
   const { routes = [], policies = {} } = settings;
   const policyNames = Object.keys(definitions.policies ?? {});

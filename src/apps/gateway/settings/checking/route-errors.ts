@@ -134,21 +134,21 @@ function* conflictingRoutes(
   const issues: SettingsIssue[] = [];
   for (const [index, route] of routes.entries()) {
     if (ambiguities.affectsRoute(index)) continue;
-    const indexed = { place: index, match: routeMatch(route), version: route.version };
+    const indexed = { index, match: routeMatch(route), version: route.version };
     const key = matchKey(indexed.match);
     const others = known.get(key) ?? [];
     known.set(key, others);
     const equal = others.find((other) => isEqual(indexed, other));
     others.push(indexed);
     if (equal !== undefined)
-      issues.push({ path: ['routes', index], detail: `matches the same requests as routes[${equal.place}]` });
+      issues.push({ path: ['routes', index], detail: `matches the same requests as routes[${equal.index}]` });
     yield;
   }
   return issues;
 }
 
 interface PositionedMatch {
-  readonly place: number;
+  readonly index: number;
   readonly match: RouteMatch;
   readonly version: string | undefined;
 }

@@ -64,7 +64,7 @@ export function splitWrites({ documents, ...shared }: InsertDocuments): readonly
 export function deleteSpan(records: Space, span: DeleteSpan, at: At): Applied<CollectionResult> {
   const collection = readCollection(records, span.collection);
   // The records must not change while they are iterated.
-  const { found: documents, last } = readStep(records, span, collection?.indexes ?? []);
+  const { documents, last } = readStep(records, span, collection?.indexes ?? []);
   const result = { kind: 'deleted', count: documents.length, ...(last !== undefined && { last }) } as const;
   if (collection === undefined || documents.length === 0) return { result, events: [] };
   const account = openAccount(records, collection);
@@ -95,7 +95,7 @@ function readStep(
   records: CountedRecords,
   span: DeleteSpan,
   indexes: readonly IndexDefinition[],
-): { readonly found: readonly DocumentRecord[]; readonly last?: string | undefined } {
+): { readonly documents: readonly DocumentRecord[]; readonly last?: string | undefined } {
   const hasLists = indexes.some(({ each }) => each !== undefined);
   // An index on a list may contain a document several times. The map removes duplicates by the document's text, which
   // is unique because it includes the document's key.
@@ -108,12 +108,12 @@ function readStep(
     bytes += utf8Bytes(text);
     const isFull =
       documents.size === STEP_DOCUMENTS_MAX || work >= STEP_RECORDS_MAX || bytes > PAGE_DOCUMENT_BYTES_MAX;
-    if (isFull && last !== undefined) return { found: [...documents.values()], last };
+    if (isFull && last !== undefined) return { documents: [...documents.values()], last };
     documents.set(hasLists ? text : documents.size, record);
     work += 1 + entryCount(indexes, hasLists ? (JSON.parse(text) as JsonObject) : {});
     last = position;
   }
-  return { found: [...documents.values()] };
+  return { documents: [...documents.values()] };
 }
 
 /** A write changes the record of its collection only for an index that is not ready. */

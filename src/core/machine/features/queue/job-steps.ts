@@ -23,7 +23,7 @@ interface Decision {
   readonly result: QueueResult;
   /** Entry that is added, or that replaces `existing`. */
   readonly step?: StoredStep;
-  readonly known?: StoredStep | undefined;
+  readonly existing?: StoredStep | undefined;
   /** Whether the entry moves to the end, since outcomes of steps are in the order of their completion. */
   readonly isLatest?: boolean;
   readonly changes?: Partial<MessageRecord>;
@@ -57,14 +57,7 @@ export function applyStepCommand(records: Records, command: StepCommand, at: At)
     return { result: { kind: 'waited', step }, events: beginCompensation(records, message, at) };
   }
   const before = getSteps(records, message);
-  const {
-    result,
-    step,
-    known: existing,
-    isLatest,
-    changes,
-    wakeWallMs,
-  } = decide(command, message, before, at);
+  const { result, step, existing, isLatest, changes, wakeWallMs } = decide(command, message, before, at);
   if (step === undefined) return { result, events: [], ...(result.kind === 'refused' && { refused: true }) };
   const steps =
     existing === undefined || isLatest === true
@@ -118,10 +111,10 @@ function record(
   const existing = steps.find((each) => each.name === name && isStep(each));
   const hasGivenUp = steps.some((each) => each.state === 'gave-up');
   if (state === 'undone' && hasGivenUp && existing?.state === 'done')
-    return { result, known: existing, step: { ...existing, state, wallMs } };
+    return { result, existing, step: { ...existing, state, wallMs } };
   if (state === 'undone' || hasGivenUp) return KNOWN;
   if (state === 'retrying' && value === undefined)
-    return existing?.state === 'failed' ? { result, known: existing, step: { ...existing, state } } : KNOWN;
+    return existing?.state === 'failed' ? { result, existing, step: { ...existing, state } } : KNOWN;
   const startedWallMs = tookMs === undefined ? undefined : wallMs - tookMs;
   const details = withoutUndefined({ hasActed, attempts, parents, startedWallMs });
   const step = {
@@ -134,7 +127,7 @@ function record(
   };
   if (!isStep(step)) return steps.some((each) => each.state === state) ? KNOWN : { result, step };
   return existing === undefined || existing.state === 'retrying'
-    ? { result, step, known: existing, isLatest: true }
+    ? { result, step, existing, isLatest: true }
     : KNOWN;
 }
 
@@ -159,7 +152,7 @@ function wait(
   return {
     result: { kind: 'waited', step },
     step,
-    known: existing,
+    existing,
     ...(step.state === 'waiting' && { changes: delayed, wakeWallMs }),
   };
 }
@@ -176,7 +169,7 @@ function signal(
   return {
     result: { kind: 'signalled', isAccepted: true },
     step: { name, state: 'signalled', wallMs, value, ...startOf(existing, at) },
-    known: existing,
+    existing,
     changes: wakes ? { state: 'ready', dueMs: timeMs } : {},
   };
 }

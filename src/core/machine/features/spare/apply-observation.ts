@@ -27,7 +27,7 @@ export interface ObservationContext {
 /** State after a leader's `SpareObservation` is applied, and the action to report to operators, if any. */
 export interface ObservationResult {
   readonly state: SpareState;
-  readonly act?: RecordedAction;
+  readonly action?: RecordedAction;
 }
 
 /** Applies the leader's report of unresponsive voters. */
@@ -39,7 +39,7 @@ export function recordSpareObservation(
   const records = tree.space(SPARES);
   const isHeld = membersInMaintenance(tree, wallMs).size > 0;
   const at = { index, timeMs, isHeld };
-  const { state, act: action } = applyObservation(readSpares(records), body.spares, at);
+  const { state, action } = applyObservation(readSpares(records), body.spares, at);
   writeSpares(records, state);
   if (action !== undefined) addEvent(tree.space(ALERTS), action, wallMs);
 }
@@ -61,7 +61,7 @@ export function applyObservation(
   if (note.end === 'done' && replacement !== undefined) {
     const { former, spare, silentMs } = replacement;
     const reason = reasonOf(silentMs, `spare n${spare} took its place`);
-    return { state: { spares, silent: [] }, act: { name: 'replaced', subject: `n${former}`, reason } };
+    return { state: { spares, silent: [] }, action: { name: 'replaced', subject: `n${former}`, reason } };
   }
   const silent = note.silent.map((each) => silenceOf(state, each, at.timeMs));
   if (replacement === undefined) return decide({ spares, silent }, note.begin, at);
@@ -97,7 +97,7 @@ function decide(
   const reason = reasonOf(silentMs, `spare n${spare.member} would take its place`);
   return {
     state: { ...state, silent: state.silent.map((each) => (each === silence ? reported : each)) },
-    act: { name: 'dry-run', subject: `n${former}`, reason },
+    action: { name: 'dry-run', subject: `n${former}`, reason },
   };
 }
 

@@ -16,7 +16,7 @@ const STEP_RECORDS = 16;
 
 /** The earlier revision at which a range is read. */
 export interface EarlierRevision {
-  readonly past: MvccHistoryReader;
+  readonly history: MvccHistoryReader;
   readonly revision: Revision;
 }
 
@@ -76,7 +76,7 @@ function* addOther(
   earlier: EarlierRevision | undefined,
 ): Steps<number | undefined> {
   const current = fromKvRow(value as KvRow);
-  const record = earlier === undefined ? current : yield* earlier.past.at(key, earlier.revision, current);
+  const record = earlier === undefined ? current : yield* earlier.history.at(key, earlier.revision, current);
   if (record === undefined) return undefined;
   const entry: KvEntry = entryOf(key, record);
   list.add(entry);

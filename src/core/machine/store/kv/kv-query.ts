@@ -67,7 +67,7 @@ function* queryHistory(spaces: ReadSpaces, query: KvQuery, codec: Codec | undefi
         const isComplete = deletedKeys(spaces, query.from, query.to, { limit: 1 }).next().done === true;
         if (stored !== undefined && isComplete)
           return yield* encodedRange({ stored: stored.bind(spaces.space('kv')) }, query, codec, {
-            past: history,
+            history,
             revision,
           });
       }

@@ -39,7 +39,7 @@ interface Vote {
   readonly entry: SkipEntry;
   /** Index of the `hold`. */
   readonly hold: Index;
-  readonly answers: Map<NodeId, VoteResponse>;
+  readonly responses: Map<NodeId, VoteResponse>;
   ticks: number;
   /** Why the entry is released; undefined if it is skipped, or not decided yet. */
   failure?: Failure | undefined;
@@ -72,13 +72,14 @@ export class SkipVote {
         : this.#error(caller, this.#whyNot(index));
     }
     const tooOld =
-      versions.common < SINCE.skippedEntries && versions.refuse('skipping an entry', SINCE.skippedEntries);
+      versions.common < SINCE.skippedEntries &&
+      versions.checkSupported('skipping an entry', SINCE.skippedEntries);
     if (tooOld) return this.#error(caller, tooOld);
     const entry: SkipEntry = { action: 'hold', index, step: stepOf(stall.overrun), call: stall.overrun };
     const hold = this.#propose(entry);
     if (hold === undefined)
       return this.#error(caller, { code: 'TOO_BUSY', message: 'the log accepts no entry now' });
-    this.#vote = { request, term: raft.term, entry, hold, answers: new Map(), ticks: 0 };
+    this.#vote = { request, term: raft.term, entry, hold, responses: new Map(), ticks: 0 };
     return undefined;
   }
 
@@ -116,7 +117,7 @@ export class SkipVote {
       return this.#message(from, { index, step, hold, answer: this.#responseTo(message) });
     const vote = this.#vote;
     const isInVote = vote?.hold === hold && vote.entry.index === index && vote.entry.step === step;
-    if (isInVote && vote.answers.get(from) !== 'applied') vote.answers.set(from, answer);
+    if (isInVote && vote.responses.get(from) !== 'applied') vote.responses.set(from, answer);
     if (answer !== 'applied' || apply.stall?.index !== index || step !== stepOf(apply.stall.overrun))
       return undefined;
     // The sender has applied the entry on which this node is stalled. If this node is the leader, it transfers the
@@ -166,7 +167,7 @@ export class SkipVote {
   }
 
   #decide(vote: Vote): void {
-    const { request, entry, hold, answers: responses, ticks } = vote;
+    const { request, entry, hold, responses, ticks } = vote;
     responses.set(this.#self, this.#responseTo({ ...entry, hold }));
     const withResponse = (response: VoteResponse): readonly NodeId[] =>
       this.#members.filter((id) => (responses.get(id) ?? 'behind') === response);

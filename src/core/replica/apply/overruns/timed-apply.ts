@@ -51,7 +51,7 @@ export interface TimedApplyOptions {
   readonly skips: SkipEntries;
   readonly notes: OverrunNotes;
   readonly codec: Codec;
-  readonly known: (entry: Entry) => LoggedCommand | undefined;
+  readonly loggedAt: (entry: Entry) => LoggedCommand | undefined;
   readonly tickMs: number;
   /** The last entry that this node may have applied before it restarted. */
   readonly lastRestored: Index;
@@ -207,7 +207,7 @@ export class TimedApply {
 
   #next(): LoggedCommand | undefined {
     if (this.#decoded.length === 0) {
-      const { codec, known: loggedAt, state } = this.#options;
+      const { codec, loggedAt, state } = this.#options;
       const commands = readAhead(codec, state.tree, this.#entries, this.#at, loggedAt, READ_AHEAD_ENTRIES);
       state.lookAhead(commands);
       this.#decoded = commands.toReversed();

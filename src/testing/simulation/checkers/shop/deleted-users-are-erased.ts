@@ -11,7 +11,7 @@ export class DeletedUsersAreErased implements ShopRule {
   readonly #owners = new Map<string, number>();
   readonly #deleted = new Set<number>();
 
-  check({ asked: applied, shop }: ShopStep): void {
+  check({ applied, shop }: ShopStep): void {
     if (applied === undefined || applied.result.kind === 'refused') return;
     const { command, result } = applied;
     if (command.kind === 'delete-user') this.#deleted.add(command.userId);

@@ -10,7 +10,7 @@ export class EventsAreLogged implements ShopRule {
   check(step: ShopStep): void {
     if (step.version < SINCE.shopChangeLog) return;
     const delivered = step.events.map(({ kind, key }) => `${kind} ${key}`).join();
-    const noted = step.notes
+    const noted = step.logChanges
       .flatMap(({ after }) => (after === undefined ? [] : (after as LoggedEvents).value))
       .map(([kind, key]) => `${kind} ${key}`)
       .join();

@@ -12,7 +12,7 @@ const AUTOMATIC_EVENT_KINDS: readonly string[] = ['stock-changed', 'cart-deleted
  */
 export class IdempotencyKeysWorkOnce implements ShopRule {
   check(step: ShopStep): void {
-    const { asked: applied, first } = step;
+    const { applied, first } = step;
     if (applied === undefined || first === undefined) return;
     const { command, result } = applied;
     const effect = step.events.find((event) => !isAutomatic(event, step));

@@ -40,7 +40,7 @@ export class MoneyIsConserved implements ShopRule {
   }
 
   /** Records a payment that this entry captured, or reported as failed. Returns the id of its order. */
-  #report({ asked: applied, first }: ShopStep): number | undefined {
+  #report({ applied, first }: ShopStep): number | undefined {
     if (applied === undefined || first !== undefined || applied.result.kind === 'refused') return undefined;
     const { command } = applied;
     if (command.kind !== 'record-payment') return undefined;

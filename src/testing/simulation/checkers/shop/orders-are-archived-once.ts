@@ -30,7 +30,7 @@ export class OrdersAreArchivedOnce implements ShopRule {
 
   /** Returns the entry's command if it adds a file to the archive. */
   #newFile(step: ShopStep): ArchiveCommand | undefined {
-    const { asked: applied, first } = step;
+    const { applied, first } = step;
     if (applied?.command.kind !== 'archive-orders' || first !== undefined) return undefined;
     const { fileId } = applied.command.file;
     const isAccepted = applied.result.kind === 'archived';
@@ -45,7 +45,7 @@ export class OrdersAreArchivedOnce implements ShopRule {
   }
 
   #checkRefusal(step: ShopStep): void {
-    const { asked: applied, first } = step;
+    const { applied, first } = step;
     if (applied === undefined || first !== undefined) return;
     const { command, result } = applied;
     if (!('orderId' in command) || !this.#archived.has(command.orderId)) return;

@@ -11,7 +11,7 @@ type Quantities = ReadonlyMap<number, number>;
  */
 export class OrdersMatchRequests implements ShopRule {
   check(step: ShopStep): void {
-    const { asked: applied, first, shop } = step;
+    const { applied, first, shop } = step;
     if (applied === undefined || first !== undefined) return;
     const { command, result } = applied;
     const requested = wantedBy(step, command);
@@ -70,7 +70,7 @@ function productOf({ products }: ShopContents, line: WantedLine): number {
 }
 
 function checkOutOfStock(step: ShopStep, requested: Quantities): void {
-  const { command } = step.asked ?? {};
+  const { command } = step.applied ?? {};
   const { orders, products } = step.shop;
   const held = command?.kind === 'checkout' ? orders.get(command.orderId)?.state : undefined;
   claimAt(held !== 'created', step, () => 'an order is refused because of the pieces that it holds itself');
@@ -87,7 +87,7 @@ function checkQuantities(step: ShopStep, requested: Quantities, order: Order): v
 }
 
 function checkPrice(step: ShopStep, { orderId, lines, totalMinor, ...order }: Order): void {
-  const { command } = step.asked ?? {};
+  const { command } = step.applied ?? {};
   const cartPrices = command?.kind === 'checkout' ? heldPrices(step, orderId) : undefined;
   let total = (order.shippingMinor ?? 0) + (order.taxMinor ?? 0);
   for (const { productId, quantity } of unitsOf({

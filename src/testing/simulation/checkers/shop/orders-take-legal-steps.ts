@@ -67,7 +67,7 @@ function checkStep(step: ShopStep, { before, after }: Change<Order>): void {
 }
 
 /** Returns the entry's command, if it was accepted and concerns this order. */
-function commandFor({ asked: applied, first }: ShopStep, orderId: number): ShopCommand | undefined {
+function commandFor({ applied, first }: ShopStep, orderId: number): ShopCommand | undefined {
   if (applied?.result.kind !== 'order' || first !== undefined) return undefined;
   return applied.result.order.orderId === orderId ? applied.command : undefined;
 }

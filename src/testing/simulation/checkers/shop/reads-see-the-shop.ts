@@ -6,7 +6,7 @@ type QueryResultOf<Kind> = Extract<ShopQueryResult, { readonly kind: Kind }>;
 
 /** Checks that a read saw the shop as it was at the read's log index. */
 export function checkRead(read: ShopRead, shop: ShopContents): void {
-  const { query, answer: result } = read;
+  const { query, result } = read;
   if (result.kind === 'product') checkProduct(read, shop, result);
   if (result.kind === 'products') checkProducts(read, shop, result);
   if (result.kind === 'orders') checkOrders(read, shop, result);

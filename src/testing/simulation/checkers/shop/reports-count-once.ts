@@ -18,7 +18,7 @@ export class ReportsCountOnce implements ShopRule {
   check(step: ShopStep): void {
     for (const { orderId } of archivedIn(step))
       for (const [name, owner] of this.#owners) if (owner === orderId) this.#owners.delete(name);
-    const { asked: applied, first } = step;
+    const { applied, first } = step;
     if (applied?.command.kind !== 'record-payment') return;
     const { command, result } = applied;
     const { orderId, provider, reference, state, amountMinor, authorisation } = command;

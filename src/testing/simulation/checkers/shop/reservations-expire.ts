@@ -38,7 +38,7 @@ export class ReservationsExpire implements ShopRule {
   }
 
   #reserve(step: ShopStep): void {
-    const { asked: applied, first, timeMs, version, orders } = step;
+    const { applied, first, timeMs, version, orders } = step;
     if (applied === undefined || first !== undefined) return;
     const { command, result } = applied;
     if (result.kind !== 'order' || result.order.state !== 'created') return;

@@ -23,7 +23,7 @@ export class SessionsEnd implements ShopRule {
   readonly #accounts = new Map<number, string>();
 
   check(step: ShopStep): void {
-    const { asked: applied, first, tokens } = step;
+    const { applied, first, tokens } = step;
     for (const { before } of tokens) if (before !== undefined) this.#stored.delete(before[1]);
     for (const { after } of tokens) if (after !== undefined) this.#stored.add(after[1]);
     if (applied !== undefined && applied.result.kind !== 'refused') {
@@ -37,7 +37,7 @@ export class SessionsEnd implements ShopRule {
   }
 
   /** Checks the result of a session lookup by token. */
-  read({ index, query, answer: result, wallMs = 0 }: ShopRead): void {
+  read({ index, query, result, wallMs = 0 }: ShopRead): void {
     if (query.kind !== 'read-session' || result.kind !== 'session') return;
     const known = this.#tokens.get(String(query.tokenHash)) ?? 0;
     const expected = this.#live.has(known) && wallMs < (this.#expiries.get(known) ?? 0) ? known : undefined;
@@ -45,7 +45,7 @@ export class SessionsEnd implements ShopRule {
     claimAt(found === expected, { index }, () => `a read found session ${found}, by the books ${expected}`);
   }
 
-  #apply(step: ShopStep, { command, result }: NonNullable<ShopStep['asked']>): void {
+  #apply(step: ShopStep, { command, result }: NonNullable<ShopStep['applied']>): void {
     const passwordIndex = step.version < SINCE.userAccounts ? 0 : step.index;
     if (result.kind === 'session') this.#expiries.set(result.session.sessionId, result.session.expiresWallMs);
     if (result.kind === 'user') {
@@ -103,7 +103,7 @@ export class SessionsEnd implements ShopRule {
   }
 
   /** Handles a repeated login request, whose new token replaces the session's original token. */
-  #repeat({ command, result }: NonNullable<ShopStep['asked']>): void {
+  #repeat({ command, result }: NonNullable<ShopStep['applied']>): void {
     if (command.kind !== 'start-session' || result.kind !== 'session') return;
     const { sessionId } = result.session;
     for (const [token, id] of this.#tokens) if (id === sessionId) this.#tokens.delete(token);

@@ -38,7 +38,7 @@ export interface ShopStep {
   /** The cluster version in effect for this entry. */
   readonly version: number;
   /** The shop command that took effect in this log entry. Absent if there is none. */
-  readonly asked?: AppliedShopCommand;
+  readonly applied?: AppliedShopCommand;
   /** The original command, if `applied` repeats the idempotency key of an earlier command that took effect. */
   readonly first?: AppliedShopCommand;
   readonly orders: readonly Change<Order>[];
@@ -47,7 +47,7 @@ export interface ShopStep {
   /** User id and session id for each token that was added or removed. */
   readonly tokens: readonly Change<readonly [userId: number, sessionId: number]>[];
   /** Changes to the shop's event log, by revision. */
-  readonly notes: readonly Change<unknown>[];
+  readonly logChanges: readonly Change<unknown>[];
   /** Number of the shop's records that changed. */
   readonly changes: number;
   /** The shop events that watchers receive. */

@@ -49,7 +49,7 @@ export class StockIsConserved implements ShopRule {
     return getOrInsert(this.#heldUnits, productId, () => ({ reserved: 0, sold: 0 }));
   }
 
-  #supply({ asked: applied, first }: ShopStep): void {
+  #supply({ applied, first }: ShopStep): void {
     if (applied === undefined || first !== undefined || applied.result.kind !== 'product') return;
     const { command, result } = applied;
     if (command.kind === 'add-product') this.#supplied.set(result.product.productId, command.stock);

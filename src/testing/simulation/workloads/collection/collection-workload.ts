@@ -59,11 +59,11 @@ type Page = Extract<CollectionQueryResult, { readonly kind: 'page' }>;
 export class CollectionWorkload implements Workload {
   readonly name = 'collections';
   /** Where `check` counts the situations that it finds in the log. */
-  marks: Coverage = new Coverage();
+  coverage: Coverage = new Coverage();
   /** Called when the new deployment has added its indexes. */
   onDeployed: (() => void) | undefined;
   /** Whether the faults have stopped. No backfill begins after that, since it would prove less. */
-  isOver: () => boolean = () => false;
+  isCalm: () => boolean = () => false;
   readonly #old: Deployment = { definition: OLD_DEFINITION, id: undefined };
   readonly #new: Deployment = { definition: NEW_DEFINITION, id: undefined };
   readonly #reads: ViewRead[] = [];
@@ -74,7 +74,7 @@ export class CollectionWorkload implements Workload {
   #sequence = 0;
 
   next(random: Random, submit: Submit): void {
-    if (this.isOver()) return;
+    if (this.isCalm()) return;
     const choice = random.integer(1, 100);
     if (!this.#isAdministering) {
       if (!this.#isImported) return this.#import(random, submit);
@@ -97,8 +97,8 @@ export class CollectionWorkload implements Workload {
     readonly calls: readonly CallRecord[];
     readonly reference: CommittedHistory;
   }): void {
-    checkRacingInserts(calls, reference.tree, this.marks);
-    checkCollectionReads(this.#reads, checkCollectionHistory(reference, this.marks), this.marks);
+    checkRacingInserts(calls, reference.tree, this.coverage);
+    checkCollectionReads(this.#reads, checkCollectionHistory(reference, this.coverage), this.coverage);
   }
 
   #import(random: Random, submit: Submit): void {
@@ -121,7 +121,7 @@ export class CollectionWorkload implements Workload {
       : { ...drawWrite(random, drawId(random)), definition };
     this.#administer(submit, command(body), () => {
       this.#isDeployed = true;
-      if (this.isOver()) return;
+      if (this.isCalm()) return;
       this.onDeployed?.();
       for (let writes = 0; writes < 3; writes++) this.#write(random, submit);
     });
@@ -180,7 +180,7 @@ export class CollectionWorkload implements Workload {
   /** The tickets are then imported again, since backfills need them. */
   #deleteSpan(random: Random, submit: Submit): void {
     submit(command({ kind: 'delete-span', ...random.pick(VIEWS).span }), () => {
-      if (!this.#isAdministering && !this.isOver()) this.#import(random, submit);
+      if (!this.#isAdministering && !this.isCalm()) this.#import(random, submit);
     });
   }
 

@@ -43,8 +43,8 @@ export function withCollections(subject: Subject): Subject {
     },
     drive(world, random) {
       subject.drive?.(world, random.fork());
-      workload.marks = world.marks;
-      workload.isOver = () => world.calmed;
+      workload.coverage = world.coverage;
+      workload.isCalm = () => world.calmed;
       workload.onDeployed = () => injectFault(world, random);
       driveClients(world, workload, random.fork());
       driveLiveQuery(world, random.fork());
@@ -70,13 +70,13 @@ function injectFault(world: World, random: SeededRandom): void {
     if (world.calmed || tickets?.indexes.some(({ state }) => state === 'building') !== true) return;
     const fault = drawFault(random, world.swarm);
     if (fault === undefined) return;
-    world.marks.count('backfill met a fault');
+    world.coverage.count('backfill met a fault');
     world.perform(fault);
   });
 }
 
 function driveLiveQuery(world: World, random: SeededRandom): void {
-  const { marks: coverage, safety } = world;
+  const { coverage, safety } = world;
   const { collection, index, from, to } = OPEN_TICKETS.span;
   const start = `${collection}#${index.name}#`;
   const selection = { machine: COLLECTIONS, key: start + from, to: start + to, prefix: false };

@@ -82,7 +82,7 @@ class DefinedWorkflowWorkload implements Workload {
   }
 
   check({ reference }: FinishedRun): void {
-    checkWorkflowHistory(reference, (situation) => this.#world?.marks.count(situation));
+    checkWorkflowHistory(reference, (situation) => this.#world?.coverage.count(situation));
   }
 
   #repeat(world: World, random: Random, everyMs: number, action: () => unknown): void {

@@ -154,7 +154,7 @@ export class SimulatedDelivery {
     const body = { kind: 'turn', ...this.#receipt, epoch: this.#view.epoch, ...update };
     const command = { kind: 'command', machine: QUEUES, body } as const;
     const onResult = (result: QueueResult | undefined): void => {
-      if (result?.kind !== 'turned') return this.#worker.world.marks.count('turn of a lost run refused');
+      if (result?.kind !== 'turned') return this.#worker.world.coverage.count('turn of a lost run refused');
       if (result.view === undefined) return;
       this.#view = result.view;
       this.#attempts.push(...result.begun);

@@ -14,7 +14,7 @@ import { type Ended, run } from '../../../run-cli.ts';
 async function setUpShop(): Promise<{
   readonly cluster: ScriptedCluster;
   readonly client: Client;
-  readonly folder: string;
+  readonly directory: string;
   readonly product: (...args: string[]) => Promise<Ended>;
 }> {
   const { cluster, client } = await setUp(1);
@@ -23,7 +23,7 @@ async function setUpShop(): Promise<{
   return {
     cluster,
     client,
-    folder: directory,
+    directory,
     product: (...args) => run(['shop', 'product', ...args], { endpoints, cwd: directory }),
   };
 }
@@ -35,7 +35,7 @@ async function productsOf(client: Client): Promise<readonly Product[]> {
 }
 
 test('a product list can be previewed and imported, and a second import changes nothing', async () => {
-  const { client, folder: directory, product } = await setUpShop();
+  const { client, directory, product } = await setUpShop();
   await client.shop.products.add({ name: 'Blue mug', priceMinor: 1250, stock: 40, sku: 'M-1' });
   await client.shop.products.add({ name: 'Old cup', priceMinor: 300, stock: 1 });
   writeFileSync(
@@ -73,7 +73,7 @@ test('a product list can be previewed and imported, and a second import changes 
 });
 
 test('a product list with an error changes nothing', async () => {
-  const { client, folder: directory, product } = await setUpShop();
+  const { client, directory, product } = await setUpShop();
   writeFileSync(join(directory, 'list.csv'), 'sku,name,price\nA,Mug,5\nB,Cup,"1,234"\nC,,2\n');
   const { status, stdout, stderr } = await product('import', 'list.csv', '--yes');
   expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
@@ -89,7 +89,7 @@ error: the list has 2 errors; nothing was imported (LIST_INVALID)
 });
 
 test('a failed import lists the imported lines, and the next import adds the rest', async () => {
-  const { cluster, client, folder: directory, product } = await setUpShop();
+  const { cluster, client, directory, product } = await setUpShop();
   const skus = Array.from({ length: 300 }, (_, at) => `A${at}`);
   writeFileSync(
     join(directory, 'list.csv'),
@@ -154,7 +154,7 @@ test.each([[[]], [['--separator', ';']], [['--separator', 'tab', '--encoding', '
 );
 
 test('an import of an edited list changes only the edited cells, and reports conflicts before it writes', async () => {
-  const { client, folder: directory, product } = await setUpShop();
+  const { client, directory, product } = await setUpShop();
   const { products } = client.shop;
   for (const sku of ['vase', 'bowl']) await products.add({ sku, name: sku, priceMinor: 2000, stock: 1 });
   await product('export', 'list.csv');
@@ -178,7 +178,7 @@ test('an import of an edited list changes only the edited cells, and reports con
 });
 
 test('an export uses the requested encoding, or reports a character that the encoding lacks', async () => {
-  const { client, folder: directory, product } = await setUpShop();
+  const { client, directory, product } = await setUpShop();
   await client.shop.products.add({ name: 'Müller €', priceMinor: 100, stock: 1 });
   expect(await product('export', 'old.csv', '--encoding', 'windows-1252')).toMatchObject({ status: 0 });
   expect(readFileSync(join(directory, 'old.csv'), 'latin1')).toContain('M\xfcller \x80');

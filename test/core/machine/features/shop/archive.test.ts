@@ -15,7 +15,7 @@ class Shop extends ShopStore {
     this.add('mug', 10_000);
   }
 
-  place(keyed: { readonly idempotencyKey?: string } = {}): Order {
+  createOrder(keyed: { readonly idempotencyKey?: string } = {}): Order {
     return this.order({
       kind: 'place-order',
       userId: this.userId,
@@ -36,7 +36,7 @@ class Shop extends ShopStore {
     });
   }
 
-  sell(order: Order = this.place()): Order {
+  sell(order: Order = this.createOrder()): Order {
     return this.order({ kind: 'confirm-order', orderId: this.pay(order).orderId });
   }
 
@@ -59,12 +59,12 @@ test('archiving deletes every record of the orders, records the file, and leaves
   const before = shop.keys();
   const manual = shop.order({
     kind: 'pay-order',
-    orderId: shop.place().orderId,
+    orderId: shop.createOrder().orderId,
     paymentReference: 'Überweisung €',
   });
   const first = shop.order({ kind: 'confirm-order', orderId: manual.orderId });
   const second = shop.sell();
-  const last = shop.order({ kind: 'cancel-order', orderId: shop.place().orderId });
+  const last = shop.order({ kind: 'cancel-order', orderId: shop.createOrder().orderId });
   const file = { sequence: 1, host: 'db1', count: 3, orderIds: { first: first.orderId, last: last.orderId } };
   expect(shop.do(archive('f', first, second, last, last))).toMatchObject({ kind: 'archived', file });
   expect(shop.quantities('mug')).toEqual([9_998, 0, 2]);
@@ -102,9 +102,9 @@ test('an order stays while it is open, or has an open payment or refund', () => 
   const shop = new Shop();
   const unsettled = [
     shop.order({ kind: 'open-cart', userId: shop.userId, lines: [] }),
-    shop.place(),
-    shop.pay(shop.place()),
-    shop.order({ kind: 'cancel-order', orderId: shop.pay(shop.place()).orderId }),
+    shop.createOrder(),
+    shop.pay(shop.createOrder()),
+    shop.order({ kind: 'cancel-order', orderId: shop.pay(shop.createOrder()).orderId }),
     shop.order({ kind: 'refund-order', orderId: shop.sell().orderId, amountMinor: 1, pending: true }),
     shop.pay(shop.sell(), 'authorised'),
   ];
@@ -113,23 +113,23 @@ test('an order stays while it is open, or has an open payment or refund', () => 
 
 test('an archived id is reported as such, and a retry with its idempotency key places no second order', () => {
   const shop = new Shop();
-  const placed = shop.place({ idempotencyKey: 'k' });
+  const placed = shop.createOrder({ idempotencyKey: 'k' });
   const { orderId } = placed;
   shop.do(archive('f', shop.sell(placed)));
-  expect(shop.place({ idempotencyKey: 'k' })).toEqual(placed);
+  expect(shop.createOrder({ idempotencyKey: 'k' })).toEqual(placed);
   expect(shop.quantities('mug')).toEqual([9_999, 0, 1]);
   const archivedIds = { first: orderId, last: orderId };
   expect(shop.find('order', { kind: 'read-order', orderId })).toEqual({ kind: 'order', archivedIds });
   const refund = { kind: 'refund-order', amountMinor: 1 } as const;
   expect(shop.do({ ...refund, orderId })).toMatchObject({ reason: 'unknown-order', archived: true });
   expect(shop.do({ ...refund, orderId: orderId + 1 })).not.toHaveProperty('archived');
-  expect(shop.place().orderId).toBeGreaterThan(orderId);
+  expect(shop.createOrder().orderId).toBeGreaterThan(orderId);
 });
 
 test('the list of files is bounded, and an unlisted file is never declared obsolete', () => {
   const shop = new Shop();
   const commands = Array.from({ length: ARCHIVE_FILES_MAX + 1 }, (_, at) =>
-    archive(`f${at}`, shop.order({ kind: 'cancel-order', orderId: shop.place().orderId })),
+    archive(`f${at}`, shop.order({ kind: 'cancel-order', orderId: shop.createOrder().orderId })),
   );
   for (const command of commands) shop.do(command);
   const { files, totals } = shop.find('archives', { kind: 'list-archives', limit: 1 });

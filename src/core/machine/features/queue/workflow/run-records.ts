@@ -10,7 +10,7 @@ interface CachedRecord {
 interface Scan {
   readonly from: string;
   readonly to: string;
-  readonly found: RecordEntry<unknown> | undefined;
+  readonly entry: RecordEntry<unknown> | undefined;
 }
 
 /**
@@ -49,10 +49,10 @@ export class RunRecords {
     let scan = this.#scans.find((each) => each.from === from && each.to === to);
     if (scan === undefined) {
       const [entry] = this.#records.range(this.#prefix + from, this.#prefix + to, { limit: 1 });
-      scan = { from, to, found: entry && [entry[0].slice(this.#prefix.length), entry[1]] };
+      scan = { from, to, entry: entry && [entry[0].slice(this.#prefix.length), entry[1]] };
       this.#scans.push(scan);
     }
-    return scan.found as RecordEntry<Value> | undefined;
+    return scan.entry as RecordEntry<Value> | undefined;
   }
 
   /** Yields the records whose keys start with `list`, from the key `list + from` on. */
