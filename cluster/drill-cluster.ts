@@ -12,7 +12,7 @@ import { nodeConfig } from '../src/node/config.ts';
 import { loadMachines } from '../src/node/load-machines.ts';
 import { startNode } from '../src/node/node.ts';
 import type { RunningNode } from '../src/node/running-node.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from './temporary-folder.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './temporary-directory.ts';
 import { waitUntil } from './wait-until.ts';
 
 const HOST = '127.0.0.1';

@@ -8,7 +8,7 @@ import type { Subject } from '../../testing/simulation/subject.ts';
 import type { Swarm } from '../../testing/simulation/swarm.ts';
 import type { CommandResult } from '../shared/post-command.ts';
 import type { PlayUpdate, PlayCommand } from './play-protocol.ts';
-import { EventTimeline } from './story.ts';
+import { EventTimeline } from './event-timeline.ts';
 
 export interface InteractiveRunOptions {
   readonly setup: PlaySetup;

@@ -2,7 +2,7 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { tryOr } from '../base/try-or.ts';
 import { systemCode } from '../files/disk-error.ts';
 import { isOpenExclusively } from './files.ts';
-import { type LivenessFile, signalByLivenessFile } from './life-file.ts';
+import { type LivenessFile, signalByLivenessFile } from './liveness-file.ts';
 
 /**
  * Identifies one process by pid and start time. A pid alone is not enough, because the OS reuses pids. The start time

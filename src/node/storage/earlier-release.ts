@@ -5,7 +5,7 @@ import { mkdir, readdir, readFile, realpath, rm, symlink, writeFile } from 'node
 import { join } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
 import { unlessMissing } from '../../lib/files/disk-error.ts';
-import { lockDirectory } from '../../lib/files/folder-lock.ts';
+import { lockDirectory } from '../../lib/files/lock-directory.ts';
 import { identify } from '../../lib/platform/process-identity.ts';
 import { poll, sleep } from '../../lib/process/retry.ts';
 

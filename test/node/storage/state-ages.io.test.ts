@@ -8,7 +8,7 @@ import type { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { sizeOf } from '../../../src/core/records/size-of.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { LevelState } from '../../../src/node/storage/state/level-state.ts';
-import { decodeCheckpoint, type StateCheckpoint } from '../../../src/node/storage/state/state-mark.ts';
+import { decodeCheckpoint, type StateCheckpoint } from '../../../src/node/storage/state/state-checkpoint.ts';
 import { sealValue } from '../../../src/node/storage/state/state-value.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PACKING, recordsOf } from './contract/stored-records.ts';

@@ -12,7 +12,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 import { scriptFlags } from '../../../bench/script-flags.ts';
-import { OVERLAPPED_BACKFILL } from '../../../src/testing/simulation/checkers/collection/backfill-marks.ts';
+import { OVERLAPPED_BACKFILL } from '../../../src/testing/simulation/checkers/collection/backfill-coverage.ts';
 import { COLLECTION_SITUATIONS } from '../../../src/testing/simulation/reports/situations.ts';
 import type { RunResult } from '../../../src/testing/simulation/run.ts';
 import { runCollectionSeed } from './run-collection-seed.ts';

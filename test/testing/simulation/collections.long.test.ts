@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { OVERLAPPED_BACKFILL } from '../../../src/testing/simulation/checkers/collection/backfill-marks.ts';
+import { OVERLAPPED_BACKFILL } from '../../../src/testing/simulation/checkers/collection/backfill-coverage.ts';
 import { runCollectionSeed } from '../../stress/collections/run-collection-seed.ts';
 
 /** `npm run stress -- collections` runs 500. */

@@ -4,7 +4,7 @@ import { NO_CONFIGURATION } from '../../../src/core/raft/configuration.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { DurableEntries } from '../../../src/testing/simulation/disk/durable-entries.ts';
 import { SimulatedDisk } from '../../../src/testing/simulation/disk/simulated-disk.ts';
-import { Coverage } from '../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../src/testing/simulation/reports/coverage.ts';
 import { held, PACKING, recordsOf, StoredRecords } from '../../node/storage/contract/stored-records.ts';
 import { entry } from './properties/synthetic.ts';
 

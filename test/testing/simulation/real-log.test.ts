@@ -4,7 +4,7 @@ import { NO_CONFIGURATION } from '../../../src/core/raft/configuration.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { RealLog } from '../../../src/testing/simulation/disk/real-log.ts';
 import { SimulatedDisk } from '../../../src/testing/simulation/disk/simulated-disk.ts';
-import { Coverage } from '../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../src/testing/simulation/reports/coverage.ts';
 import { PACKING } from '../../node/storage/contract/stored-records.ts';
 import { entry } from './properties/synthetic.ts';
 

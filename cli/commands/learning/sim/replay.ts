@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { EventTimeline } from '../../../../src/apps/play/story.ts';
+import { EventTimeline } from '../../../../src/apps/play/event-timeline.ts';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
 import { failureView } from '../../../../src/testing/simulation/play/play-view.ts';
 import { PlayedRun } from '../../../../src/testing/simulation/play/played-run.ts';

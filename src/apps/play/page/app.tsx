@@ -4,7 +4,7 @@ import type { PlayView } from '../../../testing/simulation/play/play-view.ts';
 import { Brand } from '../../shared/page/brand.tsx';
 import type { PlayGuide } from '../play-protocol.ts';
 import { ClusterControls } from './cluster-controls.tsx';
-import { ScenarioPlayer } from './film.tsx';
+import { ScenarioPlayer } from './scenario-player.tsx';
 import { headlineOf } from './headline.ts';
 import { InvariantStatus, InvariantCheckCard } from './invariant-status.tsx';
 import { LessonStep, Lessons } from './lessons.tsx';

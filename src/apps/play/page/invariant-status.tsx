@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { FailureView, PlayView } from '../../../testing/simulation/play/play-view.ts';
 import type { TimelineEvent } from '../play-protocol.ts';
 import type { Send } from './send-play-command.ts';
-import { TimelineEvents } from './story-lines.tsx';
+import { TimelineEvents } from './timeline-events.tsx';
 
 export interface InvariantStatusProps {
   readonly view: Omit<PlayView, 'deeds'>;

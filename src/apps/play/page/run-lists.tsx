@@ -4,7 +4,7 @@ import type { PlayAction } from '../../../testing/simulation/play/saved-run.ts';
 import type { TimelineEvent } from '../play-protocol.ts';
 import { reasonToWait } from './reason-to-wait.ts';
 import type { Send } from './send-play-command.ts';
-import { TimelineEvents } from './story-lines.tsx';
+import { TimelineEvents } from './timeline-events.tsx';
 
 const CALLS_MAX = 8;
 const ACTIONS_MAX = 100;

@@ -7,7 +7,7 @@ import { hashOfBytes } from '../../../lib/base/hash.ts';
 import { Scratch } from '../../../lib/base/scratch.ts';
 import type { Offloader } from './cold/offloader.ts';
 import type { ValueLocation } from './split-value.ts';
-import type { Tally } from './state-mark.ts';
+import type { Tally } from './state-checkpoint.ts';
 import { readUint32, writeUint32 } from './state-value.ts';
 
 /** Thrown if a database is readable but corrupted: its content differs from what was written. */

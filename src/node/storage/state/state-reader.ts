@@ -13,7 +13,7 @@ import {
   decodeBlock,
   type StateBlock,
 } from './state-block.ts';
-import { decodeCheckpoint, type StateCheckpoint, type Tally } from './state-mark.ts';
+import { decodeCheckpoint, type StateCheckpoint, type Tally } from './state-checkpoint.ts';
 import {
   BLOCK_PREFIX,
   blockNumber,

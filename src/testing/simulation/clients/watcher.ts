@@ -7,7 +7,7 @@ import type { WatchTarget } from '../../../lib/base/key-selection.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { WatchRecord } from '../checkers/watch-events.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import { claim } from '../violation.ts';
 
 export interface WatcherDependencies {

@@ -10,7 +10,7 @@ import { rebaseDamagedLog } from '../../../node/disk/damaged-log.ts';
 import { fit } from '../../../node/disk/restore.ts';
 import type { LogContents, LogDamage, LogPurge } from '../../../node/storage/log-storage.ts';
 import type { DurableLog } from '../properties/property.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import { claim } from '../violation.ts';
 import { DurableEntries } from './durable-entries.ts';
 import type { RealLog } from './real-log.ts';

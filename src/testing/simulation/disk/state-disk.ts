@@ -12,7 +12,7 @@ import type { Random } from '../../../lib/base/random.ts';
 import { Slab } from '../../../lib/base/slab.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import { deepEqual, holdsBytes } from '../deep-equal.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import { claim } from '../violation.ts';
 import type { SimulatedValues } from './simulated-values.ts';
 

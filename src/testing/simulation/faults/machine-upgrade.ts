@@ -9,7 +9,7 @@ import type { EventQueue } from '../event-queue.ts';
 import { isStoreFull } from '../monitors/full-store.ts';
 import type { Safety } from '../monitors/safety.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import type { Swarm } from '../swarm.ts';
 import { validationError } from '../typed-calls.ts';
 import { claim } from '../violation.ts';

@@ -13,7 +13,7 @@ import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { shuffled } from '../../../lib/base/shuffled.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import type { MemberAction } from './actions.ts';
 
 export interface MemberNemesisDependencies {

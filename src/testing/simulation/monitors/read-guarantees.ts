@@ -5,7 +5,7 @@ import type { SimulatedCall, CallRecord } from '../calls.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { NodeClock } from '../nodes/node-clock.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import type { Swarm } from '../swarm.ts';
 import { claim } from '../violation.ts';
 

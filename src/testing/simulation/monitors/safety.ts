@@ -39,7 +39,7 @@ import { checkReplicasEqual } from '../properties/replicas-equal.ts';
 import { StateFollowsLog } from '../properties/state-follows-log.ts';
 import { StateMachineSafety } from '../properties/state-machine-safety.ts';
 import { TransferTargetIsCaughtUp } from '../properties/transfer-target-is-caught-up.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import { claim } from '../violation.ts';
 import { QuietTurns } from './quiet-turns.ts';
 import { Reference } from './reference.ts';

@@ -6,7 +6,7 @@ import type { Message } from '../../../core/raft/message.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
 import type { Input } from '../../../core/replica/shared/input.ts';
 import { linkInTerm, type TurnView } from '../properties/property.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import { claim } from '../violation.ts';
 
 const NAME = 'spares wait';

@@ -7,7 +7,7 @@ import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../../wire/peer-codec.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { withDamage } from '../faults/snapshot-damage.ts';
-import type { Coverage } from '../reports/coverage-marks.ts';
+import type { Coverage } from '../reports/coverage.ts';
 import { type NetworkSwarm, RELIABLE_NETWORK } from '../swarm.ts';
 import { DistantLinks } from './distant-links.ts';
 

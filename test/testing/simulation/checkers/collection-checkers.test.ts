@@ -12,7 +12,7 @@ import {
 } from '../../../../src/testing/simulation/checkers/collection/collection-reads.ts';
 import { checkIndexRecords } from '../../../../src/testing/simulation/checkers/collection/index-records.ts';
 import { checkRacingInserts } from '../../../../src/testing/simulation/checkers/collection/racing-inserts.ts';
-import { Coverage } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../../src/testing/simulation/reports/coverage.ts';
 import {
   ACCOUNTS,
   ACCOUNTS_DEFINITION,

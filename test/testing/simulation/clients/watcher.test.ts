@@ -3,7 +3,7 @@ import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { Watcher } from '../../../../src/testing/simulation/clients/watcher.ts';
 import { EventQueue } from '../../../../src/testing/simulation/event-queue.ts';
-import { Coverage } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../../src/testing/simulation/reports/coverage.ts';
 
 /** Returns the kinds of input that a watcher sends to the only node within a minute. */
 function sentInputKinds(seed: number, isCalm: boolean): readonly Input['kind'][] {

@@ -8,7 +8,7 @@ import {
 import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { SpareReplacementChecker } from '../../../../src/testing/simulation/monitors/spare-replacement-checker.ts';
-import { Coverage } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../../src/testing/simulation/reports/coverage.ts';
 import { raft, turn, write } from '../properties/synthetic.ts';
 
 const member = (id: NodeId): { id: NodeId; address: string; incarnation: string } => ({

@@ -9,7 +9,7 @@ import {
   type SimulatedNodeDependencies,
   SimulatedNode,
 } from '../../../../src/testing/simulation/nodes/simulated-node.ts';
-import { Coverage } from '../../../../src/testing/simulation/reports/coverage-marks.ts';
+import { Coverage } from '../../../../src/testing/simulation/reports/coverage.ts';
 import { drawSwarm } from '../../../../src/testing/simulation/swarm.ts';
 
 test('input that arrives while a node delivers its output is handled in the next turn', () => {

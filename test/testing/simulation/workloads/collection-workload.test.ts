@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createRoot } from '../../../../src/core/machine/root/root.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
-import { OVERLAPPED_BACKFILL } from '../../../../src/testing/simulation/checkers/collection/backfill-marks.ts';
+import { OVERLAPPED_BACKFILL } from '../../../../src/testing/simulation/checkers/collection/backfill-coverage.ts';
 import { CollectionWorkload } from '../../../../src/testing/simulation/workloads/collection/collection-workload.ts';
 import { PlainLog } from '../checkers/plain-log.ts';
 

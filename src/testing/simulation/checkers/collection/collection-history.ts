@@ -12,11 +12,11 @@ import type { Index } from '../../../../lib/base/flavor.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
 import { deepEqual } from '../../deep-equal.ts';
 import type { CommittedHistory, ReferenceEntry } from '../../monitors/reference.ts';
-import type { Coverage } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage.ts';
 import { claim, toText } from '../../violation.ts';
 import { TICKET_KEYS } from '../../workloads/collection/tickets.ts';
 import { claimResult } from '../claim-result.ts';
-import { BackfillMarks } from './backfill-marks.ts';
+import { BackfillCoverage } from './backfill-coverage.ts';
 import {
   CollectionModel,
   findView,
@@ -45,7 +45,7 @@ export function checkCollectionHistory(
 ): ModelHistory {
   const history: [Index, CollectionModel][] = [];
   const records = new RecordTree().space(COLLECTIONS);
-  const backfills = new BackfillMarks(coverage);
+  const backfills = new BackfillCoverage(coverage);
   let model = new CollectionModel();
   let stored: readonly StoredCollection[] = [];
   for (const entry of reference.entries.values()) {

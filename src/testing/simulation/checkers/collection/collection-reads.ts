@@ -6,7 +6,7 @@ import type {
 import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
 import { deepEqual } from '../../deep-equal.ts';
-import type { Coverage } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage.ts';
 import { claim, toText } from '../../violation.ts';
 import { OPEN_TICKETS, type Ticket, TICKETS, type View } from '../../workloads/collection/tickets.ts';
 import { checkWatch, type WatchRecord } from '../watch-events.ts';

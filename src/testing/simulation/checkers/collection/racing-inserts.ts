@@ -11,7 +11,7 @@ import type {
 import { prefixEnd, type ReadRecords } from '../../../../core/records/records.ts';
 import type { CallRecord } from '../../calls.ts';
 import { machineRecords } from '../../machine-records.ts';
-import type { Coverage } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage.ts';
 import { claim } from '../../violation.ts';
 import { ACCOUNTS, type Ticket } from '../../workloads/collection/tickets.ts';
 

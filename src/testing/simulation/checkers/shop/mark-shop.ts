@@ -1,6 +1,6 @@
 import type { Order } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
-import type { Coverage } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage.ts';
 
 /** Updates the coverage counters for the situations that appear in the shop's events. */
 export function markShop(coverage: Coverage, events: readonly StoreEvent[]): void {

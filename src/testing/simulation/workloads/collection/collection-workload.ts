@@ -20,7 +20,7 @@ import { checkCollectionHistory } from '../../checkers/collection/collection-his
 import { checkCollectionReads, type ViewRead } from '../../checkers/collection/collection-reads.ts';
 import { checkRacingInserts } from '../../checkers/collection/racing-inserts.ts';
 import type { CommittedHistory } from '../../monitors/reference.ts';
-import { Coverage } from '../../reports/coverage-marks.ts';
+import { Coverage } from '../../reports/coverage.ts';
 import { awkwardJsonText, awkwardValue } from '../awkward-text.ts';
 import { drawReadKind, type Submit, type Workload } from '../workload.ts';
 import {

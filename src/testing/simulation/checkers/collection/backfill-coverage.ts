@@ -1,6 +1,6 @@
 import { decodeKey } from '../../../../core/machine/features/collection/index-keys.ts';
 import type { ReferenceEntry } from '../../monitors/reference.ts';
-import type { Coverage } from '../../reports/coverage-marks.ts';
+import type { Coverage } from '../../reports/coverage.ts';
 import { TICKETS } from '../../workloads/collection/tickets.ts';
 import type { CollectionModel } from './collection-model.ts';
 import type { StoredCollection } from './index-records.ts';
@@ -16,7 +16,7 @@ interface Backfill {
 }
 
 /** Counts what happens during the backfills of the tickets. It follows one index at a time. */
-export class BackfillMarks {
+export class BackfillCoverage {
   readonly #coverage: Coverage;
   #backfill: Backfill | undefined;
 
