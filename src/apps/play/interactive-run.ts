@@ -7,8 +7,8 @@ import { type Frame, scenarioFrames, isScenario } from '../../testing/simulation
 import type { Subject } from '../../testing/simulation/subject.ts';
 import type { Swarm } from '../../testing/simulation/swarm.ts';
 import type { CommandResult } from '../shared/post-command.ts';
-import type { PlayUpdate, PlayCommand } from './play-protocol.ts';
 import { EventTimeline } from './event-timeline.ts';
+import type { PlayUpdate, PlayCommand } from './play-protocol.ts';
 
 export interface InteractiveRunOptions {
   readonly setup: PlaySetup;

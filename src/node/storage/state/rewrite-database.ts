@@ -1,8 +1,8 @@
 import type { RecordChanges } from '../../../core/records/records.ts';
 import { assert } from '../../../lib/base/assert.ts';
+import { EMPTY_CHECKPOINT, FIRST_BLOCK, type StateCheckpoint } from './state-checkpoint.ts';
 import type { StateDatabase } from './state-database.ts';
 import type { StateDirectory } from './state-directory.ts';
-import { EMPTY_CHECKPOINT, FIRST_BLOCK, type StateCheckpoint } from './state-checkpoint.ts';
 
 /** A database that will replace the current one. */
 export interface NextDatabase {
