@@ -6,8 +6,6 @@ import type {
   CertificateStatus,
   Revocation,
 } from '../../core/machine/store/auth/auth-types.ts';
-import { binaryText, textKey } from '../../lib/base/binary-string.ts';
-import { holderFingerprint, isIssuedBefore } from '../../lib/base/certificate-revocation.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { clearInterval, setInterval } from '../../lib/process/node-globals.ts';
 import { type PresentedCertificate, REVOKED, UNCHECKED } from '../../lib/tls/presented-certificate.ts';
@@ -16,6 +14,7 @@ import { isDeniedByNode } from '../connections/refused-client.ts';
 import { expectKind } from '../machine-client.ts';
 import type { ReadOptions } from '../options.ts';
 import { followAccessChanges } from './follow-access-changes.ts';
+import { RevocationList } from './revocation-list.ts';
 
 /** Interval in ms between checks of the open connections. Only a new certificate or a change causes a query. */
 const CHECK_INTERVAL_MS = 500;
@@ -32,6 +31,18 @@ interface TrackedCertificate {
   isDue: boolean;
   /** Whether a leader has responded to the last query. Otherwise the list of revocations counts too. */
   isCurrent?: boolean;
+}
+
+/** Everything on which the decision about a certificate depends. */
+interface RevocationEvidence {
+  /** Undefined until the cluster has reported it. */
+  readonly status: CertificateStatus | undefined;
+  /** Whether a leader has responded to the last query for the status. */
+  readonly isCurrent: boolean;
+  /** Whether the server's list of revocations covers the certificate. */
+  readonly isListed: boolean;
+  /** Whether the cluster refuses the server's own credentials. */
+  readonly isDenied: boolean;
 }
 
 export interface RevocationOptions {
@@ -52,6 +63,7 @@ export class CertificateRevocations {
   readonly #client: Client;
   readonly #options: RevocationOptions;
   readonly #closed = new AbortController();
+  readonly #list: RevocationList;
   readonly #certificates = new Map<string, TrackedCertificate>();
   readonly #bySocket = new WeakMap<Socket, TrackedCertificate>();
   /** Connections whose first check is over, so that the server may have accepted requests on them. */
@@ -65,14 +77,11 @@ export class CertificateRevocations {
   #nextCheck: Promise<void> | undefined;
   #isStoreAvailable = true;
   #isDenied = false;
-  /** Times of revocations by `holderFingerprint`; undefined until they are read. */
-  #list: ReadonlyMap<string, number> | undefined;
-  #isListDue = false;
-  #isListLoading = false;
 
   constructor(client: Client, options: RevocationOptions) {
     this.#client = client;
     this.#options = options;
+    this.#list = new RevocationList(client, { signal: this.#closed.signal, onList: options.onList });
   }
 
   /** Begins to follow the revocations, unless it already does. */
@@ -81,13 +90,12 @@ export class CertificateRevocations {
     this.#timer = setInterval(() => void this.#scheduleCheck(), CHECK_INTERVAL_MS).unref();
     void followAccessChanges(this.#client, this.#closed.signal, {
       onDenied: (message) => this.#deny(message),
-      onState: ({ hasChanged, changedRevision }) => {
+      onState: (state) => {
         this.#isDenied = false;
         this.#isStoreAvailable = true;
         for (const tracked of this.#certificates.values())
-          tracked.isDue ||= hasChanged || tracked.isCurrent === false;
-        this.#isListDue ||= hasChanged && changedRevision !== undefined;
-        if (this.#isListDue && !this.#isListLoading) void this.#loadList();
+          tracked.isDue ||= state.hasChanged || tracked.isCurrent === false;
+        this.#list.refresh(state);
         void this.#scheduleCheck();
       },
     });
@@ -95,7 +103,7 @@ export class CertificateRevocations {
 
   /** Uses a saved list of revocations, until the cluster has sent one. */
   restore(revocations: readonly Revocation[]): void {
-    this.#list ??= new Map(revocations);
+    this.#list.restore(revocations);
   }
 
   /** Tracks a connection until it closes. Resolves when its certificate has been checked, if possible. Never rejects. */
@@ -191,14 +199,13 @@ export class CertificateRevocations {
     }
   }
 
-  #refusalOf({ claims, status, isCurrent }: TrackedCertificate): PresentedCertificate['refusal'] {
-    if (status?.isRevoked === true || (!isCurrent && this.#isListed(claims))) return REVOKED;
-    return this.#isDenied ? UNCHECKED : undefined;
-  }
-
-  #isListed({ user, subjectHash, madeMs }: CertificateClaims): boolean {
-    const holder = user === undefined ? binaryText(subjectHash, 0, subjectHash.length) : textKey(user);
-    return isIssuedBefore(madeMs, this.#list?.get(holderFingerprint(holder)));
+  #refusalOf({ claims, status, isCurrent = false }: TrackedCertificate): PresentedCertificate['refusal'] {
+    return decideRefusal({
+      status,
+      isCurrent,
+      isListed: this.#list.covers(claims),
+      isDenied: this.#isDenied,
+    });
   }
 
   #deny(message: string): void {
@@ -207,28 +214,6 @@ export class CertificateRevocations {
         `all client certificates are refused, since this server may not check them: ${message}`,
       );
     this.#isDenied = true;
-  }
-
-  async #loadList(): Promise<void> {
-    this.#isListDue = false;
-    this.#isListLoading = true;
-    try {
-      let all: readonly Revocation[] = [];
-      for (let hasMore = true; hasMore;) {
-        const query = { kind: 'revocations', skip: all.length } as const;
-        const { result } = await this.#client
-          .machine(AUTH_REQUESTS)
-          .query(query, { signal: this.#closed.signal });
-        const { revocations, more } = expectKind(result, 'revocations');
-        all = all.concat(revocations);
-        hasMore = more;
-      }
-      this.#list = new Map(all);
-      await this.#options.onList?.(all);
-    } catch {
-      this.#isListDue = true;
-    }
-    this.#isListLoading = false;
   }
 
   /** Returns undefined if the cluster is unavailable. */
@@ -250,6 +235,20 @@ export class CertificateRevocations {
     }
     return undefined;
   }
+}
+
+/** Returns why a certificate is refused; undefined if it is accepted, which is also the default during an outage. */
+function decideRefusal({
+  status,
+  isCurrent,
+  isListed,
+  isDenied,
+}: RevocationEvidence): PresentedCertificate['refusal'] {
+  if (status?.isRevoked === true) return REVOKED;
+  // A leader's response overrules the list, which may be an old copy from the server's disk.
+  if (isListed && !isCurrent) return REVOKED;
+  // A server that the cluster refuses learns of no revocation, so it would accept a revoked certificate for ever.
+  return isDenied ? UNCHECKED : undefined;
 }
 
 function isPossibleName(name: string | undefined): name is string {
