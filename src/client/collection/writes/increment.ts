@@ -143,7 +143,6 @@ export async function sendIncrement(
     if (document === undefined) return undefined;
     const resend = (next: IncrementSteps): Promise<number | undefined> => {
       const read = forKey(key, () => defined.shape.read(JSON.parse(document)));
-      forKey(key, () => summandAt(defined.name, read, field)); // Refuses a path through a list or a scalar.
       const initial = command.initial ?? defined.shape.startOf(read, field.split('.'));
       return sendIncrement(channel, { ...command, initial }, creation, next);
     };
