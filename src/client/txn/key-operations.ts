@@ -1,5 +1,6 @@
 import type { TxnRequestOperation } from '../../core/machine/root/txn/txn-requests.ts';
 import { prefixEnd } from '../../core/records/records.ts';
+import { rangeContains } from '../../lib/base/range-contains.ts';
 
 interface Range {
   readonly from: string;
@@ -26,17 +27,14 @@ export class KeyOperations {
   }
 
   has(key: string): boolean {
-    return this.#keys.has(key) || this.#ranges.some((range) => contains(range, key));
+    return this.#keys.has(key) || this.#ranges.some((range) => rangeContains(range, key));
   }
 
   /** Whether an operation may write a key of the range. */
   overlaps(range: Range): boolean {
-    if (this.#ranges.some((each) => contains(each, range.from) || contains(range, each.from))) return true;
-    for (const key of this.#keys) if (contains(range, key)) return true;
+    if (this.#ranges.some((each) => rangeContains(each, range.from) || rangeContains(range, each.from)))
+      return true;
+    for (const key of this.#keys) if (rangeContains(range, key)) return true;
     return false;
   }
-}
-
-function contains({ from, to }: Range, key: string): boolean {
-  return key >= from && (to === undefined || key < to);
 }

@@ -8,6 +8,7 @@ import type {
   DocumentsComparison,
 } from '../../core/machine/features/collection/collection-types.ts';
 import { encodeKey, rangesOf } from '../../core/machine/features/collection/index-keys.ts';
+import { rangeContains } from '../../lib/base/range-contains.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { Transaction } from '../txn/transact.ts';
 
@@ -55,12 +56,9 @@ export class Contention {
 
 function covers(read: Partial<DocumentsComparison & Write>, { collection, key }: Write): boolean {
   if (read.collection !== collection || key === undefined) return false;
-  if (collection === undefined) return read.key === undefined ? isWithin(read, `${key}`) : read.key === key;
+  if (collection === undefined)
+    return read.key === undefined ? rangeContains(read, `${key}`) : read.key === key;
   // A write does not show which entries of a secondary index it changes, so any write to the collection counts.
   if (read.index?.name !== '') return true;
-  return rangesOf(read as DocumentsComparison).some((range) => isWithin(range, encodeKey(key)));
-}
-
-function isWithin({ from = '', to }: { readonly from?: string; readonly to?: string }, key: string): boolean {
-  return key >= from && (to === undefined || key < to);
+  return rangesOf(read as DocumentsComparison).some((range) => rangeContains(range, encodeKey(key)));
 }
