@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { expectOk as requireAccepted } from '../../../../src/client/access/request-node.ts';
 import { AbortScope } from '../../../../src/lib/process/abort-scope.ts';
 import { eitherSignal } from '../../../../src/lib/process/either-signal.ts';
+import { firstFulfilled } from '../../../../src/lib/process/first-fulfilled.ts';
 import { accepted } from '../../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { parseTime, timeOption } from '../../../input/parsers.ts';
@@ -66,9 +67,5 @@ async function authorityOf({ client, call }: CliContext): Promise<string> {
     const response = await client.requestNode(endpoint, { method: 'GET', path: '/certificate', signal });
     return (JSON.parse(await text(await requireAccepted(response))) as { readonly ca: string }).ca;
   };
-  try {
-    return await Promise.any(client.endpoints.map(ask));
-  } catch (error) {
-    throw error instanceof AggregateError ? error.errors[0] : error;
-  }
+  return await firstFulfilled(client.endpoints.map(ask));
 }
