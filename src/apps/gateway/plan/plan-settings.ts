@@ -181,8 +181,31 @@ export interface FieldChange {
   readonly detail: string;
 }
 
-const GROUPS = ['services', 'issuers', 'consumers'] as const;
-const SINGLE = ['trustedProxies', 'proxyProtocol', 'maxTransfers', 'sharedKey'] as const;
+/** A field's name, such as `https.hsts`, and its value as text. */
+type Field = readonly [name: string, text: string];
+type Flatten = (name: string, value: never) => readonly Field[];
+
+/**
+ * How a plan shows the change of each setting: as fields, in this order, or in another part of the plan. The compiler
+ * requires a row for each new setting, which would otherwise go live without appearing in the plan.
+ */
+const SETTINGS_IN_PLAN = {
+  routes: 'shown as routes',
+  policies: 'shown as routes',
+  maintenance: 'shown as routes',
+  samples: 'shown as failed samples',
+  services: flattenGroup,
+  issuers: flattenGroup,
+  consumers: flattenGroup,
+  errorPages: flattenPages,
+  https: flattenObject,
+  trustedProxies: flattenValue,
+  proxyProtocol: flattenValue,
+  maxTransfers: flattenValue,
+  sharedKey: flattenValue,
+  // `shop: false` is shown as removed routes.
+  shop: (name, isForced: boolean) => (isForced ? flattenValue(name, isForced) : []),
+} satisfies Record<keyof GatewaySettings, Flatten | 'shown as routes' | 'shown as failed samples'>;
 
 /** Diffs two configurations for services, issuers, consumers, trusted proxies and HTTPS. */
 export function fieldChanges(live: GatewaySettings, draft: GatewaySettings): readonly FieldChange[] {
@@ -200,19 +223,28 @@ export function fieldChanges(live: GatewaySettings, draft: GatewaySettings): rea
 
 /** Flattens the settings outside the routes into a map from field name, such as `https.hsts`, to its value as text. */
 function fieldsOf(settings: GatewaySettings): ReadonlyMap<string, string> {
-  const fields = new Map<string, string>();
-  for (const group of GROUPS)
-    for (const [name, entry] of Object.entries(settings[group] ?? {}))
-      for (const [field, value] of Object.entries(entry))
-        fields.set(`${group}.${name}.${field}`, textOf(value));
-  for (const [status, page] of Object.entries(settings.errorPages ?? {}))
-    fields.set(`errorPages.${status}`, describePage(page));
-  for (const [field, value] of Object.entries(settings.https ?? {}))
-    fields.set(`https.${field}`, textOf(value));
-  for (const name of SINGLE) if (settings[name] !== undefined) fields.set(name, textOf(settings[name]));
-  // `shop: false` already appears as removed routes.
-  if (settings.shop === true) fields.set('shop', 'true');
-  return fields;
+  return new Map(
+    Object.entries(SETTINGS_IN_PLAN).flatMap(([name, flatten]) => {
+      const value = settings[name as keyof GatewaySettings];
+      return typeof flatten === 'string' || value === undefined ? [] : flatten(name, value as never);
+    }),
+  );
+}
+
+function flattenGroup(name: string, group: Readonly<Record<string, object>>): readonly Field[] {
+  return Object.entries(group).flatMap(([member, object]) => flattenObject(`${name}.${member}`, object));
+}
+
+function flattenObject(name: string, object: object): readonly Field[] {
+  return Object.entries(object).flatMap(([field, value]) => flattenValue(`${name}.${field}`, value));
+}
+
+function flattenPages(name: string, pages: Readonly<Record<string, string>>): readonly Field[] {
+  return Object.entries(pages).map(([status, page]) => [`${name}.${status}`, describePage(page)]);
+}
+
+function flattenValue(name: string, value: unknown): readonly Field[] {
+  return [[name, textOf(value)]];
 }
 
 function textOf(value: unknown): string {

@@ -86,6 +86,39 @@ test('a plan shows `shop: true`, which changes no route but overrides guarded on
   expect(planSettings({}, { shop: false }, []).fields).toEqual([]);
 });
 
+/** A change of each setting of `LIVE`, and what the plan then names. The compiler requires a row for a new setting. */
+const SETTING_CHANGES: {
+  readonly [Name in keyof GatewaySettings]-?: readonly [value: GatewaySettings[Name], ...shown: string[]];
+} = {
+  routes: [LIVE.routes?.slice(1), 'route /a/*'],
+  policies: [{ customer: { auth: 'session' } }, 'route /b/*'],
+  maintenance: [true, 'route /a/*', 'route /b/*', 'route /c/*'],
+  services: [{ a: { sticky: true } }, 'field services.a.sticky'],
+  issuers: [
+    { id: { issuer: 'https://id.example', audience: 'shop' } },
+    'field issuers.id.issuer',
+    'field issuers.id.audience',
+  ],
+  consumers: [{ app: { key: 'env:APP_KEY' } }, 'field consumers.app.key'],
+  errorPages: [{ 404: '<p>Not found' }, 'field errorPages.404'],
+  https: [{ hsts: '1d' }, 'field https.hsts'],
+  trustedProxies: [['10.0.0.0/8'], 'field trustedProxies'],
+  proxyProtocol: [['10.0.0.0/8'], 'field proxyProtocol'],
+  maxTransfers: [10, 'field maxTransfers'],
+  sharedKey: [false, 'field sharedKey'],
+  shop: [true, 'field shop'],
+  samples: [[{ request: 'GET /a/1', reaches: 'b' }], 'sample GET /a/1'],
+};
+
+test.each(Object.entries(SETTING_CHANGES))('a plan shows a change of %s', (name, [value, ...shown]) => {
+  const { changes, fields, failedSamples, builtIn } = planSettings(LIVE, { ...LIVE, [name]: value }, []);
+  expect([
+    ...changes.filter(({ route }) => !builtIn.includes(route)).map(({ route }) => `route ${route}`),
+    ...fields.map(({ field }) => `field ${field}`),
+    ...failedSamples.map(({ request }) => `sample ${request}`),
+  ]).toEqual(shown);
+});
+
 test('a plan and an explanation report redirect loops', () => {
   const draft: GatewaySettings = {
     routes: [
