@@ -2,7 +2,15 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { defineCollection, defineJob, defineWorkflow, field, op, StoreError } from '../../../src/index.ts';
+import {
+  defineCollection,
+  defineJob,
+  defineMigration,
+  defineWorkflow,
+  field,
+  op,
+  StoreError,
+} from '../../../src/index.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 
@@ -22,6 +30,28 @@ test('watch(key) watches that key alone, with the options that follow', async ()
   expect((await replayed.next()).value?.text()).toBe('hi');
   expect((await untyped.next()).value?.key).toBe('greeting');
   expect((await client.watch('greeting', { withState: true }).next()).value?.text()).toBe('hello');
+});
+
+test.each([false, null, 0, ''])(
+  'migrate() takes onProgress: %j for an absent callback',
+  async (onProgress) => {
+    await using client = memoryStore({ time: 'virtual' });
+    const options: object = { onProgress };
+    expect(await client.migrate([], options)).toEqual([]);
+    const collection = defineCollection('mails', { schema: fields, key: 'to' });
+    await client.collection(collection).insert({ to: 'ann' });
+    const migration = defineMigration('001-same', { collection, change: (mail) => mail });
+    expect(await client.migrate([migration], options)).toMatchObject([{ state: 'applied' }]);
+  },
+);
+
+test('migrate() refuses any other onProgress that is no function', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const options: object = { onProgress: true };
+  await expect(client.migrate([], options)).rejects.toMatchObject({
+    code: 'BAD_REQUEST',
+    message: 'the option onProgress must be a function, not a boolean',
+  });
 });
 
 test('watch(key) takes an undefined bound for an absent one', async () => {
