@@ -66,12 +66,12 @@ export class CertificateRevocations {
   readonly #list: RevocationList;
   readonly #certificates = new Map<string, TrackedCertificate>();
   readonly #bySocket = new WeakMap<Socket, TrackedCertificate>();
-  /** Connections whose first check is over, so that the server may have accepted requests on them. */
+  /** Connections whose first check is complete, so that the server may have accepted requests on them. */
   readonly #admitted = new WeakSet<Socket>();
   /** The user for whom each connection has made calls. */
   readonly #users = new WeakMap<Socket, string>();
   #timer: NodeJS.Timeout | undefined;
-  /** The check that ends last. */
+  /** The check that was scheduled last. The next one waits for it, or an older response could replace a newer one. */
   #lastCheck: Promise<void> = Promise.resolve();
   /** The check that has not started yet. All connections that open meanwhile share it. */
   #nextCheck: Promise<void> | undefined;
@@ -132,7 +132,7 @@ export class CertificateRevocations {
     return this.#bySocket.get(socket)?.status;
   }
 
-  /** Returns the user of a connection's certificate, and closes the connection once that has another user, or none. */
+  /** Returns the user of a connection's certificate, and closes the connection once the certificate has another user, or none. */
   bindUser(socket: Socket): string | undefined {
     const user = this.statusOf(socket)?.user;
     if (user !== undefined && !this.#users.has(socket)) this.#users.set(socket, user);
@@ -170,20 +170,21 @@ export class CertificateRevocations {
     const all = [...this.#certificates];
     const unused = all.filter(([, { connections }]) => connections.size === 0);
     for (const [key] of unused.slice(0, -REMEMBERED_MAX)) this.#certificates.delete(key);
-    // While the cluster refuses this server, only the poll asks it again.
+    // While the cluster refuses this server, only the access poll retries, or each check would add refused queries.
     const due = this.#isDenied ? [] : [...this.#certificates.values()].filter(({ isDue }) => isDue);
     for (let at = 0; at < due.length && !this.#closed.signal.aborted; at += PAGE_MAX) {
       const page = due.slice(at, at + PAGE_MAX);
       for (const tracked of page) tracked.isDue = false;
-      const read = await this.#readStatuses(page.map(({ claims }) => claims));
-      this.#isStoreAvailable = read !== undefined;
+      const response = await this.#readStatuses(page.map(({ claims }) => claims));
+      this.#isStoreAvailable = response !== undefined;
       for (const [index, tracked] of page.entries()) {
-        const known = tracked.status;
-        const status = read?.statuses[index];
-        tracked.isCurrent = read?.isCurrent === true;
-        tracked.isDue ||= read === undefined;
-        // A stale read must not undo what a leader has reported.
-        if (tracked.isCurrent || known === undefined || status?.isRevoked === true) tracked.status = status;
+        const previousStatus = tracked.status;
+        const status = response?.statuses[index];
+        tracked.isCurrent = response?.isCurrent === true;
+        tracked.isDue ||= response === undefined;
+        // A stale read may only set a first status or revoke, or a lagging node could undo a leader's revocation.
+        if (tracked.isCurrent || previousStatus === undefined || status?.isRevoked === true)
+          tracked.status = status;
       }
     }
     for (const tracked of this.#certificates.values()) this.#apply(tracked);
@@ -193,7 +194,7 @@ export class CertificateRevocations {
     for (const [socket, presented] of tracked.connections) {
       const wasRefused = presented.refusal !== undefined;
       presented.refusal = this.#refusalOf(tracked);
-      // A connection that opened with a revoked certificate is left to the server, which can respond with the reason.
+      // A connection that opened with a revoked certificate stays open, or the server could not respond with the reason.
       if (presented.problem !== undefined && !wasRefused && this.#admitted.has(socket)) socket.destroy();
       if (this.#users.has(socket) && this.#users.get(socket) !== tracked.status?.user) socket.destroy();
     }
@@ -220,7 +221,8 @@ export class CertificateRevocations {
   async #readStatuses(
     certificates: readonly CertificateClaims[],
   ): Promise<{ readonly statuses: readonly CertificateStatus[]; readonly isCurrent: boolean } | undefined> {
-    // Without a quorum, nothing can be revoked, so a stale read is enough.
+    // A stale read is the fallback, or an outage would leave new certificates without a status. It is enough, since a
+    // cluster without a quorum cannot revoke anything.
     for (const consistency of ['linearizable', 'stale'] as const) {
       const options: ReadOptions = { consistency, timeoutMs: QUERY_TIMEOUT_MS };
       try {

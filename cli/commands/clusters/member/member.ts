@@ -61,11 +61,12 @@ function addInviteMemberCommand(parent: Command): void {
 /** Requests the CA from all nodes in parallel and uses the first response, so that one hanging node causes no delay. */
 async function authorityOf({ client, call }: CliContext): Promise<string> {
   await client.ready(call);
-  using answered = new AbortScope(call.signal);
-  const signal = eitherSignal([answered.signal, AbortSignal.timeout(call.timeoutMs)]);
-  const ask = async (endpoint: string): Promise<string> => {
+  using requests = new AbortScope(call.signal);
+  const signal = eitherSignal([requests.signal, AbortSignal.timeout(call.timeoutMs)]);
+  const requestAuthority = async (endpoint: string): Promise<string> => {
     const response = await client.requestNode(endpoint, { method: 'GET', path: '/certificate', signal });
     return (JSON.parse(await text(await requireAccepted(response))) as { readonly ca: string }).ca;
   };
-  return await firstFulfilled(client.endpoints.map(ask));
+  // Without `await`, leaving the scope would abort the requests before any node has responded.
+  return await firstFulfilled(client.endpoints.map(requestAuthority));
 }

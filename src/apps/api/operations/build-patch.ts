@@ -36,33 +36,38 @@ export function buildPatch(
     throw invalidBodyField(pointerTo(['set', dotted]), 'has a dot: write nested objects, which are merged');
   for (const [field, by] of Object.entries(increment)) {
     const pointer = pointerTo(['increment', field]);
-    const place = freePlace(patch, stored, field, pointer);
-    const old = valueIn(stored, place);
-    const sum = incremented(old === undefined ? shape.startOf(stored, place, set) : old, { field, by });
-    const parents = place.map((_, length) => valueIn(stored, place.slice(0, length)));
+    const names = splitUnchangedPath(patch, stored, field, pointer);
+    const old = valueIn(stored, names);
+    const sum = incremented(old === undefined ? shape.startOf(stored, names, set) : old, { field, by });
+    const parents = names.map((_, length) => valueIn(stored, names.slice(0, length)));
     if (typeof sum !== 'number' || !parents.every((each) => each === undefined || isPlain(each)))
       throw invalidBodyField(pointer, 'is no number in the document, or its sum would not be exact');
-    assign(patch, place, sum);
+    assign(patch, names, sum);
   }
-  const removed = unset.map((path, at) => freePlace(patch, stored, path, `/unset/${at}`));
-  // A parent comes after its fields, and replaces them in the patch.
-  for (const place of removed.toSorted((one, other) => other.length - one.length))
-    if (isPlain(valueIn(stored, place.slice(0, -1)))) assign(patch, place, undefined);
+  const removed = unset.map((path, at) => splitUnchangedPath(patch, stored, path, `/unset/${at}`));
+  // The longest paths come first. Otherwise removing a field would put its removed parent back into the patch.
+  for (const names of removed.toSorted((one, other) => other.length - one.length))
+    if (isPlain(valueIn(stored, names.slice(0, -1)))) assign(patch, names, undefined);
   return patch;
 }
 
 /** Returns the names of a dotted path that the patch does not change yet. */
-function freePlace(patch: PlainObject, stored: unknown, path: string, pointer: string): readonly string[] {
-  const place = path.split('.');
-  if (place.length > API_LIMITS.depthMax) throw invalidBodyField(pointer, 'is nested too deeply (depthMax)');
+function splitUnchangedPath(
+  patch: PlainObject,
+  stored: unknown,
+  path: string,
+  pointer: string,
+): readonly string[] {
+  const names = path.split('.');
+  if (names.length > API_LIMITS.depthMax) throw invalidBodyField(pointer, 'is nested too deeply (depthMax)');
   if (listOnPath(stored, path) !== undefined)
     throw invalidBodyField(pointer, 'goes through a list: set the whole list');
-  const changed = place.reduce<unknown>(
+  const changed = names.reduce<unknown>(
     (value, name) => (isPlain(value) ? ownValue(value, name) : value),
     patch,
   );
   if (changed !== undefined) throw invalidBodyField(pointer, 'is changed twice');
-  return place;
+  return names;
 }
 
 function assign(parent: unknown, [name = '', ...rest]: readonly string[], leaf: unknown): void {

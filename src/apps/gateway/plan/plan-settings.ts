@@ -65,16 +65,17 @@ export function planSettings(
   passing: readonly string[],
 ): SettingsPlan {
   const table = compileSettings(draft, { revision: 0 });
-  const own = table.routes.slice(0, (draft.routes ?? []).length);
-  const builtIn = table.routes.slice(own.length);
-  // The shop's routes exist by default, so its services are only missed if there is a sign of a shop.
+  const configured = table.routes.slice(0, (draft.routes ?? []).length);
+  const builtIn = table.routes.slice(configured.length);
+  // The shop's routes exist by default. Without this test, each plan of a cluster without a shop would warn that the
+  // shop's services have no instances.
   const hasShop = draft.shop === true || builtIn.flatMap(servicesOf).some((name) => passing.includes(name));
-  const services = new Set((hasShop ? table.routes : own).flatMap(servicesOf));
+  const services = new Set((hasShop ? table.routes : configured).flatMap(servicesOf));
   return {
     changes: changesOf(live, draft),
     fields: fieldChanges(live, draft),
-    shadowed: own.flatMap((route, position) => shadowOf(route, draft.routes?.[position] ?? {}, table)),
-    endless: own
+    shadowed: configured.flatMap((route, position) => shadowOf(route, draft.routes?.[position] ?? {}, table)),
+    endless: configured
       .filter((route, position) => isRedirectLoop(table, route, requestOf(draft.routes?.[position] ?? {})))
       .map(({ name }) => name),
     builtIn: builtIn.map(({ name }) => name),
@@ -82,7 +83,7 @@ export function planSettings(
       .filter(({ redirect, guards }) => redirect === undefined && guards.auth.length === 0)
       .filter(({ filters }) => filters?.addresses?.allow === undefined && filters?.forwardAuth === undefined)
       .map(({ name }) => name),
-    ended: own.filter(({ api }) => (api?.sunsetMs ?? Infinity) <= Date.now()).map(({ name }) => name),
+    ended: configured.filter(({ api }) => (api?.sunsetMs ?? Infinity) <= Date.now()).map(({ name }) => name),
     starredOrigins: Object.values(draft.policies ?? {})
       .flatMap(({ cors }) => listOf(cors))
       .filter((origin) => origin !== '*' && origin.includes('*') && !SUBDOMAINS.test(origin)),
@@ -135,8 +136,8 @@ function differencesOf(before: GatewayRoute, after: GatewayRoute): string {
 
 /** Checks with a sample request whether a more specific route shadows this one. */
 function shadowOf(route: GatewayRoute, settings: RouteSettings, table: RouteTable): SettingsPlan['shadowed'] {
-  const found = table.find(requestOf(settings));
-  return found === undefined || found === route ? [] : [{ route: route.name, by: found.name }];
+  const matched = table.find(requestOf(settings));
+  return matched === undefined || matched === route ? [] : [{ route: route.name, by: matched.name }];
 }
 
 /** Returns a sample request that matches a route's conditions. */
@@ -159,13 +160,13 @@ function failedSamples({ samples = [] }: GatewaySettings, table: RouteTable): Se
   return samples.flatMap(({ request, headers, reaches }) => {
     const [method = '', address = ''] = request.split(' ');
     const sample = sampleRequest(method, address, headers);
-    const found = typeof sample === 'string' ? undefined : table.find(sample);
-    const isAnswered =
-      found !== undefined &&
+    const matched = typeof sample === 'string' ? undefined : table.find(sample);
+    const isServed =
+      matched !== undefined &&
       typeof sample !== 'string' &&
-      !isRefused(found, sample) &&
-      table.findBypassed?.(found, sample) === undefined;
-    const route = isAnswered ? found : undefined;
+      !isRefused(matched, sample) &&
+      table.findBypassed?.(matched, sample) === undefined;
+    const route = isServed ? matched : undefined;
     const isRight =
       route === undefined ? reaches === 'nothing' : route.targets.some(({ service }) => service === reaches);
     const reached = route === undefined ? 'nothing' : destinationOf(route);

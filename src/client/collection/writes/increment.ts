@@ -47,7 +47,8 @@ export function checkIncrementArguments(field: string, by: number): void {
 
 /** Returns the command of a transaction's operation, if it is an increment. */
 export function incrementIn(operation: object): IncrementField | undefined {
-  // Only an increment with `create` is an operation that compares documents.
+  // An increment with `create` is a nested transaction, and the only operation that compares documents. Its failure
+  // branch holds the plain increment.
   if (valueIn(operation, ['compare', 0, 'target']) === 'documents')
     return incrementIn(valueIn(operation, ['failure', 0]) as object);
   const body = ownValue(operation, 'body');
@@ -103,10 +104,10 @@ export function incrementOperation(
       failure: [increment.request],
     },
     documentKey: key,
-    shape: (result, place) => {
+    shape: (result, position) => {
       const { succeeded, results } = result as TxnDone;
-      if (succeeded) insert.shape(results[0], place);
-      return increment.shape(results.at(-1), place);
+      if (succeeded) insert.shape(results[0], position);
+      return increment.shape(results.at(-1), position);
     },
   };
 }
@@ -148,7 +149,7 @@ export async function sendIncrement(
     };
     const isPlainIncrement = hasParent(JSON.parse(document) as JsonObject, field);
     if (isPlainIncrement && chain.lastUpdate === undefined) return resend(steps);
-    // Inside the chain, it must not wait for itself.
+    // An increment that is resent from the chain gets an empty chain, or a second retry would wait for itself for ever.
     const updated = Promise.allSettled([chain.lastUpdate]).then(() =>
       isPlainIncrement ? resend({ ...steps, startReading: () => ({}) }) : update(call),
     );
