@@ -1,0 +1,56 @@
+import { join, relative } from 'node:path';
+import { API } from 'typescript/unstable/sync';
+import { type Mutant, mutatedSources } from './mutant.ts';
+
+/** The mutated source of a file, and the mutant that it belongs to. */
+interface MutatedFile {
+  readonly mutant: string;
+  readonly source: string;
+}
+
+/**
+ * Returns a line for each type error in the files that these mutants change. A mutant runs without type checks, so one
+ * that uses a renamed variable would otherwise count as found by its `ReferenceError`. A mutant may leave code unused.
+ */
+export function compileErrors(root: string, mutants: readonly Mutant[]): readonly string[] {
+  let applied: ReadonlyMap<string, MutatedFile> = new Map();
+  const readFile = (path: string): string | undefined =>
+    applied.get(relative(root, path).replaceAll('\\', '/'))?.source;
+  const api = new API({ cwd: root, fs: { readFile } });
+  const config = join(root, 'tsconfig.json');
+  try {
+    return inRounds(root, mutants).flatMap((round) => {
+      const changed = [...applied.keys(), ...round.keys()].map((file) => join(root, file));
+      applied = round;
+      const snapshot = api.updateSnapshot({ openProjects: [config], fileChanges: { changed } });
+      const { program } = snapshot.getProject(config)!;
+      const errors = [...round].flatMap(([file, { mutant }]) =>
+        [
+          ...program.getSyntacticDiagnostics(join(root, file)),
+          ...program.getSemanticDiagnostics(join(root, file)),
+        ]
+          .filter(({ reportsUnnecessary }) => reportsUnnecessary !== true)
+          .map(({ code, text }) => `${mutant}: TS${code} ${text}`),
+      );
+      snapshot.dispose();
+      return errors;
+    });
+  } finally {
+    api.close();
+  }
+}
+
+/** Groups mutants that change different files, since the compiler takes half a second to load each change. */
+function inRounds(root: string, mutants: readonly Mutant[]): readonly ReadonlyMap<string, MutatedFile>[] {
+  const rounds: Map<string, MutatedFile>[] = [];
+  for (const mutant of mutants) {
+    const sources = [...mutatedSources(root, mutant)];
+    let round = rounds.find((files) => sources.every(([file]) => !files.has(file)));
+    if (round === undefined) {
+      round = new Map();
+      rounds.push(round);
+    }
+    for (const [file, source] of sources) round.set(file, { mutant: mutant.name, source });
+  }
+  return rounds;
+}
