@@ -10,6 +10,7 @@ import {
   GATEWAY_SECRETS,
   TRUST_STORE_KEYS,
 } from '../../../src/lib/base/gateway-store-keys.ts';
+import { rangeContains } from '../../../src/lib/base/range-contains.ts';
 import type { CliContext } from '../../connection/data-command.ts';
 import { noteWarning } from '../../output/output.ts';
 
@@ -69,5 +70,5 @@ function readsSecrets({ machine, may, from, to }: Permission): boolean {
 
 function writesTrustedKeys({ machine, may, from, to }: Permission): boolean {
   if (may === 'read' || (machine !== 'kv' && machine !== '*')) return false;
-  return TRUST_STORE_KEYS.some((key) => from <= key && (to === undefined || key < to));
+  return TRUST_STORE_KEYS.some((key) => rangeContains({ from, to }, key));
 }

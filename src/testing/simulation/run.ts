@@ -5,7 +5,7 @@ import type { RootState } from '../../core/machine/framework/root-records.ts';
 import { isBuiltIn } from '../../core/machine/root/built-in-requests.ts';
 import { createRoot, type Root } from '../../core/machine/root/root.ts';
 import { createTimedRoot } from '../../core/machine/root/time-limit/timed-root.ts';
-import type { BatchTxnDone, TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
+import { TXN, type BatchTxnDone, type TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import { DEFAULT_HISTORY_LIMITS } from '../../core/machine/store/history/history.ts';
 import { MVCC } from '../../core/machine/store/history/mvcc-requests.ts';
 import { errorMessage } from '../../lib/base/errors.ts';
@@ -382,7 +382,7 @@ function markHistory({ coverage, safety: { reference } }: World): void {
     if (machine === 'kv' && 'expired' in (value as object)) coverage.count('key ended by itself');
   }
   for (const { logged, outcome, effective } of reference.entries.values()) {
-    if (logged.machine === 'kvorum-txn' && effective && outcome.kind === 'applied') {
+    if (logged.machine === TXN && effective && outcome.kind === 'applied') {
       const { kind } = outcome.result as TxnResult | BatchTxnDone;
       coverage.count(kind === 'refused' ? 'transaction undone' : 'transaction done');
       if (kind === 'puts') coverage.count('atomic batch done');

@@ -5,6 +5,7 @@ import {
   unpackOutcomes,
 } from '../../../core/machine/root/batch/batch-requests.ts';
 import { isBatch } from '../../../core/machine/root/built-in-requests.ts';
+import { TXN } from '../../../core/machine/root/txn/txn-requests.ts';
 import type { AuthCommand, AuthResult } from '../../../core/machine/store/auth/auth-types.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { CallRecord } from '../calls.ts';
@@ -123,7 +124,7 @@ function checkCommand(
   decidedStamps: Set<string>,
 ): void {
   const { session, body, machine } = logged;
-  if (session === undefined || (machine !== 'kv' && machine !== 'kvorum-txn')) return;
+  if (session === undefined || (machine !== 'kv' && machine !== TXN)) return;
   const touched = touchedBy(body);
   if (touched.length === 0) return;
   const stamp = `${session.id}/${session.sequence}/${part}`;
@@ -152,8 +153,7 @@ function changedBy(
     const isDone = (outcome.result as AuthResult).kind === 'done';
     return isDone ? after(before, logged.body as AuthCommand) : before;
   }
-  if (logged.machine !== 'kvorum-txn' || (outcome.result as { readonly kind: string }).kind !== 'txn')
-    return before;
+  if (logged.machine !== TXN || (outcome.result as { readonly kind: string }).kind !== 'txn') return before;
   // Reads only the `success` branch: the workload's only transaction that changes permissions has no other branch.
   const { success } = logged.body as {
     readonly success: readonly { readonly machine?: string; readonly body?: unknown }[];

@@ -2,7 +2,7 @@ import type { QueueCommand, QueueResult } from '../../../core/machine/features/q
 import { CLOCK } from '../../../core/machine/framework/command.ts';
 import type { Upgrade } from '../../../core/machine/framework/internal-command.ts';
 import { lengthPrefixed } from '../../../core/machine/framework/length-prefixed.ts';
-import type { Txn, TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
+import { TXN, type Txn, type TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
@@ -66,7 +66,7 @@ export function commandsIn({ logged, outcome, effective }: ReferenceEntry): read
   if (!effective || outcome.kind !== 'applied') return [];
   if (logged.machine === MACHINE)
     return [{ command: logged.body as QueueCommand, result: outcome.result as QueueResult }];
-  if (logged.machine !== 'kvorum-txn') return [];
+  if (logged.machine !== TXN) return [];
   const result = outcome.result as TxnResult;
   return (logged.body as Txn).success.flatMap((operation, at) => {
     if (operation.kind !== 'command' || operation.machine !== MACHINE) return [];

@@ -1,5 +1,10 @@
 import { unpackTxn, unpackTxnResult } from '../../../core/machine/root/txn/txn-batch-requests.ts';
-import type { Txn, TxnComparison, TxnOperation } from '../../../core/machine/root/txn/txn-requests.ts';
+import {
+  TXN,
+  type Txn,
+  type TxnComparison,
+  type TxnOperation,
+} from '../../../core/machine/root/txn/txn-requests.ts';
 import type {
   KvCommand,
   KvExpectation,
@@ -47,10 +52,10 @@ export function checkTxnHistory(
   reference: Pick<CommittedHistory, 'entries'>,
 ): ReadonlyMap<string, KvRecord> {
   let model: ReadonlyMap<string, KvRecord> = new Map();
-  const reads = new CompletedQueries<Txn, unknown>(calls, 'kvorum-txn');
+  const reads = new CompletedQueries<Txn, unknown>(calls, TXN);
   for (const entry of reference.entries.values()) {
     for (const read of reads.before(entry.index)) checkRead(model, read);
-    if (entry.logged.machine !== 'kvorum-txn' || !entry.effective) continue;
+    if (entry.logged.machine !== TXN || !entry.effective) continue;
     const txn = entry.logged.body as Txn;
     if (!isOfQueue(txn) && !isOfCollections(txn)) model = replay(model, entry);
   }

@@ -45,7 +45,7 @@ const FREES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** State machines whose commands may send a queue message. */
-const MAY_SEND: readonly string[] = ['kvorum-queue', 'kvorum-txn'];
+const MAY_SEND: readonly string[] = ['kvorum-queue', TXN];
 
 /** Whether the records take more than `bytesMax` bytes plus that share of them, not counting the history, staged chunks and values on disk. */
 export function isStoreFull(tree: RecordTree, bytesMax: number, share = 0): boolean {

@@ -1,6 +1,6 @@
 import { CLOCK, type CommandOutcome, type LoggedCommand } from '../../../core/machine/framework/command.ts';
 import { EVENT_KIND_LENGTH_MAX } from '../../../core/machine/framework/limits.ts';
-import type { Txn, TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
+import { TXN, type Txn, type TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import { versionIn } from '../cluster-version.ts';
@@ -87,7 +87,7 @@ function transferIn(
   outcome: CommandOutcome,
 ): { readonly transfer: BankTransfer; readonly outcome: CommandOutcome } | undefined {
   if (machine === 'bank') return { transfer: body as BankTransfer, outcome };
-  if (machine !== 'kvorum-txn') return undefined;
+  if (machine !== TXN) return undefined;
   const at = (body as Txn).success.findIndex(
     (operation) => operation.kind === 'command' && operation.machine === 'bank',
   );

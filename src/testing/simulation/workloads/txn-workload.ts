@@ -1,9 +1,10 @@
 import { packBatch } from '../../../core/machine/root/batch/batch-requests.ts';
-import type {
-  Comparator,
-  Txn,
-  TxnComparison,
-  TxnOperation,
+import {
+  TXN,
+  type Comparator,
+  type Txn,
+  type TxnComparison,
+  type TxnOperation,
 } from '../../../core/machine/root/txn/txn-requests.ts';
 import type { KvPut } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
@@ -50,7 +51,7 @@ function move(random: Random, submit: Submit): void {
   const reads = keys.map((key) => ({ kind: 'get', key }) as const);
   const query = {
     kind: 'query',
-    machine: 'kvorum-txn',
+    machine: TXN,
     body: txn([], reads),
     ...drawReadKind(random),
   } as const;
@@ -136,7 +137,7 @@ function txn(
 }
 
 function command(body: Txn): Parameters<Submit>[0] {
-  return { kind: 'command', machine: 'kvorum-txn', body };
+  return { kind: 'command', machine: TXN, body };
 }
 
 function bytes(text: string): Uint8Array {

@@ -1,3 +1,4 @@
+import { TXN } from '../../../core/machine/root/txn/txn-requests.ts';
 import type { Consistency } from '../../../core/replica/shared/input.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { SimulatedResponse, SimulatedCall, CallRecord } from '../calls.ts';
@@ -39,5 +40,5 @@ export function drawReadKind(random: Random): ReadKind {
 
 /** A transaction that runs these operations without a comparison. */
 export function txnCall(success: readonly object[]): SimulatedCall {
-  return { kind: 'command', machine: 'kvorum-txn', body: { kind: 'txn', compare: [], success, failure: [] } };
+  return { kind: 'command', machine: TXN, body: { kind: 'txn', compare: [], success, failure: [] } };
 }

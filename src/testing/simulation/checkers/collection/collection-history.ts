@@ -6,7 +6,7 @@ import type {
   DocumentsComparison,
 } from '../../../../core/machine/features/collection/collection-types.ts';
 import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
-import type { Txn, TxnResult } from '../../../../core/machine/root/txn/txn-requests.ts';
+import { TXN, type Txn, type TxnResult } from '../../../../core/machine/root/txn/txn-requests.ts';
 import { RecordTree } from '../../../../core/records/record-tree.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
@@ -51,7 +51,7 @@ export function checkCollectionHistory(
   for (const entry of reference.entries.values()) {
     const changes = reference.changesOf(entry.index).filter(({ key }) => key.startsWith(PREFIX));
     const { machine, body } = entry.logged;
-    const isCommand = machine === COLLECTIONS || (machine === 'kvorum-txn' && isOfCollections(body as Txn));
+    const isCommand = machine === COLLECTIONS || (machine === TXN && isOfCollections(body as Txn));
     if (changes.length === 0 && !isCommand) continue;
     for (const { key, after } of changes) {
       if (after === undefined) records.delete(key.slice(PREFIX.length));

@@ -8,10 +8,11 @@ import type {
   CollectionResult,
   WriteDocument,
 } from '../../../../core/machine/features/collection/collection-types.ts';
-import type {
-  TxnComparison,
-  TxnOperation,
-  TxnResult,
+import {
+  TXN,
+  type TxnComparison,
+  type TxnOperation,
+  type TxnResult,
 } from '../../../../core/machine/root/txn/txn-requests.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import { SeededRandom } from '../../../../lib/base/seeded-random.ts';
@@ -335,7 +336,7 @@ function txn(
   keys: readonly TxnOperation[] = [],
 ): SimulatedCall {
   const success = [...keys, ...commands.map((body) => ({ kind: 'command', machine: COLLECTIONS, body }))];
-  return { kind: 'command', machine: 'kvorum-txn', body: { kind: 'txn', compare, success, failure: [] } };
+  return { kind: 'command', machine: TXN, body: { kind: 'txn', compare, success, failure: [] } };
 }
 
 function resultOf<Result>(response: SimulatedResponse): Result | undefined {

@@ -9,7 +9,7 @@ import type {
   RunView,
   WorkflowQueryResult,
 } from '../../../../core/machine/features/queue/workflow/workflow-types.ts';
-import type { TxnResult } from '../../../../core/machine/root/txn/txn-requests.ts';
+import { TXN, type TxnResult } from '../../../../core/machine/root/txn/txn-requests.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { SimulatedCall } from '../../calls.ts';
@@ -164,7 +164,7 @@ export class SimulatedDelivery {
       return this.#send(command, (result) => onResult(result as QueueResult));
     const put = { kind: 'put', key: `${EFFECTS}${this.#receipt.id}`, value: EMPTY };
     const txn = { kind: 'txn', compare: [], success: [put, command], failure: [] };
-    this.#send({ kind: 'command', machine: 'kvorum-txn', body: txn }, (result) => {
+    this.#send({ kind: 'command', machine: TXN, body: txn }, (result) => {
       const outcome = result as TxnResult;
       onResult(outcome.kind === 'txn' ? (outcome.results[1] as QueueResult) : undefined);
     });
