@@ -98,20 +98,21 @@ test('a node with an expired certificate cannot connect to its peers, and both e
   );
 });
 
-test('a node cannot impersonate another node', async () => {
-  using authority = new TestAuthority();
-  await using cluster = await createSecured(authority, 3);
-  await cluster.startNode(1, { tls: authority.node(1, 'require') });
-  const tls = { ca: authority.pair.cert, ...authority.issue(member('test')) };
+/** Sends node 1 the hello frame of another node, and returns its response. */
+async function greetAsPeer(
+  cluster: InProcessCluster,
+  tls: SecureContextOptions,
+  nodeId: number,
+): Promise<readonly PeerFrame[]> {
   const caller = webSocketTo(cluster.address(1), '/peer', {}, tls);
   await once(caller, 'open');
   const hello: PeerFrame = {
     kind: 'peer-hello',
     clusterId: 'test',
-    nodeId: 3,
+    nodeId,
     to: 1,
-    incarnation: 'i3',
-    address: cluster.address(3),
+    incarnation: `i${nodeId}`,
+    address: cluster.address(nodeId),
     formed: false,
     knownIncarnation: undefined,
     protocolMin: 1,
@@ -119,7 +120,15 @@ test('a node cannot impersonate another node', async () => {
   };
   const response = once(caller, 'message') as Promise<[Buffer]>;
   caller.send(encodePeerFrames([hello]));
-  expect(decodePeerFrames((await response)[0])).toMatchObject([
+  return decodePeerFrames((await response)[0]);
+}
+
+test('a node cannot impersonate another node', async () => {
+  using authority = new TestAuthority();
+  await using cluster = await createSecured(authority, 3);
+  await cluster.startNode(1, { tls: authority.node(1, 'require') });
+  const tls = { ca: authority.pair.cert, ...authority.issue(member('test')) };
+  expect(await greetAsPeer(cluster, tls, 3)).toMatchObject([
     {
       kind: 'peer-goodbye',
       code: 'NODE_MISMATCH',
@@ -140,4 +149,9 @@ test('the certificate of a removed node is rejected, and its open connections ar
   await until('the connection ends', () => open.closed);
   const [status, body] = await requestSecurely(cluster.address(1), '/ready', former);
   expect([status, body]).toEqual([403, expect.stringContaining('node 2, which is no longer a member')]);
+  // At `/peer`, the node only learns of its removal, so it can neither send nor receive Raft messages.
+  await until('node 1 refuses node 2 as a peer', async () => {
+    const [frame] = await greetAsPeer(cluster, former, 2);
+    return frame?.kind === 'peer-goodbye' && frame.code === 'MEMBER_REMOVED';
+  });
 });
