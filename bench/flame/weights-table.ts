@@ -15,18 +15,18 @@ export function weightsTable(name: string, profile: Profiler.Profile): string {
     block('FILE', weigh(tree, fileOf).slice(0, FILES), tree),
     block(
       'FOLDER',
-      weigh(tree, ({ directory: folder }) => folder),
+      weigh(tree, ({ directory }) => directory),
       tree,
     ),
   ].join('\n\n');
 }
 
-function functionOf({ name, location: place }: Frame): string {
-  return place === name ? name : `${name}  ${place}`;
+function functionOf({ name, location }: Frame): string {
+  return location === name ? name : `${name}  ${location}`;
 }
 
-function fileOf({ location: place }: Frame): string {
-  return place.replace(/(\.ts):\d+$/, '$1');
+function fileOf({ location }: Frame): string {
+  return location.replace(/(\.ts):\d+$/, '$1');
 }
 
 function block(title: string, weights: readonly Weight[], { totalUs }: Frame): string {

@@ -19,13 +19,13 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 const files = positionals.filter((word) => word.includes('/'));
-const asked = positionals.filter((word) => !files.includes(word));
-for (const version of asked.length === 0 ? VERSIONS : asked) {
-  const folder = join(ROOT, 'node_modules', '.cache', `node-${version}`);
-  const bin = join(folder, 'node_modules', '.bin');
+const requested = positionals.filter((word) => !files.includes(word));
+for (const version of requested.length === 0 ? VERSIONS : requested) {
+  const directory = join(ROOT, 'node_modules', '.cache', `node-${version}`);
+  const bin = join(directory, 'node_modules', '.bin');
   const node = join(bin, 'node');
   if (!existsSync(node))
-    run('npm', ['install', '--no-audit', '--no-fund', '--prefix', folder, `${PACKAGE}@${version}`]);
+    run('npm', ['install', '--no-audit', '--no-fund', '--prefix', directory, `${PACKAGE}@${version}`]);
   if (values.download) continue;
   console.log(`--- Node ${version}`);
   // Tests also spawn processes by the name `node`.

@@ -103,15 +103,10 @@ function outageOf(notified: Message | undefined): Outage | undefined {
 }
 
 /** Explains why the cluster accepts no writes. Returns undefined if a leader exists or the nodes deny status requests. */
-export function reasonOf({
-  leader,
-  nodes,
-  respondingCount: answering,
-  fault,
-}: ClusterState): string | undefined {
-  if (leader !== undefined || (answering === 0 && fault?.code !== 'UNREACHABLE')) return undefined;
+export function reasonOf({ leader, nodes, respondingCount, fault }: ClusterState): string | undefined {
+  if (leader !== undefined || (respondingCount === 0 && fault?.code !== 'UNREACHABLE')) return undefined;
   const unavailable = nodes.filter(({ status }) => status === undefined).map(({ endpoint }) => endpoint);
-  if (answering === 0) return `No node responds to ${hostname()}: ${unavailable.join(', ')}.`;
+  if (respondingCount === 0) return `No node responds to ${hostname()}: ${unavailable.join(', ')}.`;
   const rest = unavailable.length === 0 ? 'All nodes respond' : `Not responding: ${unavailable.join(', ')}`;
   return `The cluster has no leader, so writes are unavailable. ${rest}.`;
 }

@@ -62,8 +62,8 @@ export class Traffic {
       const choice = choose(this.balancer, this.nowMs);
       const { id } = choice.instance;
       counts[id] = (counts[id] ?? 0) + 1;
-      const { durationMs: tookMs, result = 200 } = serve(id, this.nowMs);
-      this.#queue.after(tookMs * 1_000, () => {
+      const { durationMs, result = 200 } = serve(id, this.nowMs);
+      this.#queue.after(durationMs * 1_000, () => {
         choice.recordResult(result, this.nowMs);
         choice.ended(this.nowMs);
       });

@@ -61,7 +61,7 @@ export async function applyMutant(
   const scratch = copyBuild(root, sources ? SOURCES : files);
   for (const [file, source] of mutated) writeFileSync(join(scratch, file), source);
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
-  const places = ['--rootDir', scratch, '--outDir', join(scratch, 'dist')];
-  await run(process.execPath, [tsc, ...OPTIONS, ...places, ...files.map((file) => join(scratch, file))]);
+  const directories = ['--rootDir', scratch, '--outDir', join(scratch, 'dist')];
+  await run(process.execPath, [tsc, ...OPTIONS, ...directories, ...files.map((file) => join(scratch, file))]);
   return scratch;
 }

@@ -88,18 +88,18 @@ async function main(): Promise<void> {
       ? mutantNames(ROOT).filter((name) => !isForClient(name))
       : sample(Number(flags.sample)));
   if (names.some(isForClient)) throw new Error('a mutant that is marked # Client needs --by client');
-  const verdicts = new Map<string, MutantResult>();
+  const results = new Map<string, MutantResult>();
   for (const budget of flags.budgets.split(',').map(Number)) {
     await inParallel(
-      names.filter((name) => verdicts.get(name)?.property === undefined),
+      names.filter((name) => results.get(name)?.property === undefined),
       async (name) => {
-        const verdict = await testMutant(name, budget, verdicts.get(name));
-        verdicts.set(name, verdict);
-        print(verdict);
+        const result = await testMutant(name, budget, results.get(name));
+        results.set(name, result);
+        print(result);
       },
     );
-    summarize([...verdicts.values()], budget);
-    if ([...verdicts.values()].every(({ property }) => property !== undefined)) return;
+    summarize([...results.values()], budget);
+    if ([...results.values()].every(({ property }) => property !== undefined)) return;
   }
   process.exitCode = 1;
 }
@@ -121,10 +121,10 @@ async function inParallel(names: readonly string[], work: (name: string) => Prom
   await Promise.all(Array.from({ length: Number(flags.jobs) }, worker));
 }
 
-function summarize(verdicts: readonly MutantResult[], budget: number): void {
-  const survivors = verdicts.filter(({ property }) => property === undefined).map(({ name }) => name);
-  const cpuSeconds = verdicts.reduce((sum, each) => sum + each.cpuSeconds, 0);
-  const found = `${verdicts.length - survivors.length} of ${verdicts.length} mutants found`;
+function summarize(results: readonly MutantResult[], budget: number): void {
+  const survivors = results.filter(({ property }) => property === undefined).map(({ name }) => name);
+  const cpuSeconds = results.reduce((sum, each) => sum + each.cpuSeconds, 0);
+  const found = `${results.length - survivors.length} of ${results.length} mutants found`;
   console.info(`${found}, at most ${budget} CPU seconds for each, ${Math.round(cpuSeconds)} in all`);
   if (survivors.length > 0) console.info(`not found: ${survivors.join(', ')}`);
 }

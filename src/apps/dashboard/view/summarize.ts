@@ -39,7 +39,7 @@ export function summarize({
   readonly health: Health;
   readonly text: string;
 } {
-  const { leader, respondingCount: answering, fault } = state;
+  const { leader, respondingCount, fault } = state;
   if (fault?.code === 'UNREACHABLE') {
     const addresses = nodes.map(({ address }) => address).join(', ');
     return { health: 'sick', text: `No node responds at ${addresses}.` };
@@ -77,11 +77,11 @@ export function summarize({
       : [alerts.length === 1 ? 'an alert is firing' : `${alerts.length} alerts are firing`]),
     ...nodes.filter(({ isHeld }) => isHeld).map(({ name }) => `${name} is in maintenance mode`),
   ];
-  const unled = answering === 0 ? 'The leader is unknown' : 'There is no leader';
+  const unled = respondingCount === 0 ? 'The leader is unknown' : 'There is no leader';
   const leads = leader === undefined ? unled : `n${leader.id} is the leader`;
   const status =
     probe === undefined
-      ? `${leads}, ${answering} of ${nodes.length} nodes respond`
+      ? `${leads}, ${respondingCount} of ${nodes.length} nodes respond`
       : 'The cluster serves requests';
   const text = `${status}, and ${wrong.length === 0 && probe !== undefined ? 'nothing that you may see is wrong' : listed(wrong)}.`;
   const isCritical =

@@ -139,7 +139,7 @@ function credentialsOf({ admin, authority, nodes }: DisturbedCluster, removeKey:
 }
 
 const shows = ({ text }: Stream, marker: string) => text.includes(marker) || text.includes(btoa(marker));
-const isClosed = ({ text, isClosed: isOver }: Stream) => isOver || text.includes('"canceled"');
+const isClosed = ({ text, isClosed }: Stream) => isClosed || text.includes('"canceled"');
 
 test('a revocation closes the streams of its credential, and no others', async () => {
   const cluster = await DisturbedCluster.start(1);
