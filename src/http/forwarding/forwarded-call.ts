@@ -35,10 +35,10 @@ import type { CallFailure, Forwarder } from './forwarder.ts';
 import type { InstanceExchange, InstanceHandler } from './instance-exchange.ts';
 import { type BodySink, CALLER_LEFT, type CallListener, type ServerCall } from './server-call.ts';
 
-/** A call that can be a stream counts as one from its start if it has more than this time in ms. */
+/** A call that can be a stream counts as a stream from its start if its timeout exceeds this time in ms. */
 const STREAM_MIN_MS = 15_000;
 const NO_FIELDS: Fields = [];
-/** The instance would lose the last headers, which say who the caller is. */
+/** Refusal of a request whose last headers, which identify the caller, an instance on Node.js would drop. */
 const TOO_MANY_HEADERS: CallFailure = {
   kind: 'headers-too-large',
   status: 431,
@@ -52,10 +52,12 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   readonly #balancer: Balancer<T>;
   readonly #deadline: CallDeadline;
   readonly #isIdempotent: boolean;
+  /** The load balancer's choice for the latest attempt. */
   #choice: Choice<T> | undefined;
+  /** The current attempt's exchange with its instance. */
   #exchange: InstanceExchange | undefined;
   /** Timer of the wait for an instance, or of the backoff before a retry. */
-  #pause: NodeJS.Timeout | undefined;
+  #pauseTimer: NodeJS.Timeout | undefined;
   /** Leaves the load balancer's queue. Undefined if the call is not queued. */
   #leaveQueue: (() => BalancerRefusal | undefined) | undefined;
   /** Receives the response body, once there is a response. */
@@ -64,11 +66,13 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   #statusReader: StatusReader | undefined;
   /** Whether the outcome follows the response body. */
   #awaitsStatus = false;
+  /** Whether the end of the request has been reported to the forwarder. */
   #hasRequestEnded = false;
+  /** Whether the response has status 101, after which both bodies carry another protocol. */
   #isTunnel = false;
-  /** Whether the instance takes no more of the request for now. */
+  /** Backpressure: whether the instance accepts no more of the request body until `onWritable`. */
   #isBlocked = false;
-  /** Whether the caller has not read the response so far. */
+  /** Backpressure: whether the response is paused until the caller has read what was written. */
   #isUnread = false;
   /** Ends the wait that `onCallerWait` has begun. */
   #stopWaiting: (() => void) | undefined;
@@ -93,15 +97,15 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     const isStream = canStream(this.#call.rpc) && this.#deadline.timeMs > STREAM_MIN_MS;
     const onChosen = isBestEffort ? undefined : (choice: Choice<T>): void => this.#attempt(choice);
     const nowMs = performance.now();
-    const answer = this.#balancer.choose({ stickTo, isStrict, isStream, onChosen }, nowMs);
-    if (answer.kind === 'chosen') return this.#attempt(answer);
-    if (answer.kind === 'refused') return this.#refused(answer);
-    this.#leaveQueue = answer.giveUp;
-    if (answer.untilMs === Infinity) return;
-    this.#pause = setTimeout(() => {
-      const refusal = answer.giveUp();
+    const decision = this.#balancer.choose({ stickTo, isStrict, isStream, onChosen }, nowMs);
+    if (decision.kind === 'chosen') return this.#attempt(decision);
+    if (decision.kind === 'refused') return this.#refused(decision);
+    this.#leaveQueue = decision.giveUp;
+    if (decision.untilMs === Infinity) return;
+    this.#pauseTimer = setTimeout(() => {
+      const refusal = decision.giveUp();
       if (refusal !== undefined) this.#refused(refusal);
-    }, answer.untilMs - nowMs);
+    }, decision.untilMs - nowMs);
   }
 
   onRequestData(): void {
@@ -127,7 +131,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
 
   onCancel(): void {
     if (this.#isFinished) return;
-    // An RPC client cancels its call when its deadline expires.
+    // An RPC client cancels its call when its deadline expires. That is a timeout, not a caller who left.
     const isLate = this.#call.rpc !== undefined && this.#deadline.isExpiring(performance.now());
     if (isLate) this.#call.status = 504;
     this.#end();
@@ -135,7 +139,8 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
 
   onQuiet(): void {
     if (!canStream(this.#call.rpc)) return;
-    // Servers of gRPC send the headers of a stream only with its first message.
+    // A gRPC server sends a stream's headers only with its first message. Until then, a quiet stream would use up a slot
+    // of the service's pending requests.
     this.#choice?.streaming(performance.now());
     this.#updateCallerWait();
   }
@@ -149,7 +154,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   }
 
   onInterim({ status, fields }: ResponseHead): void {
-    // `Expect: 100-continue` is handled here, not by the instance.
+    // `#send` responds to `Expect: 100-continue` itself, so the instance's status 100 would be a duplicate.
     if (status !== 100) this.#call.sendInterim(status, fields);
   }
 
@@ -191,9 +196,9 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     if (sink === undefined) return;
     this.#statusReader?.read(bytes);
     if (isEnd) this.#settle(this.#statusReader?.code);
-    const isTaken = sink.sendBody(bytes, isEnd);
+    const isWritable = sink.sendBody(bytes, isEnd);
     if (isEnd) this.#end();
-    else if (!isTaken) this.#waitForCaller(sink);
+    else if (!isWritable) this.#waitForCaller(sink);
   }
 
   onTrailers(fields: Fields): void {
@@ -206,7 +211,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     if (this.#isFinished) return;
     this.#exchange = undefined;
     const nowMs = performance.now();
-    // Some gRPC servers reset a stream when the deadline that they were given expires.
+    // Some gRPC servers reset a stream when the caller's deadline expires. That must not count against the instance.
     if (result === 'broken' && this.#deadline.isExpiring(nowMs)) return this.onTimeout();
     this.#choice?.recordResult(result, nowMs);
     if (this.#sink === undefined && this.#retry(result, reason)) return;
@@ -215,12 +220,12 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   }
 
   #attempt(choice: Choice<T>): void {
-    if (this.#pause !== undefined) clearTimeout(this.#pause);
+    if (this.#pauseTimer !== undefined) clearTimeout(this.#pauseTimer);
     this.#leaveQueue = undefined;
     this.#choice = choice;
     this.#forwarder.onAttempt?.(choice.instance);
     if (choice.pauseMs === 0) this.#send(choice);
-    else this.#pause = setTimeout(() => this.#send(choice), choice.pauseMs);
+    else this.#pauseTimer = setTimeout(() => this.#send(choice), choice.pauseMs);
   }
 
   #send(choice: Choice<T>): void {
@@ -232,8 +237,8 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     const target = targetOf(choice.instance);
     if (target !== undefined) fields.push(TARGET_FIELD, target);
     // HTTP/1.1 adds `Host`, the framing of a body, and the two headers of an upgrade.
-    const added = 1 + (length !== undefined || !isEnd ? 1 : 0) + (upgrade === undefined ? 0 : 2);
-    if (fields.length / 2 + added > NODE_HEADERS_MAX) return this.#fail(TOO_MANY_HEADERS);
+    const addedHeaders = 1 + (length !== undefined || !isEnd ? 1 : 0) + (upgrade === undefined ? 0 : 2);
+    if (fields.length / 2 + addedHeaders > NODE_HEADERS_MAX) return this.#fail(TOO_MANY_HEADERS);
     const isRetry = choice.retries > 0;
     this.#exchange = this.#forwarder.upstream.send(
       choice.instance,
@@ -252,7 +257,10 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     process.nextTick(() => call.body.isComplete || this.#sendBody());
   }
 
-  /** Sends as much of the request body as the instance takes. Only the time spent waiting for the instance is its own. */
+  /**
+   * Sends as much of the request body as the instance accepts. The timeout runs only while the call waits for the
+   * instance, or a slow upload would count against that instance.
+   */
   #sendBody(): void {
     const { body } = this.#call;
     const exchange = this.#exchange;
@@ -291,11 +299,11 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
   }
 
   /** Takes the status that ends an RPC response as the outcome. Clients of gRPC treat a missing one as an error. */
-  #settle(found: number | undefined): void {
+  #settle(grpcStatus: number | undefined): void {
     if (!this.#awaitsStatus) return;
     this.#awaitsStatus = false;
     const call = this.#call;
-    call.grpcStatus = found ?? (call.rpc === 'grpc' ? GRPC_UNKNOWN : undefined);
+    call.grpcStatus = grpcStatus ?? (call.rpc === 'grpc' ? GRPC_UNKNOWN : undefined);
     call.status = httpStatusOf(call.grpcStatus ?? 0);
     this.#report(call.status, performance.now());
   }
@@ -362,7 +370,7 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     if (this.#isFinished) return;
     this.#isFinished = true;
     this.#deadline.stop();
-    if (this.#pause !== undefined) clearTimeout(this.#pause);
+    if (this.#pauseTimer !== undefined) clearTimeout(this.#pauseTimer);
     this.#leaveQueue?.();
     this.#exchange?.abort();
     this.#exchange = undefined;

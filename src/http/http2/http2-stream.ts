@@ -21,7 +21,7 @@ export interface StreamHost {
   consume(bytes: number): void;
   /** @param code - the HPACK-encoded header block */
   sendHead(id: number, code: string, isEnd: boolean): void;
-  sendReset(id: number, problem: Http2ErrorCode): void;
+  sendReset(id: number, errorCode: Http2ErrorCode): void;
   /** Called when a response starts for which the client had to wait. */
   noteResponse(): void;
   /** Returns by how many more bytes a stream's receive window may grow, given its `growth` so far. */
@@ -59,18 +59,27 @@ export class Http2Stream implements ServerExchange, Sender {
   isMalformed = false;
   readonly #host: StreamHost;
   readonly #received: ReceiveWindow;
+  /** Receives the incoming message. */
   #handler: BodyHandler | undefined;
   /** Whether the rest of the incoming message is discarded. */
   #isDropping = false;
+  /** Whether the headers of the incoming message have arrived. An interim response does not count. */
   #hasHead = false;
+  /** Server side: whether the headers of the final response have been sent. */
   #hasResponded = false;
+  /** Declared length of the incoming body, in bytes. Undefined if it is not known in advance. */
   #length: number | undefined;
+  /** Bytes of the incoming body that have arrived. */
   #lengthSoFar = 0;
+  /** Outgoing trailers, which follow the queued chunks. */
   #trailers: Fields | undefined;
   /** Whether the outgoing message is complete, so that nothing can be added. */
   #isComplete = false;
+  /** Whether the end of the outgoing message has been written to the connection's output. */
   #isSent = false;
+  /** Whether the end of the incoming message has arrived. */
   #isRead = false;
+  /** Whether the stream is closed, and removed from its connection. */
   #isFinished = false;
 
   /**
@@ -89,7 +98,7 @@ export class Http2Stream implements ServerExchange, Sender {
     if (this.#isComplete) return;
     if (status >= 200) {
       this.#hasResponded = true;
-      // The handler is still unknown if the response is immediate.
+      // The host counts only responses for which the client had to wait. During an immediate one, no handler is set yet.
       if (this.#handler !== undefined) this.#host.noteResponse();
     }
     const hasNoBody = status >= 200 && (this.isHead || status === 204 || status === 304);
@@ -124,10 +133,10 @@ export class Http2Stream implements ServerExchange, Sender {
   /**
    * Sends headers or trailers.
    *
-   * @param start - the HTTP/2 pseudo-headers
+   * @param pseudoFields - the HTTP/2 pseudo-headers
    */
-  sendHead(start: Fields, fields: Fields, isEnd: boolean): void {
-    const code = encodeFields(start) + encodeCached(fields);
+  sendHead(pseudoFields: Fields, fields: Fields, isEnd: boolean): void {
+    const code = encodeFields(pseudoFields) + encodeCached(fields);
     this.#host.sendHead(this.id, code, isEnd);
     if (!isEnd) return;
     this.#isComplete = true;
@@ -155,13 +164,13 @@ export class Http2Stream implements ServerExchange, Sender {
    * Called when the headers of the incoming message have arrived.
    *
    * @param length - content length in bytes. Undefined if it is not known in advance
-   * @param pass - dispatches the headers, and returns the handler for the rest of the message
+   * @param dispatch - dispatches the headers, and returns the handler for the rest of the message
    */
-  onHead(length: number | undefined, isEnd: boolean, pass: () => BodyHandler): void {
+  onHead(length: number | undefined, isEnd: boolean, dispatch: () => BodyHandler): void {
     this.#length = length;
     this.#hasHead = true;
     this.#isRead = isEnd;
-    const handler = pass();
+    const handler = dispatch();
     if (!this.#isDropping) this.#handler = handler;
     if (isEnd) this.#read();
   }
@@ -180,10 +189,10 @@ export class Http2Stream implements ServerExchange, Sender {
     if (isEnd) this.#read();
   }
 
-  /** @param all - the trailers, or undefined if they exceed the size limit */
-  onTrailers(all: Fields | undefined, isEnd: boolean): void {
+  /** @param block - the trailers, or undefined if they exceed the size limit */
+  onTrailers(block: Fields | undefined, isEnd: boolean): void {
     if (this.#isRead) return this.fail(HTTP2_ERROR_CODE.streamClosed);
-    const fields = all === undefined || !isEnd ? undefined : readTrailers(all);
+    const fields = block === undefined || !isEnd ? undefined : readTrailers(block);
     if (typeof fields !== 'object' || !this.#isLengthRight(true)) return this.fail(HTTP2_ERROR_CODE.protocol);
     this.#isRead = true;
     if (!this.#isDropping) this.#handler?.onTrailers(fields);
@@ -199,16 +208,16 @@ export class Http2Stream implements ServerExchange, Sender {
   }
 
   /** Resets the stream because of invalid input. */
-  fail(problem: Http2ErrorCode): void {
+  fail(errorCode: Http2ErrorCode): void {
     if (this.#isFinished) return;
-    this.#host.sendReset(this.id, problem);
+    this.#host.sendReset(this.id, errorCode);
     this.onReset('malformed');
   }
 
   /** Resets the stream immediately, without notifying its handler. */
-  end(problem: Http2ErrorCode): void {
+  end(errorCode: Http2ErrorCode): void {
     if (this.#isFinished) return;
-    this.#host.sendReset(this.id, problem);
+    this.#host.sendReset(this.id, errorCode);
     this.#finish();
   }
 
@@ -249,7 +258,8 @@ export class Http2Stream implements ServerExchange, Sender {
   #finish(): void {
     this.#isFinished = true;
     this.#isComplete = true;
-    // V8 keeps the former tables of a busy Map until its next full collection, and with them this stream.
+    // V8 keeps the former tables of a busy Map until its next full collection, and with them this stream. The stream
+    // drops its references, or the handlers and all that they hold would stay in memory just as long.
     this.#handler = undefined;
     this.responseHandler = undefined;
     this.#trailers = undefined;
@@ -262,8 +272,8 @@ export class Http2Stream implements ServerExchange, Sender {
 
 /** Returns the HPACK encoding of the fields. The encoding of a frozen list is cached. */
 function encodeCached(fields: Fields): string {
-  const known = ENCODING_CACHE.get(fields);
-  if (known !== undefined) return known;
+  const cached = ENCODING_CACHE.get(fields);
+  if (cached !== undefined) return cached;
   const code = encodeHttp2Fields(fields);
   if (Object.isFrozen(fields)) ENCODING_CACHE.set(fields, code);
   return code;

@@ -84,25 +84,29 @@ export class ClientConnection implements Receiver {
   readonly #stages: StageClock;
   /** The name that the client gave in its hello. */
   name = '';
+  /** Closes the connection unless a hello is accepted first. */
   #helloTimer: NodeJS.Timeout | undefined;
+  /** Timer of the flush that `flushSoon` has scheduled. */
   #noticeTimer: NodeJS.Timeout | undefined;
   /** Time of the last message that carried only non-urgent updates. */
   #noticedMs = -Infinity;
+  /** Frames that the next `flush` sends. */
   #outbox: ServerFrame[] = [];
-  /** Number of messages queued for sending. */
-  #messages = 0;
+  /** Number of queued messages whose send callback is pending. A short message in an empty queue has no callback. */
+  #queuedMessages = 0;
   /** Bytes of events in queued messages whose memory is shared with other connections. */
   #sharedBytes = 0;
   /** Memory in bytes of the queued messages, excluding shared events, as last reported to the send budget. */
-  #waiting = 0;
+  #waitingBytes = 0;
   /** Bytes read as of the last `keepAlive`. */
   #bytesRead = 0;
   /** Time in ms since the client's last activity. Each call to `keepAlive` without activity adds `receiptMs`. */
   #silentMs = 0;
+  /** The error with which `refuse` rejects the client's hello. */
   #refusal: StoreError | undefined;
-  #greeted = false;
-  #slow = false;
-  #closed = false;
+  #isGreeted = false;
+  #isSlow = false;
+  #isClosed = false;
 
   constructor(
     socket: WebSocket,
@@ -132,16 +136,16 @@ export class ClientConnection implements Receiver {
 
   /** Whether the client's hello was accepted. */
   get greeted(): boolean {
-    return this.#greeted;
+    return this.#isGreeted;
   }
 
   /** Whether the client reads too slowly. */
   get slow(): boolean {
-    return this.#slow;
+    return this.#isSlow;
   }
 
   get waiting(): number {
-    return this.#waiting;
+    return this.#waitingBytes;
   }
 
   get silentMs(): number {
@@ -150,7 +154,7 @@ export class ClientConnection implements Receiver {
 
   /** Adds a frame that the next `flush` sends. */
   push(frame: ServerFrame): void {
-    if (!this.#closed) this.#outbox.push(frame);
+    if (!this.#isClosed) this.#outbox.push(frame);
   }
 
   /** Sends the pushed frames soon, unless an urgent flush sends them first. */
@@ -169,7 +173,7 @@ export class ClientConnection implements Receiver {
 
   /** Sends the pushed frames, in as few WebSocket messages as the limits allow. */
   flush(): void {
-    if (this.#closed || this.#outbox.length === 0) return;
+    if (this.#isClosed || this.#outbox.length === 0) return;
     const frames = this.#outbox;
     this.#outbox = [];
     for (const batch of frameBatches(frames, this.#limits)) {
@@ -179,7 +183,7 @@ export class ClientConnection implements Receiver {
         this.#handler.messages.sent(message);
         this.#onSent();
       };
-      if (this.#writer.write(message, onSent)) this.#messages++;
+      if (this.#writer.write(message, onSent)) this.#queuedMessages++;
     }
     this.#applyBackpressure();
   }
@@ -208,10 +212,10 @@ export class ClientConnection implements Receiver {
   /** Sends an events frame immediately, after everything pushed so far. Other connections share the encoded events. */
   sendEvents(frame: Omit<WatchEventsFrame, 'events'>, events: SharedEvents): void {
     this.flush();
-    if (this.#closed || !this.#checkBufferLimit()) return;
+    if (this.#isClosed || !this.#checkBufferLimit()) return;
     const { bytes } = events.encoded;
     events.hold();
-    this.#messages++;
+    this.#queuedMessages++;
     this.#sharedBytes += bytes.length;
     // Send the message as two WebSocket fragments, so that the shared event bytes need no copy. The client reassembles them.
     this.wire.cork();
@@ -229,21 +233,21 @@ export class ClientConnection implements Receiver {
   #checkBufferLimit(): boolean {
     const { bufferedBytesMax } = this.#limits;
     this.#updateBufferedBytes();
-    if (this.#waiting > bufferedBytesMax) {
+    if (this.#waitingBytes > bufferedBytesMax) {
       this.close('TOO_BUSY', `more than ${bufferedBytesMax} bytes are waiting to be read`);
     }
-    return !this.#closed;
+    return !this.#isClosed;
   }
 
   #applyBackpressure(): void {
     this.#updateBufferedBytes();
     // Pause only if a send callback is pending; otherwise nothing would resume the connection.
-    if (this.#messages > 0 && this.#queued > this.#handler.sendBudget.share) this.#setSlow(true);
+    if (this.#queuedMessages > 0 && this.#queuedBytes > this.#handler.sendBudget.share) this.#setSlow(true);
   }
 
-  /** Memory used by the queued messages. */
-  get #queued(): number {
-    return this.#socket.bufferedAmount + this.#messages * MESSAGE_BYTES;
+  /** Memory in bytes that the queued messages use. */
+  get #queuedBytes(): number {
+    return this.#socket.bufferedAmount + this.#queuedMessages * MESSAGE_BYTES;
   }
 
   /**
@@ -259,7 +263,7 @@ export class ClientConnection implements Receiver {
     this.#bytesRead = bytesRead;
     if (this.#silentMs > idleMs) return this.close('TIMEOUT', `nothing was received for ${idleMs} ms`);
     this.#updateBufferedBytes();
-    if (this.#queued > 0) {
+    if (this.#queuedBytes > 0) {
       // No heartbeat is needed while output is queued. Close a stalled client only if other clients need the buffer space.
       if (this.#silentMs <= stallMs || !this.#handler.sendBudget.isCrowded) return;
       return this.close(
@@ -273,10 +277,10 @@ export class ClientConnection implements Receiver {
   }
 
   #updateBufferedBytes(): void {
-    const waiting = this.#closed ? 0 : Math.max(0, this.#queued - this.#sharedBytes);
-    const change = waiting - this.#waiting;
-    this.#waiting = waiting;
-    // Updating the send budget may close this connection.
+    const waiting = this.#isClosed ? 0 : Math.max(0, this.#queuedBytes - this.#sharedBytes);
+    const change = waiting - this.#waitingBytes;
+    this.#waitingBytes = waiting;
+    // The send budget comes last: it may close this connection, which must then give back the new number of bytes.
     if (change !== 0) this.#handler.sendBudget.count(change);
   }
 
@@ -292,18 +296,18 @@ export class ClientConnection implements Receiver {
 
   /** Sends the client the reason, then closes the connection. */
   close(code: ErrorCode, message: string): void {
-    if (this.#closed) return;
+    if (this.#isClosed) return;
     const goodbye: ServerFrame = { kind: 'goodbye', code, message };
     this.#socket.send(this.#encode([...this.#outbox, goodbye]));
     this.#outbox = [];
-    if (this.#slow) this.#socket.resume();
+    if (this.#isSlow) this.#socket.resume();
     this.#socket.close();
     setTimeout(() => this.#socket.terminate(), CLOSE_MS).unref();
     this.#end(new StoreError(code, message));
   }
 
   #onMessage(data: Buffer): void {
-    if (this.#closed) return;
+    if (this.#isClosed) return;
     const sinceMs = this.#stages.nowMs();
     try {
       if (data.length > this.#limits.clientFrameBytesMax) {
@@ -312,7 +316,7 @@ export class ClientConnection implements Receiver {
       }
       const frames = decodeClientFrames(data);
       const bytesEach = Math.ceil(data.length / frames.length);
-      if (frames.length > 1 && this.#greeted) this.#handler.onMessage?.(frames);
+      if (frames.length > 1 && this.#isGreeted) this.#handler.onMessage?.(frames);
       for (const frame of frames) this.#onFrame(frame, bytesEach);
       this.#stages.ended('decode', sinceMs);
     } catch (error) {
@@ -323,16 +327,16 @@ export class ClientConnection implements Receiver {
   }
 
   #onFrame(frame: ClientFrame, bytes: number): void {
-    if (this.#closed) return;
-    if (!this.#greeted && frame.kind !== 'hello') {
+    if (this.#isClosed) return;
+    if (!this.#isGreeted && frame.kind !== 'hello') {
       throw new StoreError('PROTOCOL_VIOLATION', 'the first frame must be hello');
     }
     switch (frame.kind) {
       case 'hello':
-        if (this.#greeted) throw new StoreError('PROTOCOL_VIOLATION', 'a second hello');
+        if (this.#isGreeted) throw new StoreError('PROTOCOL_VIOLATION', 'a second hello');
         if (this.#refusal !== undefined) throw this.#refusal;
         this.push(this.#handler.onHello(frame, this.client));
-        this.#greeted = true;
+        this.#isGreeted = true;
         this.name = frame.client.slice(0, NAME_LENGTH_MAX);
         clearTimeout(this.#helloTimer);
         this.#helloTimer = undefined;
@@ -362,15 +366,15 @@ export class ClientConnection implements Receiver {
    * are paused.
    */
   #onSent(): void {
-    this.#messages--;
+    this.#queuedMessages--;
     this.#silentMs = 0;
     this.#updateBufferedBytes();
-    if (this.#slow && this.#queued <= this.#handler.sendBudget.share / 2) this.#setSlow(false);
+    if (this.#isSlow && this.#queuedBytes <= this.#handler.sendBudget.share / 2) this.#setSlow(false);
   }
 
   #setSlow(slow: boolean): void {
-    if (this.#closed || slow === this.#slow) return;
-    this.#slow = slow;
+    if (this.#isClosed || slow === this.#isSlow) return;
+    this.#isSlow = slow;
     if (slow) this.#socket.pause();
     else this.#socket.resume();
     this.#handler.sendBudget.countSlow(slow);
@@ -378,10 +382,10 @@ export class ClientConnection implements Receiver {
   }
 
   #end(error: StoreError | undefined): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#updateBufferedBytes();
-    if (this.#slow) this.#handler.sendBudget.countSlow(false);
+    if (this.#isSlow) this.#handler.sendBudget.countSlow(false);
     clearTimeout(this.#helloTimer);
     this.#handler.onClose(this, error);
   }
