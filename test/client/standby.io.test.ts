@@ -7,7 +7,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type Client, connect } from '../../src/client/client.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
 import type { NodeLimits } from '../../src/node/config.ts';
+import { MEMBER_HEADER, OPERATOR_HEADER, STANDBY_HEADER } from '../../src/wire/wire-limits.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { RawClient } from '../node/raw-client.ts';
 import { cases } from '../support/cases.ts';
 import { PROTOCOL_20 } from '../support/protocols.ts';
 import { until } from '../support/until.ts';
@@ -126,6 +128,34 @@ test('standby connections give way at the connection limit, without an event or 
   await untilCounted(cluster, 1, 2);
   expect(events).toEqual([{ kind: 'connected', endpoint: cluster.address(leader), leader: true }]);
   expect(cluster.logged('client refused')).toEqual([]);
+});
+
+test('a standby connection gives way only to a request that its node really relays', async () => {
+  const cluster = await startCluster({ connectionsMax: 1, operatorConnectionsMax: 1 });
+  await cluster.client(1, { [STANDBY_HEADER]: 'true' });
+  await cluster.client(1, { [OPERATOR_HEADER]: 'true' });
+  const standbyAfterRequestFor = async (member: number): Promise<number | undefined> => {
+    const headers = { [MEMBER_HEADER]: String(member), connection: 'close' };
+    const response = await fetch(`http://${cluster.address(1)}/health`, { headers });
+    await response.text();
+    expect(response.headers.get(MEMBER_HEADER)).toBe(String(member));
+    return cluster.nodes.get(1)!.status().counts['standbyConnections'];
+  };
+  expect(await standbyAfterRequestFor(1)).toBe(1);
+  expect(await standbyAfterRequestFor(2)).toBe(0);
+});
+
+test('a standby connection does not give way to another one that names its node as the member', async () => {
+  const cluster = await startCluster({ connectionsMax: 1 });
+  await cluster.client(1, { [STANDBY_HEADER]: 'true' });
+  const headers = { [MEMBER_HEADER]: '1', [STANDBY_HEADER]: 'true' };
+  const surplus = new RawClient(cluster.address(1), '/client', headers);
+  await surplus.opened();
+  surplus.send({ kind: 'hello', clusterId: undefined, client: 'surplus' });
+  const { kind } = await until('the response to the hello', () => surplus.frames[0]);
+  surplus.close();
+  expect(kind).toBe('goodbye');
+  expect(cluster.nodes.get(1)!.status().counts['standbyConnections']).toBe(1);
 });
 
 test('standby connections begin only once the cluster has switched to their protocol version', async () => {
