@@ -171,7 +171,8 @@ export class Http2Stream implements ServerExchange, Sender {
     this.#hasHead = true;
     this.#isRead = isEnd;
     const handler = dispatch();
-    if (!this.#isDropping) this.#handler = handler;
+    // An immediate response may have finished the stream, which must not hold on to a handler again: see `#finish`.
+    if (!this.#isDropping && !this.#isFinished) this.#handler = handler;
     if (isEnd) this.#read();
   }
 

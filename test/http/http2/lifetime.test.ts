@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { Http2Connection } from '../../../src/http/http2/http2-connection.ts';
 import type { ServerExchange, BodyHandler } from '../../../src/http/message.ts';
+import { collectGarbage } from '../../support/garbage.ts';
+import { until } from '../../support/until.ts';
 import {
   bytes,
   data,
@@ -123,6 +125,22 @@ test('after an early response, the rest of an upload is read for a few seconds',
   expect(read()).toEqual(expect.arrayContaining([expect.stringMatching(/^window 1 \d+$/)]));
   for (let second = 0; second < 5; second++) connection.secondPassed();
   expect(read()).toEqual(['reset 1 0']);
+});
+
+test('a stream that finishes during its dispatch does not retain its handler', async () => {
+  let seen: { readonly exchange: ServerExchange; readonly handler: WeakRef<BodyHandler> } | undefined;
+  const connection = new Http2Connection({
+    role: 'server',
+    scheme: 'http',
+    onRequest: (_, exchange) => {
+      const handler = { ...DISCARDING_HANDLER };
+      seen = { exchange, handler: new WeakRef(handler) };
+      exchange.head(204, [], true);
+      return handler;
+    },
+  });
+  connection.read(bytes(GREETING + headers(1, ORDINARY, { isEnd: true })));
+  await until('its collection', () => collectGarbage().then(() => seen!.handler.deref() === undefined));
 });
 
 test('a response that completes before its request closes the request too', () => {
