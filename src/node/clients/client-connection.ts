@@ -369,7 +369,11 @@ export class ClientConnection implements Receiver {
     this.#queuedMessages--;
     this.#silentMs = 0;
     this.#updateBufferedBytes();
-    if (this.#isSlow && this.#queuedBytes <= this.#handler.sendBudget.share / 2) this.#setSlow(false);
+    if (!this.#isSlow) return;
+    // After the last callback, a short message without a callback may still be queued. If the connection stayed slow,
+    // nothing would resume it.
+    if (this.#queuedMessages === 0 || this.#queuedBytes <= this.#handler.sendBudget.share / 2)
+      this.#setSlow(false);
   }
 
   #setSlow(slow: boolean): void {
