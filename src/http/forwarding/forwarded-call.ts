@@ -11,6 +11,7 @@
  */
 
 import { performance } from 'node:perf_hooks';
+import { assert } from '../../lib/base/assert.ts';
 import type { Balancer } from '../balancing/balancer.ts';
 import type { Choice } from '../balancing/choice.ts';
 import type { Instance } from '../balancing/instance.ts';
@@ -45,7 +46,23 @@ const TOO_MANY_HEADERS: CallFailure = {
   reason: `a request must not exceed ${NODE_HEADERS_MAX} headers, including those that the proxy adds`,
 };
 
-/** One call on its way to an instance, with retries, and its response on the way back. */
+/**
+ * One call on its way to an instance, with retries, and its response on the way back. Its fields give its state:
+ *
+ * - New: before `start`, it has no choice.
+ * - Queued (`#leaveQueue`): it waits in the load balancer's queue, still without a choice.
+ * - Backoff (`#choice` alone): an instance is chosen for a retry, and `#pauseTimer` will send the request.
+ * - Sent (`#choice` and `#exchange`): it waits for the response headers. A retry leads back to the backoff, or directly
+ *   here, with a new choice.
+ * - Responding (also `#sink`): the forwarder has the response headers, so no retry follows. Only now can the call be a
+ *   tunnel or await an RPC status, but not both. The load balancer learns that status as the attempt's result.
+ * - Finished (`#isFinished`), from any state: it has released its exchange, its choice, its request body and its wait for
+ *   the caller. Until then, its choice stays open.
+ *
+ * Backpressure has two independent directions. While an exchange refuses more of the request (`#isBlocked`), the wait
+ * counts as the instance's time. While the caller has not read the response (`#isUnread`), the call gives up its slot at
+ * the load balancer. The only other reason to give it up is an unfinished upload that the instance would accept.
+ */
 export class ForwardedCall<T extends Instance> implements CallListener, DeadlineListener, InstanceHandler {
   readonly #call: ServerCall;
   readonly #forwarder: Forwarder<T>;
@@ -217,6 +234,48 @@ export class ForwardedCall<T extends Instance> implements CallListener, Deadline
     if (this.#sink === undefined && this.#retry(result, reason)) return;
     const isUnknown = (result === 'broken' || result === 'malformed') && !this.#isIdempotent;
     this.#fail({ kind: 'no-response', status: 502, reason, result, isUnknown });
+  }
+
+  /**
+   * Throws InvariantError unless the call is in a state that the class comment allows. Only tests call this method,
+   * between events, so that no caller or instance can crash a process with it.
+   *
+   * @internal
+   */
+  checkInvariants(): void {
+    const { body } = this.#call;
+    const choice = this.#choice;
+    const isSent = this.#exchange !== undefined;
+    const hasResponse = this.#sink !== undefined;
+    if (this.#leaveQueue !== undefined)
+      assert(choice === undefined, 'a call leaves the queue with its first choice');
+    if (isSent) assert(choice !== undefined, 'an exchange belongs to a choice');
+    if (this.#isTunnel) assert(hasResponse, 'a tunnel begins with a response');
+    if (this.#isUnread) assert(hasResponse, 'only a response can be unread');
+    if (this.#awaitsStatus) {
+      assert(hasResponse, 'an RPC status follows the response headers');
+      assert(!this.#isTunnel, 'only an HTTP response has an RPC status');
+    }
+    if (this.#hasRequestEnded) assert(body.isComplete || this.#isTunnel, 'only a tunnel reopens a request');
+    if (this.#isFinished) {
+      assert(!isSent, 'a finished call has released its exchange');
+      assert(choice?.isEnded !== false, 'a finished call has ended its choice');
+      assert(body.isGone, 'a finished call has discarded its request body');
+      assert(this.#stopWaiting === undefined, 'a finished call has ended its wait for the caller');
+      return;
+    }
+    assert(choice?.isEnded !== true, 'a call keeps its choice until it finishes');
+    if (hasResponse) assert(isSent, 'a response keeps its exchange until the call finishes');
+    if (this.#awaitsStatus)
+      assert(choice?.result === undefined, 'the result of an RPC attempt waits for its status');
+    if (this.#isBlocked) {
+      assert(isSent, 'only the current exchange blocks a request');
+      assert(this.#deadline.waitingSinceMs !== undefined, 'a blocked request waits for its instance');
+    }
+    const isUploading = !body.isComplete && !this.#isBlocked;
+    if (choice?.isClientAwaited === true)
+      assert(this.#isUnread || isUploading, 'a call gives up its slot only while it waits for its caller');
+    if (this.#isUnread) assert(choice?.isClientAwaited === true, 'an unread response gives up its slot');
   }
 
   #attempt(choice: Choice<T>): void {

@@ -1,3 +1,4 @@
+import { assert } from '../../lib/base/assert.ts';
 import type { Http2Limits } from '../http-limits.ts';
 import type { ServerExchange, ResponseHandler, BodyHandler, Fields, ResetReason } from '../message.ts';
 import type { Output } from '../output.ts';
@@ -44,7 +45,23 @@ const RESET_ERROR_CODES: Readonly<Record<ResetReason, Http2ErrorCode>> = {
 /** Cache of the HPACK encodings of frozen field lists. Servers that handle many small calls reuse the same few lists. */
 const ENCODING_CACHE = new WeakMap<Fields, string>();
 
-/** One HTTP/2 stream. Its connection calls the methods whose names start with `on`. */
+/**
+ * One HTTP/2 stream. Its connection calls the methods whose names start with `on`.
+ *
+ * A stream carries two messages, each of which only moves forward (compare RFC 9113, section 5.1):
+ *
+ * - Incoming: awaiting headers, then `#hasHead`, then `#isRead`. A client has a `responseHandler` exactly while it awaits
+ *   headers. The body stays within its declared length, and its unconsumed bytes within the receive window.
+ * - Outgoing: writable, then `#isComplete`, then `#isSent`. Between the last two, `chunks` wait for flow control, and
+ *   `isEnding` or `#trailers` says how the message will end.
+ *
+ * The stream is `#isFinished` once both messages have ended, or after a reset in any state. It then holds no handler,
+ * chunks or trailers. If the response ends before the request:
+ *
+ * - a client resets the stream at once;
+ * - a server resets it at once if the request `isMalformed`. Otherwise the stream lingers (`#isDropping`): it consumes and
+ *   discards the rest of the request, until that ends or the connection resets the stream.
+ */
 export class Http2Stream implements ServerExchange, Sender {
   readonly id: number;
   window: number;
@@ -220,6 +237,48 @@ export class Http2Stream implements ServerExchange, Sender {
     if (this.#isFinished) return;
     this.#host.sendReset(this.id, errorCode);
     this.#finish();
+  }
+
+  /**
+   * Throws InvariantError unless the stream is in a state that the class comment allows. Only tests call this method,
+   * between events, so that no peer can crash a process with it.
+   *
+   * @internal
+   */
+  checkInvariants(): void {
+    const { isClient, limits } = this.#host;
+    if (this.#isRead) assert(this.#hasHead, 'an incoming message ends after its headers');
+    if (this.#isSent) assert(this.#isComplete, 'a sent message is complete');
+    if (this.isEnding) assert(this.#isComplete, 'a message whose last chunk is queued is complete');
+    if (this.#trailers !== undefined) assert(this.#isComplete, 'a message with trailers is complete');
+    if (this.#isFinished) {
+      assert(this.#isComplete, 'a finished stream has completed its outgoing message');
+      assert(this.#handler === undefined, 'a finished stream has released its handler');
+      assert(this.responseHandler === undefined, 'a finished stream has released its response handler');
+      assert(this.chunks.length === 0, 'a finished stream has dropped its chunks');
+      assert(this.#trailers === undefined, 'a finished stream has dropped its trailers');
+      return;
+    }
+    const { unconsumed, growth } = this.#received;
+    const awaitsResponse = isClient && !this.#hasHead;
+    assert(!this.#isRead || !this.#isSent, 'a stream finishes once both messages have ended');
+    if (isClient) assert(!this.#isRead, "a client's stream finishes with its response");
+    if (this.isMalformed) assert(!this.#isSent, "a malformed request's stream finishes with its response");
+    assert(
+      this.#isDropping === (!isClient && this.#isSent),
+      'a stream lingers exactly after an early response',
+    );
+    if (this.#isDropping) assert(unconsumed === 0, 'a lingering stream consumes all that arrives');
+    else assert(this.#handler !== undefined, 'an open stream has a handler');
+    assert(
+      (this.responseHandler !== undefined) === awaitsResponse,
+      'a response handler waits exactly until the headers',
+    );
+    if (this.#isComplete && !this.#isSent)
+      assert(this.chunks.length > 0, 'an unsent end waits for queued chunks');
+    assert(this.#isLengthRight(this.#isRead), 'an incoming body keeps to its declared length');
+    assert(unconsumed >= 0, 'a stream consumes only bytes that have arrived');
+    assert(unconsumed <= limits.streamWindowBytes + growth, 'unconsumed bytes fit the receive window');
   }
 
   #isLengthRight(isEnd: boolean): boolean {

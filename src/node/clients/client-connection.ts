@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import type { WatchId } from '../../core/replica/shared/input.ts';
-import { unreachable } from '../../lib/base/assert.ts';
+import { assert, unreachable } from '../../lib/base/assert.ts';
 import { allocateBuffer, type BufferAllocator } from '../../lib/base/buffer-pool.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { StageClock } from '../../lib/metrics/stages.ts';
@@ -62,6 +62,17 @@ const allocateMessage = withScratch(allocateBuffer);
 /**
  * The connection of one client. Enforces the hello timeout, the maximum frame size and the output buffer limit, and
  * counts the client's in-flight requests. A client's error closes only that client's connection.
+ *
+ * A connection only moves forward through three states:
+ *
+ * - Awaiting the hello: `#helloTimer` runs, and there are no requests, watches or output. After `refuse`, the hello
+ *   closes the connection, so a refused connection is never greeted.
+ * - Greeted (`#isGreeted`): it serves requests. Its owner follows each `push` with `flush` or `flushSoon`.
+ * - Closed (`#isClosed`), from either other state: its socket is closing or closed, its watches are cancelled, and it has
+ *   returned its bytes to the send budget. Requests may still be in flight; their replies are dropped.
+ *
+ * A greeted connection becomes slow (`#isSlow`) when its queued output exceeds its share of the send budget. Its socket
+ * is paused exactly while it is slow. Only a send callback ends that, so a slow connection always has one pending.
  */
 export class ClientConnection implements Receiver {
   readonly remoteAddress: string;
@@ -304,6 +315,40 @@ export class ClientConnection implements Receiver {
     this.#socket.close();
     setTimeout(() => this.#socket.terminate(), CLOSE_MS).unref();
     this.#end(new StoreError(code, message));
+  }
+
+  /**
+   * Throws InvariantError unless the connection is in a state that the class comment allows. Only tests call this method,
+   * between events, so that no client can crash a process with it.
+   *
+   * @internal
+   */
+  checkInvariants(): void {
+    assert(this.load.requests >= 0, 'each measured request completes once');
+    assert(this.inFlight >= this.load.requests, 'the measured requests are among those in flight');
+    assert(this.#queuedMessages >= 0, 'each queued message is sent once');
+    if (this.#sharedBytes !== 0) assert(this.#queuedMessages > 0, 'shared bytes belong to a queued message');
+    if (this.#isGreeted) {
+      assert(this.#refusal === undefined, 'only an accepted connection is greeted');
+      assert(this.#helloTimer === undefined, 'a hello ends the hello timeout');
+    } else {
+      assert(this.#helloTimer !== undefined, 'the wait for a hello has a timeout');
+      assert(this.inFlight + this.watches.size === 0, 'requests and watches follow the hello');
+      assert(this.#outbox.length + this.#queuedMessages === 0, 'output follows the hello');
+    }
+    if (this.#isClosed) {
+      assert(
+        this.#socket.readyState !== this.#socket.OPEN,
+        'a closed connection has begun to close its socket',
+      );
+      assert(this.watches.size === 0, 'a closed connection has cancelled its watches');
+      assert(this.#waitingBytes === 0, 'a closed connection has returned its bytes to the send budget');
+      return;
+    }
+    if (this.#outbox.length > 0)
+      assert(this.#noticeTimer !== undefined, 'a pushed frame has a flush scheduled');
+    assert(this.#socket.isPaused === this.#isSlow, 'a socket is paused exactly while its connection is slow');
+    if (this.#isSlow) assert(this.#queuedMessages > 0, 'a slow connection has a send callback to resume it');
   }
 
   #onMessage(data: Buffer): void {
