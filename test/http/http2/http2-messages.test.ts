@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { Http2Connection } from '../../../src/http/http2/http2-connection.ts';
 import type { Exchange, Fields } from '../../../src/http/message.ts';
 import { bytes, data, FLAG, FRAME, frame, GREETING, headers, ORDINARY, written } from './http2-bytes.ts';
+import { OpenedStreams } from './opened-streams.ts';
 import { PairedConnections, RecordedCalls, requestFor } from './paired-connections.ts';
 
 const character = fc.integer({ min: 33, max: 255 }).filter((code) => code !== 127);
@@ -30,6 +31,7 @@ const message: fc.Arbitrary<Message> = fc.record({
 test('a message arrives as it was sent, in both directions', () => {
   fc.assert(
     fc.property(message, message, (request, response) => {
+      using streams = new OpenedStreams();
       const [serverCalls, clientCalls] = [new RecordedCalls(), new RecordedCalls()];
       const pair = new PairedConnections((head, exchange) => {
         serverCalls.onHead(head);
@@ -41,9 +43,13 @@ test('a message arrives as it was sent, in both directions', () => {
       const head = requestFor('/a?b', { method: 'POST', fields: request.fields, isEnd: false });
       clientCalls.exchange = pair.client.sendRequest(head, clientCalls);
       send(clientCalls.exchange, request);
+      streams.check();
       pair.settle();
+      streams.check();
       if (serverCalls.exchange !== undefined) send(serverCalls.exchange, response);
+      streams.check();
       pair.settle();
+      streams.check();
       expect(serverCalls.calls).toEqual([`head ${JSON.stringify(head)}`, ...callsOf(request)]);
       const { calls } = clientCalls;
       expect(calls.slice(0, 2)).toEqual([
@@ -107,6 +113,7 @@ test('any fragmentation of the bytes gives the same callbacks and the same respo
 
 /** Feeds the conversation to a connection in chunks. Each chunk's buffer is overwritten afterwards, as if it were reused. */
 function play(cuts: readonly number[]): string {
+  using streams = new OpenedStreams();
   const calls = new RecordedCalls();
   const connection = new Http2Connection({
     role: 'server',
@@ -121,6 +128,7 @@ function play(cuts: readonly number[]): string {
   for (const to of [...cuts, CONVERSATION.length]) {
     const part = bytes(CONVERSATION.slice(from, to));
     connection.read(part);
+    streams.check();
     part.fill('?');
     from = to;
   }

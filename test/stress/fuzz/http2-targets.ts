@@ -23,6 +23,7 @@ import {
   uint32,
   written,
 } from '../../http/http2/http2-bytes.ts';
+import { OpenedStreams } from '../../http/http2/opened-streams.ts';
 import { requestFor } from '../../http/http2/paired-connections.ts';
 import type { Target } from './fuzz.ts';
 import { damage } from './mutate.ts';
@@ -172,6 +173,7 @@ class Service {
 const RESPONSES: Target = {
   name: 'HTTP/2, answers',
   attack: (random) => {
+    using streams = new OpenedStreams();
     const connection = new Http2Connection({ role: 'client' });
     const lines = new FrameLines({ isServer: true });
     const handlers = Array.from({ length: 5 }, () => new CheckedResponseHandler());
@@ -184,12 +186,15 @@ const RESPONSES: Target = {
       );
       if (random.chance(0.5)) exchange.body(Buffer.alloc(random.pick([0, 10, 70_000])), random.chance(0.5));
       if (random.chance(0.1)) exchange.reset('cancelled');
+      streams.check();
     }
     for (let n = random.integer(1, 12); n > 0; n--) {
       const sent = bytes(anyFrame(random, [':status', random.pick(['200', '200', '103', '304', '101'])]));
       connection.read(random.chance(0.1) ? damage(sent, random) : sent);
+      streams.check();
     }
     connection.closed();
+    streams.check();
     lines.read(written(connection.output));
     return handlers.some(({ heads }) => heads > 0) ? 'taken' : 'refused';
   },
@@ -201,6 +206,7 @@ const RESPONSES: Target = {
 const REQUESTS: Target = {
   name: 'HTTP/2, requests',
   attack: (random) => {
+    using streams = new OpenedStreams();
     const service = new Service(random);
     const connection = new Http2Connection({
       role: 'server',
@@ -212,11 +218,14 @@ const REQUESTS: Target = {
     for (let n = random.integer(1, 12); n > 0; n--) {
       const sent = bytes(anyFrame(random, ORDINARY));
       connection.read(random.chance(0.1) ? damage(sent, random) : sent);
+      streams.check();
       if (random.chance(0.5)) lines.read(written(connection.output));
       if (random.chance(0.1)) connection.drained();
       if (random.chance(0.1)) connection.secondPassed();
+      streams.check();
     }
     connection.closed();
+    streams.check();
     lines.read(written(connection.output));
     return service.requests > 0 && !connection.isFull ? 'taken' : 'refused';
   },

@@ -1,6 +1,8 @@
 import { BACKUP_TARGET } from './backup-target.ts';
 import { CERTIFICATE_TARGET } from './certificate-target.ts';
+import { CLIENT_CONNECTION_TARGET } from './client-connection-target.ts';
 import { ETCD_TARGET } from './etcd-target.ts';
+import { FORWARDED_CALL_TARGET } from './forwarded-call-target.ts';
 import type { Target } from './fuzz.ts';
 import { HTTP1_TARGET } from './http1-target.ts';
 import { HTTP2_TARGETS } from './http2-targets.ts';
@@ -13,6 +15,7 @@ import { WIRE_TARGETS } from './wire-targets.ts';
 /** Everything that accepts external bytes or values. */
 export const TARGETS: readonly Target[] = [
   ...WIRE_TARGETS,
+  CLIENT_CONNECTION_TARGET,
   RAFT_TARGET,
   MACHINE_TARGET,
   ...LOG_TARGETS,
@@ -20,6 +23,7 @@ export const TARGETS: readonly Target[] = [
   PROXY_HEADER_TARGET,
   HTTP1_TARGET,
   ...HTTP2_TARGETS,
+  FORWARDED_CALL_TARGET,
   ETCD_TARGET,
   CERTIFICATE_TARGET,
 ];

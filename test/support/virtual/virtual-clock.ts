@@ -12,6 +12,8 @@ interface ClockEvent {
 
 /** A discrete-event clock: time jumps to the next event, and events of equal time run in the order of their scheduling. */
 export class VirtualClock {
+  /** Called after each event, once its ticks and promises have run. */
+  afterEvent: (() => void) | undefined;
   #nowMs = 0;
   /** Latest first, since most new events are due soon. */
   readonly #events: ClockEvent[] = [];
@@ -32,6 +34,7 @@ export class VirtualClock {
       let count = 0;
       const step = (): void => {
         if (isDone()) return resolve();
+        this.afterEvent?.();
         const event = this.#events.pop();
         if (event === undefined) return reject(new Error('deadlock: no event is left'));
         if (++count > EVENTS_MAX) return reject(new Error(`busy loop: over ${EVENTS_MAX} events`));

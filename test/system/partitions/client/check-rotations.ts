@@ -15,6 +15,7 @@ import { injectFault } from '../../../support/virtual/inject-fault.ts';
 import { VirtualCluster } from '../../../support/virtual/virtual-cluster.ts';
 import { idle, type VirtualProcess } from '../../../support/virtual/virtual-process.ts';
 import { World } from '../../../support/virtual/world.ts';
+import { checkConnections } from './check-connections.ts';
 import { clientFaults, nodeFaults, timed } from './generate-acts.ts';
 import type { TimedFault } from './plan.ts';
 import { RECOVERY_MS } from './time-bounds.ts';
@@ -95,6 +96,7 @@ console.info(JSON.stringify({ cases: details.numRuns, failure: fc.defaultReportM
 async function runCase({ nodes, standby, steps, ...plan }: Plan): Promise<void> {
   const world = new World({ seed: plan.seed, latencyMs: 1 });
   const cluster = new VirtualCluster(world, nodes, { limits: { stateWriteTicks: 20 } });
+  checkConnections(world);
   await world.run(async () => {
     const admin = await enableAuth(cluster);
     const tokens = {

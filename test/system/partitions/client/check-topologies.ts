@@ -9,6 +9,7 @@ import { HEDGE_MS } from '../../../../src/client/connections/link.ts';
 import { VirtualCluster } from '../../../support/virtual/virtual-cluster.ts';
 import { idle } from '../../../support/virtual/virtual-process.ts';
 import { World } from '../../../support/virtual/world.ts';
+import { checkConnections } from './check-connections.ts';
 import { buildTopology, hostOfApp, TOPOLOGIES } from './topology.ts';
 
 const CALLS = ['put', 'any', 'nearest', 'named', 'status', 'request'] as const;
@@ -36,6 +37,7 @@ const details = await fc.check(
   fc.asyncProperty(plans, async ({ topology, nodes, steps, ...plan }) => {
     const world = new World({ seed: plan.seed, latencyMs: 1 });
     const cluster = new VirtualCluster(world, nodes);
+    checkConnections(world);
     const proxy = buildTopology(topology, 0, cluster);
     const main = async (): Promise<void> => {
       await idle(ELECTION_MS);

@@ -14,6 +14,7 @@ export const PROPERTIES = {
   jobs: 'job checks: each is enqueued once, and completes',
   recovery: 'calls: they complete after the heal',
   close: 'closed clients: no timer, socket or call is left',
+  invariants: 'states of links and connections: they are legal',
 } as const;
 
 export type Property = keyof typeof PROPERTIES;

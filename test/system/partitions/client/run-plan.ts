@@ -10,6 +10,7 @@ import { completesWithin, idle } from '../../../support/virtual/virtual-process.
 import { World } from '../../../support/virtual/world.ts';
 import type { Application } from './application.ts';
 import { CaseContext } from './case-context.ts';
+import { checkConnections } from './check-connections.ts';
 import { Checker } from './checker.ts';
 import { Operator } from './operator.ts';
 import type { Plan, Step } from './plan.ts';
@@ -39,6 +40,7 @@ export async function runPlan(plan: Plan): Promise<CaseResult> {
   const cluster = new VirtualCluster(world, plan.nodes, { limits });
   const [operator, checker] = [new Operator(cluster), new Checker()];
   const context = new CaseContext(world, cluster, operator, checker);
+  checkConnections(world, (count) => checker.check('invariants', false, count));
   const runner = new StepRunner(context, plan);
   const schedule: string[] = [];
   const main = async (): Promise<void> => {
