@@ -10,7 +10,7 @@ import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { type EventLog, withoutRepeats } from '../event-log.ts';
 import { type NodeHttpResponse, type HttpRoute, refusal } from '../http/http.ts';
 import {
-  type NodeCaller,
+  type NetworkCaller,
   Authenticator,
   type AuthenticatorOptions,
   OPERATOR,
@@ -73,7 +73,7 @@ export class NodeAuth {
   /** Authenticates the sender of an HTTP request. */
   admit(
     { headers }: IncomingMessage,
-    caller: NodeCaller,
+    caller: NetworkCaller,
   ): AuthenticationResult | Promise<AuthenticationResult> {
     const { authorization } = headers;
     const authentication = this.authenticator.admit({ ...caller, authorization });
@@ -91,7 +91,7 @@ export class NodeAuth {
   }
 
   /** Authenticates like `admit`, but refuses retryably while the stored state may lack a revocation. */
-  async admitIfCurrent(request: IncomingMessage, caller: NodeCaller): Promise<AuthenticationResult> {
+  async admitIfCurrent(request: IncomingMessage, caller: NetworkCaller): Promise<AuthenticationResult> {
     const pending = this.admit(request, caller);
     const authentication = pending instanceof Promise ? await pending : pending;
     if ('refusal' in authentication || this.canAuthorize(authentication.principal)) return authentication;
@@ -99,7 +99,7 @@ export class NodeAuth {
   }
 
   /** Logs each rejected token, since the caller may be guessing. */
-  #logRejection(authentication: AuthenticationResult, { address }: NodeCaller): AuthenticationResult {
+  #logRejection(authentication: AuthenticationResult, { address }: NetworkCaller): AuthenticationResult {
     if ('refusal' in authentication && authentication.isUnsure !== true)
       this.#log.warn('token refused', { remoteAddress: address, message: authentication.refusal });
     return authentication;
@@ -108,7 +108,7 @@ export class NodeAuth {
   /** Authorizes an HTTP request. Returns the error response, or undefined if the sender may use the route. */
   async checkRequest(
     request: IncomingMessage,
-    caller: NodeCaller,
+    caller: NetworkCaller,
     { access }: HttpRoute,
   ): Promise<NodeHttpResponse | undefined> {
     if (access.kind === 'public') return undefined;

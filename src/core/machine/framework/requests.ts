@@ -27,7 +27,7 @@ export interface Permission {
 export interface Principal {
   readonly user: string;
   readonly address: string;
-  /** User of the server that acts on behalf of `user`, if any. A request then needs the permissions of both. */
+  /** User of the server that acts on behalf of `user`, if any. A command then needs the permissions of both. */
   readonly via?: string;
 }
 
