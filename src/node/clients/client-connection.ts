@@ -77,7 +77,7 @@ const allocateMessage = withScratch(allocateBuffer);
 export class ClientConnection implements Receiver {
   readonly remoteAddress: string;
   /** The socket underlying the WebSocket. */
-  readonly wire: Socket;
+  readonly tcpSocket: Socket;
   readonly client: ClientTraits;
   /** Number of in-flight requests, excluding watches. */
   inFlight = 0;
@@ -130,7 +130,7 @@ export class ClientConnection implements Receiver {
     this.remoteAddress = tcpSocket.remoteAddress ?? 'unknown';
     this.client = client;
     this.#socket = socket;
-    this.wire = tcpSocket;
+    this.tcpSocket = tcpSocket;
     this.#writer = new MessageWriter(socket, tcpSocket, 'server');
     this.#handler = handler;
     this.#limits = limits;
@@ -229,14 +229,14 @@ export class ClientConnection implements Receiver {
     this.#queuedMessages++;
     this.#sharedBytes += bytes.length;
     // Send the message as two WebSocket fragments, so that the shared event bytes need no copy. The client reassembles them.
-    this.wire.cork();
+    this.tcpSocket.cork();
     this.#socket.send(encodeBeforeEvents(frame, events.encoded), { fin: false });
     this.#socket.send(bytes, { fin: true }, () => {
       events.release();
       this.#sharedBytes -= bytes.length;
       this.#onSent();
     });
-    this.wire.uncork();
+    this.tcpSocket.uncork();
     this.#applyBackpressure();
   }
 
@@ -269,7 +269,7 @@ export class ClientConnection implements Receiver {
    */
   keepAlive(): void {
     const { receiptMs, clientPingMs, idleMs, stallMs } = this.#limits;
-    const { bytesRead } = this.wire;
+    const { bytesRead } = this.tcpSocket;
     this.#silentMs = bytesRead === this.#bytesRead ? this.#silentMs + receiptMs : 0;
     this.#bytesRead = bytesRead;
     if (this.#silentMs > idleMs) return this.close('TIMEOUT', `nothing was received for ${idleMs} ms`);
