@@ -158,6 +158,10 @@ function parse(hosts: string): readonly string[] {
   }
 }
 
+/**
+ * Writes the files of a new deployment into the directory `out`, and returns their paths. A repeated call with the same
+ * choices completes an interrupted one.
+ */
 async function writeSite(choices: SiteChoices, out: string): Promise<readonly string[]> {
   const { siteFiles } = await import('../../../cluster/site/site-files.ts');
   const { writeNewFiles } = await import('../../../src/lib/files/new-files.ts');

@@ -52,7 +52,7 @@ export class InstanceLink {
   readonly #pool: InstanceLinkPool | undefined;
   /** Requests that wait for the instance's SETTINGS. Undefined if the next request can be sent immediately. */
   #pending: HeldExchange[] | undefined;
-  #isLimitUnknown: boolean;
+  #isStreamLimitUnknown: boolean;
   #link: HttpLink | undefined;
   /** Whether TLS negotiation with the instance failed. */
   #isRefused = false;
@@ -69,7 +69,7 @@ export class InstanceLink {
     this.scheme = tls === undefined ? 'http' : 'https';
     this.#onClosed = onClosed;
     this.#pool = pool;
-    this.#isLimitUnknown = pool !== undefined && pool.streamsMax === undefined;
+    this.#isStreamLimitUnknown = pool !== undefined && pool.streamsMax === undefined;
     this.#connection = new Http2Connection({
       role: 'client',
       limits: { headBytesMax: answerHeadBytesMax, idleSecondsMax: Math.ceil(idleConnectionMaxMs / 1_000) },
@@ -116,7 +116,9 @@ export class InstanceLink {
       this.#pending.push(exchange);
       return exchange;
     }
-    if (this.#isLimitUnknown) this.#pending = [];
+    // Until the instance has announced its limit of HTTP/2 streams, only this request is sent. Later ones wait for
+    // `#release`, since the instance would refuse those above its limit.
+    if (this.#isStreamLimitUnknown) this.#pending = [];
     return this.#connection.sendRequest(head, handler);
   }
 
@@ -155,7 +157,7 @@ export class InstanceLink {
   #release(): void {
     const held = this.#pending ?? [];
     this.#pending = undefined;
-    this.#isLimitUnknown = false;
+    this.#isStreamLimitUnknown = false;
     for (const exchange of held)
       exchange.release(() => (this.canSendRequest ? this : (this.#pool?.connect() ?? this)));
   }

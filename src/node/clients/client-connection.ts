@@ -415,8 +415,8 @@ export class ClientConnection implements Receiver {
     this.#silentMs = 0;
     this.#updateBufferedBytes();
     if (!this.#isSlow) return;
-    // After the last callback, a short message without a callback may still be queued. If the connection stayed slow,
-    // nothing would resume it.
+    // `MessageWriter` sends a short message without a callback if its queue is empty, so bytes may remain queued after
+    // the last call of this method. If the connection stayed slow then, nothing would resume it.
     if (this.#queuedMessages === 0 || this.#queuedBytes <= this.#handler.sendBudget.share / 2)
       this.#setSlow(false);
   }

@@ -19,7 +19,12 @@ const CONSEQUENCE =
 /** Returns the machine, and its earlier definitions, with the check. Without an active `version`, a difference only warns. */
 export function checkDeterminism(machine: AnyMachine, monitor: Pick<MachineMonitor, 'warn'>): AnyMachine {
   const warned = new Set<string>();
-  const twice = <Result>(what: string, records: Records, at: At, call: (own: Records) => Result): Result => {
+  const twice = <Result>(
+    what: string,
+    records: Records,
+    at: At,
+    call: (records: Records) => Result,
+  ): Result => {
     const { result, isRepeatable } = callTwice(records, call);
     if (isRepeatable) return result;
     const error = new MachineRuleError(`${what} did something else when it was repeated, ${CONSEQUENCE}`);
@@ -50,9 +55,10 @@ export function checkDeterminism(machine: AnyMachine, monitor: Pick<MachineMonit
   );
 }
 
+/** Runs `call`, and again on a replay of its accesses. A call that cannot be replayed counts as repeatable. */
 function callTwice<Result>(
   records: Records,
-  call: (own: Records) => Result,
+  call: (records: Records) => Result,
 ): { readonly result: Result; readonly isRepeatable: boolean } {
   const recording: { readonly request: unknown; readonly response: unknown }[] = [];
   const pass = { isComplete: true, at: 0, isSame: true };

@@ -218,7 +218,11 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     refuse(this.#context, { code, detail: `${this.#auth.service}: ${reason}` });
   }
 
-  /** Returns `onAdmitted` the first time, and undefined once the outcome is decided. */
+  /**
+   * Ends the call to the authentication service, and records its duration and HTTP status. The first call returns
+   * `onAdmitted`, which the caller runs only if the service has allowed the request.
+   * Later calls return undefined, so that a timeout and a late response cannot both decide.
+   */
   #finish(status: number): (() => void) | undefined {
     const onAdmitted = this.#onAdmitted;
     if (onAdmitted === undefined) return undefined;

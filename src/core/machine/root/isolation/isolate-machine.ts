@@ -119,18 +119,22 @@ class MachineCalls {
     }
   }
 
-  /** Runs code that may change the records while a log entry is applied. If it is isolated, `copy` is for its output. */
+  /**
+   * Runs code of the state machine that may change the records while a log entry is applied. From the cluster version
+   * that isolates state machines, `call` gets records that copy each value, and a `copy` function for its own output.
+   * So the state machine keeps no reference through which it could change stored data later.
+   */
   change<T>(records: Records, at: At, call: (records: Records, copy?: Copy) => T): T {
     if (at.clusterVersion < SINCE.machineIsolation)
       return this.#run(undefined, this.#warn, () => call(records));
     const copy = at.clusterVersion < SINCE.canonicalNaN ? copyPlain : copyCanonical;
     const isolated = new IsolatedRecords(records, records as RecordSpace, copy);
-    return this.#run(isolated, this.#onSource, () => call(isolated, copy));
+    return this.#run(isolated, this.#onNondeterminism, () => call(isolated, copy));
   }
 
   query(records: ReadRecords, query: unknown): unknown {
     const isolated = new IsolatedRecords(records);
-    return this.#run(isolated, this.#onSource, () => {
+    return this.#run(isolated, this.#onNondeterminism, () => {
       const result = synchronous(this.#machine.query(isolated, copyPlain(query)));
       return isSteps(result) ? this.#steps(isolated, result) : copyPlain(result);
     });
@@ -138,7 +142,7 @@ class MachineCalls {
 
   deadline(records: ReadRecords, nextMs: (records: ReadRecords) => number | undefined): number | undefined {
     const isolated = new IsolatedRecords(records);
-    return this.#run(isolated, this.#onSource, () => {
+    return this.#run(isolated, this.#onNondeterminism, () => {
       const given: unknown = synchronous(nextMs.call(this.#machine, isolated));
       if (given === undefined) return undefined;
       const deadlineMs = Number(given);
@@ -148,19 +152,20 @@ class MachineCalls {
     });
   }
 
+  /** Runs each step of a query that takes several turns in isolation, like a whole query, and copies its result. */
   *#steps(isolated: IsolatedRecords, steps: Steps<unknown>): Steps<unknown> {
     const next = (): { readonly value: unknown } | undefined => {
       const step = synchronous(steps.next());
       return step.done === true ? { value: copyPlain(step.value) } : undefined;
     };
     for (;;) {
-      const last = this.#run(isolated, this.#onSource, next);
+      const last = this.#run(isolated, this.#onNondeterminism, next);
       if (last !== undefined) return last.value;
       yield;
     }
   }
 
-  /** Whoever interrupts this without running `finally` must call `watchSources(undefined)`. */
+  /** A caller that interrupts this without running `finally` must call `watchSources(undefined)`. */
   #run<T>(isolated: IsolatedRecords | undefined, onSource: SourceHandler, call: () => T): T {
     if (isolated !== undefined) IsolatedRecords.setOpen(isolated, true);
     this.#monitor.watchSources(onSource);
@@ -172,7 +177,8 @@ class MachineCalls {
     }
   }
 
-  get #onSource(): SourceHandler {
+  /** Handles the use of a clock or of randomness: a state machine with a version fails, and any other gets a warning. */
+  get #onNondeterminism(): SourceHandler {
     return this.#machine.version === undefined ? this.#warn : forbidSource;
   }
 
