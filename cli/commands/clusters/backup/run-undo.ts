@@ -85,15 +85,7 @@ export async function runUndo(
   });
   const { logRanges = [] } = list;
   const cluster = { ...lineageOf(identity, list, flags.adopt), revision };
-  // Log time stops while there is no leader, so the latest known one gives the best estimate.
-  const [latest] = logRanges.toSorted((one, other) => other.reportedMs - one.reportedMs);
-  const currentTimeMs = (timeMs: number, atMs: number): number => {
-    const [knownMs, sinceMs] =
-      latest !== undefined && latest.reportedMs > timeMs
-        ? [latest.reportedMs, latest.reportedWallMs]
-        : [timeMs, atMs];
-    return knownMs + Math.max(0, wallMs + performance.now() - requestedMs - sinceMs);
-  };
+  const currentTimeMs = logClockOf(logRanges, () => wallMs + performance.now() - requestedMs);
   const source = sourcePath ?? destinationOf(logRanges, window);
   if (source === undefined)
     throw badUsage('the cluster has no continuous backup in a directory or in S3: name its destination');
@@ -138,6 +130,23 @@ export async function runUndo(
     `the cluster refused ${plural(refused, 'item')}`,
     advice,
   );
+}
+
+/**
+ * Returns a function that estimates the current log time, given an earlier log time and its wall-clock time. Log time
+ * stops while there is no leader, so the estimate starts from a range's report instead, if that is later.
+ */
+function logClockOf(
+  ranges: readonly LogRange[],
+  wallNowMs: () => number,
+): (timeMs: number, atMs: number) => number {
+  const [latest] = ranges.toSorted((one, other) => other.reportedMs - one.reportedMs);
+  return (timeMs, atMs) => {
+    const isReportLater = latest !== undefined && latest.reportedMs > timeMs;
+    const knownMs = isReportLater ? latest.reportedMs : timeMs;
+    const sinceMs = isReportLater ? latest.reportedWallMs : atMs;
+    return knownMs + Math.max(0, wallNowMs() - sinceMs);
+  };
 }
 
 /** Throws if the cluster would refuse an item. The subject must have the client of a dry run. */
