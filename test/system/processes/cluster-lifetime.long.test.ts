@@ -30,6 +30,10 @@ test('a cluster grows from 1 to 3 to 5 nodes, running or stopped, and loses no w
     while (!writer.isFinished) await client.kv.put(`key/${writer.count++}`, '');
   })();
   await start('--nodes', '3');
+  // A client that knows only the default endpoints must reach all three.
+  expect(String((await status()).endpoints)).toBe(
+    [0, 1, 2].map((offset) => `127.0.0.1:${Number(own.port) + offset}`).join(),
+  );
   await cluster('add', '--learner');
   await cluster('stop');
   await start('--nodes', '5');

@@ -8,7 +8,7 @@ import { ClusterError } from '../../../../cluster/cluster-error.ts';
 import { RESERVED_PORTS } from '../../../../cluster/cluster-setup.ts';
 import { connectLocal } from '../../../../cluster/connect-local.ts';
 import { dirFlag } from '../../../../cluster/dir-flag.ts';
-import { joinNode } from '../../../../cluster/join-node.ts';
+import { joinNode, type JoinOptions } from '../../../../cluster/join-node.ts';
 import { readJson, writeJson } from '../../../../cluster/json-file.ts';
 import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { isFree } from '../../../../cluster/ports.ts';
@@ -117,7 +117,8 @@ export async function completeJoin(cluster: LocalCluster, options: ChangeOptions
   let id = (await findJoining(cluster, options))?.id;
   const part = cluster.parts.find((each) => each.id === id);
   if (id === undefined || part === undefined) {
-    const reserved = planned === undefined && { place: { address: await nextAddress(cluster) } };
+    const reserved: Pick<JoinOptions, 'nodeAddress'> =
+      planned === undefined ? { nodeAddress: { address: await nextAddress(cluster) } } : {};
     id = await joinNode(cluster, { ...options, ...reserved, wantsVote, replaces, incarnation });
   } else if (part.process.staysDown) throw notRunningError(cluster, part);
   else await cluster.startUnderLock([id]);
