@@ -303,9 +303,11 @@ export function checkCallOptions(options: {
 }): StoreError | undefined {
   const { timeoutMs, signal } = options;
   if (timeoutMs !== undefined && (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs))) {
-    const args =
+    const actual =
       typeof timeoutMs === 'number' || timeoutMs === null ? timeoutMs : `of type ${typeof timeoutMs}`;
-    return invalid(`timeoutMs must be a number of milliseconds, or Infinity for no timeout, but is ${args}`);
+    return invalid(
+      `timeoutMs must be a number of milliseconds, or Infinity for no timeout, but is ${actual}`,
+    );
   }
   return signalError(signal);
 }
