@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { SecureContextOptions } from 'node:tls';
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
+import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { type CertificateRequest, createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
 import { readRefusal } from '../../../src/node/transport/outgoing-link.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../../src/wire/peer-codec.ts';
@@ -116,7 +117,7 @@ async function greetAsPeer(
     formed: false,
     knownIncarnation: undefined,
     protocolMin: 1,
-    protocol: 9,
+    protocol: PROTOCOL_VERSION,
   };
   const response = once(caller, 'message') as Promise<[Buffer]>;
   caller.send(encodePeerFrames([hello]));
