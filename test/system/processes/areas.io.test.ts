@@ -6,6 +6,7 @@ import { betterAuth } from 'better-auth';
 import { expect, test } from 'vitest';
 import { kvorumAdapter } from '../../../src/better-auth/better-auth.ts';
 import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
+import { expectKind } from '../../../src/client/machine-client.ts';
 import { defineCollection, defineWorkflow, field } from '../../../src/index.ts';
 import { runAsProcess, start } from '../../cli/run-cli.ts';
 import { clientOf } from '../../client/fixture.ts';
@@ -39,6 +40,8 @@ const AREAS = {
     'Frameworks',
     'Values on disk',
     'Point-in-time restore',
+    'Payments and refunds',
+    'Spares and the replacement of nodes',
   ],
 };
 
@@ -101,6 +104,32 @@ test('the HTTP, etcd and Consul APIs share a key, and the node reports metrics',
   expect(await range.json()).toMatchObject({ kvs: [{ value: btoa('blue') }] });
   expect(await (await fetch(`${consul}/v1/kv/mode?raw`)).text()).toBe('blue');
   expect(await (await fetch(`http://${address}/metrics`)).text()).toMatch(/^kvorum_\w*term\S* [1-9]/m);
+});
+
+test("a node that replaces another has an order's payment, and accepts its refund", async () => {
+  const { node, address, client } = await startCluster(temporaryDirectory());
+  const { shop } = client;
+  const login = { name: 'ann', email: 'ann@example.com', password: 'correct horse' };
+  const { userId } = expectKind(await shop.users.register(login), 'user').user;
+  await shop.products.add({ sku: 'mug', name: 'Mug', priceMinor: 900, stock: 1 });
+  const { orderId } = expectKind(
+    await shop.orders.place({ userId, lines: [{ sku: 'mug', quantity: 1 }] }),
+    'order',
+  ).order;
+  await shop.orders.recordPayment(orderId, {
+    provider: 'card',
+    reference: 'a',
+    amountMinor: 900,
+    state: 'captured',
+  });
+
+  const successor = `127.0.0.1:${(await freePorts(1))[0]}`;
+  start(['node', '--dir', temporaryDirectory(), '--address', successor, '--join', address, '--replace', '1']);
+  await node.ended;
+  const { orders } = clientOf([successor], { timeoutMs: 60_000 }).shop;
+  expect(await orders.refund(orderId, { reference: 'b', amountMinor: 400 })).toMatchObject({
+    order: { state: 'paid', refunds: [{ amountMinor: 400, state: 'done' }] },
+  });
 });
 
 test('a workflow signs a user up, whom SQL then finds', async () => {
