@@ -15,7 +15,7 @@ import type {
   PlacedFrame,
 } from '../wire/admin-frames.ts';
 import type { Reply } from './calls/call.ts';
-import { checkArguments, CALL_OPTIONS } from './calls/option-names.ts';
+import { checkArguments, CALL_OPTIONS, spreadable } from './calls/option-names.ts';
 import { timeLeft } from './calls/time-left.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
@@ -95,7 +95,7 @@ export class MembersClient {
    */
   async skipEntry(index: number, options: SkipEntryOptions = {}): Promise<SkippedEntry> {
     checkArguments(arguments, { call: 'skipEntry()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
-    const { force = false, ...rest } = options ?? {};
+    const { force = false, ...rest } = spreadable(options);
     const request = { kind: 'skip-entry', index, force } as const;
     if (!Number.isSafeInteger(index) || index < 1)
       return Promise.reject(
@@ -163,7 +163,7 @@ export class MembersClient {
    */
   async hold(id: NodeId, options: MaintenanceOptions = {}): Promise<MaintenanceMode> {
     checkArguments(arguments, { call: 'hold()', effect: 'write', optionsAt: 1 });
-    const { forMs = MAINTENANCE_DEFAULT_MS, reason = '', ...call } = options ?? {};
+    const { forMs = MAINTENANCE_DEFAULT_MS, reason = '', ...call } = spreadable(options);
     const { result } = await this.#maintenance.command({ kind: 'hold', member: id, forMs, reason }, call);
     if (result.kind === 'refused')
       throw new StoreError('TOO_BUSY', 'too many members are already in maintenance mode', {
@@ -225,7 +225,7 @@ export class LeaderClient {
     options: CallOptions & { readonly afterMs?: number } = {},
   ): Promise<void> {
     checkArguments(arguments, { call: 'prefer()', effect: 'write', optionsAt: 1 });
-    const { afterMs = PREFER_AFTER_DEFAULT_MS, ...call } = options ?? {};
+    const { afterMs = PREFER_AFTER_DEFAULT_MS, ...call } = spreadable(options);
     await this.#preference.command({ kind: 'prefer', members, afterMs }, call);
   }
 

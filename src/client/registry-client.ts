@@ -17,7 +17,7 @@ import { StoreError } from '../lib/base/errors.ts';
 import type { Revision } from '../lib/base/flavor.ts';
 import { requireArgument } from '../lib/base/require-argument.ts';
 import { toBinary } from './bytes.ts';
-import { checkArguments, pickOptions, WRITE_OPTIONS } from './calls/option-names.ts';
+import { checkArguments, pickOptions, WRITE_OPTIONS, spreadable } from './calls/option-names.ts';
 import { NO_KEEP_ALIVE } from './calls/process-keep-alive.ts';
 import { IN_ORDER, keepInOrder, RenewalOrder } from './calls/renewal-order.ts';
 import { timeLeft } from './calls/time-left.ts';
@@ -144,7 +144,7 @@ export class RegistryClient {
 
   /** Deregisters an instance. Resolves to whether it was registered. */
   async deregister(service: string, id: string, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'deregister()', effect: 'destructive', optionsAt: 2 });
+    checkArguments(arguments, { call: 'deregister()', effect: 'destructive', selects: 'one', optionsAt: 2 });
     const { result } = await this.#command({ kind: 'deregister', service, id }, options);
     return result.kind === 'deregistered';
   }
@@ -166,7 +166,7 @@ export class RegistryClient {
   /** Lists the instances of a service, sorted by id. */
   async lookup(service: string, options: LookupOptions = {}): Promise<readonly ServiceInstance[]> {
     checkArguments(arguments, { call: 'lookup()', effect: 'read', optionsAt: 1 });
-    const { tags = [], meta = {}, passingOnly = false, ...read } = options ?? {};
+    const { tags = [], meta = {}, passingOnly = false, ...read } = spreadable(options);
     const query = { kind: 'lookup', service, tags, meta, passingOnly } as const;
     const call = timeLeft(read);
     return allItems('instances', async (last?: ServiceInstance) =>
@@ -177,7 +177,7 @@ export class RegistryClient {
   /** Watches the instances of one service, or of all services. */
   watch(options: WatchOptions & { readonly service?: string } = {}): Watch<RegistryEvent> {
     checkArguments(arguments, { call: 'watch()', effect: 'read', optionsAt: 0 });
-    const { service, ...rest } = options ?? {};
+    const { service, ...rest } = spreadable(options);
     const key = service === undefined ? '' : toBinary(`${service}/`);
     return this.#channel.watch({ machine: MACHINE, key, prefix: true }, rest, asEvent);
   }

@@ -1,7 +1,7 @@
 import { SPARE_REQUESTS, type SpareState } from '../core/machine/features/spare/spare-requests.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
-import { checkArguments, WRITE_OPTIONS } from './calls/option-names.ts';
+import { checkArguments, WRITE_OPTIONS, spreadable } from './calls/option-names.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
 import type { CallOptions, ReadOptions } from './options.ts';
@@ -45,7 +45,7 @@ export class SparesClient {
       optionsAt: 1,
       known: { ...WRITE_OPTIONS, dryRun: true },
     });
-    const { afterMs = AFTER_MS, dryRun = false, ...call } = options ?? {};
+    const { afterMs = AFTER_MS, dryRun = false, ...call } = spreadable(options);
     const command = { kind: 'offer', member: id, afterMs, dryRun } as const;
     const { result } = await this.#machine.command(command, call);
     if (result.kind === 'refused')

@@ -13,7 +13,7 @@ import {
 } from '../../core/machine/features/alerts/alerts-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { wrongArgument } from '../../lib/base/require-argument.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { checkArguments, spreadable } from '../calls/option-names.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';
@@ -81,7 +81,7 @@ export class AlertsClient {
    */
   async report(source: string, conditions: readonly Condition[], options: ReportOptions = {}): Promise<void> {
     checkArguments(arguments, { call: 'report()', effect: 'write', optionsAt: 2 });
-    const { ttlMs = REPORT_MS, ...rest } = options ?? {};
+    const { ttlMs = REPORT_MS, ...rest } = spreadable(options);
     await this.#command({ kind: 'report', source, ttlMs, conditions: copyRequest(conditions) }, rest);
   }
 
@@ -104,7 +104,13 @@ export class AlertsClient {
         'the options of silence()',
         "alerts.silence({ name: 'node-down' })",
       );
-    const { name = '', subject = '', forMs = SILENCE_MS, reason = '', ...options } = silenceOptions;
+    const {
+      name = '',
+      subject = '',
+      forMs = SILENCE_MS,
+      reason = '',
+      ...options
+    } = spreadable(silenceOptions);
     const result = await this.#command({ kind: 'silence', name, subject, forMs, reason }, options);
     return silenceOf(expectKind(result, 'silenced').silence);
   }
@@ -138,7 +144,7 @@ export class AlertsClient {
   /** Lists past events, oldest first: alerts, silences and automatic actions. */
   async events(options: EventOptions = {}): Promise<readonly AlertEvent[]> {
     checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 0 });
-    const { after = 0, limit = 1_000, ...rest } = options ?? {};
+    const { after = 0, limit = 1_000, ...rest } = spreadable(options);
     const { result } = await this.#machine.query({ kind: 'events', after, limit }, rest);
     return (result as EventList).events;
   }

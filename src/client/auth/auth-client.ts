@@ -31,6 +31,7 @@ import {
   checkSettings,
   isOptions,
   refuseConditionsIn,
+  spreadable,
 } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -172,7 +173,7 @@ export class AuthClient {
 
   /** Deletes a user and all of the user's tokens, and revokes the user's certificates. */
   async deleteUser(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'deleteUser()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, { call: 'deleteUser()', effect: 'destructive', selects: 'one', optionsAt: 1 });
     return this.#command('done', { kind: 'delete-user', name }, options);
   }
 
@@ -184,7 +185,7 @@ export class AuthClient {
 
   /** Revokes a role from a user. */
   async revoke(user: string, role: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'revoke()', effect: 'destructive', optionsAt: 2 });
+    checkArguments(arguments, { call: 'revoke()', effect: 'destructive', selects: 'one', optionsAt: 2 });
     return this.#command('done', { kind: 'revoke', user, role }, options);
   }
 
@@ -220,14 +221,14 @@ export class AuthClient {
   }
 
   async deleteRole(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'deleteRole()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, { call: 'deleteRole()', effect: 'destructive', selects: 'one', optionsAt: 1 });
     return this.#command('done', { kind: 'delete-role', name }, options);
   }
 
   /** Lists the tokens of one user, or of all users. */
   async tokens(options: ReadOptions & { readonly user?: string } = {}): Promise<readonly AuthToken[]> {
     checkArguments(arguments, { call: 'tokens()', effect: 'read', optionsAt: 0 });
-    const { user, ...rest } = options ?? {};
+    const { user, ...rest } = spreadable(options);
     const of = user === undefined ? {} : { user };
     const call = timeLeft(rest);
     return allItems('tokens', async (last?: AuthToken) => {
@@ -239,7 +240,7 @@ export class AuthClient {
   /** Creates a token for a user. The token is returned only once, since the cluster stores only its hash. */
   async createToken(user: string, options: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
     checkArguments(arguments, { call: 'createToken()', effect: 'write', optionsAt: 1 });
-    const { label, ttlMs, ...rest } = options ?? {};
+    const { label, ttlMs, ...rest } = spreadable(options);
     const token = `kvt_${randomBytes(TOKEN_BYTES).toString('base64url')}`;
     return this.#addToken(token, { user, label, ttlMs }, rest);
   }
@@ -251,7 +252,7 @@ export class AuthClient {
    */
   async invite(authority: string, options: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
     checkArguments(arguments, { call: 'invite()', effect: 'write', optionsAt: 1 });
-    const { label, ttlMs = INVITATION_MS, ...rest } = options ?? {};
+    const { label, ttlMs = INVITATION_MS, ...rest } = spreadable(options);
     const token = createJoinToken(readAuthority(authority));
     return this.#addToken(token, { user: NEW_NODE, label, ttlMs, joins: true }, rest);
   }
@@ -268,7 +269,7 @@ export class AuthClient {
     options: TokenOptions = {},
   ): Promise<AuthReply<'token'>> {
     checkArguments(arguments, { call: 'addCertificate()', effect: 'write', optionsAt: 2 });
-    const { label, ttlMs, ...rest } = options ?? {};
+    const { label, ttlMs, ...rest } = spreadable(options);
     const [leaf] = readCertificates(certificate, 'The certificate');
     if (leaf === undefined) throw new StoreError('CONFIG_INVALID', 'there is no certificate');
     const identity = identityOf(leaf);
@@ -321,7 +322,7 @@ export class AuthClient {
 
   /** Revokes a token. Connections that use it are closed soon afterwards. */
   async revokeToken(id: number, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'revokeToken()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, { call: 'revokeToken()', effect: 'destructive', selects: 'one', optionsAt: 1 });
     return this.#command('done', { kind: 'end-token', id }, options);
   }
 
@@ -354,7 +355,9 @@ export class AuthClient {
     } else {
       checkSettings(change, spec);
     }
-    const { password, roles, active }: UserChange = change;
+    const { roles, active }: UserChange = change;
+    // `false` means no change, as in `isReset && password`.
+    const password = (change.password as unknown) === false ? undefined : change.password;
     if (password !== undefined && password !== null && typeof password !== 'string')
       throw new StoreError('BAD_REQUEST', 'a password must be a string, or null to remove it', {
         outcome: 'not-applied',

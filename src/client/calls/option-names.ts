@@ -7,6 +7,7 @@
  * destructuring.
  */
 
+import { constants } from 'node:os';
 import { inspect, types } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
@@ -57,6 +58,12 @@ const BOUNDS = setOf(`
 /** The bounds that may repeat an earlier argument, as in `kv.delete(request.key, request)`. */
 const IDENTIFIERS = setOf('id key prefix index');
 
+/** The conditions and bounds that an empty string switches off. For any other, it is a value to compare with. */
+const OFF_IF_EMPTY = setOf('ifMatch ifNoneMatch prefix from to');
+
+/** The conditions that any falsy value switches off. */
+const SWITCHES = setOf('dryRun dry_run dryrun nx NX xx XX');
+
 /** The options that are true or false. Most methods take any other value for false. */
 const FLAGS = setOf(`
   previous keepTtl inParts reverse keysOnly snapshot withState isBackground replace omitBodies force newest carts`);
@@ -89,6 +96,11 @@ export type Signature = {
   readonly unknown?: 'warn' | 'refuse';
   /** Whether the method needs no argument and often serves as a listener, which gets an exit code or a result. */
   readonly isListener?: boolean;
+  /**
+   * What a destructive call selects, where that rules out a bound: one record that its arguments name, or keys. Neither
+   * is narrowed by an `id` or a numeric `from`, nor one record by a `limit`.
+   */
+  readonly selects?: 'one' | 'keys';
   /** What to do instead of passing a refused callback or field. */
   readonly advice?: string;
 } & (
@@ -124,9 +136,39 @@ export function checkArguments<Options = object>(
 ): void {
   const first = 'optionsAt' in signature ? signature.optionsAt : signature.count;
   if (args.length <= first) return;
-  if (!isIterationCallback(args)) checkFrom(first, args, signature);
+  if (!isCallback(args, first, signature)) checkFrom(first, args, signature);
   if (signature.unknown === 'refuse')
     refuseUnknownOptions(args[first] ?? {}, { call: signature.call, known: signature.known ?? {} });
+}
+
+/**
+ * Whether the method serves as a callback, so that the arguments from position `first` on are not its user's. They are
+ * ignored, since refusing them would break programs that work.
+ */
+function isCallback(args: ArrayLike<unknown>, first: number, { isListener = false }: Signature): boolean {
+  if (isIterationCallback(args)) return true;
+  const value = args[first];
+  if (args.length >= first + 2 && (isSignalListener(args) || isFieldCallback(args))) return true;
+  // A framework's hook passes its server and a `done` function, which a returned promise replaces.
+  if (isListener && isObject(value) && typeof args[first + 1] === 'function') return true;
+  if (!isObject(value) || value.constructor === Object) return false;
+  // A `catch` passes an error, and a `then` an object such as an entry.
+  return value instanceof Error || (isListener && isOptions(value));
+}
+
+/** Whether `process.on` has called a method, with a signal's name and number. */
+function isSignalListener(args: ArrayLike<unknown>): boolean {
+  const name = args[args.length - 2];
+  const number = args[args.length - 1];
+  return (
+    typeof name === 'string' && typeof number === 'number' && Reflect.get(constants.signals, name) === number
+  );
+}
+
+/** Whether a library such as lodash has called a method, with a field's value, its name and the whole object. */
+function isFieldCallback(args: ArrayLike<unknown>): boolean {
+  const [value, name, all] = Array.from(args).slice(-3);
+  return typeof name === 'string' && isObject(all) && Object.hasOwn(all, name) && all[name] === value;
 }
 
 function checkFrom(first: number, args: ArrayLike<unknown>, signature: Signature): void {
@@ -164,14 +206,21 @@ function rejectionOf(args: ArrayLike<unknown>, signature: Signature): Promise<ne
   }
 }
 
-/** Whether `forEach` or `map` has called a method, with an item, its position and the whole collection. */
+/**
+ * Whether `forEach` or `map` has called a method, with an item, its position and the whole collection. These are the
+ * last three arguments, since `bind` may have put others before them.
+ */
 export function isIterationCallback(args: ArrayLike<unknown>): boolean {
-  if (args.length !== 3) return false;
-  const all = args[2];
+  if (args.length < 3) return false;
+  const all = args[args.length - 1];
   // Plain objects return early, because calling `util.types` for the options of every put would be slow.
   if (!isObject(all) || all.constructor === Object) return false;
-  if (Array.isArray(all)) return typeof args[1] === 'number' && Object.is(all[args[1]], args[0]);
-  return (types.isSet(all) || types.isMap(all)) && all.has(args[1]);
+  const item = args[args.length - 3];
+  const position = args[args.length - 2];
+  if (Array.isArray(all) || types.isTypedArray(all))
+    return typeof position === 'number' && Object.is(all[position], item);
+  if (all instanceof URLSearchParams) return typeof position === 'string' && all.has(position);
+  return (types.isSet(all) || types.isMap(all)) && all.has(position);
 }
 
 /**
@@ -185,13 +234,14 @@ export function isIterationCallback(args: ArrayLike<unknown>): boolean {
 export function checkIgnoredFields(
   fields: object,
   argument: string,
-  { call, effect, known = {}, advice }: Omit<Signature, 'optionsAt' | 'count'>,
+  signature: Omit<Signature, 'optionsAt' | 'count'>,
   others: readonly unknown[] = [],
 ): void {
+  const { call, known = {}, advice } = signature;
   for (const name in fields) {
     if (!isUnknown(fields, name, known)) continue;
     const what = `${JSON.stringify(name)} in ${argument}`;
-    if (isHarmfulToIgnore(fields, name, effect, others))
+    if (isHarmfulToIgnore(fields, name, signature, others))
       throw wouldIgnore(call, what, advice ?? REMOVE_ADVICE);
     warnOfIgnored(call, what);
   }
@@ -233,7 +283,7 @@ export function checkSettings(
  */
 export function refuseConditionsIn(fields: object, call: string): void {
   for (const name in fields)
-    if (isUnknown(fields, name, {}) && isHarmfulToIgnore(fields, name, 'write', []))
+    if (isUnknown(fields, name, {}) && isHarmfulToIgnore(fields, name, { effect: 'write' }, []))
       throw wouldIgnore(
         call,
         `the field ${JSON.stringify(name)}`,
@@ -267,7 +317,7 @@ export function checkRequestOptions(
   for (const name in options) if (isUnknown(options, name, known)) warn(name, nameOf(machine, body), known);
 }
 
-/** Returns only these of the options. With a `spec`, it first warns about unknown ones. */
+/** Returns only these of the options, also if they are getters of a class. With a `spec`, it first warns about unknown ones. */
 export function pickOptions<Options extends object, Name extends string>(
   options: Options,
   names: Known<Name>,
@@ -275,8 +325,26 @@ export function pickOptions<Options extends object, Name extends string>(
 ): Pick<Options, Name & keyof Options> {
   if (spec !== undefined) checkOptionNames(options, spec);
   const picked: Partial<Options> = {};
-  for (const name in options) if (isListed(names, name)) picked[name] = options[name];
+  for (const name of Object.keys(names) as (Name & keyof Options)[]) {
+    const value = options?.[name];
+    if (value !== undefined) picked[name] = value;
+  }
   return picked as Options;
+}
+
+/**
+ * Prepares options for a spread or a rest pattern, which would lose a `fence`, a `signal` or a timeout that is inherited,
+ * or a getter of a class. Absent options become an empty object.
+ */
+export function spreadable<Options extends object>(options: Options | undefined): Options {
+  if (!isObject(options) || Object.getPrototypeOf(options) === Object.prototype)
+    return options ?? ({} as Options);
+  const copy = { ...options, ...pickOptions(options, WRITE_OPTIONS) };
+  // Any other option is still read from the caller's object, whose getters may use its private fields.
+  return Object.setPrototypeOf(
+    copy,
+    new Proxy({}, { get: (_, name) => Reflect.get(options, name) }),
+  ) as Options;
 }
 
 /**
@@ -343,12 +411,20 @@ function checkOptions(
   signature: Signature,
 ): void {
   const { call, effect, known = WRITE_OPTIONS } = signature;
+  // The loop below does not see a getter of a class.
+  if (
+    effect !== 'read' &&
+    options['fence'] &&
+    isUnknown(options, 'fence', known) &&
+    isHarmfulToIgnore(options, 'fence', signature, argumentsBefore(args, options))
+  )
+    throw wouldIgnore(call, 'the option "fence"', REMOVE_ADVICE);
   for (const name in options) {
     const value = options[name];
     if (value && value !== true && FLAGS.has(name)) checkChoice(name, value, [true, false]);
     if (typeof value !== 'number' && typeof value !== 'boolean') checkConvertible(name, value);
     if (!isUnknown(options, name, known)) continue;
-    if (isHarmfulToIgnore(options, name, effect, argumentsBefore(args, options)))
+    if (isHarmfulToIgnore(options, name, signature, argumentsBefore(args, options)))
       throw wouldIgnore(call, `the option ${JSON.stringify(name)}`, REMOVE_ADVICE);
     if (signature.unknown === 'warn') warn(name, call, known);
   }
@@ -372,19 +448,42 @@ function checkConvertible(name: string, value: unknown): void {
 function isHarmfulToIgnore(
   fields: object,
   name: string,
-  effect: Effect,
+  { effect, selects }: Pick<Signature, 'effect' | 'selects'>,
   others: readonly unknown[],
 ): boolean {
   const value: unknown = Reflect.get(fields, name);
-  if (effect === 'read' || value === null || value === false) return false;
+  if (effect === 'read' || isSwitchedOff(name, value)) return false;
   // `ifExists` is safe to ignore, since deleting what does not exist changes nothing anyway.
   if (effect === 'destructive' && name === 'ifExists') return false;
-  if (!CONDITIONS.has(name) && !(effect === 'destructive' && BOUNDS.has(name))) return false;
-  // In options that are shared with reads, `from` selects the node that responds, and is no bound.
-  if (name === 'from' && READ_TARGETS.includes(value)) return false;
+  // A workflow's run may serve as options, and its `version` is that of the workflow.
+  if (name === 'version' && typeof Reflect.get(fields, 'step') === 'function') return false;
+  if (!CONDITIONS.has(name) && !(effect === 'destructive' && isBound(name, value, selects))) return false;
   return !others.some((other) =>
     isOptions(other) ? other[name] === value : IDENTIFIERS.has(name) && other === value,
   );
+}
+
+function isSwitchedOff(name: string, value: unknown): boolean {
+  if (value === null || value === false) return true;
+  return (value === '' && OFF_IF_EMPTY.has(name)) || (!value && SWITCHES.has(name));
+}
+
+/** Whether a field could narrow what a destructive call selects. */
+function isBound(name: string, value: unknown, selects: Signature['selects']): boolean {
+  switch (name) {
+    case 'id':
+      return selects === undefined;
+    case 'from':
+      // In options that are shared with reads, `from` selects the node that responds, by a word or by its id.
+      return !READ_TARGETS.includes(value) && (selects === undefined || typeof value !== 'number');
+    case 'limit':
+      return value !== Infinity && (selects !== 'one' || value === 0);
+    case 'keys':
+      // A listed quota, which is a range too, has the number of its keys there.
+      return typeof value !== 'number';
+    default:
+      return BOUNDS.has(name);
+  }
 }
 
 function argumentsBefore(args: ArrayLike<unknown>, argument: unknown): readonly unknown[] {

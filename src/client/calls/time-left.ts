@@ -1,5 +1,6 @@
 import { performance } from '../../lib/process/node-globals.ts';
 import type { CallOptions } from '../options.ts';
+import { spreadable } from './option-names.ts';
 
 /**
  * Starts the timeout of a call that sends several requests. The returned function gives the options of the next request,
@@ -14,5 +15,5 @@ export function timeLeft<Options extends CallOptions>(
   // The channel reports a timeout that is not a number.
   if (typeof timeoutMs !== 'number') return () => options;
   const endMs = performance.now() + timeoutMs;
-  return () => ({ ...options, timeoutMs: Math.max(0, endMs - performance.now()) });
+  return () => ({ ...spreadable(options), timeoutMs: Math.max(0, endMs - performance.now()) });
 }

@@ -24,12 +24,17 @@ export function withOwnFields<const Own extends object, Given extends object>(
   const request = { ...methodFields, ...callerFields };
   for (const name in methodFields) {
     const value: unknown = request[name];
-    if (value === undefined || Object.is(value, methodFields[name])) continue;
+    if (value === undefined || Object.is(value, methodFields[name])) {
+      request[name] = methodFields[name] as never;
+      continue;
+    }
+    // An ID from a URL is text, while the body repeats it as a number.
+    if (typeof value === 'number' && String(value) === methodFields[name]) continue;
     const message = `the field ${name} is ${inspect(value)}, but the call is for ${name} ${inspect(methodFields[name])}`;
     throw new StoreError('BAD_REQUEST', message, {
       outcome: 'not-applied',
       advice: `Remove ${name} from the fields.`,
     });
   }
-  return Object.assign(request, methodFields);
+  return request;
 }

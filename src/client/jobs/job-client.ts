@@ -6,7 +6,7 @@ import { isObject } from '../../lib/base/is-object.ts';
 import { wrongArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toValue } from '../bytes.ts';
-import { checkArguments, WRITE_OPTIONS } from '../calls/option-names.ts';
+import { checkArguments, WRITE_OPTIONS, spreadable } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
@@ -160,7 +160,7 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
    */
   async cancel(id: JobId, options: CancelOptions & WriteOptions = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'cancel()', effect: 'write', optionsAt: 1 });
-    const { reason, ...rest } = options ?? {};
+    const { reason, ...rest } = spreadable(options);
     return sendSignal(this.#channel, cancelCommand(this.#job.name, id, reason), rest);
   }
 

@@ -40,6 +40,7 @@ export const PUT_OPERATION: OptionSpec<Omit<PutOptions, keyof CallOptions>> & Si
 export const DELETE: OptionSpec<DeleteOptions> & Signature & { readonly optionsAt: number } = {
   call: 'delete()',
   effect: 'destructive',
+  selects: 'one',
   optionsAt: 1,
   unknown: 'warn',
   known: { ...WRITE_OPTIONS, previous: true },

@@ -10,7 +10,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { performance, setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { checkArguments, spreadable } from '../calls/option-names.ts';
 import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
 import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
 import { timeLeft } from '../calls/time-left.ts';
@@ -85,7 +85,8 @@ export class LeasesClient {
    *
    * @internal
    */
-  async open({ ttlMs, id, ...options }: GrantOptions): Promise<Lease> {
+  async open(grantOptions: GrantOptions): Promise<Lease> {
+    const { ttlMs, id, ...options } = spreadable(grantOptions);
     const left = timeLeft(options, this.#channel.timeoutMs);
     const wanted = id === undefined ? {} : { id: toLeaseId(id) };
     const obtained = await obtainLease(ttlMs, {
@@ -117,7 +118,7 @@ export class LeasesClient {
     id: LeaseId,
     options: CallOptions = {},
   ): Promise<{ readonly existed: boolean; readonly keys: number }> {
-    checkArguments(arguments, { call: 'revoke()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, { call: 'revoke()', effect: 'destructive', selects: 'one', optionsAt: 1 });
     return this.#revoke(id, options);
   }
 
@@ -192,7 +193,7 @@ export class LeasesClient {
       const command = keepInOrder({ kind: 'keep-alive', ids: [encoded] } as const);
       return expectKind(await this.#sendTracked(encoded, command, options), 'kept-alive').ttlsMs;
     }
-    const isUsual = Object.values(options ?? {}).every((value) => value === undefined);
+    const isUsual = Object.values(spreadable(options)).every((value) => value === undefined);
     return isUsual ? [await this.#renewals.add(id)] : this.#keepAlive([id], options);
   }
 

@@ -3,7 +3,7 @@ import type { KvQueryResult, KvCommand, KvResult } from '../../core/machine/stor
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { bytesText, toKey } from '../bytes.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { checkArguments, spreadable } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { refusal } from '../kv/key-results.ts';
 import type { ReadOptions, WriteOptions } from '../options.ts';
@@ -41,7 +41,7 @@ export class Counter {
     options: AddOptions = {},
   ): Promise<{ readonly value: number; readonly changed: boolean }> {
     checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1 });
-    const { min, max, ttlMs, ...rest } = options ?? {};
+    const { min, max, ttlMs, ...rest } = spreadable(options);
     // Validates here, since the cluster's error would name the field `endsAfterMs` instead.
     if (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS))
       throw new StoreError('BAD_REQUEST', `ttlMs must be an integer from ${TTL_MIN_MS} to ${TTL_MAX_MS}`);

@@ -11,7 +11,7 @@ import { unlessCode } from '../../lib/base/unless-code.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { binaryText, bytesJson, bytesText, toValue } from '../bytes.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { checkArguments, spreadable } from '../calls/option-names.ts';
 import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient } from '../machine-client.ts';
@@ -195,7 +195,7 @@ export class QueueMessage {
    */
   async giveBack(options: GiveBackOptions = {}): Promise<boolean> {
     checkArguments(arguments, { call: 'giveBack()', effect: 'write', optionsAt: 0 });
-    const { delayMs, reason, isFinal, ...rest } = options ?? {};
+    const { delayMs, reason, isFinal, ...rest } = spreadable(options);
     const command = {
       kind: 'give-back',
       ...this.#delivery,
@@ -251,7 +251,7 @@ export class QueueMessage {
     options: CallOptions & { readonly progress?: string } = {},
   ): Promise<boolean> {
     checkArguments(arguments, { call: 'extend()', effect: 'write', optionsAt: 1 });
-    const { progress, ...rest } = options ?? {};
+    const { progress, ...rest } = spreadable(options);
     if (
       progress === undefined &&
       !this.#isReleased &&

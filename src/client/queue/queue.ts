@@ -27,6 +27,7 @@ import {
   refuseUnknownOptions,
   type Signature,
   WRITE_OPTIONS,
+  spreadable,
 } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -250,7 +251,7 @@ export class Queue {
     } = {},
   ): AsyncGenerator<ListedMessage, void, undefined> {
     checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
-    const { state, omitBodies, limit = Infinity, ...read } = options ?? {};
+    const { state, omitBodies, limit = Infinity, ...read } = spreadable(options);
     const chosen = withoutUndefined({ state, omitBodies });
     let left = limit;
     if (left > 0)
@@ -292,7 +293,7 @@ export class Queue {
     } = {},
   ): AsyncGenerator<RunRecord, void, undefined> {
     checkArguments(arguments, { call: 'history()', effect: 'read', optionsAt: 0 });
-    const { state, before, limit = Infinity, ...read } = options ?? {};
+    const { state, before, limit = Infinity, ...read } = spreadable(options);
     let left = limit;
     const readPage = async (last?: StoredRun) => {
       const page = {
@@ -309,7 +310,7 @@ export class Queue {
 
   /** Deletes a finished run from the history, and frees the `id` that its sender has chosen. Resolves to false if there is none. */
   async forgetRun(id: JobId, options: WriteOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'forgetRun()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, { call: 'forgetRun()', effect: 'destructive', selects: 'one', optionsAt: 1 });
     return this.#isDone({ kind: 'forget', ...addressOf(this.#key, id) }, options);
   }
 
@@ -365,7 +366,7 @@ export class Queue {
         'the configuration',
         'queue.configure({ bytesMax: 1_000_000 })',
       );
-    const { bytesMax, failedTtlMs, historyTtlMs, idTtlMs, ...options } = configuration;
+    const { bytesMax, failedTtlMs, historyTtlMs, idTtlMs, ...options } = spreadable(configuration);
     const fields = withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs });
     if (Object.keys(fields).length === 0)
       refuseUnknownOptions<object>(options, { call: 'configure()', known: CONFIGURE_OPTIONS });
@@ -374,14 +375,14 @@ export class Queue {
 
   /** Deletes a message manually. Resolves to false if there is none with this id. */
   async remove(id: number, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'remove()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, { call: 'remove()', effect: 'destructive', selects: 'one', optionsAt: 1 });
     return this.#isDone({ kind: 'remove', queue: this.#key, id: readId(id) }, options);
   }
 
   /** Stops delivery until `resume()`, or for `forMs`. Consumers finish the messages that they already have. */
   async pause(options: CallOptions & { readonly forMs?: number } = {}): Promise<void> {
     checkArguments(arguments, { call: 'pause()', effect: 'write', optionsAt: 0 });
-    const { forMs, ...rest } = options ?? {};
+    const { forMs, ...rest } = spreadable(options);
     await this.#machine.command(
       { kind: 'pause', queue: this.#key, ...(forMs !== undefined && { forMs }) },
       rest,

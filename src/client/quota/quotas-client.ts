@@ -50,7 +50,7 @@ export class QuotasClient {
 
   /** Removes the quota of a prefix. Resolves to whether there was one. */
   async delete(prefix: Bytes, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'delete()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, { call: 'delete()', effect: 'destructive', selects: 'one', optionsAt: 1 });
     return this.#command({ kind: 'free-keys', prefix: toBinary(prefix) }, options);
   }
 
@@ -62,7 +62,12 @@ export class QuotasClient {
 
   /** Removes a rate limit. Resolves to whether there was one. */
   async deleteRequests(source: RequestSource, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'deleteRequests()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, {
+      call: 'deleteRequests()',
+      effect: 'destructive',
+      selects: 'one',
+      optionsAt: 1,
+    });
     return this.#command({ kind: 'free-requests', ...toRequestsOf(source) }, options);
   }
 

@@ -1,6 +1,7 @@
 import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
 import type { ShopEvent, ShopQuery } from '../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { spreadable } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
@@ -37,7 +38,7 @@ export async function readShopChanges(
   cursor: string | undefined,
   callerOptions: ShopChangesOptions,
 ): Promise<ShopChanges> {
-  const { limit, ...options } = callerOptions ?? {};
+  const { limit, ...options } = spreadable(callerOptions);
   const [, digits, clusterId] = CURSOR.exec(typeof cursor === 'string' ? cursor : '') ?? [];
   const after = Number(digits ?? 0);
   if (cursor !== undefined && (digits === undefined || !Number.isSafeInteger(after))) {

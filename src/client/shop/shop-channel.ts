@@ -15,7 +15,7 @@ import type {
 import type { OfKind } from '../../core/machine/framework/requests.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
-import { pickOptions, WRITE_OPTIONS, type OptionSpec } from '../calls/option-names.ts';
+import { pickOptions, WRITE_OPTIONS, type OptionSpec, spreadable } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -82,7 +82,7 @@ export class ShopChannel {
   ): Promise<OfKind<ShopQueryResult, Kind>> {
     // `actor` is ignored: a server passes the same options to all calls of a request, but a read has no change to
     // attribute to an actor.
-    const { actor: _, ...options } = callerOptions ?? {};
+    const { actor: _, ...options } = spreadable(callerOptions);
     const { result } = await this.#machine.query(query as ShopQuery, options);
     return expectKind(withDerivedFields(result), kind);
   }

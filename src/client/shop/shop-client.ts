@@ -1,6 +1,6 @@
 import type { ShopEvent, ShopSettings } from '../../core/machine/features/shop/shop-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { checkArguments, spreadable } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { readShopChanges, type ShopChanges, type ShopChangesOptions } from './shop-changes.ts';
@@ -62,7 +62,7 @@ export class ShopClient {
     options: ReadOptions & { readonly limit?: number } = {},
   ): Promise<ShopEventPage> {
     checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 1 });
-    const { limit, ...rest } = options ?? {};
+    const { limit, ...rest } = spreadable(options);
     const query = { kind: 'list-events', after, ...(limit !== undefined && { limit }) } as const;
     return this.#shop.query('events', query, rest);
   }

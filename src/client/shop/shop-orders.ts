@@ -17,7 +17,7 @@ import type {
 } from '../../core/machine/features/shop/shop-types.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { checkArguments, spreadable } from '../calls/option-names.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
@@ -124,7 +124,7 @@ export class ShopOrders {
     options: ShopCallOptions & { readonly paymentReference?: string } = {},
   ): Promise<ShopReply<'order'>> {
     checkArguments(arguments, { call: 'pay()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
-    const { paymentReference: reference, ...others } = options ?? {};
+    const { paymentReference: reference, ...others } = spreadable(options);
     const payment = reference === undefined ? {} : { paymentReference: reference };
     return this.#shop.command('order', { kind: 'pay-order', orderId, ...payment }, others);
   }
@@ -193,7 +193,7 @@ export class ShopOrders {
     options: ShopCallOptions & { readonly by?: 'customer' | 'staff' } = {},
   ): Promise<ShopReply<'order'>> {
     checkArguments(arguments, { call: 'cancel()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
-    const { by, ...rest } = options ?? {};
+    const { by, ...rest } = spreadable(options);
     const who = by === undefined ? {} : { by };
     return this.#shop.command('order', { kind: 'cancel-order', orderId, ...who }, rest);
   }
@@ -214,7 +214,7 @@ export class ShopOrders {
     options: ReadOptions & { readonly carts?: boolean } = {},
   ): Promise<OrderLookup> {
     checkArguments(arguments, { call: 'lookup()', effect: 'read', optionsAt: 1 });
-    const { carts, ...rest } = options ?? {};
+    const { carts, ...rest } = spreadable(options);
     const query = { kind: 'read-order', orderId, ...(carts !== undefined && { carts }) } as const;
     const { kind: _, ...found } = await this.#shop.query('order', query, rest);
     return { ...found, archived: found.order === undefined && isInRange(found.archivedIds, orderId) };
@@ -246,7 +246,7 @@ export class ShopOrders {
   /** Returns one page of the recorded archive files, oldest first. `after` is a file's `sequence`. */
   async archives(filter: ArchiveFilter = {}, options: PageOptions = {}): Promise<ArchivePage> {
     checkArguments(arguments, { call: 'archives()', effect: 'read', optionsAt: 1 });
-    const { after, limit, ...rest } = options ?? {};
+    const { after, limit, ...rest } = spreadable(options);
     const query = {
       ...withOwnFields({ kind: 'list-archives' }, filter),
       ...withoutUndefined({ after, limit }),
@@ -257,7 +257,7 @@ export class ShopOrders {
   /** Returns one page of a user's orders, sorted by id. Carts are included only if `carts` is set. */
   async page(userId: number, options: PageOptions & { readonly carts?: boolean } = {}): Promise<OrderPage> {
     checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 1 });
-    const { carts, after, limit, ...rest } = options ?? {};
+    const { carts, after, limit, ...rest } = spreadable(options);
     const query = { kind: 'list-orders', userId, ...withoutUndefined({ carts, after, limit }) } as const;
     return this.#shop.query('orders', query, rest);
   }
@@ -275,7 +275,7 @@ export class ShopOrders {
   /** Returns one page of the orders that match a filter; by default those of all users, oldest first. */
   async find(filter: OrderFilter = {}, options: FindOrdersOptions = {}): Promise<OrderPage> {
     checkArguments(arguments, { call: 'find()', effect: 'read', optionsAt: 1 });
-    const { after, limit, newest, ...rest } = options ?? {};
+    const { after, limit, newest, ...rest } = spreadable(options);
     const query = {
       ...withOwnFields({ kind: 'find-orders' }, filter),
       ...withoutUndefined({ after, limit, newest }),

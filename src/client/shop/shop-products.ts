@@ -5,7 +5,7 @@ import type {
   ProductFilter,
 } from '../../core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { checkArguments, spreadable } from '../calls/option-names.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
@@ -49,7 +49,13 @@ export class ShopProducts {
 
   /** Deletes a product. Rejected while a created or paid order has reserved stock of it. */
   async delete(productId: number, options: ShopCallOptions = {}): Promise<ShopReply<'deleted'>> {
-    checkArguments(arguments, { call: 'delete()', effect: 'destructive', optionsAt: 1, known: SHOP_OPTIONS });
+    checkArguments(arguments, {
+      call: 'delete()',
+      effect: 'destructive',
+      selects: 'one',
+      optionsAt: 1,
+      known: SHOP_OPTIONS,
+    });
     return this.#shop.command('deleted', { kind: 'delete-product', productId }, options);
   }
 
@@ -72,7 +78,7 @@ export class ShopProducts {
     readonly more: boolean;
   }> {
     checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 0 });
-    const { namePrefix, active, after, limit, ...rest } = options ?? {};
+    const { namePrefix, active, after, limit, ...rest } = spreadable(options);
     const query = {
       kind: 'list-products',
       ...withoutUndefined({ after, limit, namePrefix, active }),

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import type { Role, ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
-import { CALL_OPTIONS, checkArguments, pickOptions } from '../calls/option-names.ts';
+import { CALL_OPTIONS, checkArguments, pickOptions, spreadable } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -68,7 +68,13 @@ export class ShopUsers {
 
   /** Removes the user's personal data and ends the user's sessions. The orders remain, without their addresses. */
   async delete(userId: number, options: ShopCallOptions = {}): Promise<ShopReply<'user-deleted'>> {
-    checkArguments(arguments, { call: 'delete()', effect: 'destructive', optionsAt: 1, known: SHOP_OPTIONS });
+    checkArguments(arguments, {
+      call: 'delete()',
+      effect: 'destructive',
+      selects: 'one',
+      optionsAt: 1,
+      known: SHOP_OPTIONS,
+    });
     return this.#shop.command('user-deleted', { kind: 'delete-user', userId }, options);
   }
 
@@ -135,6 +141,7 @@ export class ShopUsers {
     checkArguments(arguments, {
       call: 'endSession()',
       effect: 'destructive',
+      selects: 'one',
       optionsAt: 2,
       known: SHOP_OPTIONS,
     });
@@ -152,7 +159,7 @@ export class ShopUsers {
       optionsAt: 1,
       known: SHOP_OPTIONS,
     });
-    const { keepSessionId, ...rest } = options ?? {};
+    const { keepSessionId, ...rest } = spreadable(options);
     const keep = keepSessionId === undefined ? {} : { keepSessionId };
     return this.#shop.command('sessions-ended', { kind: 'end-sessions', userId, ...keep }, rest);
   }

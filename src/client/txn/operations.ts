@@ -90,6 +90,7 @@ export const op = {
     checkArguments<typeof options>(arguments, {
       call: 'op.delete()',
       effect: 'destructive',
+      selects: 'one',
       optionsAt: 1,
       known: { previous: true, fence: true },
       unknown: 'warn',
@@ -161,7 +162,12 @@ interface CommandMaker {
 }
 
 function deleteRange(range: KeyRange, options?: Pick<WriteOptions, 'fence'>): Operation<unknown> {
-  const signature = { call: 'op.deleteRange()', effect: 'destructive', optionsAt: 1 } as const;
+  const signature = {
+    call: 'op.deleteRange()',
+    effect: 'destructive',
+    selects: 'keys',
+    optionsAt: 1,
+  } as const;
   checkArguments(arguments, signature);
   checkRange(range, signature, options);
   const fence = fenceIn(options, signature.call, arguments);

@@ -1,8 +1,11 @@
 /** Ranges, settings and conditions that a call would ignore, and the similar calls that are right. */
 
+import { constants } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { op } from '../../../src/client/txn/operations.ts';
+import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
@@ -52,6 +55,14 @@ test.each<[string, Call]>([
   ['a password must be a string', ({ auth }) => auth.updateUser('a', { password: Buffer.from('secret') })],
   ['the retention has no field "age"', ({ past }) => past.keep({ age: 1 })],
   ['configure() has no option "maxBytes"', (client) => client.queue('q').configure({ maxBytes: 1 })],
+  ['would ignore the option "limit"', ({ kv }) => kv.delete('a', { limit: 0 })],
+  ['would ignore the option "limit"', ({ kv }) => kv.deletePrefix('a', { limit: 10 })],
+  ['would ignore the option "from"', (client) => client.queue('q').purgeFailed({ from: 7 })],
+  ['would ignore the option "id"', (client) => client.queue('q').purgeFailed({ id: 7 })],
+  ['would ignore the option "keys"', ({ kv }) => kv.deletePrefix('a', { keys: ['a1'] })],
+  ['would ignore the option "ifValue"', ({ kv }) => kv.delete('a', { ifValue: '' })],
+  ['would ignore argument 2, which is a string', ({ kv }) => kv.delete('a', 'SIGTERM')],
+  ['but the call is for productId', ({ shop }) => shop.products.update('5', { productId: 6 })],
 ])('refused before anything is sent: %s', async (message, call) => {
   await using client = memoryStore({ time: 'virtual' });
   const requests = recordRequests(client.channel);
@@ -101,6 +112,89 @@ test.each<[string, Call]>([
   ],
 ])('neither refused nor reported: %s', async (_, call) => {
   expect(await warningsOf(call)).toEqual([]);
+});
+
+class Policy {
+  get ttlMs(): number {
+    return 60_000;
+  }
+}
+
+test.each<[string, Call]>([
+  ['a TTL that is a getter', ({ kv }) => kv.touch('a', new Policy())],
+  ['options that name the node of a read', ({ kv }) => kv.deletePrefix('a', { from: 1 })],
+  ['a limit for the deletion of one key', ({ kv }) => kv.delete('a', { limit: 10 })],
+  ['no limit', ({ kv }) => kv.deletePrefix('a', { limit: Infinity })],
+  ['an empty bound', ({ kv }) => kv.deleteRange({ prefix: 'a', to: '' })],
+  ['conditions that are switched off', ({ kv }) => kv.put('a', '', { dryRun: 0, nx: '', ifMatch: '' })],
+  ['a password that is switched off', ({ auth }) => auth.addUser('a', { password: false })],
+  [
+    'a listed quota as a range',
+    ({ kv }) => kv.deleteRange({ prefix: 'a', keys: 2, bytes: 6, counting: false }),
+  ],
+  [
+    'a lease as options',
+    async ({ kv, leases }) => kv.deletePrefix('a', await leases.grant({ ttlMs: 9_000 })),
+  ],
+  [
+    "a job's run as options",
+    async (client) => {
+      const job = client.job(defineJob('cleanup', { attempts: 1 }));
+      const clean = (run: object) =>
+        Promise.all([client.kv.delete('a', run), client.registry.deregister('a', 'b', run)]);
+      job.work((_: unknown, run: object) => clean(run).then(() => undefined), { signals: false });
+      await job.send({});
+      await client.runAllJobs();
+      expect(await client.queue('cleanup').counts()).toMatchObject({ ready: 0, failed: 0 });
+    },
+  ],
+  [
+    "a workflow's run as options",
+    async (client) => {
+      const workflow = client.workflow(defineWorkflow('cleanup', {}));
+      workflow.work(
+        (_: unknown, run: { step(name: string, action: () => unknown): unknown }) =>
+          run.step('a', async () => void (await client.kv.delete('a', run))),
+        { signals: false },
+      );
+      const id = await workflow.start({});
+      await client.runAllJobs();
+      await workflow.result(id);
+    },
+  ],
+  [
+    'an entry as the argument of a listener',
+    async ({ kv, leases }) => {
+      const lease = await leases.grant({ ttlMs: 9_000 });
+      await kv.put('a', '');
+      await kv.get('a').then(lease.revoke.bind(lease));
+    },
+  ],
+  [
+    'a bound method as the callback of map',
+    ({ registry }) => Promise.all(['a', 'b'].map(registry.deregister.bind(registry, 'service'))),
+  ],
+  ['the callback of a typed array', (client) => client.queue('q').remove(1, 0, Float64Array.of(1))],
+  ['the callback of search parameters', ({ kv }) => kv.delete('a', 'key', new URLSearchParams('key=a'))],
+  ["the callback for an object's fields", ({ kv }) => kv.delete('a', 'first', { first: 'a' })],
+  ['a listener of a signal', ({ kv }) => kv.delete('a', 'SIGTERM', constants.signals.SIGTERM)],
+  ['a handler of an error', ({ kv }) => kv.put('a', '', Object.assign(new Error(), { expected: 1 }))],
+  [
+    'a hook of a framework',
+    async ({ leases }) => (await leases.grant({ ttlMs: 9_000 })).revoke({ name: 'server' }, () => undefined),
+  ],
+  [
+    'an ID from a URL that a field repeats',
+    async ({ shop }) => {
+      const { product } = await shop.products.add({ name: 'a', priceMinor: 1, stock: 1 });
+      const { productId } = product;
+      expect(await shop.products.update(String(productId), { productId, name: 'b' })).toMatchObject({
+        product: { name: 'b' },
+      });
+    },
+  ],
+])('a call that 0.21 carried out still works: %s', async (_, call) => {
+  await expect(warningsOf(call)).resolves.toBeInstanceOf(Array);
 });
 
 async function warningsOf(call: Call): Promise<readonly string[]> {

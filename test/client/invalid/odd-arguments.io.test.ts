@@ -135,6 +135,23 @@ test.each(CHECKED_METHODS)(
   },
 );
 
+test.each(CHECKED_METHODS)(
+  '%s, if it writes, is fenced by a getter of its options, or refuses it',
+  async (method) => {
+    await using client = memoryStore({ time: 'virtual' });
+    const { fence } = await client.locks.mutex('fencing').lock();
+    const attempt = attemptsOf(client, method);
+    if (effectOf(method, (await attempt((valid) => valid)).hasCommand) === 'read') return;
+    // Like a getter of a class, it is neither the object's own property nor enumerable.
+    const prototype = Object.defineProperty({}, 'fence', { get: () => fence });
+    const seen = await attempt((valid) => {
+      const args = withOptions(method, valid, [{}]);
+      return args.with(-1, Object.setPrototypeOf(args.at(-1), prototype));
+    });
+    expect(seen.unfenced).toEqual([]);
+  },
+);
+
 function copyOf(options: object): object {
   return { ...options };
 }

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { LazyBody } from '../../../src/client/calls/call.ts';
+import { spreadable } from '../../../src/client/calls/option-names.ts';
 import type { ClusterChannel } from '../../../src/client/cluster-channel.ts';
 
 const SENDING = ['command', 'query', 'adminChange', 'adminQuery', 'watch', 'probe', 'ready'] as const;
@@ -22,7 +23,9 @@ export function recordRequests(
     const send = channel[method].bind(channel) as (...given: unknown[]) => unknown;
     const record = (...given: unknown[]): unknown => {
       const hasBody = method === 'command' || method === 'query';
-      const shown = hasBody ? [given[0], bodyOf(given[1] as () => unknown), given[2]] : given.slice(0, 2);
+      const shown = hasBody
+        ? [given[0], bodyOf(given[1] as () => unknown), { ...spreadable(given[2] as object) }]
+        : given.slice(0, 2);
       const isAborted = given.some((each) => Object(each).signal?.aborted === true);
       const request = { method, text: inspect(shown, { depth: 8 }), isAborted };
       requests.push(request);
