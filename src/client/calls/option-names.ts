@@ -7,7 +7,6 @@
  * destructuring.
  */
 
-import { constants } from 'node:os';
 import { inspect, types } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
@@ -16,6 +15,7 @@ import { tryOr } from '../../lib/base/try-or.ts';
 import { nearestWord } from '../../lib/config/nearest-word.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 import { kindOfBody } from './call.ts';
+import { countOwnArguments } from './count-own-arguments.ts';
 
 export const CALL_OPTIONS: Known<'signal' | 'timeoutMs'> = { signal: true, timeoutMs: true };
 export const WRITE_OPTIONS: Known<'signal' | 'timeoutMs' | 'fence'> = { ...CALL_OPTIONS, fence: true };
@@ -136,44 +136,15 @@ export function checkArguments<Options = object>(
 ): void {
   const first = 'optionsAt' in signature ? signature.optionsAt : signature.count;
   if (args.length <= first) return;
-  if (!isCallback(args, first, signature)) checkFrom(first, args, signature);
+  checkFrom(first, args, signature);
   if (signature.unknown === 'refuse')
     refuseUnknownOptions(args[first] ?? {}, { call: signature.call, known: signature.known ?? {} });
 }
 
-/**
- * Whether the method serves as a callback, so that the arguments from position `first` on are not its user's. They are
- * ignored, since refusing them would break programs that work.
- */
-function isCallback(args: ArrayLike<unknown>, first: number, { isListener = false }: Signature): boolean {
-  if (isIterationCallback(args)) return true;
-  const value = args[first];
-  if (args.length >= first + 2 && (isSignalListener(args) || isFieldCallback(args))) return true;
-  // A framework's hook passes its server and a `done` function, which a returned promise replaces.
-  if (isListener && isObject(value) && typeof args[first + 1] === 'function') return true;
-  if (!isObject(value) || value.constructor === Object) return false;
-  // A `catch` passes an error, and a `then` an object such as an entry.
-  return value instanceof Error || (isListener && isOptions(value));
-}
-
-/** Whether `process.on` has called a method, with a signal's name and number. */
-function isSignalListener(args: ArrayLike<unknown>): boolean {
-  const name = args[args.length - 2];
-  const number = args[args.length - 1];
-  return (
-    typeof name === 'string' && typeof number === 'number' && Reflect.get(constants.signals, name) === number
-  );
-}
-
-/** Whether a library such as lodash has called a method, with a field's value, its name and the whole object. */
-function isFieldCallback(args: ArrayLike<unknown>): boolean {
-  const [value, name, all] = Array.from(args).slice(-3);
-  return typeof name === 'string' && isObject(all) && Object.hasOwn(all, name) && all[name] === value;
-}
-
 function checkFrom(first: number, args: ArrayLike<unknown>, signature: Signature): void {
   const hasOptions = 'optionsAt' in signature;
-  for (let at = first; at < args.length; at++) {
+  const count = countOwnArguments(args, first, signature);
+  for (let at = first; at < count; at++) {
     const value: unknown = args[at];
     if (!value) continue;
     if (!isOptions(value)) reportValue(value, at, signature);
@@ -204,23 +175,6 @@ function rejectionOf(args: ArrayLike<unknown>, signature: Signature): Promise<ne
   } catch (error) {
     return Promise.reject(error);
   }
-}
-
-/**
- * Whether `forEach` or `map` has called a method, with an item, its position and the whole collection. These are the
- * last three arguments, since `bind` may have put others before them.
- */
-export function isIterationCallback(args: ArrayLike<unknown>): boolean {
-  if (args.length < 3) return false;
-  const all = args[args.length - 1];
-  // Plain objects return early, because calling `util.types` for the options of every put would be slow.
-  if (!isObject(all) || all.constructor === Object) return false;
-  const item = args[args.length - 3];
-  const position = args[args.length - 2];
-  if (Array.isArray(all) || types.isTypedArray(all))
-    return typeof position === 'number' && Object.is(all[position], item);
-  if (all instanceof URLSearchParams) return typeof position === 'string' && all.has(position);
-  return (types.isSet(all) || types.isMap(all)) && all.has(position);
 }
 
 /**
@@ -324,9 +278,9 @@ export function pickOptions<Options extends object, Name extends string>(
   spec?: OptionSpec<Options>,
 ): Pick<Options, Name & keyof Options> {
   if (spec !== undefined) checkOptionNames(options, spec);
-  const picked: Partial<Options> = {};
-  for (const name of Object.keys(names) as (Name & keyof Options)[]) {
-    const value = options?.[name];
+  const picked: Record<string, unknown> = {};
+  for (const name in names) {
+    const value = (options as Record<string, unknown> | undefined)?.[name];
     if (value !== undefined) picked[name] = value;
   }
   return picked as Options;

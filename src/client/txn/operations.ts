@@ -4,13 +4,8 @@ import type { TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import type { Fence, KvQueryResult, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import type { Bytes } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
-import {
-  checkArguments,
-  checkOptionNames,
-  isIterationCallback,
-  isOptions,
-  pickOptions,
-} from '../calls/option-names.ts';
+import { isIterationCallback } from '../calls/count-own-arguments.ts';
+import { checkArguments, checkOptionNames, isOptions, pickOptions } from '../calls/option-names.ts';
 import { copyRequest } from '../copy-request.ts';
 import { checkRange } from '../kv/check-range.ts';
 import { PUT_OPERATION, RANGE_OPERATION } from '../kv/key-options.ts';
@@ -189,7 +184,8 @@ export function fenceIn(
   call: string,
   args: IArguments,
 ): Fence | undefined {
-  if (!isOptions(options) || isIterationCallback(args)) return undefined;
+  if (!isOptions(options) || (isIterationCallback(args) && options === args[args.length - 1]))
+    return undefined;
   checkOptionNames<object>(options, { call, known: { fence: true } });
   return options.fence;
 }

@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
-import { op } from '../../../src/client/txn/operations.ts';
+import { op, type Operation } from '../../../src/client/txn/operations.ts';
 import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
@@ -63,6 +63,14 @@ test.each<[string, Call]>([
   ['would ignore the option "ifValue"', ({ kv }) => kv.delete('a', { ifValue: '' })],
   ['would ignore argument 2, which is a string', ({ kv }) => kv.delete('a', 'SIGTERM')],
   ['but the call is for productId', ({ shop }) => shop.products.update('5', { productId: 6 })],
+  [
+    'would ignore the option "dryRun"',
+    ({ kv }) => Promise.all([1].map(kv.delete.bind(kv, 'a', { dryRun: true }))),
+  ],
+  [
+    'would ignore the option "ifMatch"',
+    ({ kv }) => kv.delete('a', { ifMatch: 1 }, 'SIGTERM', constants.signals.SIGTERM),
+  ],
 ])('refused before anything is sent: %s', async (message, call) => {
   await using client = memoryStore({ time: 'virtual' });
   const requests = recordRequests(client.channel);
@@ -195,6 +203,28 @@ test.each<[string, Call]>([
   ],
 ])('a call that 0.21 carried out still works: %s', async (_, call) => {
   await expect(warningsOf(call)).resolves.toBeInstanceOf(Array);
+});
+
+/** Like `method.bind(...args)`, as JavaScript allows it without types. */
+const bound = (method: unknown, ...args: unknown[]) => Reflect.apply(Function.prototype.bind, method, args);
+
+test('a bound callback keeps its bound operations and their fence', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const held = await client.locks.mutex('a').lock();
+  await client.transact(async (tx) =>
+    [op.put('b', '')].forEach(bound(Reflect.get(tx, 'do'), tx, op.put('a', ''))),
+  );
+  await held.release();
+  const deletions: Operation<unknown>[] = [1].map(
+    bound(op.deleteRange, op, { prefix: '' }, { fence: held.fence }),
+  );
+  expect(
+    await client
+      .txn()
+      .do(...deletions)
+      .commit(),
+  ).toMatchObject({ kind: 'refused' });
+  expect(await client.kv.count({ prefix: '' })).toBe(2);
 });
 
 async function warningsOf(call: Call): Promise<readonly string[]> {

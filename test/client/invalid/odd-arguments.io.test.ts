@@ -146,7 +146,8 @@ test.each(CHECKED_METHODS)(
     const prototype = Object.defineProperty({}, 'fence', { get: () => fence });
     const seen = await attempt((valid) => {
       const args = withOptions(method, valid, [{}]);
-      return args.with(-1, Object.setPrototypeOf(args.at(-1), prototype));
+      Object.setPrototypeOf(args.at(-1), prototype);
+      return args;
     });
     expect(seen.unfenced).toEqual([]);
   },
