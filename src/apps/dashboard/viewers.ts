@@ -59,7 +59,7 @@ export class Viewers {
    */
   async admit(request: IncomingMessage): Promise<ViewerAccess> {
     if (!(await this.#needsLogin())) {
-      // With authentication disabled, the nodes restrict nobody, so a remote browser would get full access.
+      // With authentication disabled, the nodes restrict no caller, so a remote browser would get full access.
       if (isLocalRequest(request)) return { anonymous: true };
       throw new Refusal(
         403,
