@@ -359,7 +359,7 @@ test('a client fails over from a node that stops responding', async () => {
 });
 
 test('an endpoint that accepts connections but never responds does not block the client', async () => {
-  const mute = createServer(() => undefined).listen(0, '127.0.0.1');
+  const mute = createServer((socket) => socket.on('error', () => undefined)).listen(0, '127.0.0.1');
   await once(mute, 'listening');
   onTestFinished(() => void mute.close());
   const { cluster } = await setUp();
@@ -369,7 +369,9 @@ test('an endpoint that accepts connections but never responds does not block the
 });
 
 test('an endpoint that speaks another protocol counts as unreachable', async () => {
-  const garbage = createServer((socket) => socket.end('SSH-2.0-hello\r\n')).listen(0, '127.0.0.1');
+  const garbage = createServer((socket) =>
+    socket.on('error', () => undefined).end('SSH-2.0-hello\r\n'),
+  ).listen(0, '127.0.0.1');
   await once(garbage, 'listening');
   onTestFinished(() => void garbage.close());
   const { port } = garbage.address() as AddressInfo;

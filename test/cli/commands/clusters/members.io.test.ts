@@ -150,7 +150,10 @@ test('a hanging node does not prevent an invitation through the other nodes', as
   await cluster.leader();
   await cluster.stop(1);
   // This server accepts connections, but never responds.
-  const hanging = createServer(() => undefined).listen(Number(cluster.address(1).split(':')[1]), '127.0.0.1');
+  const hanging = createServer((socket) => socket.on('error', () => undefined)).listen(
+    Number(cluster.address(1).split(':')[1]),
+    '127.0.0.1',
+  );
   await once(hanging, 'listening');
   onTestFinished(() => void hanging.close());
   const directory = temporaryDirectory();
