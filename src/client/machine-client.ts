@@ -14,10 +14,10 @@ import { requireArgument, wrongArgument } from '../lib/base/require-argument.ts'
 import { withoutUndefined } from '../lib/base/without-undefined.ts';
 import { binaryText, type Bytes, toBinary } from './bytes.ts';
 import type { Reply } from './calls/call.ts';
+import { isOptions } from './calls/is-options.ts';
 import {
   checkArguments,
   checkIgnoredFields,
-  isOptions,
   type OptionSpec,
   pickOptions,
   rejectArguments,

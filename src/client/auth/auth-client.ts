@@ -25,11 +25,11 @@ import { identityOf } from '../../lib/tls/identity.ts';
 import { createJoinToken } from '../../lib/tls/join-token.ts';
 import { readCertificates } from '../../lib/tls/read-pem.ts';
 import { expectOk } from '../access/request-node.ts';
+import { isOptions } from '../calls/is-options.ts';
 import {
   checkArguments,
   checkOptionNames,
   checkSettings,
-  isOptions,
   refuseConditionsIn,
   spreadable,
 } from '../calls/option-names.ts';

@@ -16,6 +16,8 @@ import { nearestWord } from '../../lib/config/nearest-word.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 import { kindOfBody } from './call.ts';
 import { countOwnArguments } from './count-own-arguments.ts';
+import { type CallScope, isHarmfulToIgnore } from './is-harmful-to-ignore.ts';
+import { isList, isOptions } from './is-options.ts';
 
 export const CALL_OPTIONS: Known<'signal' | 'timeoutMs'> = { signal: true, timeoutMs: true };
 export const WRITE_OPTIONS: Known<'signal' | 'timeoutMs' | 'fence'> = { ...CALL_OPTIONS, fence: true };
@@ -35,42 +37,36 @@ export const WATCH_OPTIONS: Known<'signal' | 'fromRevision' | 'isBackground'> = 
   isBackground: true,
 };
 
-/** The choices of a read's `from`, besides a node's id. */
-export const READ_TARGETS: readonly unknown[] = ['leader', 'any', 'nearest'];
-
-/**
- * Names with which callers make a write conditional, here or in other stores. A write refuses those that it does not
- * honour. `lock` is a field of a fence that was passed without `{ fence }`.
- */
-const CONDITIONS = setOf(`
-  fence lock dryRun dry_run dryrun modRevision
-  if ifAbsent ifExists ifHeld ifLocked ifMatch ifMissing ifModRevision ifNoneMatch ifNotExists ifPresent ifRev
-  ifRevision ifRevisions ifUnchanged ifValue ifVersion onlyIf condition cas compare expect expected
-  expectedRevision expectedValue expectedVersion prevExist prevIndex prevValue nx NX xx XX`);
-
-/** Names with which callers select fewer records. A destructive write also refuses those that it does not honour. */
-const BOUNDS = setOf(`
-  prefix from to start end rangeEnd range_end startKey endKey until upTo before after since gt gte lt lte startsWith equal
-  limit max count filter where match except exclude id ids key keys index indexes state version value
-  olderThan olderThanMs ageMs revision toRevision beforeRevision afterRevision fromRevision
-  createRevision createRevisionMin createRevisionMax modRevisionMin modRevisionMax`);
-
-/** The bounds that may repeat an earlier argument, as in `kv.delete(request.key, request)`. */
-const IDENTIFIERS = setOf('id key prefix index');
-
-/** The conditions and bounds that an empty string switches off. For any other, it is a value to compare with. */
-const OFF_IF_EMPTY = setOf('ifMatch ifNoneMatch prefix from to');
-
-/** The conditions that any falsy value switches off. */
-const SWITCHES = setOf('dryRun dry_run dryrun nx NX xx XX');
-
 /** The options that are true or false. Most methods take any other value for false. */
-const FLAGS = setOf(`
-  previous keepTtl inParts reverse keysOnly snapshot withState isBackground replace omitBodies force newest carts`);
+const FLAGS: ReadonlySet<string> = new Set([
+  'previous',
+  'keepTtl',
+  'inParts',
+  'reverse',
+  'keysOnly',
+  'snapshot',
+  'withState',
+  'isBackground',
+  'replace',
+  'omitBodies',
+  'force',
+  'newest',
+  'carts',
+]);
 
 /** The options that methods convert to a number or to text, which would throw for a value such as a symbol. */
-const NUMBERS = setOf('timeoutMs waitMs ttlMs at limit offset concurrency prefetch fromRevision');
-const TEXTS = setOf('reason service');
+const NUMBERS: ReadonlySet<string> = new Set([
+  'timeoutMs',
+  'waitMs',
+  'ttlMs',
+  'at',
+  'limit',
+  'offset',
+  'concurrency',
+  'prefetch',
+  'fromRevision',
+]);
+const TEXTS: ReadonlySet<string> = new Set(['reason', 'service']);
 
 /** The option that takes a schema has another name in each kind of definition. */
 const SCHEMA_OPTIONS: readonly string[] = ['schema', 'fields', 'input'];
@@ -79,14 +75,10 @@ const REMOVE_ADVICE = 'Remove it, or use a method that takes it.';
 
 type Known<Name extends PropertyKey> = Readonly<Record<Name, true>>;
 
-/** How much harm a call does if it ignores an argument. A `destructive` write then changes more than its caller meant. */
-type Effect = 'read' | 'write' | 'destructive';
-
 /** Declares the arguments of a method. */
-export type Signature = {
+export type Signature = CallScope & {
   /** Name of the call, such as `put()`. */
   readonly call: string;
-  readonly effect: Effect;
   /** The options, or at least the conditions and bounds among them. By default, a write honours only `fence`. */
   readonly known?: object;
   /**
@@ -96,17 +88,12 @@ export type Signature = {
   readonly unknown?: 'warn' | 'refuse';
   /** Whether the method needs no argument and often serves as a listener, which gets an exit code or a result. */
   readonly isListener?: boolean;
-  /**
-   * What a destructive call selects, where that rules out a bound: one record that its arguments name, or keys. Neither
-   * is narrowed by an `id` or a numeric `from`, nor one record by a `limit`.
-   */
-  readonly selects?: 'one' | 'keys';
   /** What to do instead of passing a refused callback or field. */
   readonly advice?: string;
 } & (
-  | { /** Position of the options, which are the last argument. */ readonly optionsAt: number }
-  | { /** Number of arguments of a method without options. */ readonly count: number }
-);
+    | { /** Position of the options, which are the last argument. */ readonly optionsAt: number }
+    | { /** Number of arguments of a method without options. */ readonly count: number }
+  );
 
 /** Declares the options of a method. */
 export interface OptionSpec<Options> {
@@ -123,9 +110,9 @@ export interface OptionSpec<Options> {
  * |---------------------------|--------|--------|-------------|
  * | a function                | refuse | refuse | refuse      |
  * | a number or a date        | warn   | refuse | refuse      |
- * | a name of `CONDITIONS`    | warn   | refuse | refuse      |
+ * | a condition's name        | warn   | refuse | refuse      |
  * | a string, list or pattern | warn   | warn   | refuse      |
- * | a name of `BOUNDS`        | warn   | warn   | refuse      |
+ * | a bound's name            | warn   | warn   | refuse      |
  *
  * @typeParam Options - makes the compiler require each of its options in `known`
  * @throws StoreError BAD_REQUEST
@@ -351,13 +338,6 @@ function signalError(signal: Partial<AbortSignal> | null | undefined): StoreErro
   return undefined;
 }
 
-/** Whether a value can be options: a plain object, or an instance of a class such as a held lock. */
-export function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {
-  if (!isObject(value)) return false;
-  if (value.constructor === Object) return true;
-  return !isList(value) && !types.isDate(value) && !types.isPromise(value) && !types.isRegExp(value);
-}
-
 /** Refuses the harmful ones among a method's unknown options. */
 function checkOptions(
   options: Readonly<Record<string, unknown>>,
@@ -399,47 +379,6 @@ function checkConvertible(name: string, value: unknown): void {
     );
 }
 
-function isHarmfulToIgnore(
-  fields: object,
-  name: string,
-  { effect, selects }: Pick<Signature, 'effect' | 'selects'>,
-  others: readonly unknown[],
-): boolean {
-  const value: unknown = Reflect.get(fields, name);
-  if (effect === 'read' || isSwitchedOff(name, value)) return false;
-  // `ifExists` is safe to ignore, since deleting what does not exist changes nothing anyway.
-  if (effect === 'destructive' && name === 'ifExists') return false;
-  // A workflow's run may serve as options, and its `version` is that of the workflow.
-  if (name === 'version' && typeof Reflect.get(fields, 'step') === 'function') return false;
-  if (!CONDITIONS.has(name) && !(effect === 'destructive' && isBound(name, value, selects))) return false;
-  return !others.some((other) =>
-    isOptions(other) ? other[name] === value : IDENTIFIERS.has(name) && other === value,
-  );
-}
-
-function isSwitchedOff(name: string, value: unknown): boolean {
-  if (value === null || value === false) return true;
-  return (value === '' && OFF_IF_EMPTY.has(name)) || (!value && SWITCHES.has(name));
-}
-
-/** Whether a field could narrow what a destructive call selects. */
-function isBound(name: string, value: unknown, selects: Signature['selects']): boolean {
-  switch (name) {
-    case 'id':
-      return selects === undefined;
-    case 'from':
-      // In options that are shared with reads, `from` selects the node that responds, by a word or by its id.
-      return !READ_TARGETS.includes(value) && (selects === undefined || typeof value !== 'number');
-    case 'limit':
-      return value !== Infinity && (selects !== 'one' || value === 0);
-    case 'keys':
-      // A listed quota, which is a range too, has the number of its keys there.
-      return typeof value !== 'number';
-    default:
-      return BOUNDS.has(name);
-  }
-}
-
 function argumentsBefore(args: ArrayLike<unknown>, argument: unknown): readonly unknown[] {
   const all: readonly unknown[] = Array.from(args);
   return all.slice(0, all.lastIndexOf(argument));
@@ -462,10 +401,6 @@ function reportValue(value: unknown, at: number, signature: Signature): void {
   )
     throw wouldIgnore(call, what, 'Pass it as a named option, or use a method that takes it.');
   warnOfIgnored(call, what);
-}
-
-function isList(value: unknown): boolean {
-  return Array.isArray(value) || ArrayBuffer.isView(value) || types.isSet(value) || types.isMap(value);
 }
 
 function wouldIgnore(call: string, what: string, advice: string | undefined): StoreError {
@@ -493,10 +428,6 @@ function isListed(known: object, name: string): boolean {
 /** Whether the options are a held lock or a copy of one, whose other fields only describe its `fence`. */
 function isHeldLock({ fence, token }: { readonly fence?: unknown; readonly token?: unknown }): boolean {
   return token !== undefined && isObject(fence) && fence['token'] === token;
-}
-
-function setOf(names: string): ReadonlySet<string> {
-  return new Set(names.trim().split(/\s+/));
 }
 
 function nameOf(machine: string, body: () => unknown): string {

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
-import { isOptions } from './option-names.ts';
+import { isOptions } from './is-options.ts';
 
 /**
  * Builds a request from a caller's fields and those that the method sets, such as the kind and the ID. The caller's

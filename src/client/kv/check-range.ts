@@ -1,11 +1,6 @@
 import { StoreError } from '../../lib/base/errors.ts';
-import {
-  checkIgnoredFields,
-  isOptions,
-  READ_OPTIONS,
-  type Signature,
-  WRITE_OPTIONS,
-} from '../calls/option-names.ts';
+import { isOptions } from '../calls/is-options.ts';
+import { checkIgnoredFields, READ_OPTIONS, type Signature, WRITE_OPTIONS } from '../calls/option-names.ts';
 import type { WriteOptions } from '../options.ts';
 import type { KeyRange } from './key-types.ts';
 

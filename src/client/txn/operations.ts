@@ -5,7 +5,8 @@ import type { Fence, KvQueryResult, KvResult } from '../../core/machine/store/ke
 import type { Bytes } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
 import { isIterationCallback } from '../calls/count-own-arguments.ts';
-import { checkArguments, checkOptionNames, isOptions, pickOptions } from '../calls/option-names.ts';
+import { isOptions } from '../calls/is-options.ts';
+import { checkArguments, checkOptionNames, pickOptions } from '../calls/option-names.ts';
 import { copyRequest } from '../copy-request.ts';
 import { checkRange } from '../kv/check-range.ts';
 import { PUT_OPERATION, RANGE_OPERATION } from '../kv/key-options.ts';
