@@ -28,7 +28,7 @@ test('a closing server accepts the connections in its backlog, even after the pr
   const server = createServer((socket) => {
     // Suspending a host can stop a process at any point.
     if (++accepted === 1) blockThread(1_100);
-    socket.end('served');
+    socket.on('error', () => undefined).end('served');
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

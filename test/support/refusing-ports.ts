@@ -13,7 +13,7 @@ export interface RefusingPorts {
  * process, so no other process can listen on it meanwhile.
  */
 export async function refusingPorts(count: number): Promise<RefusingPorts> {
-  const server = createServer((socket) => socket.resume());
+  const server = createServer((socket) => socket.on('error', () => undefined).resume());
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

@@ -15,6 +15,7 @@ const TIMEOUT_MS = 60_000;
 async function startReceiver(): Promise<{ readonly port: number; readonly text: () => string }> {
   let text = '';
   const server = createServer((socket) => {
+    socket.on('error', () => undefined);
     socket.setEncoding('utf8').on('data', (part: string) => (text += part));
     onTestFinished(() => void socket.destroy());
   });
