@@ -1,6 +1,7 @@
 import type { NodeReport } from '../../../../src/client/client.ts';
 import { isCatchingUp } from '../../../../src/client/cluster/cluster-state.ts';
 import { classifyAlarms } from '../../../../src/lib/base/error-reason.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
 import { formatTime } from '../../../output/output.ts';
@@ -101,7 +102,7 @@ function checkAlarms(statuses: readonly NodeStatus[]): UpgradeCheck {
 function checkClients(statuses: readonly NodeStatus[]): UpgradeCheck {
   const earlier = statuses.reduce((sum, { counts }) => sum + (counts['earlierClients'] ?? 0), 0);
   if (earlier === 0) return nothingFound('clients', 'none is of an earlier release', statuses);
-  const detail = `${earlier} connections are of earlier releases: they keep working; upgrade clients last`;
+  const detail = `${plural(earlier, 'connection is', 'connections are')} of earlier releases: they keep working; upgrade clients last`;
   return { check: 'clients', state: 'note', detail };
 }
 
