@@ -14,10 +14,12 @@ export function countOwnArguments(
   first: number,
   { isListener = false }: { readonly isListener?: boolean },
 ): number {
-  if (isIterationCallback(args)) return args.length - 3;
-  if (args.length >= first + 2) {
-    if (isSignalListener(args)) return args.length - 2;
-    if (isFieldCallback(args)) return args.length - 3;
+  const hasTwoMore = args.length >= first + 2;
+  if (hasTwoMore && isSignalListener(args)) return args.length - 2;
+  if (isIterationCallback(args) || (hasTwoMore && isFieldCallback(args))) {
+    const itemAt = args.length - 3;
+    // An item in the position of the options is the user's choice of them.
+    return itemAt === first && !isListener ? itemAt + 1 : itemAt;
   }
   const value = args[first];
   if (!isObject(value)) return args.length;
@@ -46,7 +48,12 @@ export function isIterationCallback(args: ArrayLike<unknown>): boolean {
 
 /** Whether a value is an instance of an application's or a library's class, as opposed to a date or a list. */
 function isClassInstance(value: object): boolean {
-  return value.constructor !== Object && Object.prototype.toString.call(value) === '[object Object]';
+  const { constructor } = value;
+  return (
+    typeof constructor === 'function' &&
+    constructor !== Object &&
+    Object.prototype.toString.call(value) === '[object Object]'
+  );
 }
 
 /** Whether `process.on` has called a method, with a signal's name and number. */

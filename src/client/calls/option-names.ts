@@ -268,7 +268,8 @@ export function pickOptions<Options extends object, Name extends string>(
   const picked: Record<string, unknown> = {};
   for (const name in names) {
     const value = (options as Record<string, unknown> | undefined)?.[name];
-    if (value !== undefined) picked[name] = value;
+    // A getter of a class may return null for an absent value.
+    if (value !== undefined && (value !== null || Object.hasOwn(options, name))) picked[name] = value;
   }
   return picked as Options;
 }

@@ -1,6 +1,7 @@
 /** Ranges, settings and conditions that a call would ignore, and the similar calls that are right. */
 
 import { constants } from 'node:os';
+import { parse } from 'node:querystring';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
@@ -62,6 +63,13 @@ test.each<[string, Call]>([
   ['would ignore the option "keys"', ({ kv }) => kv.deletePrefix('a', { keys: ['a1'] })],
   ['would ignore the option "ifValue"', ({ kv }) => kv.delete('a', { ifValue: '' })],
   ['would ignore argument 2, which is a string', ({ kv }) => kv.delete('a', 'SIGTERM')],
+  ['would ignore the option "limit"', ({ locks }) => locks.break('a', { limit: 1 })],
+  [
+    'drop() would ignore argument 2',
+    ({ collections }) => ['age'].map(collections.drop.bind(collections, 'users'))[0],
+  ],
+  ['would ignore the option "ifAbsent"', ({ kv }) => [{ ifAbsent: true }].map(kv.put.bind(kv, 'a', ''))[0]],
+  ['deletePrefix() would ignore argument 2', ({ kv }) => kv.deletePrefix('a', 'b', 'first', { first: 'b' })],
   ['but the call is for productId', ({ shop }) => shop.products.update('5', { productId: 6 })],
   [
     'would ignore the option "dryRun"',
@@ -126,6 +134,10 @@ class Policy {
   get ttlMs(): number {
     return 60_000;
   }
+
+  get signal(): null {
+    return null;
+  }
 }
 
 test.each<[string, Call]>([
@@ -188,6 +200,26 @@ test.each<[string, Call]>([
   ['a listener of a signal', ({ kv }) => kv.delete('a', 'SIGTERM', constants.signals.SIGTERM)],
   ['a handler of an error', ({ kv }) => kv.put('a', '', Object.assign(new Error(), { expected: 1 }))],
   [
+    'a deletion as the handler of an error',
+    ({ kv }) => kv.deletePrefix('a', Object.assign(new Error(), { key: 'b' })),
+  ],
+  [
+    'a getter without a signal',
+    ({ kv }) =>
+      Promise.all([
+        kv.put('a', '', new Policy()),
+        kv.get('a', new Policy()),
+        kv.deletePrefix('a', new Policy()),
+      ]),
+  ],
+  [
+    'a listener as the callback of map',
+    async ({ leases }) => {
+      const lease = await leases.grant({ ttlMs: 9_000 });
+      await Promise.all(['a'].map(lease.revoke.bind(lease)));
+    },
+  ],
+  [
     'a hook of a framework',
     async ({ leases }) => (await leases.grant({ ttlMs: 9_000 })).revoke({ name: 'server' }, () => undefined),
   ],
@@ -225,6 +257,12 @@ test('a bound callback keeps its bound operations and their fence', async () => 
       .commit(),
   ).toMatchObject({ kind: 'refused' });
   expect(await client.kv.count({ prefix: '' })).toBe(2);
+});
+
+test('a listener refuses a condition in options without a prototype', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const lease = await client.leases.grant({ ttlMs: 9_000 });
+  await expect(lease.revoke(parse('dryRun=1'))).rejects.toThrow('would ignore the option "dryRun"');
 });
 
 async function warningsOf(call: Call): Promise<readonly string[]> {
