@@ -60,6 +60,8 @@ export interface App {
   readonly near?: NearEntitlements;
   /** By default `DENIED`. */
   readonly statusesOf?: StatusRule;
+  /** The rule for a server that has never reached a node, if it differs. */
+  readonly unconnectedStatusesOf?: StatusRule;
 }
 
 /** Ends the requests that a disturbance holds. Valid callers repeat theirs. */
@@ -81,7 +83,7 @@ export async function checkApp(
   const { near, statusesOf = DENIED } = app;
   const nearCallers =
     name === 'healthy' && near !== undefined ? await createNearCallers(cluster.admin) : new Map();
-  const rule = disturb === undefined ? statusesOf : orUnavailable(statusesOf);
+  let rule = disturb === undefined ? statusesOf : orUnavailable(statusesOf);
   const refuse = (cells: readonly Cell[]) =>
     expectRefused(
       cells.filter((cell) => !app.isEntitled?.(cell)),
@@ -115,7 +117,10 @@ export async function checkApp(
 
   const before = await readContents(cluster.admin);
   await disturb?.(cluster);
-  if (starts === 'after the disturbance') running = await app.start(access);
+  if (starts === 'after the disturbance') {
+    running = await app.start(access);
+    rule = app.unconnectedStatusesOf ?? rule;
+  }
   // Neighbours are authenticated, so only they reach each entry point's own check.
   const always = all.filter((caller) => name === 'healthy' && caller.name.startsWith('neighbour'));
   const others = all.filter((caller) => !isValid(caller) && !always.includes(caller));

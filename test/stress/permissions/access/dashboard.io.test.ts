@@ -144,6 +144,8 @@ async function prepare(cluster: DisturbedCluster): Promise<App> {
     start,
     near: NEAR,
     statusesOf: STATUSES,
+    // It shows the outage to browsers on its own host, and calls the nodes for them without credentials.
+    unconnectedStatusesOf: () => [200],
     writeLate: () => cluster.admin.kv.put('private', LATE_MARKER),
   };
 }
