@@ -80,13 +80,14 @@ export async function expectRefused(cells: readonly Cell[], statusesOf: StatusRu
   const violations: string[] = [];
   await forEach(cells, async ([sample, caller]) => {
     const statuses = statusesOf([sample, caller]);
-    // An election refuses retryably, and a handshake that is too slow gets no response.
+    // An election refuses retryably, a handshake that is too slow gets no response, and a write whose refusal is
+    // too slow times out with 504.
     const { isServed, status, text } = await until(
       `a decision on ${sample.name}, ${caller.name}`,
       async () => {
         const outcome = await sample.send(caller);
         const isUndecided =
-          [0, 503].includes(outcome.status) &&
+          [0, 503, 504].includes(outcome.status) &&
           !statuses.includes(outcome.status) &&
           sample.open === undefined;
         return (!isUndecided || outcome.text.includes(MARKER)) && outcome;
