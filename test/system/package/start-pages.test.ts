@@ -37,6 +37,8 @@ function toScript({ language, text }: CodeBlock): string {
 
 function toCommand(line: string): string {
   if (line in FOREGROUND) return `${line} & terminals="$terminals $!"; await ${FOREGROUND[line]}`;
+  // `get` ends its output with a line break only in a terminal.
+  if (line.startsWith('kvorum get')) return `${line}; echo`;
   if (line.includes('gateway apply')) return `${line}; await curl --fail http://127.0.0.1:8080/search/`;
   return /cluster (start|stop)/.test(line) ? `test -z "$terminals" || interrupt; ${line}` : line;
 }
