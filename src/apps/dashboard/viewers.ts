@@ -43,7 +43,8 @@ export class Viewers {
   readonly #guide: GatewayGuide;
   readonly #views = new Map<string, OpenView>();
   readonly #logins = new Map<string, CachedLogin>();
-  #isAuthEnabled = Promise.resolve(false);
+  /** Resolves to undefined until a node has responded. */
+  #isAuthEnabled: Promise<boolean | undefined> = Promise.resolve(undefined);
   #modeUntilMs = 0;
 
   constructor(connect: (access: ViewerAccess) => Client, limits: DashboardLimits, guide: GatewayGuide) {
@@ -58,9 +59,15 @@ export class Viewers {
    * @throws Refusal
    */
   async admit(request: IncomingMessage): Promise<ViewerAccess> {
-    if (!(await this.#needsLogin())) {
+    const needsLogin = await this.#needsLogin();
+    if (needsLogin !== true) {
       // With authentication disabled, the nodes restrict no caller, so a remote browser would get full access.
       if (isLocalRequest(request)) return { anonymous: true };
+      if (needsLogin === undefined)
+        throw new Refusal(
+          503,
+          'No node responds, so the dashboard cannot check a login now. Try again later.',
+        );
       throw new Refusal(
         403,
         'While authentication is disabled, the dashboard serves only browsers on its own host, at localhost. `npx ' +
@@ -128,7 +135,7 @@ export class Viewers {
     void open.view.close();
   }
 
-  #needsLogin(): Promise<boolean> {
+  #needsLogin(): Promise<boolean | undefined> {
     if (performance.now() >= this.#modeUntilMs) {
       this.#modeUntilMs = performance.now() + CACHE_TTL_MS;
       this.#isAuthEnabled = this.#fetchAuthMode(this.#isAuthEnabled);
@@ -137,7 +144,7 @@ export class Viewers {
   }
 
   /** @param before - the last known mode, which applies while no node responds */
-  async #fetchAuthMode(before: Promise<boolean>): Promise<boolean> {
+  async #fetchAuthMode(before: Promise<boolean | undefined>): Promise<boolean | undefined> {
     await using client = this.#connect({ anonymous: true });
     try {
       const call = { consistency: 'stale', timeoutMs: this.#limits.responseTimeoutMs } as const;

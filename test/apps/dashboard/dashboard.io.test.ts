@@ -87,6 +87,17 @@ test('without authentication, only a browser on the same host is served', async 
   expect((await fetch(dashboard.url, { method: 'POST' })).status).toBe(405);
 });
 
+test('a dashboard that has reached no node does not claim that authentication is disabled', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await cluster.stop(1);
+  const dashboard = await serve(cluster);
+  expect(await statusAndBodyOf(dashboard, '', { host: 'dashboard.example' })).toEqual([
+    503,
+    expect.stringContaining('No node responds'),
+  ]);
+  expect((await statusAndBodyOf(dashboard, ''))[0]).toBe(200);
+});
+
 test('with authentication, each user sees only what the nodes permit', async () => {
   const status = { machine: 'cluster', may: 'read', from: 'status', to: 'status\0' } as const;
   const registry = { machine: 'registry', may: 'read', from: '' } as const;
