@@ -173,7 +173,6 @@ function underLoad<T>(act: (count: number) => Promise<T>): () => Promise<T[]> {
 
 test('releases that respond with 500, crash late or hang late stop before the last old instance', async () => {
   const { as, release, gateways, request, instances } = await startSite();
-  const before = await instances();
   const finish = underLoad((count) => request(gateways[count % 3]!).catch(String));
   for (const [code, failure] of [
     [
@@ -183,6 +182,8 @@ test('releases that respond with 500, crash late or hang late stop before the la
     [failingLate('crash', 'process.exit(7)'), /exited with status 7 after it had passed/],
     [failingLate('hang', "server.removeAllListeners('request')"), /no longer healthy.*does not respond/],
   ] as const) {
+    // Unhealthy hosts come first, so each restart may leave a different host untouched.
+    const before = await instances();
     release(code);
     const bad = await as('ann', 'service', 'restart', 'search', '--min-healthy', '4s', '--wait', '25s');
     expect(bad).toMatchObject({ status: 1, stderr: expect.stringMatching(failure) });
