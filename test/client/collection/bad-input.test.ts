@@ -5,6 +5,7 @@ import { defineCollection } from '../../../src/client/collection/define-collecti
 import { field } from '../../../src/core/machine/framework/field.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
 import type { MemoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { fill, open, plainTickets, ticket, tickets, ticketSchema } from './fixture.ts';
 
 /** A collection as a JavaScript caller sees it. */
@@ -98,6 +99,8 @@ const CASES: readonly Case[] = [
 ];
 
 test.each(CASES)('%s gets an error that says so, and changes nothing', async (_, call, code, message) => {
+  // The general check of the arguments may warn before the collection refuses them.
+  captureWarnings();
   const store = open();
   const t = store.collection(scored) as unknown as Loose;
   await fill(t, 2);
