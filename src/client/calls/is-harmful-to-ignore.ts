@@ -34,10 +34,10 @@ export interface CallScope {
   /** How much harm the call does if it ignores an argument. A `destructive` write then changes more than its caller meant. */
   readonly effect: 'read' | 'write' | 'destructive';
   /**
-   * What a destructive call selects, where that rules out a bound: one record that its arguments name, or keys. Neither
-   * is narrowed by an `id` or a numeric `from`, nor one record by a `limit`.
+   * How many records a destructive call selects by a name or a range in its arguments, such as keys or a lock's holders.
+   * An `id` or a numeric `from` cannot narrow such a call, and a `limit` cannot narrow one record.
    */
-  readonly selects?: 'one' | 'keys';
+  readonly selects?: 'one' | 'several';
 }
 
 /**

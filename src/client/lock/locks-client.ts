@@ -113,7 +113,7 @@ export class LocksClient {
 
   /** Forcibly releases a lock from all of its holders, whose signals are then aborted. Resolves to the number of holders. */
   async break(name: Bytes, options: CallOptions = {}): Promise<number> {
-    checkArguments(arguments, { call: 'break()', effect: 'destructive', optionsAt: 1 });
+    checkArguments(arguments, { call: 'break()', effect: 'destructive', selects: 'several', optionsAt: 1 });
     const key = toBinary(name);
     const call = timeLeft(
       pickOptions<WriteOptions, keyof WriteOptions>(options, WRITE_OPTIONS, {

@@ -161,7 +161,7 @@ function deleteRange(range: KeyRange, options?: Pick<WriteOptions, 'fence'>): Op
   const signature = {
     call: 'op.deleteRange()',
     effect: 'destructive',
-    selects: 'keys',
+    selects: 'several',
     optionsAt: 1,
   } as const;
   checkArguments(arguments, signature);

@@ -220,6 +220,11 @@ test.each<[string, Call]>([
     },
   ],
   [
+    'a lease as the options of a break',
+    async ({ leases, locks }) => locks.break('a', await leases.grant({ ttlMs: 9_000 })),
+  ],
+  ['the options of a read for a break', ({ locks }) => locks.break('a', { from: 1 })],
+  [
     'a hook of a framework',
     async ({ leases }) => (await leases.grant({ ttlMs: 9_000 })).revoke({ name: 'server' }, () => undefined),
   ],
