@@ -61,7 +61,7 @@ export class InProcessCluster implements AsyncDisposable {
     id: number,
     { protocol, ...settings }: Partial<NodeSettings> & Pick<NodeConfig, 'protocol'> = {},
   ): Promise<RunningNode> {
-    mkdirSync(join(this.#directory, String(id)), { recursive: true });
+    mkdirSync(this.path(id), { recursive: true });
     const directory = this.directories.get(id) ?? new MemoryDirectory();
     this.directories.set(id, directory);
     // A TLS handshake takes milliseconds. With a short backoff, a busy host would never complete one in time.
@@ -70,7 +70,7 @@ export class InProcessCluster implements AsyncDisposable {
       id,
       clusterId: 'test',
       members: this.members,
-      directory: join(this.#directory, String(id)),
+      directory: this.path(id),
       tickMs: 5,
       allowFaults: true,
       limits: { redialMsMax, machineTimeMs: MACHINE_TIME_MS, ...this.#limits },
@@ -82,6 +82,11 @@ export class InProcessCluster implements AsyncDisposable {
     );
     this.nodes.set(id, node);
     return node;
+  }
+
+  /** The directory of the files that a node writes outside its storages. */
+  path(id: number): string {
+    return join(this.#directory, String(id));
   }
 
   get endpoints(): readonly string[] {

@@ -31,7 +31,8 @@ export function readClaims(token: string): LoginClaims | undefined {
       number?,
     ];
     const [user, endsWallMs, since, renewalMs] = claims;
-    return [endsWallMs, renewalMs ?? 0].every(Number.isFinite)
+    // Without `since`, the claims would match any user that has no record, such as the operator.
+    return [endsWallMs, since, renewalMs ?? 0].every(Number.isFinite)
       ? { user, endsWallMs, since, renewalMs }
       : undefined;
   } catch {

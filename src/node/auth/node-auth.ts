@@ -1,12 +1,11 @@
-import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
-import { join } from 'node:path';
 import type { Principal } from '../../core/machine/framework/requests.ts';
 import { getSecret, readAuth } from '../../core/machine/store/auth/auth-records.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
+import type { Position } from '../../core/raft/entry.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
+import type { Restored } from '../../core/replica/shared/restored.ts';
 import { LACKS_STATE } from '../../lib/base/error-reason.ts';
-import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { type EventLog, withoutRepeats } from '../event-log.ts';
 import { type NodeHttpResponse, type HttpRoute, refusal } from '../http/http.ts';
 import {
@@ -17,10 +16,12 @@ import {
   refusalBy,
   type AuthenticationResult,
 } from './authenticator.ts';
-import { OPERATOR_FILE, operatorToken, searchToken } from './login-tokens.ts';
+import { searchToken } from './login-tokens.ts';
+import { findUnstoredSecret, OperatorFile, type UnstoredSecret } from './operator-file.ts';
 
-export interface NodeAuthOptions extends AuthenticatorOptions {
+export interface NodeAuthOptions extends Omit<AuthenticatorOptions, 'unstoredSecret'> {
   readonly directory: string;
+  readonly restored: Restored;
   readonly log: EventLog;
   /** See `AppliedState.knowsPermissions`. */
   readonly knowsPermissions: () => boolean;
@@ -40,9 +41,13 @@ export class NodeAuth {
   readonly #records: AuthenticatorOptions['records'];
   readonly #knowsPermissions: () => boolean;
   #authState: object | undefined;
+  /** The secret that this node had applied but not stored when it crashed, until it has applied that entry again. */
+  #unstored: UnstoredSecret | undefined;
 
-  constructor(options: NodeAuthOptions) {
-    this.authenticator = new Authenticator(options);
+  constructor({ restored, ...options }: NodeAuthOptions) {
+    this.#unstored = findUnstoredSecret(options.directory, restored);
+    this.authenticator = new Authenticator({ ...options, unstoredSecret: () => this.#unstored?.secret });
+    this.authenticator.follow(restored.tree);
     this.#file = new OperatorFile(options.directory);
     this.#log = withoutRepeats(options.log);
     this.#records = options.records;
@@ -50,13 +55,19 @@ export class NodeAuth {
   }
 
   /** Checks the state after each batch of inputs. Returns whether any user or permission has changed. */
-  follow(tree: RecordTree): boolean {
+  follow(tree: RecordTree, applied: Position): boolean {
+    const position = this.#unstored?.position;
+    // After an entry of a later term, any restored entry that is still missing was never committed.
+    if (position !== undefined && (applied.index >= position.index || applied.term > position.term)) {
+      this.#unstored = undefined;
+      this.#authState = undefined;
+    }
     const authState = readAuth(tree.space(AUTH));
     // `readAuth` returns the same cached object until the records change.
     if (authState === this.#authState) return false;
     this.#authState = authState;
     this.authenticator.follow(tree);
-    this.#file.follow(tree).catch((error: unknown) => {
+    this.#file.follow(this.#unstored?.secret ?? getSecret(tree.space(AUTH))).catch((error: unknown) => {
       this.#log.warn('operator token not stored', { message: String(error) });
     });
     return true;
@@ -123,46 +134,5 @@ export class NodeAuth {
     }
     const message = this.authenticator.checkPermission(authentication.principal, may, part);
     return message === undefined ? undefined : refusal(403, 'DENIED', message);
-  }
-}
-
-/**
- * Maintains a superuser token in the node's directory, so that an operator can always log in, even if no user can.
- * Anyone who can read the disk can read all data anyway.
- */
-export class OperatorFile {
-  readonly #path: string;
-  /** The newest operator token, whether or not it has been written to the file yet. */
-  #token = '';
-  /** The latest write of the file. The next write waits for it, since both would use the same temporary file. */
-  #lastWrite: Promise<void> = Promise.resolve();
-
-  constructor(directory: string) {
-    this.#path = join(directory, OPERATOR_FILE);
-  }
-
-  /** Writes the file if the cluster has a new secret. After a failure, the next call tries again. */
-  follow(tree: RecordTree): Promise<void> {
-    const secret = getSecret(tree.space(AUTH));
-    const token = secret === undefined ? '' : operatorToken(secret);
-    if (token === this.#token) return this.#lastWrite;
-    this.#token = token;
-    const write = (): Promise<void> => this.#write(token);
-    this.#lastWrite = this.#lastWrite.then(write, write);
-    return this.#lastWrite;
-  }
-
-  async #write(token: string): Promise<void> {
-    // Skip this write if a newer token has been queued meanwhile.
-    if (token !== this.#token) return;
-    try {
-      // Do not rewrite a file that already has this token: a local cluster finds the newest token by the files'
-      // modification times.
-      const text = `${token}\n`;
-      if ((await readFile(this.#path, 'utf8').catch(() => '')) !== text) await replaceFile(this.#path, text);
-    } catch (error) {
-      if (token === this.#token) this.#token = '';
-      throw error;
-    }
   }
 }

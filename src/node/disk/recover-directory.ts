@@ -6,7 +6,8 @@ import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import { idForNewCluster, NO_CONFIGURATION } from '../../core/raft/configuration.ts';
 import type { Position } from '../../core/raft/entry.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
-import { requestedAuthModes } from '../../core/replica/apply/requested-auth-modes.ts';
+import { requestedAuthModes } from '../../core/replica/apply/logged-auth-commands.ts';
+import { inspectEntries } from '../../core/replica/shared/restored.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
@@ -111,7 +112,7 @@ async function readSurvivor(directory: string, identity: Identity): Promise<Surv
     requireCompleteLog(restored);
     const { base, entries, tree, applied } = restored;
     const last = entries.at(-1) ?? base;
-    const whole = { lastIndex: last.index, entryAt: (index: number) => entries[index - base.index - 1] };
+    const whole = inspectEntries(restored);
     const command = entries.findLast(({ kind }) => kind === 'command');
     const latest = latestConfiguration(restored);
     return {

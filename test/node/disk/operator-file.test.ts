@@ -1,24 +1,16 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { AUTH } from '../../../src/core/machine/store/auth/auth-requests.ts';
-import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { operatorToken } from '../../../src/node/auth/login-tokens.ts';
-import { OperatorFile } from '../../../src/node/auth/node-auth.ts';
+import { OperatorFile } from '../../../src/node/auth/operator-file.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const secretOf = (letter: number): Uint8Array => new Uint8Array(32).fill(letter);
 
-function treeWith(secret: Uint8Array): RecordTree {
-  const tree = new RecordTree();
-  tree.space(AUTH).put('secret', secret);
-  return tree;
-}
-
 test('after several concurrent changes, the file contains the newest token', async () => {
   const directory = temporaryDirectory();
   const file = new OperatorFile(directory);
-  await Promise.all([1, 2, 3].map((letter) => file.follow(treeWith(secretOf(letter)))));
+  await Promise.all([1, 2, 3].map((letter) => file.follow(secretOf(letter))));
   expect(readFileSync(join(directory, 'operator-token'), 'utf8')).toBe(`${operatorToken(secretOf(3))}\n`);
 });
 
@@ -27,9 +19,8 @@ test('if a token could not be stored, the next change stores it', async () => {
   const blocked = join(directory, 'operator-token.draft');
   mkdirSync(blocked);
   const file = new OperatorFile(directory);
-  const tree = treeWith(secretOf(1));
-  await expect(file.follow(tree)).rejects.toThrow('EISDIR');
+  await expect(file.follow(secretOf(1))).rejects.toThrow('EISDIR');
   rmSync(blocked, { recursive: true });
-  await file.follow(tree);
+  await file.follow(secretOf(1));
   expect(readFileSync(join(directory, 'operator-token'), 'utf8')).toBe(`${operatorToken(secretOf(1))}\n`);
 });

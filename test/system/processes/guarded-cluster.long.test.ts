@@ -54,7 +54,7 @@ test('a local cluster starts although its nodes have not stored a rotation, and 
   }
   expect(await start()).toMatchObject({ status: 0 });
 
-  // A node that restarts from such a state writes the replaced token until it has caught up.
+  // A node of release 0.21 that restarts from such a state writes the replaced token until it has caught up.
   await cluster('kill', '1');
   writeFileSync(file, replaced);
   expect(await cluster('add')).toMatchObject({ status: 0 });

@@ -3,6 +3,7 @@ import { readMembers } from '../../machine/framework/root-records.ts';
 import { decodeConfiguration } from '../../raft/configuration-codec.ts';
 import type { Configuration } from '../../raft/configuration.ts';
 import type { Entry, HardState, Position } from '../../raft/entry.ts';
+import type { RaftInspection } from '../../raft/inspection.ts';
 import type { DamagedLog } from '../../raft/log-gap.ts';
 import type { RestoredLog } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
@@ -38,4 +39,9 @@ export function restoredLog({ tree, applied, configuration, ...log }: Restored):
 export function lastRestored({ base, entries, damage }: Restored): Position {
   const { index, term } = damage?.anchor ?? entries.at(-1) ?? base;
   return { index, term };
+}
+
+/** Gives access to the restored entries by their index. */
+export function inspectEntries({ base, entries }: Restored): Pick<RaftInspection, 'lastIndex' | 'entryAt'> {
+  return { lastIndex: base.index + entries.length, entryAt: (index) => entries[index - base.index - 1] };
 }

@@ -1,9 +1,14 @@
+import { createHmac } from 'node:crypto';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { OPERATOR_FILE, operatorToken } from '../../../../src/node/auth/login-tokens.ts';
+import { requestSecurely } from '../../../node/test-authority.ts';
 import { until } from '../../../support/until.ts';
 import { createServerToken } from './callers.ts';
 import { DisturbedCluster } from './disturbed-cluster.ts';
 
-test('a node stores each new secret without delay, so that a crash does not bring the old operator token back', async () => {
+test('a node stores each new secret without delay, so that a crash does not bring the old logins back', async () => {
   const cluster = await DisturbedCluster.start(1, { stateWriteTicks: 1e9 });
   const { admin, nodes } = cluster;
   const { state } = nodes.directories.get(1)!;
@@ -21,4 +26,72 @@ test('a node stores each new secret without delay, so that a crash does not brin
     await until('the sync', () => sync.mock.calls.length > 0);
     expect(write.mock.lastCall?.[1].index).toBeGreaterThan(appliedIndex);
   }
+});
+
+const secretOf = (number: number) => new Uint8Array(32).fill(number);
+const tokenOf = (number: number) => operatorToken(secretOf(number));
+const mode = (name: string, number: number) => ({ kind: 'set-mode', mode: name, secret: secretOf(number) });
+const rotation = (number: number) => ({ kind: 'rotate-secret', secret: secretOf(number) });
+
+/** Crashes two nodes whose stored states lack the commands `unstored`, once node 1 has token 9 in its file. */
+async function crashAfter(stored: readonly object[], unstored: readonly object[]) {
+  const cluster = await DisturbedCluster.start(2);
+  await cluster.nodes.untilNumbered();
+  const auth = cluster.admin.machine('kvorum-auth');
+  const path = join(cluster.nodes.path(1), OPERATOR_FILE);
+  const readToken = () => existsSync(path) && readFileSync(path, 'utf8').trim();
+  await auth.command({ kind: 'put-user', name: 'ann', roles: ['admin'], secret: secretOf(1) });
+  await createServerToken(cluster.admin);
+  for (const command of stored) await auth.command(command);
+  const crash = await cluster.prepareCrash();
+  for (const command of unstored) await auth.command(command);
+  await cluster.settle();
+  await until('the new token in the file', () => readToken() === tokenOf(9));
+  await crash();
+  const backup = async (token: string) => {
+    const request = { ca: cluster.ca, method: 'POST', headers: { authorization: `Bearer ${token}` } };
+    return (await requestSecurely(cluster.nodes.address(1), '/backup', request))[0];
+  };
+  return { cluster, path, readToken, backup };
+}
+
+test.each([
+  ['`auth enable`', [mode('observe', 2)], [mode('on', 9)]],
+  ['a rotation', [mode('on', 1)], [rotation(9)]],
+  ['two rotations and a secret that it ignored', [mode('on', 1)], [rotation(2), rotation(9), mode('on', 3)]],
+])(
+  'a node that crashes before it has stored %s keeps its new operator token',
+  async (_, stored, unstored) => {
+    const { cluster, readToken, backup } = await crashAfter(stored, unstored);
+    const backups = (...numbers: number[]) => Promise.all(numbers.map((number) => backup(tokenOf(number))));
+    await cluster.start(1);
+    expect(await backups(1, 2, 3, 9)).toEqual([503, 503, 503, 200]);
+    expect(readToken()).toBe(tokenOf(9));
+
+    await cluster.heal();
+    await cluster.admin.machine('kvorum-auth').command(rotation(10));
+    await until('the next token in the file', () => readToken() === tokenOf(10));
+    expect(await backups(1, 2, 3, 9)).not.toContain(200);
+    expect(await backups(10)).toEqual([200]);
+  },
+);
+
+test('after a crash, a token in the file that the log does not confirm gets no backup', async () => {
+  const { cluster, path, readToken, backup } = await crashAfter(
+    [mode('on', 2), rotation(9)],
+    [mode('on', 3)],
+  );
+  writeFileSync(path, `${tokenOf(2)}\n`);
+  await cluster.start(1);
+  await until('the stored token in the file', () => readToken() === tokenOf(9));
+  expect(await Promise.all([2, 3, 9].map((number) => backup(tokenOf(number))))).toEqual([503, 503, 200]);
+});
+
+test('after a crash, the replaced secret cannot sign a login of the operator', async () => {
+  const { cluster, backup } = await crashAfter([mode('on', 1)], [rotation(9)]);
+  await cluster.start(1);
+  // Without `since`, the claims match a user that has no record.
+  const payload = Buffer.from(JSON.stringify(['*operator', Date.now() + 60_000])).toString('base64url');
+  const signature = createHmac('sha256', secretOf(1)).update(payload).digest('base64url');
+  expect(await backup(`kvl_${payload}.${signature}`)).toBe(503);
 });

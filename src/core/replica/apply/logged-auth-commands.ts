@@ -6,17 +6,29 @@ import { TXN } from '../../machine/root/txn/txn-requests.ts';
 import { commandsIn } from '../../machine/root/txn/txn.ts';
 import { AUTH } from '../../machine/store/auth/auth-requests.ts';
 import type { AuthCommand, AuthMode } from '../../machine/store/auth/auth-types.ts';
+import type { Position } from '../../raft/entry.ts';
 import type { RaftInspection } from '../../raft/inspection.ts';
 import { RecordTree } from '../../records/record-tree.ts';
 
-/** Returns the modes that the log's commands request after the entry `applied`, which `tree` reflects. Any may be refused. */
-export function requestedAuthModes(
-  log: Pick<RaftInspection, 'lastIndex' | 'entryAt'>,
+type Log = Pick<RaftInspection, 'lastIndex' | 'entryAt'>;
+
+/** A command of `kvorum-auth` in the log, and the position of its entry. */
+export interface LoggedAuthCommand {
+  readonly command: AuthCommand;
+  readonly position: Position;
+}
+
+/**
+ * Returns the commands of `kvorum-auth` after the entry `applied`, which `tree` reflects. Any of them may be uncommitted,
+ * or be refused when it applies.
+ */
+export function loggedAuthCommands(
+  log: Log,
   applied: Index,
   tree: RecordTree,
   codec: Codec,
-): readonly AuthMode[] {
-  const modes: AuthMode[] = [];
+): readonly LoggedAuthCommand[] {
+  const commands: LoggedAuthCommand[] = [];
   const staged = new RecordTree();
   for (const [key, chunk] of tree.space(TXN).range('', undefined)) staged.space(TXN).put(key, chunk);
   for (let index = applied + 1; index <= log.lastIndex; index++) {
@@ -24,10 +36,21 @@ export function requestedAuthModes(
     if (entry?.kind !== 'command') continue;
     const logged = decodeWhole(codec, entry.data, staged);
     if (logged.machine === CLOCK && isChunk(logged.body)) stageChunk(staged, logged.body);
-    for (const { machine, body } of [logged, ...commandsIn(logged)]) {
-      const command = body as AuthCommand;
-      if (machine === AUTH && command.kind === 'set-mode') modes.push(command.mode);
-    }
+    for (const { machine, body } of [logged, ...commandsIn(logged)])
+      if (machine === AUTH)
+        commands.push({ command: body as AuthCommand, position: { index, term: entry.term } });
   }
-  return modes;
+  return commands;
+}
+
+/** Returns the modes that the commands of `loggedAuthCommands` request. */
+export function requestedAuthModes(
+  log: Log,
+  applied: Index,
+  tree: RecordTree,
+  codec: Codec,
+): readonly AuthMode[] {
+  return loggedAuthCommands(log, applied, tree, codec).flatMap(({ command }) =>
+    command.kind === 'set-mode' ? [command.mode] : [],
+  );
 }
