@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import { resolveReadOptions } from '../../src/client/options.ts';
+import { GuardedCluster } from '../node/guarded-cluster.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { refusingEndpoint, setUp } from './fixture.ts';
 
@@ -103,8 +104,25 @@ test('a read from an unknown node fails with MEMBER_UNKNOWN', async () => {
   await client.ready({ timeoutMs: 60_000 });
   await expect(client.kv.get('a', { from: 9, timeoutMs: 300 })).rejects.toMatchObject({
     code: 'MEMBER_UNKNOWN',
+    message: 'get "a": the cluster has no node 9',
   });
 });
+
+test.each([1, 'any', 'nearest'] as const)(
+  'a read from node %s reports why the client has no connection',
+  async (from) => {
+    await using guarded = await GuardedCluster.start(1, {});
+    await using refused = connect(guarded.cluster.address(1), { token: 'kvt_unknown' });
+    await expect(refused.kv.get('a', { from, timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'DENIED' });
+
+    const endpoint = await refusingEndpoint();
+    await using unreachable = connect(endpoint);
+    await expect(unreachable.kv.get('a', { from, timeoutMs: 100 })).rejects.toMatchObject({
+      code: 'UNREACHABLE',
+      message: expect.stringContaining(`no node responds at ${endpoint}: `),
+    });
+  },
+);
 
 test('contradictory read options are rejected', async () => {
   await using client = connect(await refusingEndpoint());
