@@ -10,6 +10,9 @@ import { requestSlot } from './request-slot.ts';
 import { addressFrom } from './settings.ts';
 import { accessAsNode, signNodeCertificate, issuesOwnCertificate, TOKEN_ADVICE } from './tls-options.ts';
 
+const NO_TLS_ADVICE =
+  "If the cluster has no TLS, set KVORUM_TOKEN_FILE to an administrator's token file instead.";
+
 /**
  * Reads a node's identity from its data directory; returns undefined if there is none. With `--join`, a node without an
  * identity joins the cluster and gets one. A node with an identity ignores `--join`, so the flag may stay in a service file.
@@ -94,7 +97,8 @@ async function selfIssuedCertificate(
 /** Rethrows the error, with advice on joining if the cluster requires certificates or permissions that the node lacks. */
 function adviseToken(error: unknown): never {
   if (!(error instanceof StoreError) || !['NOT_ENCRYPTED', 'DENIED'].includes(error.code)) throw error;
-  throw new StoreError(error.code, error.message, { advice: TOKEN_ADVICE, cause: error });
+  const advice = error.code === 'DENIED' ? `${TOKEN_ADVICE} ${NO_TLS_ADVICE}` : TOKEN_ADVICE;
+  throw new StoreError(error.code, error.message, { advice, cause: error });
 }
 
 /**

@@ -151,10 +151,13 @@ class StopSignalHandler implements LaunchControl {
 function withFlagNames(error: StoreError, command: Command): StoreError {
   if (error.code !== 'CONFIG_INVALID') return error;
   // Setting names like `tickMs` are replaced anywhere. Those that are common words are replaced only as the first word.
-  const message = error.message.replaceAll(/^\w+|\b(?:election|heartbeat)Ticks\w*|\btickMs\b/g, (word) => {
-    const flag = Object.hasOwn(FLAG_OF, word) ? FLAG_OF[word] : undefined;
-    return flag === undefined ? word : (typedName(flag, command) ?? word);
-  });
+  const message = error.message.replaceAll(
+    /^\w+(?=:? )|\b(?:election|heartbeat)Ticks\w*|\btickMs\b/g,
+    (word) => {
+      const flag = Object.hasOwn(FLAG_OF, word) ? FLAG_OF[word] : undefined;
+      return flag === undefined ? word : (typedName(flag, command) ?? word);
+    },
+  );
   return new StoreError(error.code, message, { cause: error, advice: error.advice });
 }
 
