@@ -35,7 +35,8 @@ export interface CallScope {
   readonly effect: 'read' | 'write' | 'destructive';
   /**
    * How many records a destructive call selects by a name or a range in its arguments, such as keys or a lock's holders.
-   * An `id` or a numeric `from` cannot narrow such a call, and a `limit` cannot narrow one record.
+   * An `id` or a numeric `from` cannot narrow such a call, and a `limit` cannot narrow one record. Without this field,
+   * each of them counts as a bound.
    */
   readonly selects?: 'one' | 'several';
 }

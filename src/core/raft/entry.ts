@@ -29,3 +29,11 @@ export interface HardState {
   /** Node that got this node's vote in `term`; undefined if none did. */
   readonly vote: NodeId | undefined;
 }
+
+/**
+ * Whether a node that has applied the entry at `applied` has also applied the one at `position`, or never will. Once an
+ * entry of a later term is applied, an earlier term's entry that is still missing was never committed.
+ */
+export function hasReached(applied: Position, position: Position): boolean {
+  return applied.index >= position.index || applied.term > position.term;
+}

@@ -2,8 +2,9 @@ import type { IncomingMessage } from 'node:http';
 import type { Principal } from '../../core/machine/framework/requests.ts';
 import { getSecret, readAuth } from '../../core/machine/store/auth/auth-records.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
-import type { Position } from '../../core/raft/entry.ts';
+import { hasReached } from '../../core/raft/entry.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
+import type { Replica } from '../../core/replica/replica.ts';
 import type { Restored } from '../../core/replica/shared/restored.ts';
 import { LACKS_STATE } from '../../lib/base/error-reason.ts';
 import { type EventLog, withoutRepeats } from '../event-log.ts';
@@ -27,6 +28,8 @@ export interface NodeAuthOptions extends Omit<AuthenticatorOptions, 'unstoredSec
   readonly knowsPermissions: () => boolean;
 }
 
+type FollowedState = Pick<Replica, 'records' | 'applied' | 'isSnapshotUnstored'>;
+
 /**
  * Parts of the admin API that are authorized by the stored state even if, after a restart, that state may lack a
  * revocation. Operators need these parts to diagnose a node that cannot recover.
@@ -43,6 +46,8 @@ export class NodeAuth {
   #authState: object | undefined;
   /** The secret that this node had applied but not stored when it crashed, until it has applied that entry again. */
   #unstored: UnstoredSecret | undefined;
+  /** Whether the secret may have changed since the last update of the operator token's file. */
+  #isFileDue = false;
 
   constructor({ restored, ...options }: NodeAuthOptions) {
     this.#unstored = findUnstoredSecret(options.directory, restored);
@@ -55,22 +60,27 @@ export class NodeAuth {
   }
 
   /** Checks the state after each batch of inputs. Returns whether any user or permission has changed. */
-  follow(tree: RecordTree, applied: Position): boolean {
-    const position = this.#unstored?.position;
-    // After an entry of a later term, any restored entry that is still missing was never committed.
-    if (position !== undefined && (applied.index >= position.index || applied.term > position.term)) {
-      this.#unstored = undefined;
-      this.#authState = undefined;
-    }
-    const authState = readAuth(tree.space(AUTH));
+  follow({ records, applied, isSnapshotUnstored }: FollowedState): boolean {
+    const authState = readAuth(records.space(AUTH));
     // `readAuth` returns the same cached object until the records change.
-    if (authState === this.#authState) return false;
+    let hasChanged = authState !== this.#authState;
     this.#authState = authState;
-    this.authenticator.follow(tree);
-    this.#file.follow(this.#unstored?.secret ?? getSecret(tree.space(AUTH))).catch((error: unknown) => {
+    if (this.#unstored !== undefined && hasReached(applied, this.#unstored.position)) {
+      this.#unstored = undefined;
+      hasChanged = true;
+    }
+    if (hasChanged) this.authenticator.follow(records);
+    this.#isFileDue ||= hasChanged;
+    // The log lacks a secret that came in a snapshot, so a crash before that snapshot is stored would undo the change.
+    if (this.#isFileDue && !isSnapshotUnstored) this.#updateFile(records);
+    return hasChanged;
+  }
+
+  #updateFile(records: RecordTree): void {
+    this.#isFileDue = false;
+    this.#file.follow(this.#unstored?.secret ?? getSecret(records.space(AUTH))).catch((error: unknown) => {
       this.#log.warn('operator token not stored', { message: String(error) });
     });
-    return true;
   }
 
   /** The `authorization` header with which this node asks other nodes for the members; undefined if none is needed. */

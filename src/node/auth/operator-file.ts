@@ -57,7 +57,8 @@ export class OperatorFile {
 }
 
 /**
- * Returns the secret that a node had applied but not stored when it crashed; undefined if there is none.
+ * Returns the secret that a node had applied but not stored when it crashed; undefined if there is none, or if its
+ * file or its log is damaged.
  *
  * Both the log and the file must have that secret. The log alone cannot tell whether the cluster has accepted an entry,
  * and the file alone may be older than the stored state.

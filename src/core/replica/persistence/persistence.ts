@@ -53,8 +53,8 @@ export class Persistence {
     this.logCompactor.tick();
     const tree = this.#dependencies.tree();
     this.purger.tick(tree);
-    // After a crash, a node verifies logins with the secret in its stored state, and they may read its status and skip
-    // an entry. So a new secret is stored promptly.
+    // After a crash, a node verifies logins with the secret in its stored state. So a new secret is stored promptly, or a
+    // login that the replaced secret has signed could read the node's status again, and skip an entry.
     const secret = getSecret(tree.space(AUTH));
     if (secret === undefined || (this.#secret !== undefined && equalBytes(secret, this.#secret))) return;
     this.#secret = secret;

@@ -41,7 +41,7 @@ export function lastRestored({ base, entries, damage }: Restored): Position {
   return { index, term };
 }
 
-/** Gives access to the restored entries by their index. */
+/** Gives access to the restored entries by their index, up to the first damaged one. */
 export function inspectEntries({ base, entries }: Restored): Pick<RaftInspection, 'lastIndex' | 'entryAt'> {
   return { lastIndex: base.index + entries.length, entryAt: (index) => entries[index - base.index - 1] };
 }

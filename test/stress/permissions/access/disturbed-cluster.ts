@@ -106,6 +106,13 @@ export class DisturbedCluster {
     state.stage = (changes) => healed.then(() => stage(changes));
   }
 
+  /** Keeps a node from storing a snapshot that it has received completely. */
+  blockReplacement(id: number): void {
+    const { state } = this.nodes.directories.get(id)!;
+    const [replace, healed] = [state.replace.bind(state), this.#untilHealed()];
+    state.replace = (applied) => healed.then(() => replace(applied));
+  }
+
   async cut(id: number, from: readonly number[]): Promise<void> {
     const body = JSON.stringify({ cutTo: from, cutFrom: from });
     (

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { OPERATOR_FILE, operatorToken } from '../../../../src/node/auth/login-tokens.ts';
+import { OperatorFile } from '../../../../src/node/auth/operator-file.ts';
 import { requestSecurely } from '../../../node/test-authority.ts';
 import { until } from '../../../support/until.ts';
 import { createServerToken } from './callers.ts';
@@ -33,26 +34,28 @@ const tokenOf = (number: number) => operatorToken(secretOf(number));
 const mode = (name: string, number: number) => ({ kind: 'set-mode', mode: name, secret: secretOf(number) });
 const rotation = (number: number) => ({ kind: 'rotate-secret', secret: secretOf(number) });
 
+const fileOf = ({ nodes }: DisturbedCluster) => join(nodes.path(1), OPERATOR_FILE);
+const tokenIn = (cluster: DisturbedCluster) =>
+  existsSync(fileOf(cluster)) && readFileSync(fileOf(cluster), 'utf8').trim();
+
 /** Crashes two nodes whose stored states lack the commands `unstored`, once node 1 has token 9 in its file. */
 async function crashAfter(stored: readonly object[], unstored: readonly object[]) {
   const cluster = await DisturbedCluster.start(2);
   await cluster.nodes.untilNumbered();
   const auth = cluster.admin.machine('kvorum-auth');
-  const path = join(cluster.nodes.path(1), OPERATOR_FILE);
-  const readToken = () => existsSync(path) && readFileSync(path, 'utf8').trim();
   await auth.command({ kind: 'put-user', name: 'ann', roles: ['admin'], secret: secretOf(1) });
   await createServerToken(cluster.admin);
   for (const command of stored) await auth.command(command);
   const crash = await cluster.prepareCrash();
   for (const command of unstored) await auth.command(command);
   await cluster.settle();
-  await until('the new token in the file', () => readToken() === tokenOf(9));
+  await until('the new token in the file', () => tokenIn(cluster) === tokenOf(9));
   await crash();
   const backup = async (token: string) => {
     const request = { ca: cluster.ca, method: 'POST', headers: { authorization: `Bearer ${token}` } };
     return (await requestSecurely(cluster.nodes.address(1), '/backup', request))[0];
   };
-  return { cluster, path, readToken, backup };
+  return { cluster, backup };
 }
 
 test.each([
@@ -62,28 +65,25 @@ test.each([
 ])(
   'a node that crashes before it has stored %s keeps its new operator token',
   async (_, stored, unstored) => {
-    const { cluster, readToken, backup } = await crashAfter(stored, unstored);
+    const { cluster, backup } = await crashAfter(stored, unstored);
     const backups = (...numbers: number[]) => Promise.all(numbers.map((number) => backup(tokenOf(number))));
     await cluster.start(1);
     expect(await backups(1, 2, 3, 9)).toEqual([503, 503, 503, 200]);
-    expect(readToken()).toBe(tokenOf(9));
+    expect(tokenIn(cluster)).toBe(tokenOf(9));
 
     await cluster.heal();
     await cluster.admin.machine('kvorum-auth').command(rotation(10));
-    await until('the next token in the file', () => readToken() === tokenOf(10));
+    await until('the next token in the file', () => tokenIn(cluster) === tokenOf(10));
     expect(await backups(1, 2, 3, 9)).not.toContain(200);
     expect(await backups(10)).toEqual([200]);
   },
 );
 
 test('after a crash, a token in the file that the log does not confirm gets no backup', async () => {
-  const { cluster, path, readToken, backup } = await crashAfter(
-    [mode('on', 2), rotation(9)],
-    [mode('on', 3)],
-  );
-  writeFileSync(path, `${tokenOf(2)}\n`);
+  const { cluster, backup } = await crashAfter([mode('on', 2), rotation(9)], [mode('on', 3)]);
+  writeFileSync(fileOf(cluster), `${tokenOf(2)}\n`);
   await cluster.start(1);
-  await until('the stored token in the file', () => readToken() === tokenOf(9));
+  await until('the stored token in the file', () => tokenIn(cluster) === tokenOf(9));
   expect(await Promise.all([2, 3, 9].map((number) => backup(tokenOf(number))))).toEqual([503, 503, 200]);
 });
 
@@ -94,4 +94,28 @@ test('after a crash, the replaced secret cannot sign a login of the operator', a
   const payload = Buffer.from(JSON.stringify(['*operator', Date.now() + 60_000])).toString('base64url');
   const signature = createHmac('sha256', secretOf(1)).update(payload).digest('base64url');
   expect(await backup(`kvl_${payload}.${signature}`)).toBe(503);
+});
+
+test('a node that gets a new secret in a snapshot replaces its token only once that snapshot is stored', async () => {
+  const cluster = await DisturbedCluster.start(3, {
+    logEntriesMax: 20,
+    logEntriesKept: 2,
+    stateWriteTicks: 10,
+  });
+  await cluster.nodes.untilNumbered();
+  await createServerToken(cluster.admin);
+  const auth = cluster.admin.machine('kvorum-auth');
+  await auth.command(mode('on', 1));
+  await until('the first token in the file', () => tokenIn(cluster) === tokenOf(1));
+  await cluster.stop(1);
+  await auth.command(rotation(2));
+  for (let count = 0; count < 200; count++) await cluster.admin.kv.put(`filler/${count}`, 'x');
+  using follow = vi.spyOn(OperatorFile.prototype, 'follow');
+  cluster.blockReplacement(1);
+  await cluster.start(1);
+  await until('the snapshot', () => cluster.nodes.events.some(({ event }) => event === 'snapshot installed'));
+  await Promise.all(follow.mock.results.map(({ value }) => value));
+  expect(tokenIn(cluster)).toBe(tokenOf(1));
+  await cluster.heal();
+  await until('the new token in the file', () => tokenIn(cluster) === tokenOf(2));
 });
