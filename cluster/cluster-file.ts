@@ -99,7 +99,8 @@ export class ClusterDirectory {
 
   /**
    * Returns the operator token that most of these nodes' data directories have, or else the newest; undefined if there is
-   * none. The newest file alone may be that of a node that crashed before it stored a rotation, and has not caught up yet.
+   * none. The newest file alone may hold a replaced token: after a crash, a node of release 0.21, or one with a damaged log,
+   * writes the token of its stored state until it has caught up.
    */
   operatorToken(...ids: readonly NodeId[]): string | undefined {
     const files = ids.flatMap((id) => {

@@ -49,7 +49,7 @@ test('a cluster gets an administrator, and an application that can do only what 
   expect(status).toMatchObject({ status: 5, stdout: expect.stringContaining(`${endpoints[0]}  refused`) });
   const joined = await kvorum(`node --join ${endpoints[0]} --address 127.0.0.1:1 --dir n2`);
   expect(joined).toMatchObject({
-    stderr: expect.stringMatching(/kvorum member invite[^]*KVORUM_TOKEN_FILE/),
+    stderr: expect.stringMatching(/npx kvorum member invite[^]*KVORUM_TOKEN_FILE/),
   });
   writeFileSync(path('join.token'), '');
   const empty = await kvorum(`node --join ${endpoints[0]} --port 1 --dir n2 --token-file join.token`);
