@@ -1,10 +1,13 @@
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import { resolveReadOptions } from '../../src/client/options.ts';
-import { GuardedCluster } from '../node/guarded-cluster.ts';
+import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { refusingEndpoint, setUp } from './fixture.ts';
 
 const KINDS = [
@@ -113,7 +116,8 @@ test.each([1, 'any', 'nearest'] as const)(
   async (from) => {
     await using guarded = await GuardedCluster.start(1, {});
     await using refused = connect(guarded.cluster.address(1), { token: 'kvt_unknown' });
-    await expect(refused.kv.get('a', { from, timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'DENIED' });
+    await expect(refused.kv.get('a', { timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'DENIED' });
+    await expect(refused.kv.get('a', { from, timeoutMs: 100 })).rejects.toMatchObject({ code: 'DENIED' });
 
     const endpoint = await refusingEndpoint();
     await using unreachable = connect(endpoint);
@@ -121,6 +125,37 @@ test.each([1, 'any', 'nearest'] as const)(
       code: 'UNREACHABLE',
       message: expect.stringContaining(`no node responds at ${endpoint}: `),
     });
+  },
+);
+
+test.each([1, 'any', 'nearest'] as const)(
+  'a first read from node %s waits for a token file to become valid',
+  async (from) => {
+    await using guarded = await GuardedCluster.start(1, {});
+    const tokenFile = join(temporaryDirectory(), 'token');
+    writeFileSync(tokenFile, 'kvt_unknown');
+    await using client = connect(guarded.cluster.address(1), { tokenFile, timeoutMs: 60_000 });
+    const read = Promise.allSettled([client.kv.get('a', { from })]);
+    await expect(client.kv.get('a')).rejects.toMatchObject({ code: 'DENIED' });
+    writeFileSync(tokenFile, tokenOf('root'));
+    expect(await read).toEqual([{ status: 'fulfilled', value: undefined }]);
+  },
+);
+
+test.each([1, 'any', 'nearest'] as const)(
+  'a first read from node %s waits for its own cluster while only another one responds',
+  async (from) => {
+    await using other = await InProcessCluster.create(1);
+    await other.startNode(1, { clusterId: 'other' });
+    await using own = await InProcessCluster.create(1);
+    await using client = connect([other.address(1), own.address(1)], {
+      clusterId: 'test',
+      timeoutMs: 60_000,
+    });
+    const read = Promise.allSettled([client.kv.get('a', { from })]);
+    await expect(client.kv.get('a')).rejects.toMatchObject({ code: 'CLUSTER_MISMATCH' });
+    await own.startNode(1);
+    expect(await read).toEqual([{ status: 'fulfilled', value: undefined }]);
   },
 );
 
