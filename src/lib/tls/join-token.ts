@@ -14,6 +14,10 @@ const HASH_BYTES = 32;
 const SECRET_BYTES = 32;
 const TOKEN = /^kvj_[\w-]*$/;
 
+/** How a node joins a cluster that has authentication but no TLS, and therefore no join tokens. */
+export const NO_TLS_ADVICE =
+  "If the cluster has no TLS, omit --token-file, and set KVORUM_TOKEN_FILE to an administrator's token file.";
+
 /** Creates a join token for the cluster whose certificates this CA signs. */
 export function createJoinToken(authority: X509Certificate): string {
   return `${TOKEN_PREFIX}${Buffer.concat([hashOf(authority), randomBytes(SECRET_BYTES)]).toString('base64url')}`;
@@ -33,9 +37,11 @@ export function readJoinToken(text: string, name: string): JoinToken {
     throw new StoreError('CONFIG_INVALID', `${name} contains more than a join token`, {
       advice: `Keep only the token itself, which starts with ${TOKEN_PREFIX}.`,
     });
-  const problem = token.startsWith(TOKEN_PREFIX) ? 'a truncated or modified token' : 'no join token';
-  throw new StoreError('CONFIG_INVALID', `${name} contains ${problem}`, {
-    advice: '`npx kvorum member invite` prints a new one. Copy all of it.',
+  const advice = '`npx kvorum member invite` prints a new one. Copy all of it.';
+  if (token.startsWith(TOKEN_PREFIX))
+    throw new StoreError('CONFIG_INVALID', `${name} contains a truncated or modified token`, { advice });
+  throw new StoreError('CONFIG_INVALID', `${name} contains no join token`, {
+    advice: `${advice} ${NO_TLS_ADVICE}`,
   });
 }
 

@@ -1,6 +1,7 @@
 import { type Client, connect } from '../../client/client.ts';
 import { checkEndpoints } from '../../client/options.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { NO_TLS_ADVICE } from '../../lib/tls/join-token.ts';
 import type { EventLog } from '../../node/event-log.ts';
 import { type Identity, readIdentity } from '../../node/storage/identity.ts';
 import { type IssuedNodeCertificate, storeNodeCertificate } from '../../node/tls/issued-node-certificate.ts';
@@ -9,9 +10,6 @@ import type { LaunchOptions } from './launch-options.ts';
 import { requestSlot } from './request-slot.ts';
 import { addressFrom } from './settings.ts';
 import { accessAsNode, signNodeCertificate, issuesOwnCertificate, TOKEN_ADVICE } from './tls-options.ts';
-
-const NO_TLS_ADVICE =
-  "If the cluster has no TLS, set KVORUM_TOKEN_FILE to an administrator's token file instead.";
 
 /**
  * Reads a node's identity from its data directory; returns undefined if there is none. With `--join`, a node without an

@@ -54,6 +54,7 @@ test('a cluster gets an administrator, and an application that can do only what 
   writeFileSync(path('join.token'), '');
   const empty = await kvorum(`node --join ${endpoints[0]} --port 1 --dir n2 --token-file join.token`);
   expect(empty).toMatchObject({ stderr: expect.stringMatching(/[^-]join.token contains no join token/) });
+  expect(empty).toMatchObject({ stderr: expect.stringContaining('KVORUM_TOKEN_FILE') });
 
   const login = `login ann --endpoints ${endpoints[0]}`;
   const wrong = await kvorum(login, { input: 'open', env: { KVORUM_TOKEN: 'kvt_other' } });
