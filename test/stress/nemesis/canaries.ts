@@ -1,6 +1,6 @@
 import { allEvents } from './checks/all-events.ts';
 import type { Evidence, FinalState } from './checks/evidence.ts';
-import { READS } from './history.ts';
+import { isAcknowledgedWrite, READS } from './history.ts';
 import type { Operation } from './history.ts';
 
 /** A deliberate falsification of a run's evidence, which one of the checks must detect. */
@@ -26,6 +26,18 @@ function changed(
   const operation = operations[at];
   if (operation === undefined) return undefined;
   return { ...evidence, operations: operations.with(at, { ...operation, ...change(operation) }) };
+}
+
+/** Gives a call a log index just below that of a write which was acknowledged before the call began. */
+function movedBeforeEarlierWrite(evidence: Evidence, wanted: Wanted): Evidence | undefined {
+  const writes = evidence.operations.filter(isAcknowledgedWrite);
+  const earlierIndex = ({ callNs }: Operation): number | undefined =>
+    writes.findLast(({ returnNs }) => returnNs < callNs)?.index;
+  return changed(
+    evidence,
+    (operation) => wanted(operation) && earlierIndex(operation) !== undefined,
+    (operation) => ({ index: earlierIndex(operation)! - 0.5 }),
+  );
 }
 
 function finalWith(evidence: Evidence, change: Partial<FinalState>): Evidence {
@@ -63,8 +75,7 @@ export const CANARIES: readonly Canary[] = [
   {
     tells: 'a write that stands before one that had returned',
     check: 'all answers agree with one order of the log and with real time',
-    lie: (evidence) =>
-      changed(evidence, ok('counter'), ({ index = 0 }) => ({ index: Math.floor(index / 2) + 0.5 })),
+    lie: (evidence) => movedBeforeEarlierWrite(evidence, ok('counter')),
   },
   {
     tells: 'a write that was acknowledged and never happened',
@@ -78,12 +89,7 @@ export const CANARIES: readonly Canary[] = [
     tells: 'a stale read of long ago',
     check: 'stale reads are no staler than they may be',
     lie: (evidence) =>
-      changed(
-        evidence,
-        (operation) =>
-          ok('register', 'stale')(operation) && operation.maxStaleMs === 0 && (operation.index ?? 0) > 100,
-        () => ({ index: 1 }),
-      ),
+      movedBeforeEarlierWrite(evidence, (each) => ok('register', 'stale')(each) && each.maxStaleMs === 0),
   },
   {
     tells: 'a list without an acknowledged element',

@@ -194,6 +194,20 @@ test('the canary of the shop removes an acknowledged order, since any other may 
   expect(CHECKS[check]?.(lie(evidence)!).join()).toContain('order 2 is lost');
 });
 
+test.each([
+  ['a write that stands before one that had returned', { workload: 'counter', op: 'increment' }],
+  ['a stale read of long ago', { workload: 'register', op: 'stale', maxStaleMs: 0 }],
+])('the canary "%s" changes a call that follows an acknowledged write', (name, given) => {
+  const { check, lie } = CANARIES.find(({ tells }) => tells === name)!;
+  const first = call({ ...given, key: 'a', index: 200 });
+  expect(lie({ ...good(), operations: [first] })).toBeUndefined();
+  const write = call({ workload: 'set', op: 'add', key: 'b', index: 201 });
+  const later = call({ ...given, key: 'a', index: 500 });
+  const evidence = { ...good(), operations: [first, write, later] };
+  expect(CHECKS[check]?.(evidence)).toEqual([]);
+  expect(CHECKS[check]?.(lie(evidence)!)).toHaveLength(1);
+});
+
 function withOperation(change: (operations: Operation[]) => void): Evidence {
   const evidence = good();
   const operations = [...evidence.operations];

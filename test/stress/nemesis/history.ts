@@ -33,6 +33,11 @@ export interface Operation {
 /** Operations that change nothing. */
 export const READS: ReadonlySet<string> = new Set(['get', 'stale', 'list', 'lookup']);
 
+/** Whether a call changed something, and its response names the log entry. */
+export function isAcknowledgedWrite({ op, outcome, index, output }: Operation): boolean {
+  return outcome === 'ok' && index !== undefined && !READS.has(op) && output !== false;
+}
+
 /** Content of a call, without its result. */
 export type Intent = Pick<Operation, 'op' | 'key' | 'value' | 'expect' | 'how' | 'maxStaleMs'> & {
   /** Whether the call only reads. If so, a call without a response had no effect. */

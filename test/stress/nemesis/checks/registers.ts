@@ -3,7 +3,7 @@ import { checkLinearizable } from '../../../../src/testing/simulation/checkers/l
 import { checkLogOrder } from '../../../../src/testing/simulation/checkers/log-order.ts';
 import type { IndexedOperation } from '../../../../src/testing/simulation/checkers/log-order.ts';
 import { Violation } from '../../../../src/testing/simulation/violation.ts';
-import { type Operation, READS } from '../history.ts';
+import { isAcknowledgedWrite, type Operation, READS } from '../history.ts';
 import { allEvents } from './all-events.ts';
 import { operationsOf, describeOperation } from './evidence.ts';
 import type { Evidence } from './evidence.ts';
@@ -124,12 +124,7 @@ export function checkStaleness({ operations }: Evidence): readonly string[] {
     .filter(({ op, outcome, maxStaleMs }) => op === 'stale' && outcome === 'ok' && maxStaleMs !== undefined)
     .map((operation) => ({ operation, sinceNs: operation.callNs - (operation.maxStaleMs ?? 0) * 1e6 }))
     .toSorted((a, b) => a.sinceNs - b.sinceNs);
-  const writes = operations
-    .filter(
-      ({ op, outcome, index, output }) =>
-        outcome === 'ok' && index !== undefined && !READS.has(op) && output !== false,
-    )
-    .toSorted((a, b) => a.returnNs - b.returnNs);
+  const writes = operations.filter(isAcknowledgedWrite).toSorted((a, b) => a.returnNs - b.returnNs);
   const wrong: string[] = [];
   let at = 0;
   let latest: Operation | undefined;
