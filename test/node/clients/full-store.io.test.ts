@@ -33,11 +33,13 @@ test('a new client of a full store can delete keys, which frees space immediatel
     await using cleaner = connect(cluster.address(1));
     const full = { code: 'NO_SPACE', kind: 'store-full', message: expect.stringContaining('stateBytesMax') };
     expect((await cleaner.status(cluster.address(1))).alarms).toEqual([full]);
+    // The node checks its capacity for the log only at each tick.
+    await until('the warning', () => cluster.logged('store full').length === round + 1);
     await cleaner.kv.deletePrefix('fill/');
     expect((await cleaner.status(cluster.address(1))).alarms).toEqual([]);
     expect(await cleaner.kv.count({ prefix: 'fill/' })).toBe(0);
+    await until('the end of the warning', () => cluster.logged('store has room again').length === round + 1);
   }
-  for (const event of ['store full', 'store has room again']) expect(cluster.logged(event)).not.toEqual([]);
 });
 
 test('operators see how full the store is, and are warned before it rejects writes', async () => {
