@@ -11,6 +11,7 @@ import {
   PROTOCOL_18,
   PROTOCOL_19,
   PROTOCOL_20,
+  PROTOCOL_21,
 } from '../../support/protocols.ts';
 
 /** A released commit that users may be running. */
@@ -39,6 +40,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '7c8b181f', number: '0.19.0', protocol: PROTOCOL_19 },
   { commit: '07bda401', number: '0.20.0', protocol: PROTOCOL_19 },
   { commit: '02b9d67a', number: '0.21.0', protocol: PROTOCOL_20 },
+  { commit: '5a7382eb5', number: '0.22.0', protocol: PROTOCOL_21 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */

@@ -103,6 +103,7 @@ test.each([
   ['7c8b181f', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['07bda401', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['02b9d67a', [{ queue: 'order', counts: { delayed: 1 } }]],
+  ['5a7382eb5', [{ queue: 'order', counts: { delayed: 1 } }]],
 ])('a node opens the data of every state machine that %s stored', async (commit, workflows) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
@@ -188,6 +189,7 @@ test.each([
   '7c8b181f',
   '07bda401',
   '02b9d67a',
+  '5a7382eb5',
 ])('a node continues with the batches, collections and workflows that %s stored', async (commit) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
@@ -208,6 +210,7 @@ test.each([
   '7c8b181f',
   '07bda401',
   '02b9d67a',
+  '5a7382eb5',
 ])('a restore replays the log segments that %s shipped', async (commit) => {
   const directory = join(temporaryDirectory(), 'data');
   const restored = await run([
