@@ -1,6 +1,7 @@
-import { PROTOCOL_2, PROTOCOL_6 } from '../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
 import {
+  PROTOCOL_2,
+  PROTOCOL_6,
   PROTOCOL_11,
   PROTOCOL_12,
   PROTOCOL_13,
