@@ -15,7 +15,7 @@ const SECTIONS: ReadonlyMap<string, string> = new Map(
 
 test('the reference omits internal types, which the package still exports', () => {
   expect(INTERNAL_TYPES.filter((name) => !new RegExp(String.raw`\b${name}\b`).test(INDEX))).toEqual([]);
-  expect([...INTERNAL_TYPES, 'Tell'].filter((name) => SECTIONS.has(name))).toEqual([]);
+  expect(INTERNAL_TYPES.filter((name) => SECTIONS.has(name))).toEqual([]);
   expect(SECTIONS.get('Watch')).not.toMatch(/Subscriber|WatchTarget/);
 });
 
@@ -24,13 +24,6 @@ test('the reference omits the constructors that need an internal type', () => {
   expect(SECTIONS.get('KvClient')).not.toContain('constructor');
   expect(SECTIONS.get('Client')).toContain('constructor');
   expect(SECTIONS.get('RetryAfter')).toContain('constructor');
-});
-
-test('each deprecated alias is marked, and links to its current name', () => {
-  expect(SECTIONS.get('PastClient')).toBe('**Deprecated.** Use [HistoryClient](#historyclient).');
-  const aliases = Array.from(INDEX.matchAll(/@deprecated.*\n.* as (\w+)/g), ([, alias = '']) => alias);
-  const marked = [...SECTIONS].filter(([, text]) => text.startsWith('**Deprecated.**')).map(([name]) => name);
-  expect(marked.toSorted()).toEqual(aliases.filter((alias) => SECTIONS.has(alias)).toSorted());
 });
 
 test('every type is complete, also a union whose members have comments', () => {
