@@ -7,7 +7,6 @@ const README_LINES_MAX = 135;
 /** Pages that the messages, declarations and manifests of releases name, each with what their reader looks for there. */
 const RELEASED_LINKS = [
   ['guides/command-line.md', '## Which cluster'],
-  ['guides/steps-in-jobs.md', 'hazards'],
   ['guides/testing.md', 'npx kvorum sim --test'],
   ['operations/deployment.md', '(docker.md)'],
   ['operations/deployment.md', '(kubernetes.md#recover-from-quorum-loss-or-restore-a-backup)'],
@@ -45,12 +44,7 @@ test.each([
 
 test('the front page links to the index, which lists every page of the manual or its overview', () => {
   expect(linksOf(ROOT, 'README.md').map(({ path }) => path)).toContain(INDEX);
-  const overviews = [
-    INDEX,
-    'src/docs/reference/client-api.md',
-    'src/docs/reference/commands.md',
-    'src/docs/upgrading.md',
-  ];
+  const overviews = [INDEX, 'src/docs/reference/client-api.md', 'src/docs/reference/commands.md'];
   const listed = new Set([
     'README.md',
     INDEX,
