@@ -76,7 +76,7 @@ export interface MemberProgress {
    * not stored. This is only an upper bound while `matchIndex` is 0, because the member has not responded to this leader yet.
    */
   readonly entriesBehind: number;
-  /** Whether the member has caught up, so that it can be promoted or take over. An older leader omits it. */
+  /** Whether the member has caught up, so that it can be promoted or take over. */
   readonly caughtUp?: boolean;
   /** Approximate size of the data that the member lacks: log entries, or the state if it needs a snapshot. */
   readonly bytesBehind: number;
@@ -135,7 +135,7 @@ export interface ClusterFrame {
   readonly kind: 'cluster';
   readonly members: readonly MemberAddress[];
   readonly leader: NodeId | undefined;
-  /** Set if readers should prefer another node. Only sent to clients that support protocol version 18. */
+  /** Set if readers should prefer another node. */
   readonly isSlow?: boolean | undefined;
   /** See `WelcomeFrame.voters`. */
   readonly voters?: readonly NodeId[] | undefined;

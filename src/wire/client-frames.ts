@@ -48,12 +48,12 @@ export interface QueryFrame {
   readonly maxStaleMs?: number | undefined;
   /**
    * Remaining timeout of the client in ms, after which the node may reject the request. Sending this field also
-   * signals that the client supports `LoadFrame`. Only sent to nodes that announce a `LOAD_HEADER`.
+   * requests `LoadFrame`s.
    */
   readonly timeLeftMs?: number | undefined;
 }
 
-/** Starts a watch. Nodes before the third release support only the `key` and `prefix` options of `WatchTarget`. */
+/** Starts a watch. */
 export interface WatchFrame extends WatchTarget {
   readonly kind: 'watch';
   readonly request: RequestId;
@@ -74,10 +74,7 @@ export interface StatusRequestFrame {
 /** Keep-alive ping from the client. The node responds with a pong, so that both sides can detect a dead connection. */
 export interface PingFrame {
   readonly kind: 'ping';
-  /**
-   * Puts the connection on standby, which ends its watches, or takes it into use: see `STANDBY_HEADER`. Only sent to
-   * nodes that support protocol version 21.
-   */
+  /** Puts the connection on standby, which ends its watches, or takes it into use: see `STANDBY_HEADER`. */
   readonly isStandby?: boolean | undefined;
 }
 
@@ -94,12 +91,9 @@ export interface WelcomeFrame {
   readonly nodeId: NodeId;
   readonly members: readonly MemberAddress[];
   readonly leader: NodeId | undefined;
-  /** Set if readers should prefer another node. Only sent to clients that support protocol version 18. */
+  /** Set if readers should prefer another node. */
   readonly isSlow?: boolean | undefined;
-  /**
-   * The voters, to which the client may open standby connections. Only sent to clients that support protocol version
-   * 21, once all members do. `isSlow` is then set too, since its column comes first.
-   */
+  /** The voters, to which the client may open standby connections. `isSlow` is then set too, since its column comes first. */
   readonly voters?: readonly NodeId[] | undefined;
 }
 
@@ -123,7 +117,7 @@ export interface ErrorFrame {
   readonly outcome: Outcome;
   readonly message: string;
   readonly leader: NodeId | undefined;
-  /** Time in ms after which a retry may succeed. Only sent to clients that support protocol version 10. */
+  /** Time in ms after which a retry may succeed. */
   readonly retryAfterMs?: number | undefined;
   /** The refusal of each write, if each write of a batch was refused separately. The batch is then not in the log. */
   readonly writes?: readonly WriteRefusal[] | undefined;
@@ -136,10 +130,7 @@ export interface ErrorFrame {
 export interface LoadFrame {
   readonly kind: 'load';
   readonly inFlightMax: number;
-  /**
-   * Maximum number of writes in a batch. Until the node has sent it, the client sends each write alone. Only sent to
-   * clients that support protocol version 13, once the cluster runs at that version.
-   */
+  /** Maximum number of writes in a batch. Until the node has sent it, the client sends each write alone. */
   readonly batchMax?: number | undefined;
 }
 
@@ -171,10 +162,7 @@ export interface WatchEndedFrame {
   readonly request: RequestId;
   readonly code: ErrorCode;
   readonly message: string;
-  /**
-   * For the code REVISION_COMPACTED: the newest compacted revision, after which a new watch can start. Only sent to
-   * clients that support protocol version 8.
-   */
+  /** For the code REVISION_COMPACTED: the newest compacted revision, after which a new watch can start. */
   readonly compactedRevision?: Revision | undefined;
 }
 
@@ -206,14 +194,14 @@ export interface NodeStatus {
   readonly sessions: number;
   /**
    * Number of items of each kind in the store, such as `leases`, and of connections of each kind, such as
-   * `encryptedPeers`. Empty if the node runs an earlier release. Other metrics are:
+   * `encryptedPeers`. Other metrics are:
    * - `openPorts`: 1 if nodes on other hosts may join through this node without a certificate
    * - `backupAgeMs`: age of the last successful backup; absent if there is none
    * - `backupLogAgeMs`, `backupLogGaps`: age of the last shipped log segment, and number of gaps; absent without continuous backup
    * - `recoverableFromMs`, `recoverableToMs`, `recoverableFromRevision`, `recoverableToRevision`: the current range of point-in-time restore
    * - `recoverableVerified`: 1 if the last check of that range's files succeeded, and 0 if it failed or there was none
    * - `verifiedToMs`, `verifiedToRevision`: how far that check has verified the range
-   * - `earlierClients`: connections from clients of earlier releases
+   * - `earlierClients`: connections from clients with a lower protocol version than the node
    * - `standbyConnections`: idle connections that clients keep for a failover, which no other count includes
    * - `wallMs`, `clusterWallMs`: the node's wall clock, and the cluster's
    * - `slowLogSyncs`: number of `logSyncs` that took more than 100 ms
@@ -230,7 +218,7 @@ export interface NodeStatus {
   readonly uptimeMs: number;
   /** Problems that need an operator's attention; empty on a healthy node. */
   readonly alarms: readonly Alarm[];
-  /** The node's custom state machines. Absent if it runs none. Older nodes omit it. */
+  /** The node's custom state machines. Absent if it runs none. */
   readonly machines?: readonly MachineStatus[];
 }
 
@@ -238,7 +226,7 @@ export interface NodeStatus {
 export interface Alarm {
   readonly code: ErrorCode;
   readonly message: string;
-  /** The condition that the alarm reports. Older nodes omit it. */
+  /** The condition that the alarm reports. */
   readonly kind?: AlarmKind;
   /** The member that the alarm is about, for the kinds that a node also reports about others. */
   readonly subject?: NodeId;

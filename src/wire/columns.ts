@@ -8,7 +8,7 @@ import type { FrameFields } from './message-bytes.ts';
 export interface Column<Value> {
   read(fields: FieldReader, name: string): Value;
   write?(value: NonNullable<Value>): unknown;
-  /** Whether the row may end before this column, as it does for earlier releases. */
+  /** Whether the row may end before this column. */
   readonly isTrailing?: true;
 }
 

@@ -2,8 +2,8 @@
  * The token with which a server acts on behalf of a user whom it has authenticated: `kvd_USER.TOKEN`. `USER` is in
  * base64url. `TOKEN` is the server's own token, and is empty if the server has none.
  *
- * The user is part of the token instead of a separate header, so that a node of an earlier release rejects the
- * connection. It would ignore a header, and grant the server's permissions.
+ * The user is part of the token instead of a separate header, because a header that is lost or ignored would leave
+ * the request with the server's permissions.
  */
 
 const DELEGATED = /^kvd_([\w-]+)\.(.*)$/;

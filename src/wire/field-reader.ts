@@ -36,12 +36,12 @@ export class FieldReader {
     return this.#absent() ? undefined : this.integer(name, min, max);
   }
 
-  /** Reads an optional integer at the end of the frame. Returns undefined if it is absent, as from earlier releases. */
+  /** Reads an optional integer at the end of the frame. Returns undefined if it is absent. */
   lastInteger(name: string): number | undefined {
     return this.#at === this.#row.length ? undefined : this.integer(name);
   }
 
-  /** Whether all fields have been read. Used to detect trailing fields that earlier releases do not send. */
+  /** Whether all fields have been read. A row may end before its optional fields. */
   get isAtEnd(): boolean {
     return this.#at === this.#row.length;
   }

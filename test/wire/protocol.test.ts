@@ -125,11 +125,11 @@ test('the bytes of client frames are fixed', () => {
       ]),
     ),
   ).toMatchInlineSnapshot(
-    `"012f2af9a9979301c0a6746573742f31950201a26b769307020291a3707574960302a26b76a57374616c65c0c0960403a26b76a361c3bfc3099205039206049107"`,
+    `"01a1bb857b979301c0a6746573742f31950201a26b769307020291a3707574960302a26b76a57374616c65c0c09a0403a26b76a361c3bfc309c0c0c2c29205039206049107"`,
   );
 });
 
-test('the remaining timeout is the last field, which earlier releases do not support', () => {
+test('the remaining timeout is the last field', () => {
   const request = { request: 1, machine: 'kv', body: null } as const;
   const frames = [
     { kind: 'command', ...request, session: undefined, timeLeftMs: 300 },

@@ -17,8 +17,6 @@ const FAR_BEHIND_TIMEOUTS = 2;
  * reach an index that the leader has requested. See catch-up.ts for what the leader concludes.
  */
 export class AppliedReports {
-  /** The peers that send and receive reports. Those of earlier releases do neither. */
-  readonly peers: Set<NodeId> = new Set();
   readonly #state: Reporter;
   #index: Index;
   /** The latest request that is not fulfilled yet. */
@@ -53,7 +51,7 @@ export class AppliedReports {
   }
 
   heartbeatReceived(leader: NodeId): void {
-    if (this.#reported !== this.#index && this.peers.has(leader)) this.#report(leader);
+    if (this.#reported !== this.#index) this.#report(leader);
   }
 
   requested(request: AppliedRequest): void {

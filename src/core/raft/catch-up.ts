@@ -6,8 +6,7 @@ import type { LeaderState, RaftState } from './state.ts';
  * The one definition of "caught up", for transfers, promotions, spares, preferred leaders, alarms and the status.
  *
  * A follower has caught up if it responds, lacks few entries, and has applied what the leader had applied an election
- * timeout ago. Applying is measured in time, since one entry may take microseconds or a second. A follower of an earlier
- * release does not report what it has applied, so only its log counts.
+ * timeout ago. Applying is measured in time, since one entry may take microseconds or a second.
  */
 
 /** Returns why a member has not caught up, as the predicate of a sentence; undefined if it has caught up. */
@@ -19,7 +18,7 @@ export function whyBehind(state: RaftState, leaderState: LeaderState, id: NodeId
   if (lag > lagMax) return `lacks ${lag} entries, and may lack at most ${lagMax}`;
   if (progress.kind === 'snapshot') return 'is waiting for a snapshot';
   if (progress.kind === 'probe') return 'has not confirmed the end of its log';
-  const { appliedIndex = Infinity } = progress;
+  const { appliedIndex } = progress;
   if (appliedIndex >= dueIndex(leaderState)) return undefined;
   if (!progress.hasReportedApplied) return 'has not reported yet how far it has applied the log';
   return `has applied the log up to entry ${appliedIndex}, and the leader up to ${state.applying.index}`;
@@ -59,13 +58,13 @@ export function onAppliedReport(
 
 /** Forgets a peer's report and asks for another, because the peer is new, or may have restarted with fewer applied entries. */
 export function renewApplied(state: RaftState, id: NodeId): void {
-  const { role, applying } = state;
+  const { role } = state;
   const progress = role.kind === 'leader' ? role.followers.get(id) : undefined;
   if (role.kind !== 'leader' || progress === undefined) return;
-  progress.appliedIndex = applying.peers.has(id) ? 0 : undefined;
+  progress.appliedIndex = 0;
   progress.hasReportedApplied = false;
   progress.isBacklogFull = false;
-  if (applying.peers.has(id)) requestApplied(state, id, dueIndex(role));
+  requestApplied(state, id, dueIndex(role));
 }
 
 /** Asks a follower to apply the log up to `index` without waiting for a larger batch, and to report when it has. */

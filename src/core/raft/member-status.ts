@@ -52,7 +52,7 @@ function progressOf(state: RaftState, leaderState: LeaderState, { id }: Member):
     matchIndex,
     state: kind,
     recentlyActive: isRecentlyActive(leaderState, id),
-    ...(hasReportedApplied && appliedIndex !== undefined && { appliedIndex }),
+    ...(hasReportedApplied && { appliedIndex }),
     ...(behind !== undefined && { behind }),
   };
 }

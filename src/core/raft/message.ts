@@ -152,7 +152,7 @@ export interface MachinesMessage extends Envelope {
   readonly names: readonly string[];
   /** Whether the receiver should respond with the names of its own state machines. */
   readonly asks: boolean;
-  /** What the sender runs of each of these machines. Sent only to peers that support protocol 13. */
+  /** What the sender runs of each of these machines. A sender may omit it until the receiver has connected. */
   readonly modules?: readonly ModuleReport[];
 }
 
@@ -172,7 +172,7 @@ export interface MemoryMessage extends Envelope {
   readonly bytes: number;
   /** Whether the receiver should respond with its own memory limit. */
   readonly asks: boolean;
-  /** From protocol 15, if the sender has values on disk: its `diskValueBytesMax`. */
+  /** If the sender has values on disk: its `diskValueBytesMax`. */
   readonly diskBytes?: number;
 }
 

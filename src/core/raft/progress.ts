@@ -47,8 +47,8 @@ export class Progress {
   nudge = false;
   /** Newest ReadIndex round that this follower has confirmed. */
   readRound = 0;
-  /** The last entry that the follower is known to have applied; undefined if its release does not report that. */
-  appliedIndex: Index | undefined;
+  /** The last entry that the follower is known to have applied. */
+  appliedIndex: Index = 0;
   /** Whether `appliedIndex` comes from a report on the current connection. Until then, it is 0 as a precaution. */
   hasReportedApplied = false;
   /** Whether the follower has more entries to apply than `RaftConfig.unappliedEntriesMax`, and so gets no further ones. */

@@ -21,7 +21,7 @@ export interface RaftConfig {
   readonly clockDriftMax: number;
   /**
    * Time in ms after a lease read for which a leader keeps renewing its lease; a minute by default. With `Infinity`, a
-   * node always asks for promises not to vote, and always gives them, as before protocol 17.
+   * node always asks for promises not to vote, and always gives them.
    */
   readonly leaseIdleMs?: number | undefined;
   /**

@@ -35,7 +35,7 @@ export function isAppendDue(
   if (progress.kind === 'probe' || progress.nudge) return true;
   const { lastIndex } = state.log;
   if (progress.nextIndex <= lastIndex && progress.skippedTo < lastIndex) return true;
-  const isAwaited = leaderState.transfer?.to === id && state.applying.peers.has(id);
+  const isAwaited = leaderState.transfer?.to === id;
   const isNoticeDue = leaderState.isCommitNoticeDue || isAwaited || !state.config.holdsCommitNotice;
   return isNoticeDue && lacksCommitNotice(state, progress);
 }

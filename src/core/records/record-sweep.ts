@@ -1,11 +1,15 @@
+import { byteOrder } from '../../lib/base/binary-string.ts';
 import type { Codec } from '../../lib/base/codec.ts';
 import { hashOf } from '../../lib/base/hash.ts';
-import { RecordChecksum } from './record-checksum.ts';
+import type { RecordChecksum } from './record-checksum.ts';
 import type { RecordTable, Row } from './record-table.ts';
 import type { RowReader } from './space-view.ts';
 
 /** Hashing cost of large records: each full `RECORD_BYTES` of a record counts as one more record in `step`'s budget. */
 const RECORD_BYTES = 512;
+
+/** The name and checksum of each space that is not empty, sorted by name. */
+export type SpaceChecksums = readonly (readonly [string, Uint8Array])[];
 
 export interface SpaceSweepOptions {
   readonly name: string;
@@ -57,14 +61,17 @@ export class SpaceSweep {
   #add(row: Row): number {
     const { table, reader, codec, sum } = this.#options;
     const known = table.coldChecksumOf(row);
-    if (known !== undefined && sum.addKnown(table.hashOf(row) ^ this.#seed, known)) return 1;
+    if (known !== undefined) {
+      sum.add(table.hashOf(row) ^ this.#seed, known);
+      return 1;
+    }
     let encoded = reader.peekPacked(row);
     if (encoded === undefined) {
       const value = reader.valueOf(row);
       if (value === undefined) return 1;
       encoded = codec.encode(value);
     }
-    sum.add(table.hashOf(row) ^ this.#seed, encoded);
+    sum.add(table.hashOf(row) ^ this.#seed, codec.checksum(encoded));
     return 1 + Math.floor(encoded.length / RECORD_BYTES);
   }
 }
@@ -72,25 +79,25 @@ export class SpaceSweep {
 /** Incrementally hashes the records of all spaces of a tree as they were when the sweep began. */
 export class RecordSweep {
   readonly #spaces: SpaceSweep[];
-  /** The checksum of each space, by name. They are complete once `step` has returned the total. */
-  readonly sums: ReadonlyMap<string, RecordChecksum>;
+  readonly #sums: ReadonlyMap<string, RecordChecksum>;
 
   /** Use `RecordTree.sweep()`. */
   constructor(spaces: readonly SpaceSweep[], sums: ReadonlyMap<string, RecordChecksum>) {
     this.#spaces = [...spaces];
-    this.sums = sums;
+    this.#sums = sums;
   }
 
-  /** Hashes about `recordsMax` more records. Returns the checksum once all records are hashed. */
-  step(recordsMax: number): Uint8Array | undefined {
+  /** Hashes about `recordsMax` more records. Returns the checksums once all records are hashed. */
+  step(recordsMax: number): SpaceChecksums | undefined {
     let left = recordsMax;
     for (let space = this.#spaces[0]; space !== undefined && left > 0; space = this.#spaces[0]) {
       left = space.step(left);
       if (space.isFinished) this.#spaces.shift();
     }
     if (this.#spaces.length > 0) return undefined;
-    const total = new RecordChecksum();
-    for (const sum of this.sums.values()) total.addAll(sum);
-    return total.bytes;
+    return [...this.#sums]
+      .filter(([, sum]) => !sum.isEmpty)
+      .map(([name, sum]) => [name, sum.bytes] as const)
+      .toSorted(([one], [other]) => byteOrder(one, other));
   }
 }

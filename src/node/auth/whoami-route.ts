@@ -22,8 +22,8 @@ export interface Whoami {
   /** The kind of credentials that authenticated the request. */
   readonly by: 'login' | 'token' | 'certificate' | 'nothing';
   readonly roles: readonly string[];
-  /** Those of the roles, and of the roles that they include. Nodes before 0.15 do not report them. */
-  readonly permissions?: readonly Permission[];
+  /** Those of the roles, and of the roles that they include. */
+  readonly permissions: readonly Permission[];
   /** Whether RBAC is enforced. */
   readonly mode: AuthMode;
   readonly clusterId: string;

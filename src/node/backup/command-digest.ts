@@ -29,7 +29,7 @@ export function digestInChunk(chunk: LogChunk, upTo: Index = Infinity): string |
   return last === undefined ? chunk.header.commandDigest : digestOf(last);
 }
 
-/** Whether two digests for the same index show different histories. Files of releases before 0.16 have none. */
+/** Whether two digests for the same index show different histories. A file from before cluster version 16 has none. */
 export function digestsDiffer(one: string | undefined, other: string | undefined): boolean {
   return one !== undefined && other !== undefined && one !== other;
 }

@@ -15,7 +15,7 @@ export interface CertificateRenewerOptions {
   readonly tls: Pick<NodeTls, 'reload' | 'authorities' | 'certificate'>;
   readonly handler: Pick<CertificateHandler, 'authority' | 'sign'>;
   readonly log: EventLog;
-  /** Host at which this node is reached. A certificate that lacks it, like those of earlier releases, is renewed. */
+  /** Host at which this node is reached. A certificate that lacks it is renewed. */
   readonly host?: string;
 }
 
@@ -40,7 +40,7 @@ export class CertificateRenewer {
   #timer: NodeJS.Timeout | undefined;
   readonly #clockWatch: NodeJS.Timeout;
   #isClosed = false;
-  /** Whether the last renewed certificate still lacked this node's host, because its signer runs an earlier release. */
+  /** Whether the last renewed certificate still lacked this node's host, since its signer knows another address or cannot name the host. */
   #isNameless = false;
 
   constructor(options: CertificateRenewerOptions) {

@@ -296,8 +296,8 @@ export class ClientConnection implements Receiver {
   }
 
   /**
-   * Rejects the connection with this reason, but first waits for the client's hello, because clients of the previous
-   * release may miss a reason that arrives right after the upgrade response.
+   * Rejects the connection with this reason, but first waits for the client's hello, because a client may miss a
+   * reason that arrives right after the upgrade response.
    */
   refuse(code: ErrorCode, message: string): void {
     this.#refusal = new StoreError(code, message);

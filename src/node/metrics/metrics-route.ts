@@ -54,7 +54,7 @@ function nodeMetrics({
   notReady,
 }: MetricsSource): readonly Metric[] {
   const { nodeId, clusterId, version, connections, counts, ...others } = status();
-  // Exclude `UNPROTECTED` from the alarms metric, because alerting rules of earlier releases treat every alarm as a failure.
+  // Exclude `UNPROTECTED` from the alarms metric, because alerting rules treat every alarm in it as a failure.
   const alarms = others.alarms.filter(({ code }) => code !== 'UNPROTECTED');
   const replicaStatus = replica();
   const freeBytes = diskFreeBytes();

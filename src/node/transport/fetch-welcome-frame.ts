@@ -17,7 +17,7 @@ const RESPONSE_BYTES_MAX = 64 * 1024;
 
 /**
  * Asks the server at an address for its node id and the member addresses that it knows. Uses the client protocol,
- * because nodes of every release support it. Resolves to undefined if no node responds in time.
+ * which needs no membership. Resolves to undefined if no node responds in time.
  */
 export function fetchWelcomeFrame(
   address: string,

@@ -6,18 +6,14 @@ import { ScriptedCluster } from './scripted-cluster.ts';
 /** Ticks after which a follower must have applied an entry that the leader has applied. */
 const GRACE_TICKS = 12;
 
-/** A cluster that node 1 leads. Its nodes report what they have applied, except those of an earlier release. */
+/** A cluster that node 1 leads. Its nodes apply entries only when the test says so. */
 class Reporting {
   readonly play: ScriptedCluster;
 
-  constructor(config: Partial<RaftConfig> = {}, earlier: readonly number[] = []) {
+  constructor(config: Partial<RaftConfig> = {}) {
     this.play = ScriptedCluster.withLeader(3, config);
     this.play.addLearner();
-    for (const id of [1, 2, 3, 4])
-      for (const peer of [1, 2, 3, 4])
-        this.play
-          .raft(id)
-          .peerStarted(peer, { reportsApplied: ![id, peer].some((each) => earlier.includes(each)) });
+    this.play.cluster.reportsApplied = false;
     this.apply(1, 2, 3, 4);
     this.play.tick(1);
   }
@@ -66,17 +62,6 @@ test('a member that has not applied its log is neither promoted nor asked to lea
   expect(play.change([{ kind: 'promote', id: 4 }])).toMatchObject({ kind: 'accepted' });
 });
 
-test('a follower of an earlier release is judged by its log, and gets no message that it does not know', () => {
-  const cluster = new Reporting({}, [3]);
-  cluster.commit(3, [1, 2]);
-  expect(cluster.member(3)).not.toHaveProperty('appliedIndex');
-  expect(cluster.member(3).behind).toBeUndefined();
-  expect(cluster.play.raft(1).transferLeadership(3).kind).toBe('accepted');
-  cluster.play.settle();
-  expect(cluster.play.raft(3).role).toBe('leader');
-  expect(cluster.play.raft(3).applying.isRequested).toBe(false);
-});
-
 test('the leader hands over once the target has applied the last entry, and continues if that takes too long', () => {
   const cluster = new Reporting();
   const { play } = cluster;
@@ -107,7 +92,7 @@ test('a stopping leader hands over to the follower that has applied most, even i
 test('a restarted follower has not caught up until it reports again', () => {
   const cluster = new Reporting();
   cluster.commit(1, [1, 2, 3]);
-  cluster.play.raft(1).peerStarted(3, { reportsApplied: true });
+  cluster.play.raft(1).peerStarted(3);
   expect(cluster.member(3).behind).toBeDefined();
   cluster.play.settle();
   expect(cluster.member(3).behind).toBeUndefined();

@@ -103,7 +103,7 @@ test('if the immediate pre-vote fails, the shortened timeout repeats it', () => 
 test('a leader sends a heartbeat as soon as a peer has reconnected', () => {
   const play = ScriptedCluster.withLeader(3, ON_DEMAND);
   notice(play, [2]);
-  play.raft(1).peerStarted(2, { reportsApplied: false });
+  play.raft(1).peerStarted(2);
   play.settle();
   expect(play.raft(2).leader).toBe(1);
 });

@@ -7,7 +7,7 @@ const IDS = [1, 2, 3];
 
 function createCluster(): ScriptedCluster {
   const play = ScriptedCluster.withLeader(3, { clockDriftMax: 0.2 });
-  for (const id of IDS) for (const peer of IDS) play.raft(id).peerStarted(peer, { reportsApplied: true });
+  for (const id of IDS) for (const peer of IDS) play.raft(id).peerStarted(peer);
   play.tick(1);
   return play;
 }

@@ -21,7 +21,7 @@ import { StateDisk } from '../../../src/testing/simulation/disk/state-disk.ts';
 
 const PACKING = { codec: msgpackCodec, openRecordsMax: 2 };
 const keyOf = (number: number): string => `kvorum-collection/d${number}`;
-const hashOf = (tree: RecordTree): unknown => tree.sweep(msgpackCodec, true).step(Infinity);
+const hashOf = (tree: RecordTree): unknown => tree.sweep(msgpackCodec).step(Infinity);
 const hashesOf = (tree: RecordTree): unknown =>
   new KeySearch(1, COLLECTIONS, tree.space(COLLECTIONS).view(), msgpackCodec).walk(100);
 

@@ -121,9 +121,9 @@ function open(
     };
   }
   if (kind === 'sweep') {
-    const sweep = tree.sweep(msgpackCodec, true);
+    const sweep = tree.sweep(msgpackCodec);
     const early = sweep.step(records.size >> 1);
-    const expected = new RecordTree(records).sweep(msgpackCodec, true).step(Infinity);
+    const expected = new RecordTree(records).sweep(msgpackCodec).step(Infinity);
     return () => expect(early ?? sweep.step(Infinity)).toEqual(expected);
   }
   if (kind === 'nothing') return () => undefined;

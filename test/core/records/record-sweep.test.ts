@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import type { SpaceChecksums } from '../../../src/core/records/record-sweep.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { all } from '../machine/store.ts';
@@ -17,21 +18,21 @@ function apply(tree: RecordTree, list: readonly { key: string; value: number | u
 }
 
 /** Computes the checksum of the records in one step, in a freshly built tree. */
-function sumOf(records: Iterable<readonly [string, unknown]>, isQuick: boolean): Uint8Array | undefined {
-  return new RecordTree(records).sweep(msgpackCodec, isQuick).step(Infinity);
+function sumOf(records: Iterable<readonly [string, unknown]>): SpaceChecksums | undefined {
+  return new RecordTree(records).sweep(msgpackCodec).step(Infinity);
 }
 
 test('a sweep covers the records as they were when it started', () => {
   const step = fc.record({ kept: changes, undone: changes, taken: fc.boolean(), records: fc.nat(20) });
   const sweeps = fc.array(fc.array(step, { maxLength: 6 }), { maxLength: 4 });
   fc.assert(
-    fc.property(changes, sweeps, fc.boolean(), (first, list, isQuick) => {
+    fc.property(changes, sweeps, (first, list) => {
       const tree = new RecordTree([], packing);
       apply(tree, first);
       for (const steps of list) {
-        const expected = sumOf(all(tree), isQuick);
-        const sweep = tree.sweep(msgpackCodec, isQuick);
-        let sum: Uint8Array | undefined;
+        const expected = sumOf(all(tree));
+        const sweep = tree.sweep(msgpackCodec);
+        let sum: unknown;
         for (const { kept, undone, taken, records } of steps) {
           apply(tree, kept);
           tree.savepoint();
@@ -48,12 +49,12 @@ test('a sweep covers the records as they were when it started', () => {
 
 test('a different key, value, space or number of records gives a different checksum', () => {
   fc.assert(
-    fc.property(changes, keys, fc.nat(9), fc.boolean(), (list, key, value, isQuick) => {
+    fc.property(changes, keys, fc.nat(9), (list, key, value) => {
       const tree = new RecordTree([], packing);
       apply(tree, list);
       tree.put(key, value);
       const [space = '', inner = ''] = key.split('/');
-      const sums = [sumOf(all(tree), isQuick)];
+      const sums = [sumOf(all(tree))];
       for (const [other, held] of [
         [`${space}/x${inner}`, value],
         [`c/${inner}`, value],
@@ -61,27 +62,29 @@ test('a different key, value, space or number of records gives a different check
       ] as const) {
         const changed = new RecordTree(all(tree));
         changed.delete(key);
-        if (sums.length === 1) sums.push(sumOf(all(changed), isQuick));
+        if (sums.length === 1) sums.push(sumOf(all(changed)));
         changed.put(other, held);
-        sums.push(sumOf(all(changed), isQuick));
+        sums.push(sumOf(all(changed)));
       }
       expect(new Set(sums.map(String)).size).toBe(sums.length);
     }),
   );
 });
 
-test('the checksum before cluster version 12 matches what earlier releases compute', () => {
+test('the checksums equal those of the last release, with whose nodes they are compared', () => {
   const records = [
     ['kv/a', [1, 1, 1, new Uint8Array(600).fill(7)]],
     ['kv/b', 'text'],
     ['lock/a', null],
   ] as const;
-  expect([...(sumOf(records, false) ?? [])]).toEqual([0, 0, 0, 3, 0, 250, 255, 26, 234, 213, 247, 188]);
-  expect(sumOf(records, true)).not.toEqual(sumOf(records, false));
+  expect(sumOf(records)?.map(([space, bytes]) => [space, bytes.join('.')])).toEqual([
+    ['kv', '0.0.0.2.60.154.251.26.116.31.211.170'],
+    ['lock', '0.0.0.1.214.164.26.58.162.79.143.161'],
+  ]);
 });
 
 test('a second concurrent sweep is refused', () => {
   const tree = new RecordTree([['a/1', 1]]);
-  tree.sweep(msgpackCodec, true);
-  expect(() => tree.sweep(msgpackCodec, true)).toThrow('one sweep at a time');
+  tree.sweep(msgpackCodec);
+  expect(() => tree.sweep(msgpackCodec)).toThrow('one sweep at a time');
 });

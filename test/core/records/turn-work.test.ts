@@ -40,7 +40,7 @@ function largestWork(records: number): Record<string, number> {
   const stored = turn('erasure', () => tree.takeStored()!);
   turn('erasure', () => stored[Symbol.iterator]().next());
   stored.close();
-  turn('audit', () => tree.sweep(msgpackCodec, true).step(512));
+  turn('audit', () => tree.sweep(msgpackCodec).step(512));
   return largest;
 }
 

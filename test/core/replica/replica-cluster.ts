@@ -25,7 +25,7 @@ import type { Consistency, Input, Now } from '../../../src/core/replica/shared/i
 import type { Output, ReplicaReply, WatchOutput } from '../../../src/core/replica/shared/output.ts';
 import type { NodeId } from '../../../src/lib/base/flavor.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
-import { PROTOCOL_2, PROTOCOL_VERSION, PROTOCOL_6 } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../src/lib/base/version.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../../../src/lib/codec/sha256-digest.ts';
 import { PACKING } from '../../node/storage/contract/stored-records.ts';
@@ -97,14 +97,14 @@ function configOf(id: NodeId, protocol: number, applyEntriesMin: number): Replic
   };
 }
 
-/** A state machine with a command that the first release does not know. */
+/** A state machine with a command that the last release does not know. */
 const growing: AnyMachine = {
   name: 'growing',
   parseCommand: (value) => ({ kind: 'parsed', value }),
   parseQuery: (value) => ({ kind: 'parsed', value }),
   apply: () => ({ result: null, events: [] }),
   query: () => null,
-  since: (command) => (command === 'new' ? PROTOCOL_6 : PROTOCOL_2),
+  since: (command) => (command === 'new' ? PROTOCOL_VERSION : PROTOCOL_VERSION_MIN),
 };
 
 /** A node with a disk that stores everything immediately. It records its replies. */

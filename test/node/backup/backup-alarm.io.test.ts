@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
 import { until } from '../../support/until.ts';
 import { InProcessCluster, TestSession } from '../in-process-cluster.ts';
 
@@ -19,9 +18,6 @@ test('late backups raise an alarm, and every node reports the age of the last su
   await until('the alarm', () => codes().includes('BACKUP_LATE'));
   const text = await (await fetch(`http://${cluster.address(leader)}/metrics`)).text();
   expect(text).toContain('kvorum_alarms{code="BACKUP_LATE"} 1');
-  const earlier = await cluster.client(leader, { [PROTOCOL_HEADER]: '9' });
-  earlier.send({ kind: 'status-request', request: 1 });
-  expect((await earlier.next('status')).status.alarms).toEqual([]);
 
   await session.run('kvorum-backup', { kind: 'plan', ...PLAN, lateMs: 3_600_000 });
   await session.run('kvorum-backup', { kind: 'report', ...RUN, tookMs: 5_000 });

@@ -4,12 +4,13 @@ import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../src/lib/base/version.ts';
 import { nodeConfig } from '../../../src/node/config.ts';
 import { startNode } from '../../../src/node/node.ts';
 import { encodeClientFrames } from '../../../src/wire/client-codec.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../../src/wire/peer-codec.ts';
 import type { PeerFrame, PeerHelloFrame } from '../../../src/wire/peer-frames.ts';
+import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
 import { until } from '../../support/until.ts';
 import { get, InProcessCluster, TestSession } from '../in-process-cluster.ts';
 import { MemoryDirectory } from '../memory-storages.ts';
@@ -311,8 +312,6 @@ test('a port in use and a wrong configuration are reported by their codes', asyn
     wrong({ limits: { clientFrameBytesMax: 1_000 } }),
     wrong({ limits: { watchesPerConnectionMax: 100_000 } }),
     wrong({ limits: { wrongName: 1 } }),
-    // Limits of earlier releases are still accepted.
-    wrong({ limits: { newsDelayMs: 20, stateChangesMax: 262_144 } }),
   ]).toMatchInlineSnapshot(`
     [
       "CONFIG_INVALID: id 2 is not among the members",
@@ -328,7 +327,6 @@ test('a port in use and a wrong configuration are reported by their codes', asyn
       "CONFIG_INVALID: clientFrameBytesMax must be at least 2097152, to hold a value",
       "CONFIG_INVALID: watchesPerConnectionMax must be at most 65536",
       "CONFIG_INVALID: wrongName is not a limit that this release knows",
-      "taken",
     ]
   `);
 });
@@ -402,4 +400,21 @@ test('a peer that impersonates another node is disconnected', async () => {
     code: 'NODE_MISMATCH',
   });
   expect(three.nodes.get(1)!.status().term).toBeLessThan(2 ** 40);
+});
+
+test('a client below the minimum version is refused with the way forward, and one that announces none is served', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const announcing = (version: number) => ({ [PROTOCOL_HEADER]: String(version) });
+  const old = new RawClient(cluster.address(1), '/client', announcing(PROTOCOL_VERSION_MIN - 1));
+  await old.opened();
+  old.send({ kind: 'hello', clusterId: undefined, client: 'old' }, { kind: 'status-request', request: 1 });
+  expect(await old.next('goodbye')).toMatchObject({
+    code: 'CONFIG_INVALID',
+    message: expect.stringContaining('upgrade its package kvorum'),
+  });
+  for (const headers of [announcing(PROTOCOL_VERSION_MIN), {}]) {
+    const client = await cluster.client(1, headers);
+    client.send({ kind: 'status-request', request: 1 });
+    expect(await client.next('status')).toMatchObject({ status: { nodeId: 1 } });
+  }
 });

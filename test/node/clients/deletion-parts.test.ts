@@ -1,12 +1,10 @@
 import { expect, test } from 'vitest';
-import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { DeletionParts } from '../../../src/node/clients/deletion-parts.ts';
-import { PROTOCOL_17 } from '../../support/protocols.ts';
 
 const FIRST = { kind: 'delete-prefix', prefix: 'k' } as const;
 
 /** Returns the size of the second part of a deletion that follows a put. */
-function secondPart({ other = 'kv', clientMs = 1, quorumMs = 0.5, version = PROTOCOL_VERSION }) {
+function secondPart({ other = 'kv', clientMs = 1, quorumMs = 0.5 }) {
   const [parts, connection] = [
     new DeletionParts(
       () => quorumMs,
@@ -15,7 +13,7 @@ function secondPart({ other = 'kv', clientMs = 1, quorumMs = 0.5, version = PROT
     {},
   ];
   const send = (body: object, nowMs: number) =>
-    parts.arrived('kv', body, nowMs) ? parts.resize(connection, body, version, nowMs) : undefined;
+    parts.arrived('kv', body, nowMs) ? parts.resize(connection, body, nowMs) : undefined;
   send({ kind: 'put' }, 0);
   expect(send(FIRST, 1)).toEqual(FIRST);
   parts.arrived(other, { kind: 'other' }, 50);
@@ -26,7 +24,6 @@ function secondPart({ other = 'kv', clientMs = 1, quorumMs = 0.5, version = PROT
 test('later parts are small only while other requests arrive, and grow with distance', () => {
   expect(secondPart({})).toBe(500);
   expect(secondPart({ other: 'sessions' })).toBeUndefined();
-  expect(secondPart({ version: PROTOCOL_17 })).toBeUndefined();
   expect(secondPart({ clientMs: 40 })).toBeGreaterThan(10_000);
   expect(secondPart({ quorumMs: 40 })).toBeGreaterThan(10_000);
 });
@@ -43,7 +40,7 @@ test('a deletion ends although writers add more than a small part in each round 
   for (let nowMs = 0; keys > 0 && nowMs < 20; nowMs++) {
     keys += 3_000;
     parts.arrived('kv', { kind: 'put' }, nowMs);
-    keys -= parts.resize(connection, { ...FIRST, keysMax: 500 }, PROTOCOL_VERSION, nowMs).keysMax ?? 10_000;
+    keys -= parts.resize(connection, { ...FIRST, keysMax: 500 }, nowMs).keysMax ?? 10_000;
     parts.replied(connection, FIRST, { more: true }, nowMs);
   }
   expect(keys).toBeLessThanOrEqual(0);
@@ -60,7 +57,7 @@ test('concurrent deletions of one connection keep their own counts', () => {
     (['few', 'many'] as const).map((prefix) => {
       const deletion = { ...FIRST, prefix, keysMax: 500 };
       parts.arrived('kv', { kind: 'put' }, nowMs);
-      const { keysMax } = parts.resize(connection, deletion, PROTOCOL_VERSION, nowMs);
+      const { keysMax } = parts.resize(connection, deletion, nowMs);
       keys[prefix] -= keysMax ?? 0;
       parts.replied(connection, deletion, { more: true }, nowMs);
       return keysMax;

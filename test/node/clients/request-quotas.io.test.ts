@@ -4,7 +4,6 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { builtInMachines } from '../../../src/node/built-in-machines.ts';
 import { RequestQuotas } from '../../../src/node/clients/request-quotas.ts';
 import { QuotaRefusals } from '../../../src/node/metrics/quota-refusals.ts';
-import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
 import { clientOf } from '../../client/fixture.ts';
 import { Store } from '../../core/machine/store.ts';
 import { until } from '../../support/until.ts';
@@ -138,7 +137,7 @@ test('a rate-limited user keeps their session, leases, locks and registrations',
   });
   const root = await guarded.session('root');
   await root.run('kvorum-quota', { kind: 'limit-requests', of: 'user', name: 'ann', perSecond: 2 });
-  const headers = { ...headersOf('ann'), [PROTOCOL_HEADER]: '11' };
+  const headers = headersOf('ann');
   const ann = await TestSession.open(await guarded.cluster.client(1, headers));
   const id = '12345678';
   await ann.run('kvorum-lease', { kind: 'grant', ttlMs: 60_000, id });
@@ -182,6 +181,5 @@ test('the calls of a rate-limited client wait, and then succeed', async () => {
   const session = await TestSession.open(await cluster.client(1));
   const responses = await Promise.all(Array.from({ length: 9 }, () => session.put('a', '')));
   const early = responses.find(({ kind }) => kind === 'error');
-  expect(early).toMatchObject({ code: 'TOO_BUSY' });
-  expect(early).not.toHaveProperty('retryAfterMs', expect.any(Number));
+  expect(early).toMatchObject({ code: 'TOO_BUSY', retryAfterMs: expect.any(Number) });
 });

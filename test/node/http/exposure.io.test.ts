@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
 import { exposureAlarm, isOpenToNodes } from '../../../src/node/tls/exposure.ts';
-import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
 import { startSecured } from '../secured-cluster.ts';
 import { TestAuthority } from '../test-authority.ts';
 
@@ -31,15 +30,12 @@ test('a node reports early that its certificate will expire, and counts its encr
   await cluster.leader();
   expect(cluster.logged('certificate')).toMatchObject([{ message: expect.stringContaining('expires on ') }]);
   const ca = authority.pair.cert;
-  const client = await cluster.client(1, { [PROTOCOL_HEADER]: '11' }, { ca });
+  const client = await cluster.client(1, {}, { ca });
   client.send({ kind: 'status-request', request: 1 });
   expect((await client.next('status')).status).toMatchObject({
     alarms: [{ code: 'CERTIFICATE_REFUSED', message: expect.stringContaining('needs no restart') }],
     counts: { encryptedClients: 1, plainClients: 0, encryptedPeers: 0, plainPeers: 0 },
   });
-  const earlier = await cluster.client(1, { [PROTOCOL_HEADER]: '8' }, { ca });
-  earlier.send({ kind: 'status-request', request: 1 });
-  expect((await earlier.next('status')).status.alarms).toEqual([]);
 });
 
 test('a node reports early that its CA will expire, since a new certificate would not help', async () => {

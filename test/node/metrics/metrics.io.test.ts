@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { InProcessCluster } from '../in-process-cluster.ts';
-import { RawClient } from '../raw-client.ts';
 
 async function readMetrics(address: string): Promise<ReadonlyMap<string, number>> {
   const response = await fetch(`http://${address}/metrics`);
@@ -37,17 +36,13 @@ test("the leader counts its clients' requests, and reports its followers", async
   expect(metrics.get('process_resident_memory_bytes')).toBeGreaterThan(1e6);
 });
 
-test('leases are counted, and only clients that know the count receive it', async () => {
+test('leases are counted', async () => {
   await using cluster = await InProcessCluster.start(1);
   const address = cluster.address(1);
   await using client = connect(address, { timeoutMs: 60_000 });
   await client.leases.grant({ ttlMs: 60_000 });
   expect((await client.status(address)).counts).toMatchObject({ leases: 1 });
   expect((await readMetrics(address)).get('kvorum_leases')).toBe(1);
-  const earlier = await RawClient.open(address);
-  earlier.send({ kind: 'status-request', request: 1 });
-  expect((await earlier.next('status')).status.counts).toEqual({});
-  earlier.close();
 });
 
 test('locks and messages are counted', async () => {

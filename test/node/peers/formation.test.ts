@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { bootstrapConfiguration, type Configuration } from '../../../src/core/raft/configuration.ts';
-import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../src/lib/base/version.ts';
 import { Formation } from '../../../src/node/peers/formation.ts';
 import { Roster } from '../../../src/node/peers/roster.ts';
 import type { Identity } from '../../../src/node/storage/identity.ts';
@@ -293,18 +293,31 @@ test("a node that does not support the cluster's version is rejected with a reas
   let clusterVersion = 1;
   const one = new Formation(who, rosterOf(who, MEMBERS), () => clusterVersion);
   const hello = founder(identity(2, 'i2', { 1: 'i1', 3: 'i3' }), MEMBERS).helloTo(1);
-  const older = { ...hello, protocolMin: 1, protocol: 1 };
+  const older = { ...hello, protocolMin: 1, protocol: PROTOCOL_VERSION_MIN };
   expect(one.validateCaller(older)).toEqual({ kind: 'accept' });
-  expect(one.protocols.get(2)).toBe(1);
-  clusterVersion = 2;
+  expect(one.protocols.get(2)).toBe(PROTOCOL_VERSION_MIN);
+  clusterVersion = PROTOCOL_VERSION;
   const refusal = { kind: 'refuse', code: 'VERSION_UNSUPPORTED' };
   expect(one.validateCaller(older)).toMatchObject(refusal);
   expect(one.validateResponder(2, older)).toMatchObject({
-    message: `node 2 supports versions 1 to 1, node 1 supports 1 to ${PROTOCOL_VERSION}, and the cluster version is 2`,
+    message: `node 2 supports versions 1 to ${PROTOCOL_VERSION_MIN}, node 1 supports ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}, and the cluster version is ${PROTOCOL_VERSION}`,
   });
   expect(one.validateCaller(hello)).toEqual({ kind: 'accept' });
   // A much later release no longer supports the versions of this release.
   expect(
     one.validateCaller({ ...hello, protocolMin: PROTOCOL_VERSION + 1, protocol: PROTOCOL_VERSION + 2 }),
   ).toMatchObject(refusal);
+});
+
+test('a node below the minimum version is refused at any cluster version, with both ways to upgrade', () => {
+  const who = identity(1, 'i1', { 2: 'i2', 3: 'i3' });
+  const one = new Formation(who, rosterOf(who, MEMBERS), () => PROTOCOL_VERSION_MIN - 1);
+  const hello = founder(identity(2, 'i2', { 1: 'i1', 3: 'i3' }), MEMBERS).helloTo(1);
+  const old = { ...hello, protocolMin: 1, protocol: PROTOCOL_VERSION_MIN - 1 };
+  const refusal = {
+    kind: 'refuse',
+    message: expect.stringMatching(/stop all of them.*or first upgrade them to/),
+  };
+  expect([one.validateCaller(old), one.validateResponder(2, old)]).toMatchObject([refusal, refusal]);
+  expect(one.protocols.has(2)).toBe(false);
 });

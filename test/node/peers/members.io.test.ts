@@ -141,6 +141,10 @@ test('a new node is ready after it has caught up and been promoted to voter', as
     'it waits for its vote',
     async () => (await readiness(voter)).reason === 'this node is not a voter yet',
   );
+  await until('the leader has its report', async () => {
+    const { members } = await client.members.list();
+    return members.find(({ id }) => id === voter)?.progress?.caughtUp;
+  });
   await client.members.promote(voter);
   await until('it is ready', async () => (await readiness(voter)).ready);
 });

@@ -72,7 +72,7 @@ test('slow links raise no alarm if no other node has faster ones', () => {
   expect(pollFor(new PeerMonitor(LIMITS), 600, { 2: [100, 95], 3: [104, 96] })).toEqual([]);
   // One member is far away, and the leader is not.
   expect(pollFor(new PeerMonitor(LIMITS), 600, { 2: [1, 1], 3: [104, 100] })).toEqual([]);
-  // Nodes of an earlier release do not report their latency.
+  // The peers have not reported their latency yet.
   expect(pollFor(new PeerMonitor(LIMITS), 600, { 2: [100], 3: [104] })).toEqual([]);
 });
 

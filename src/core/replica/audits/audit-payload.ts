@@ -1,4 +1,4 @@
-/** What the `hash` of a `state-hash` message holds from cluster version 13. Before, it is one checksum of all records. */
+/** What the `hash` of a `state-hash` message holds. */
 
 import { present } from '../../../lib/base/assert.ts';
 import { binaryBytes } from '../../../lib/base/binary-string.ts';

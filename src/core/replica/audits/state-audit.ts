@@ -1,9 +1,9 @@
 import { assert } from '../../../lib/base/assert.ts';
-import { binaryText, byteOrder, displayText } from '../../../lib/base/binary-string.ts';
+import { binaryText, displayText } from '../../../lib/base/binary-string.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { isBuiltIn } from '../../machine/root/built-in-requests.ts';
 import type { StateHashMessage } from '../../raft/message.ts';
-import type { RecordSweep } from '../../records/record-sweep.ts';
+import type { RecordSweep, SpaceChecksums } from '../../records/record-sweep.ts';
 import type { Divergence } from '../shared/status.ts';
 import { decodePayload, encodePayload } from './audit-payload.ts';
 
@@ -13,7 +13,6 @@ export type StateHash = Pick<StateHashMessage, 'index' | 'hash'>;
 interface Hashing {
   readonly index: Index;
   readonly sweep: RecordSweep;
-  readonly bySpace: boolean;
 }
 
 /** Number of audits (rounds of state hash comparison) whose hashes are retained, since nodes finish at different times. */
@@ -41,18 +40,18 @@ export class StateAudit {
   }
 
   /** Starts hashing the state as of the entry at `index`. No other audit may be in progress. */
-  begin(sweep: RecordSweep, index: Index, { bySpace = false }: { readonly bySpace?: boolean } = {}): void {
+  begin(sweep: RecordSweep, index: Index): void {
     assert(!this.isUnderWay, 'one audit at a time');
-    this.#hashing = { index, sweep, bySpace };
+    this.#hashing = { index, sweep };
   }
 
   /** Hashes up to about this many further records. Returns the hash to send to the other nodes once it is complete. */
   step(recordsMax: number): StateHash | undefined {
     if (this.#hashing === undefined) return undefined;
-    const { index, sweep, bySpace } = this.#hashing;
-    const total = sweep.step(recordsMax);
-    if (total === undefined) return undefined;
-    const hash = bySpace ? hashBySpace(sweep) : total;
+    const { index, sweep } = this.#hashing;
+    const checksums = sweep.step(recordsMax);
+    if (checksums === undefined) return undefined;
+    const hash = encodeChecksums(checksums);
     this.#hashing = undefined;
     this.addHash(this.#self, { index, hash });
     return { index, hash };
@@ -120,14 +119,11 @@ const DERIVED_SPACES: ReadonlyMap<string, string> = new Map([
   ['root', 'the revision or the metadata of the store'],
 ]);
 
-function hashBySpace({ sums }: RecordSweep): Uint8Array {
-  const used = [...sums]
-    .filter(([, sum]) => !sum.isEmpty)
-    .toSorted(([one], [other]) => byteOrder(one, other));
+function encodeChecksums(checksums: SpaceChecksums): Uint8Array {
   return encodePayload({
     kind: 'spaces',
-    names: used.map(([name]) => name),
-    sums: used.map(([, { bytes }]) => bytes.join('.')),
+    names: checksums.map(([name]) => name),
+    sums: checksums.map(([, bytes]) => bytes.join('.')),
   });
 }
 

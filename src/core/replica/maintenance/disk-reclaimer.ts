@@ -94,7 +94,7 @@ export class DiskReclaimer {
     const { lastIndex, logBytes } = this.#raft;
     if (this.#postponed?.writtenIndex !== writtenIndex)
       this.#postponed = { writtenIndex, lastIndex, logBytes };
-    // A leader of an earlier release ignores the request, and the log must not grow for ever.
+    // The leader may not compact the history in time, and the log must not grow for ever.
     return (
       lastIndex - this.#postponed.lastIndex < LOG_GROWTH_SHARE.entries * this.#config.logEntriesMax &&
       logBytes - this.#postponed.logBytes < LOG_GROWTH_SHARE.bytes * this.#config.logBytesMax

@@ -106,7 +106,7 @@ export class LocalModules {
         name,
         version,
         activeVersion: active.version,
-        // Before protocol 13, the members agree on nothing but the name.
+        // Without a recorded shape or a version, the members need to agree on nothing but the name.
         isRolledOut: isRolledOut || (known === undefined && version === 0),
         records: records.size,
         bytes: records.settledBytes,

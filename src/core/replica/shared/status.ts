@@ -14,7 +14,7 @@ export interface Divergence {
   readonly index: Index;
   /** The nodes from which it differs. Set only if no majority agrees. */
   readonly others?: readonly NodeId[];
-  /** The record space that differs; one of a custom state machine, if any. Unknown before cluster version 13. */
+  /** The record space that differs; one of a custom state machine, if any. */
   readonly space?: string | undefined;
   /** The first key that differs in that space, once `KeySearch` has found it. */
   readonly key?: string | undefined;

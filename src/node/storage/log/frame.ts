@@ -21,8 +21,8 @@ export interface FrameHeader {
   /** Sequence number of the frame: 1, 2, 3, … across all segments. */
   readonly sequence: number;
   /**
-   * Offset of the frame in its segment, stored to detect misdirected writes. 0 means that an early release wrote the
-   * frame without its offset; no real frame starts at 0.
+   * Offset of the frame in its segment, stored to detect misdirected writes. 0 means that the frame was stored without
+   * its offset; no real frame starts at 0.
    */
   readonly at: number;
   /** Length of the frame with header and padding, a multiple of `SECTOR_BYTES`. */

@@ -21,7 +21,7 @@ const INSPECTED_MAX = 2;
  * The rejected databases in a state directory, each named `set-aside-<n>` and labelled by an empty file in it.
  *
  * The first `pending` one may be the only copy of the data, while later ones only replaced it. A database without a
- * label, such as one of an earlier release, may be that copy too. So a lost label deletes nothing, and needs no sync.
+ * label may be that copy too. So a lost label deletes nothing, and needs no sync.
  */
 export class Quarantine {
   readonly #path: string;

@@ -44,7 +44,7 @@ export function encodeCheckpoint(codec: Codec, { applied, count, sum, ages }: St
   return codec.encode([FORMAT, applied.index, applied.term, count, sum, ...ages]);
 }
 
-/** Decodes a `StateCheckpoint`, including the formats of earlier releases. @throws StoreError DIRECTORY_MISMATCH */
+/** Decodes a `StateCheckpoint`, in any format that was ever stored. @throws StoreError DIRECTORY_MISMATCH */
 export function decodeCheckpoint(codec: Codec, bytes: Uint8Array): StateCheckpoint {
   const fields = codec.decode(bytes) as number[];
   // The oldest format has one row per record, and no blocks.

@@ -209,6 +209,8 @@ export class Member {
 export class Cluster {
   readonly members: Member[];
   network: Message[] = [];
+  /** Whether members report committed entries as applied at once. A test of slow followers reports them itself. */
+  reportsApplied = true;
   readonly #join: () => Member;
 
   /** @param randoms - returns a source of random numbers for each start of a member */
@@ -258,6 +260,7 @@ export class Cluster {
       disk.configuration = decodeConfiguration(entry.data);
       disk.configurationIndex = entry.index;
     }
+    if (this.reportsApplied) member.raft.applying.applied(disk.applied.index);
     member.reads.push(...ready.reads);
     member.abortedReads.push(...ready.abortedReads);
     for (const to of ready.snapshotsWanted) {

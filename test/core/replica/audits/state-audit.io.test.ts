@@ -8,7 +8,7 @@ const records = (count: number): RecordTree =>
   new RecordTree(Array.from({ length: count }, (_, at) => [`kv/${at}`, { value: at }]));
 
 function hashOf(audit: StateAudit, tree: RecordTree, index: number): StateHash {
-  audit.begin(tree.sweep(msgpackCodec, true), index);
+  audit.begin(tree.sweep(msgpackCodec), index);
   for (;;) {
     const hash = audit.step(100);
     if (hash !== undefined) return hash;
@@ -19,7 +19,7 @@ function hashOf(audit: StateAudit, tree: RecordTree, index: number): StateHash {
 function steps(value: unknown): number {
   const audit = new StateAudit(1);
   const tree = new RecordTree(Array.from({ length: 512 }, (_, at) => [`kv/${at}`, value]));
-  audit.begin(tree.sweep(msgpackCodec, true), 5);
+  audit.begin(tree.sweep(msgpackCodec), 5);
   let count = 1;
   for (; audit.step(512) === undefined; count++) expect(audit.isUnderWay).toBe(true);
   expect(audit.isUnderWay).toBe(false);
@@ -41,7 +41,7 @@ test('a hash covers the state as it was when hashing started', () => {
   const audit = new StateAudit(1);
   const tree = records(1000);
   const before = hashOf(audit, tree, 5);
-  audit.begin(tree.sweep(msgpackCodec, true), 6);
+  audit.begin(tree.sweep(msgpackCodec), 6);
   expect(audit.step(64)).toBeUndefined();
   tree.put('kv/999', { value: 'other' });
   let hash: StateHash | undefined;

@@ -11,9 +11,8 @@ const index = { name: 'byNote', on: ['note'], unique: false, collation: 'alphabe
 function backfilling(
   count: number,
   note: string,
-  protocols: readonly number[] = [],
 ): { cluster: ReplicaCluster; send: (body: object) => unknown } {
-  const cluster = new ReplicaCluster(protocols);
+  const cluster = new ReplicaCluster();
   for (const node of cluster.nodes.values()) {
     node.machines = [collections];
     node.restart();
@@ -88,17 +87,11 @@ test('a backfill fails once the disks are below their reserve, and can be repeat
   expect(statesIn(cluster)).toEqual(members.map(() => 'ready'));
 });
 
-test.each([
-  [15, 'at the pace of a backfill', true],
-  [14, 'in small steps, which its members know', false],
-])(
-  'an idle cluster of version %d frees a dropped collection %s, even on a low disk',
-  (version, _, isFreed) => {
-    const { cluster, send } = backfilling(1_000, '', [version, version, version]);
-    for (const node of cluster.nodes.values()) cluster.give(node, { kind: 'disk-space', diskSpace: 'low' });
-    send({ kind: 'drop' });
-    cluster.tick(10);
-    const left = members.map((id) => cluster.node(id).replica.records.space(COLLECTIONS).count('d', 'e'));
-    expect(left.map((records) => records <= 100)).toEqual(members.map(() => isFreed));
-  },
-);
+test('an idle cluster frees a dropped collection at the pace of a backfill, even on a low disk', () => {
+  const { cluster, send } = backfilling(1_000, '');
+  for (const node of cluster.nodes.values()) cluster.give(node, { kind: 'disk-space', diskSpace: 'low' });
+  send({ kind: 'drop' });
+  cluster.tick(10);
+  const left = members.map((id) => cluster.node(id).replica.records.space(COLLECTIONS).count('d', 'e'));
+  expect(Math.max(...left)).toBeLessThanOrEqual(100);
+});

@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest';
+import { maintenanceMode } from '../../../../src/core/machine/features/maintenance/maintenance-mode.ts';
 import { maintenanceModesIn } from '../../../../src/core/machine/features/maintenance/maintenance-records.ts';
 import { MAINTENANCE_MODE } from '../../../../src/core/machine/features/maintenance/maintenance-requests.ts';
+import { forgetFormerMembers } from '../../../../src/core/machine/root/forget-former-members.ts';
 import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { PROTOCOL_20 } from '../../../support/protocols.ts';
-import { ReplicaCluster, started } from '../replica-cluster.ts';
+import { Store } from '../../machine/store.ts';
+import { type ReplicaCluster, started } from '../replica-cluster.ts';
 
 function held(cluster: ReplicaCluster): readonly number[] {
   return maintenanceModesIn(cluster.leader.replica.records.space(MAINTENANCE_MODE)).map(
@@ -31,18 +34,17 @@ test("a member's hold ends in the log entry that removes it", () => {
   expect(held(cluster)).toEqual(rest);
 });
 
-test('a cluster keeps the hold of a former member like its oldest node, until the upgrade deletes it', () => {
-  const cluster = new ReplicaCluster([PROTOCOL_20, PROTOCOL_20, PROTOCOL_20]);
-  cluster.tick(60);
-  const rest = holdAllAndRemoveOne(cluster);
-  expect(held(cluster)).toEqual([1, 2, 3]);
-  for (const id of rest) {
-    cluster.node(id).protocol = PROTOCOL_VERSION;
-    cluster.node(id).restart();
-    cluster.introduce(id);
-    cluster.tick(60);
-  }
-  expect(held(cluster)).toEqual(rest);
+test('the holds of former members stay before cluster version 21, until the upgrade deletes them', () => {
+  const store = new Store([maintenanceMode]);
+  store.tick({ raiseTo: PROTOCOL_20 });
+  for (const member of [1, 2, 3])
+    store.run(MAINTENANCE_MODE, { kind: 'hold', member, forMs: 60_000, reason: '' });
+  const members = (): readonly number[] =>
+    maintenanceModesIn(store.tree.space(MAINTENANCE_MODE)).map(({ member }) => member);
+  forgetFormerMembers(store.root.builtIn, store.tree, [1, 2]);
+  expect(members()).toEqual([1, 2, 3]);
+  store.tick({ raiseTo: PROTOCOL_VERSION, members: [1, 2] });
+  expect(members()).toEqual([1, 2]);
 });
 
 test('a hold on an unknown ID is refused', () => {

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import type { AnyMachine } from '../../../../src/core/machine/framework/machine.ts';
 import { readEnabledMachines } from '../../../../src/core/machine/framework/root-records.ts';
+import { createRoot } from '../../../../src/core/machine/root/root.ts';
+import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { members, put, started, ReplicaCluster } from '../replica-cluster.ts';
@@ -97,16 +99,18 @@ test('the error names a member that does not respond', () => {
   expect(refused).toHaveProperty('message', expect.stringContaining(`node ${gone} does not respond`));
 });
 
-test('a state machine that an earlier release used counts as enabled', () => {
-  const cluster = new ReplicaCluster([1, 1, 1]);
-  for (const id of members) restart(cluster, id, [notes]);
-  expect(sender(cluster)('notes', 'x')).toMatchObject({ kind: 'result' });
-  expect(enabled(cluster)).toEqual([[], [], []]);
-  for (const id of members) {
-    cluster.node(id).protocol = PROTOCOL_VERSION;
-    restart(cluster, id, [notes]);
-  }
-  expect(enabled(cluster)).toEqual([['notes'], ['notes'], ['notes']]);
+test('a state machine that has records from before the first cluster version counts as enabled', () => {
+  const root = createRoot([plainNotes]);
+  const tree = new RecordTree([['notes/a', 1]]);
+  const raise = {
+    machine: 'clock',
+    body: { raiseTo: PROTOCOL_VERSION },
+    session: undefined,
+    timeMs: 0,
+    wallMs: 0,
+  };
+  root.apply(tree, raise, { index: 1, term: 1 });
+  expect(readEnabledMachines(tree)).toEqual(['notes']);
 });
 
 test('in a new cluster, a state machine accepts no commands until every member has responded', () => {
@@ -126,8 +130,8 @@ test('in a new cluster, a state machine accepts no commands until every member h
   expect(send('notes', 'x')).toMatchObject({ kind: 'error', code: 'TOO_BUSY' });
   cluster.tick(30);
   const refused = send('notes', 'x');
-  expect(refused).toMatchObject({ kind: 'error', code: 'VERSION_UNSUPPORTED' });
-  expect(refused).toHaveProperty('message', expect.stringContaining('node 3 has not been seen yet'));
+  expect(refused).toMatchObject({ kind: 'error', code: 'UNKNOWN_MACHINE' });
+  expect(refused).toHaveProperty('message', expect.stringContaining('node 3 does not respond'));
   expect(send('kv', put('k'))).toMatchObject({ kind: 'result' });
 });
 

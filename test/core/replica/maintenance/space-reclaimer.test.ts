@@ -3,21 +3,13 @@ import { command, defineMachine } from '../../../../src/core/machine/framework/d
 import { readRootState } from '../../../../src/core/machine/framework/root-records.ts';
 import type { Raft } from '../../../../src/core/raft/raft.ts';
 import { SpaceReclaimer } from '../../../../src/core/replica/maintenance/space-reclaimer.ts';
-import type { Versions } from '../../../../src/core/replica/maintenance/versions.ts';
 import type { ReplicaStatus } from '../../../../src/core/replica/shared/status.ts';
-import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
 import { Store } from '../../machine/store.ts';
-import { members, ReplicaCluster } from '../replica-cluster.ts';
+import { members, type ReplicaCluster, started } from '../replica-cluster.ts';
 
 /** About 50 of these values fill the store. */
 const VALUE = new Uint8Array(20_000);
-
-function started(protocol?: number): ReplicaCluster {
-  const cluster = new ReplicaCluster(members.map(() => protocol).filter((each) => each !== undefined));
-  cluster.tick(60);
-  return cluster;
-}
 
 /** Returns a function that sends commands in a session, and returns the code of the error, if there is one. */
 function sender(cluster: ReplicaCluster, { ttlMs = 60_000, acknowledges = true } = {}): Send {
@@ -102,24 +94,13 @@ test('nodes with low disk space compact old events, and still accept deletions',
   for (const { stateBytes } of statuses(cluster)) expect(stateBytes).toBeLessThan(100_000);
 });
 
-test('the history is retained while a member does not support its compaction', () => {
-  const cluster = started(3);
-  const send = sender(cluster);
-  for (let at = 0; at < 100; at++) expect(send(put('k'))).toBeUndefined();
-  for (const status of statuses(cluster)) expect(status).toMatchObject({ compactedRevision: 0 });
-});
-
 test('no compaction is proposed for a store that has no events left', () => {
   const store = new Store(builtInMachines()).upgrade();
   store.tick({ historyBytesMax: 0, endSessions: [] });
   expect(readRootState(store.tree).compactedRevision).toBe(store.revision);
   for (let stateBytesMax = 100; stateBytesMax < 2_000; stateBytesMax += 50) {
     const limit = { bytes: stateBytesMax, diskBytes: undefined, countedBytes: () => store.tree.settledBytes };
-    const reclaimer = new SpaceReclaimer(
-      limit,
-      { term: 1 } as Raft,
-      { cluster: PROTOCOL_VERSION } as Versions,
-    );
+    const reclaimer = new SpaceReclaimer(limit, { term: 1 } as Raft);
     expect(reclaimer.due(store.tree, store.timeMs, 'ample')).toBeUndefined();
   }
 });

@@ -7,8 +7,8 @@ import { members, ReplicaCluster } from '../replica-cluster.ts';
 const GIB = 1_024 ** 3;
 
 /** Starts a cluster whose nodes have these amounts of memory. */
-function startWith(gibs: readonly number[], protocols: readonly number[] = []): ReplicaCluster {
-  const cluster = new ReplicaCluster(protocols);
+function startWith(gibs: readonly number[]): ReplicaCluster {
+  const cluster = new ReplicaCluster();
   members.forEach((id, at) => restartWith(cluster, id, (gibs[at] ?? 0) * GIB));
   cluster.tick(100);
   return cluster;
@@ -35,9 +35,7 @@ test("the store's size limit follows the memory of the smallest member", () => {
   expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 2 * GIB, cause: 'memory', member: 3 })));
 });
 
-test('the limit stays unchanged while a member does not respond, or runs an earlier release', () => {
-  const old = startWith([8, 8, 8], [10, 9, 10]);
-  expect(limits(old)).toEqual(members.map(() => ({ bytes: 1_000_000, cause: 'default', member: undefined })));
+test('the limit stays unchanged while a member does not respond', () => {
   const cluster = new ReplicaCluster();
   for (const id of members) cluster.node(id).memoryBytes = 8 * GIB;
   cluster.node(1).restart();
@@ -60,12 +58,8 @@ test('while a member is down, the memory of the other voters lowers the limit, b
   expect(limitWith(16)).toBe(3 * GIB);
 });
 
-test('the maximum is 8 GiB, and 16 GiB from cluster version 15', () => {
-  const cluster = startWith([64, 64, 64], [15, 14, 15]);
-  expect(limits(cluster)[0]).toEqual({ bytes: 8 * GIB, cause: 'maximum', member: undefined });
-  cluster.node(2).protocol = 15;
-  restartWith(cluster, 2, 64 * GIB);
-  cluster.tick(100);
+test('the maximum is 16 GiB', () => {
+  const cluster = startWith([64, 64, 64]);
   expect(limits(cluster)[0]).toEqual({ bytes: 16 * GIB, cause: 'maximum', member: undefined });
 });
 

@@ -26,7 +26,6 @@ interface SenderSettings {
   readonly index?: number;
   readonly chunkBytes?: number;
   readonly windowChunks?: number;
-  readonly sendsSizes?: boolean;
 }
 
 function sender(
@@ -44,9 +43,14 @@ function sender(
     view: (records instanceof RecordTree ? records : new RecordTree(records)).view(),
     chunkBytes,
     windowChunks,
-    sendsSizes: settings.sendsSizes ?? true,
     retryTicks: 3,
   });
+}
+
+function withoutSizes(request: SnapshotRequest): SnapshotRequest {
+  const chunk = decodeChunk(msgpackCodec, request.data);
+  if (chunk?.kind !== 'range') return request;
+  return { ...request, data: encodeChunk(msgpackCodec, { ...chunk, sizes: undefined }) };
 }
 
 /** A follower with a disk that stores everything immediately. */
@@ -54,6 +58,8 @@ class Follower {
   readonly staged = new Map<string, unknown>();
   readonly #receiver: SnapshotReceiver;
   complete: Received['complete'];
+  /** Whether it ignores the sizes in a chunk, and computes its own. */
+  dropsSizes = false;
 
   constructor(bytesMax = 1_000_000) {
     this.#receiver = new SnapshotReceiver({ ...dependencies, packing: PACKING, bytesMax });
@@ -68,7 +74,9 @@ class Follower {
   }
 
   take(request: SnapshotRequest): SnapshotResponse[] {
-    const { response, steps, complete } = this.#receiver.receive(request);
+    const { response, steps, complete } = this.#receiver.receive(
+      this.dropsSizes ? withoutSizes(request) : request,
+    );
     this.complete = complete ?? this.complete;
     const responses = response === undefined ? [] : [response];
     for (const step of steps) {
@@ -348,7 +356,9 @@ test("a follower takes the leader's sizes, also of a record that has lost a byte
   const tree = new RecordTree(numbered(5), PACKING);
   tree.space('m').putSized('text', 'abc', sizeOf('\ufeffabc'));
   const to = new Follower();
-  for (const number of [1, 2]) stream(sender(tree, { sendsSizes: false, stream: number }), to);
+  to.dropsSizes = true;
+  for (const number of [1, 2]) stream(sender(tree, { stream: number }), to);
+  to.dropsSizes = false;
   expect(to.refusal).toEqual({
     index: 7,
     count: 2,

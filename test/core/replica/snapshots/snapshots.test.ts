@@ -25,7 +25,7 @@ const tree = new RecordTree(
  * bytes that were sent.
  */
 function sentInOneSecond(commitMs: number, { mustHurry = false, rttMs = 0 } = {}): number {
-  const snapshots = new Snapshots(config, msgpackCodec, sha256Digest, () => true);
+  const snapshots = new Snapshots(config, msgpackCodec, sha256Digest);
   let index = 1;
   const take = (nowMs: number, everyMs: number): readonly Message[] => {
     const isDone = nowMs % everyMs === 0;

@@ -3,14 +3,13 @@ import { BACKGROUND_STEP_RECORDS_MAX } from '../../../../src/core/machine/featur
 import { COLLECTIONS } from '../../../../src/core/machine/features/collection/collection-requests.ts';
 import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { collections } from '../../../../src/core/machine/features/collection/collection.ts';
-import { PROTOCOL_13 } from '../../../support/protocols.ts';
 import { put, ReplicaCluster } from '../replica-cluster.ts';
 
 const DOCUMENTS = 3_000;
 
 /** Runs a backfill to its end. Returns the most documents that one tick has passed. */
-function largestStep(protocols: readonly number[], { isBusy = false, idleTicks = 1 }): number {
-  const cluster = new ReplicaCluster(protocols);
+function largestStep({ isBusy = false, idleTicks = 1 }): number {
+  const cluster = new ReplicaCluster();
   for (const node of cluster.nodes.values()) {
     node.machines = [collections];
     node.restart();
@@ -61,12 +60,9 @@ function largestStep(protocols: readonly number[], { isBusy = false, idleTicks =
   return largest;
 }
 
-test('a backfill takes large steps only while no client writes, and once all nodes know them', () => {
-  expect(largestStep([], { isBusy: false })).toBeGreaterThan(4 * BACKGROUND_STEP_RECORDS_MAX);
+test('a backfill takes large steps only while no client writes', () => {
+  expect(largestStep({ isBusy: false })).toBeGreaterThan(4 * BACKGROUND_STEP_RECORDS_MAX);
   // Under light load, it gets a small step besides the minimum.
-  expect(largestStep([], { isBusy: true })).toBe(BACKGROUND_STEP_RECORDS_MAX + 250);
-  expect(largestStep([], { isBusy: true, idleTicks: 0 })).toBeLessThanOrEqual(
-    2 * BACKGROUND_STEP_RECORDS_MAX,
-  );
-  expect(largestStep([PROTOCOL_13], { isBusy: false })).toBeLessThanOrEqual(2 * BACKGROUND_STEP_RECORDS_MAX);
+  expect(largestStep({ isBusy: true })).toBe(BACKGROUND_STEP_RECORDS_MAX + 250);
+  expect(largestStep({ isBusy: true, idleTicks: 0 })).toBeLessThanOrEqual(2 * BACKGROUND_STEP_RECORDS_MAX);
 });

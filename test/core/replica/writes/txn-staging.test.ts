@@ -7,7 +7,6 @@ import { auth } from '../../../../src/core/machine/store/auth/auth.ts';
 import type { Message } from '../../../../src/core/raft/message.ts';
 import type { CommandInput } from '../../../../src/core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../../../src/core/replica/shared/output.ts';
-import { PROTOCOL_12 } from '../../../support/protocols.ts';
 import { recordsOf, ReplayedLog } from '../../machine/features/backup/replayed-log.ts';
 import { members, put, ReplicaCluster, type TestNode } from '../replica-cluster.ts';
 
@@ -36,8 +35,8 @@ class Writers {
   #sent: Message[] = [];
   #last = 1_000;
 
-  constructor(protocols: readonly number[] = []) {
-    this.cluster = new ReplicaCluster(protocols);
+  constructor() {
+    this.cluster = new ReplicaCluster();
     for (const id of members) {
       this.cluster.node(id).machines = [auth, backup];
       this.cluster.node(id).restart();
@@ -125,18 +124,16 @@ test.each(Object.entries(FORMS))('a put of another client commits during a trans
   writers.expectKeys('a', PUTS);
 });
 
-test('a transaction is one entry if its client is the only writer, or a member has an earlier release', () => {
+test('a transaction is one entry if its client is the only writer', () => {
   const alone = new Writers();
   for (let step = 0; step < 3; step++) {
     alone.cluster.stop(30_000);
     alone.send(alone.bulk, 'kv', put('later'));
     alone.settle();
   }
-  for (const writers of [alone, new Writers([PROTOCOL_12])]) {
-    const txn = writers.send(writers.bulk, TXN, large('a'));
-    writers.roundTrips(1);
-    expect(writers.replyTo(txn)).toMatchObject({ kind: 'result' });
-  }
+  const txn = alone.send(alone.bulk, TXN, large('a'));
+  alone.roundTrips(1);
+  expect(alone.replyTo(txn)).toMatchObject({ kind: 'result' });
 });
 
 test('the commands of a session keep their order, and its keep-alive does not wait', () => {
