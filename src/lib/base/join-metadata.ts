@@ -7,7 +7,7 @@ export const TARGET_WORD = 'target';
 
 /**
  * Whether a server has registered itself, knows the name of its service, and hides a request's target from its handlers.
- * Any other registration may be an alias. A server of a release before 0.22 could pass the target on, and relay a refusal.
+ * Any other registration may be an alias.
  */
 export function takesTarget(meta: Readonly<Record<string, string>>): boolean {
   return meta[REPORTS_FIELD]?.split(' ').includes(TARGET_WORD) === true;

@@ -1,6 +1,6 @@
 type Defined<Fields> = { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
 
-/** Omits undefined fields. Requests need this, since nodes of older releases reject unknown fields. */
+/** Omits undefined fields. Requests need this, since a node refuses a field that it does not know, even without a value. */
 export function withoutUndefined<const Fields extends object>(fields: Fields): Defined<Fields> {
   const defined: Record<string, unknown> = {};
   for (const name of Object.keys(fields)) {

@@ -12,9 +12,9 @@ export interface ProcessIdentity {
   readonly pid: number;
   /** Start time in the OS's own format, used only for comparison. It is constant for the lifetime of the process. */
   readonly startedAt: string;
-  /** The same time in UTC and the C locale, where `startedAt` depends on both. Absent before release 0.16. */
+  /** The same time in UTC and the C locale, where `startedAt` depends on both. A stored identity may lack it. */
   readonly startedUtc?: string;
-  /** The PID namespace in which `pid` is valid. A container has its own. Absent before release 0.16. */
+  /** The PID namespace in which `pid` is valid. A container has its own. A stored identity may lack it. */
   readonly namespace?: string;
   /** Path of the liveness file, which replaces the start time on Windows. */
   readonly lifeFile?: string;
@@ -59,7 +59,7 @@ export function stateOf({ pid, startedAt, startedUtc, lifeFile }: ProcessIdentit
 
 /**
  * The `ps` of macOS prints flags after the state's letter, such as + for the foreground, which change while a process
- * lives. PID files keep them, since releases before 0.19 compare the whole text.
+ * lives. Stored start times include them.
  */
 function withoutFlags(startedAt: string): string {
   return startedAt.replace(/^(?:[<>+AELNSVWXls]+ +)+/, '');

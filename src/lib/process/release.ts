@@ -9,7 +9,7 @@ const RELEASE_FILE_PATHS = [
   '../../../dist/package/release.json',
 ];
 
-/** Returns the release of this build and its commit, such as `0.7.0+7bd9c861a`. */
+/** Returns the release of this build and its commit, such as `1.2.3+7bd9c861a`. */
 export function readRelease(): string {
   for (const path of RELEASE_FILE_PATHS) {
     try {

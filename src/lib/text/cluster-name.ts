@@ -11,7 +11,7 @@ export function clusterName(clusterId: string): string {
  * Returns a globally unique id for use outside the cluster. Users choose cluster ids, so many clusters have the same
  * id. A suffix derived from the cluster's random number distinguishes them.
  *
- * @param clusterNumber - the random number from the cluster's status; undefined before cluster version 12
+ * @param clusterNumber - the random number from the cluster's status; undefined in a backup from before cluster version 12
  */
 export function uniqueClusterId(clusterId: string, clusterNumber: number | undefined): string {
   if (clusterNumber === undefined || SUFFIX.test(clusterId)) return clusterId;

@@ -41,7 +41,7 @@ export interface Swarm extends Pick<
   'tickMs' | 'electionTicksMin' | 'electionTicksMax' | 'heartbeatTicks' | 'leaseIdleMs'
 > {
   readonly nodes: number;
-  /** Probability that some nodes start with an earlier release, and are upgraded when they restart. */
+  /** Probability that some nodes start with the previous protocol version, and are upgraded when they restart. */
   readonly upgradeChance: number;
   /** Probability that a node starts with values on disk; 0 by default. */
   readonly valuesOnDiskChance?: number;

@@ -4,13 +4,12 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'nod
 import { dirname, join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import type * as store from '../../../src/testing/memory/memory-store.ts';
-import type * as wording from '../../../src/wire/downgrade-frame.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 
 const REQUESTS = `
-import { SINCE } from '../../../../lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../lib/base/version.ts';
 import { field } from '../../framework/field.ts';
 import { part, type Requests } from '../../framework/requests.ts';
 
@@ -19,7 +18,7 @@ export type NoteQuery = { readonly kind: 'read' };
 
 export const NOTE_REQUESTS: Requests<NoteCommand, { readonly kind: 'written' }, NoteQuery, string> = {
   name: 'kvorum-note',
-  since: SINCE.leases,
+  since: PROTOCOL_VERSION,
   isFree: true,
   commands: { write: { fields: { text: field.text({ max: 5 }) }, needs: part('write', 'notes') } },
   queries: { read: { needs: part('read', 'notes') } },
@@ -80,7 +79,6 @@ test('a new state machine changes only two files outside its directory, and clie
   expect(Object.keys(CHANGES).length).toBeLessThanOrEqual(2);
   const copy = copyWithNotes();
   const { memoryStore }: typeof store = await import(join(copy, 'src/testing/memory/memory-store.ts'));
-  const { requiredVersionOf }: typeof wording = await import(join(copy, 'src/wire/downgrade-frame.ts'));
   await using client = memoryStore();
   const notes = client.machine('kvorum-note');
   expect(await notes.command({ kind: 'write', text: 'hello' })).toMatchObject({
@@ -90,6 +88,4 @@ test('a new state machine changes only two files outside its directory, and clie
   await expect(notes.command({ kind: 'write', text: 'too long' })).rejects.toMatchObject({
     code: 'BAD_REQUEST',
   });
-  const frame = { kind: 'query', machine: 'kvorum-note', body: { kind: 'read' } };
-  expect(requiredVersionOf(frame as Parameters<typeof requiredVersionOf>[0])).toBe(11);
 });

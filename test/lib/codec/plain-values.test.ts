@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, test } from 'vitest';
-import { dropByteOrderMarks } from '../../../src/core/records/drop-byte-order-marks.ts';
+import { dropByteOrderMarks } from '../../../src/core/records/earlier/drop-byte-order-marks.ts';
 import { Slab } from '../../../src/lib/base/slab.ts';
 import { checkMsgpack } from '../../../src/lib/codec/msgpack-check.ts';
 import { msgpackCodec, msgpackViewCodec } from '../../../src/lib/codec/msgpack-codec.ts';

@@ -3,9 +3,9 @@
  * wall clock. That clock only refuses them: if it deleted them, one wrong date would destroy them all.
  */
 
-import { SINCE } from '../../../lib/base/version.ts';
 import { formatTimestamp } from '../../../lib/text/timestamp.ts';
 import type { At } from './machine.ts';
+import { SINCE } from './since.ts';
 
 type Credential = 'token' | 'session';
 

@@ -3,8 +3,8 @@
  * and are not configurable. A limit may only change on all nodes together.
  */
 
-import { SINCE } from '../../../lib/base/version.ts';
 import type { At } from './machine.ts';
+import { SINCE } from './since.ts';
 
 // Before cluster version 11, this is also the maximum.
 /** Minimum number of revisions that the history retains, regardless of age. */
@@ -93,7 +93,7 @@ export type StateLimitCause = (typeof STATE_LIMIT_CAUSES)[number];
 
 /**
  * Minimum number of revisions and IDs that a recovered or restored cluster skips if its host's clock is behind the restored
- * state. Releases before 0.16 always skipped as many.
+ * state.
  */
 export const REVISIONS_SKIPPED = 1_000_000_000;
 

@@ -1,11 +1,12 @@
 /** The records that the root state machine stores in its own space: its state, the cluster version, and the members. */
 
 import type { Index, NodeId, Revision } from '../../../lib/base/flavor.ts';
-import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
+import { FIRST_VERSION } from '../../../lib/base/version.ts';
 import type { Draft } from '../../records/draft.ts';
 import { RecordSpace } from '../../records/record-space.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReadSpaces } from '../../records/spaces.ts';
+import { SINCE } from './since.ts';
 
 /** The store's position in the log and in its history. It changes with every command. */
 export interface RootState {

@@ -4,7 +4,6 @@
  */
 
 import { hasMoreFields } from '../../../lib/base/has-more-fields.ts';
-import { SINCE } from '../../../lib/base/version.ts';
 import { checkSize, sizeOf, type ValueLimits, ValueTooLargeError } from '../../records/size-of.ts';
 import {
   QUERY_RESULT_BYTES_MAX,
@@ -16,6 +15,7 @@ import {
   RESULT_BYTES_MAX,
 } from '../framework/limits.ts';
 import type { AnyMachine, At, MachineEvent, Parsed } from '../framework/machine.ts';
+import { SINCE } from '../framework/since.ts';
 import type { NewRevision } from '../store/history/revision-record.ts';
 import { isBuiltIn } from './built-in-requests.ts';
 

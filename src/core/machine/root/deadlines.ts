@@ -1,6 +1,5 @@
 /** The deadlines of all state machines: which is next, and processing those that are due. */
 
-import { SINCE } from '../../../lib/base/version.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import { AppliedAt } from '../framework/applied-at.ts';
 import type { AnyBuiltInMachine, BuiltInMachines } from '../framework/built-in-machine.ts';
@@ -13,6 +12,7 @@ import {
   readVersion,
   type RootState,
 } from '../framework/root-records.ts';
+import { SINCE } from '../framework/since.ts';
 import { nextAgeMs } from '../store/history/epochs.ts';
 import { readPendingErasure } from '../store/history/erasure-records.ts';
 import { hasOutdated, MVCC_LIMITS } from '../store/history/history.ts';

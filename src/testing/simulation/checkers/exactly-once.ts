@@ -1,7 +1,6 @@
 import type { Command } from '../../../core/machine/framework/command.ts';
 import { unpackBatch } from '../../../core/machine/root/batch/batch-requests.ts';
 import { isBatch } from '../../../core/machine/root/built-in-requests.ts';
-import { dropByteOrderMarks } from '../../../core/records/drop-byte-order-marks.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
@@ -45,7 +44,7 @@ export function checkExactlyOnce(calls: readonly CallRecord[], reference: Commit
     );
     const same =
       logged.machine === call.machine &&
-      isAsSent(logged, entry.dropsMarks === true ? dropByteOrderMarks(call.body) : call.body) &&
+      isAsSent(logged, call.body) &&
       logged.session?.id === stamp?.id &&
       logged.session?.sequence === stamp?.sequence;
     claim(

@@ -72,15 +72,12 @@ export function checkPermissionsHistory(
 }
 
 /** Checks that the user of a batch was denied only its writes to secret keys. */
-function checkBatchDenials({ call, answer, client }: CallRecord): void {
+function checkBatchDenials({ call, answer }: CallRecord): void {
   if (!isBatch(call.machine, call.body) || answer.kind === 'unknown') return;
   const outcomes = answer.kind === 'ok' ? unpackOutcomes(answer.result as BatchResult) : undefined;
   unpackBatch(call.body).forEach((write, at) => {
-    const own = outcomes?.[at];
-    const outcome = own ?? answer;
+    const outcome = outcomes?.[at] ?? answer;
     if (outcome.kind !== 'refused' || outcome.code !== 'DENIED') return;
-    // A session from before cluster version 11 has no owner, and so no permissions.
-    if (own?.kind === 'refused' && !own.message.startsWith(userOf(client))) return;
     claim(touchedBy(write).length > 0, NAME, () => `${JSON.stringify(write)} was denied with its batch`);
   });
 }

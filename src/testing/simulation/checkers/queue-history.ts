@@ -1,9 +1,6 @@
 import type { QueueCommand, QueueResult } from '../../../core/machine/features/queue/queue-types.ts';
-import { CLOCK } from '../../../core/machine/framework/command.ts';
-import type { Upgrade } from '../../../core/machine/framework/internal-command.ts';
 import { lengthPrefixed } from '../../../core/machine/framework/length-prefixed.ts';
 import { TXN, type Txn, type TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
-import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
@@ -32,18 +29,15 @@ export function checkQueueHistory({
 }: Pick<CommittedHistory, 'entries' | 'tree'>): ReadonlyMap<string, QueueModel> {
   const queues = new Map<string, QueueModel>();
   let timeMs = 0;
-  let isProtocol13 = false;
   for (const entry of entries.values()) {
     // Advances the models only when the timestamp changes. All commands of one batch have the same timestamp.
     if (entry.logged.timeMs > timeMs) for (const queue of queues.values()) queue.pass(entry.logged);
     ({ timeMs } = entry.logged);
-    const { machine, body } = entry.logged;
-    isProtocol13 ||= machine === CLOCK && ((body as Upgrade | null)?.raiseTo ?? 0) >= SINCE.serialSchedules;
     for (const { command, result } of commandsIn(entry)) {
       if (WORKFLOW_QUEUES.includes(command.queue)) continue;
       let queue = queues.get(command.queue);
       if (queue === undefined) queues.set(command.queue, (queue = new QueueModel()));
-      claimResult(NAME, entry, result.kind, queue.apply(command, result, { ...entry.logged, isProtocol13 }));
+      claimResult(NAME, entry, result.kind, queue.apply(command, result, entry.logged));
     }
   }
   const stored = [...machineRecords(tree, MACHINE).range('b', 'c')].filter(([key]) => !isRun(key)).length;

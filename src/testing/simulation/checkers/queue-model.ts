@@ -44,8 +44,6 @@ export interface Message extends RankedMessage {
 export interface CommandTime {
   readonly timeMs: number;
   readonly wallMs: number;
-  /** Whether the cluster version is at least 13, which changed several rules. */
-  readonly isProtocol13?: boolean;
 }
 
 /** Model of one queue as its users see it. It omits implementation details such as lists, indexes and polling. */
@@ -112,7 +110,7 @@ export class QueueModel {
   }
 
   #send(command: QueueSend, result: QueueResult, at: CommandTime): string {
-    const { timeMs, wallMs, isProtocol13 = false } = at;
+    const { timeMs, wallMs } = at;
     const {
       schedule,
       unique,
@@ -129,15 +127,13 @@ export class QueueModel {
     const last = [...this.messages.values()].findLast(
       (message) => unique !== undefined && message.unique === unique && message.state === 'waiting',
     );
-    const waiting =
-      isProtocol13 && last !== undefined && (last.attempts > 0 || last.wasLost) ? undefined : last;
-    if (schedule !== undefined && (isProtocol13 || waiting !== undefined))
-      this.#cancelRetryDelay(command.group, at);
+    const waiting = last !== undefined && (last.attempts > 0 || last.wasLost) ? undefined : last;
+    if (schedule !== undefined) this.#cancelRetryDelay(command.group, at);
     if (waiting === undefined) claim(id > (this.sent.at(-1)?.id ?? 0), NAME, () => `the id ${id} is not new`);
     else claim(id === waiting.id, NAME, () => `a message has the mark of ${waiting.id}, which waits`);
     if (waiting !== undefined && command.replace !== true) return 'sent';
-    const dueMs = timeMs + Math.max(delayMs, isProtocol13 ? (command.dueWallMs ?? wallMs) - wallMs : 0);
-    const isManualRun = isProtocol13 && this.#hasSchedule && dueMs === timeMs;
+    const dueMs = timeMs + Math.max(delayMs, (command.dueWallMs ?? wallMs) - wallMs);
+    const isManualRun = this.#hasSchedule && dueMs === timeMs;
     const message: Message = {
       id,
       group:
@@ -167,14 +163,13 @@ export class QueueModel {
   }
 
   /** Cancels the retry delay of a schedule's failed job when the next occurrence arrives. */
-  #cancelRetryDelay(group: string | undefined, { timeMs, wallMs, isProtocol13 }: CommandTime): void {
+  #cancelRetryDelay(group: string | undefined, { timeMs, wallMs }: CommandTime): void {
     const first = [...this.messages.values()].find(
       (message) => message.group === group && message.state !== 'failed',
     );
     if (first?.state !== 'waiting' || first.dueMs <= timeMs) return;
     first.dueMs = timeMs;
-    if (isProtocol13 === true && wallMs - first.sentWallMs >= FAILING_RUN_MS)
-      first.attemptsMax = first.attempts + 1;
+    if (wallMs - first.sentWallMs >= FAILING_RUN_MS) first.attemptsMax = first.attempts + 1;
   }
 
   #recordOccurrence(dueWallMs: number, wallMs: number): void {
@@ -186,13 +181,12 @@ export class QueueModel {
 
   #receive(command: QueueCommand & { kind: 'receive' }, result: QueueResult, at: CommandTime): void {
     const { max, finishMs, rate } = command;
-    const { timeMs, isProtocol13 = false } = at;
+    const { timeMs } = at;
     const got = result.kind === 'received' ? result.messages : [];
     const isPaused = this.#isPaused || this.#pausedUntilMs > timeMs;
     claim(!isPaused || got.length === 0, NAME, () => 'a paused queue gave out a message');
     claim(got.length <= max, NAME, () => `a consumer got ${got.length} messages instead of ${max}`);
-    const isAlone = ({ lost, losses = Infinity }: Message): boolean =>
-      isProtocol13 && lost > 0 && lost + 1 >= losses;
+    const isAlone = ({ lost, losses = Infinity }: Message): boolean => lost > 0 && lost + 1 >= losses;
     const delivered: Message[] = [];
     for (const { id, attempt, receipt } of got) {
       const message = this.messages.get(id);

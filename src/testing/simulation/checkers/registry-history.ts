@@ -5,10 +5,8 @@ import type {
   RegistryQuery,
   RegistryResult,
 } from '../../../core/machine/features/registry/registry-types.ts';
-import { CLOCK, type StoreEvent } from '../../../core/machine/framework/command.ts';
-import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
+import { type StoreEvent } from '../../../core/machine/framework/command.ts';
 import type { CallRecord } from '../calls.ts';
-import { versionIn } from '../cluster-version.ts';
 import { deepEqual } from '../deep-equal.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
@@ -44,18 +42,14 @@ type Model = Map<string, Instance>;
 export function checkRegistryHistory(calls: readonly CallRecord[], reference: CommittedHistory): void {
   const model: Model = new Map();
   const reads = new CompletedQueries<RegistryQuery, RegistryQueryResult>(calls, 'registry');
-  let version = FIRST_VERSION;
   for (const entry of reference.entries.values()) {
     const { index, logged, outcome, effective } = entry;
     for (const read of reads.before(index)) check(model, read);
     expire(model, logged.timeMs);
-    if (logged.machine === CLOCK) version = Math.max(version, versionIn(logged.body));
     if (logged.machine !== 'registry' || !effective || outcome.kind !== 'applied') continue;
     const command = logged.body as RegistryCommand;
-    const number = version >= SINCE.instanceStatus ? index : 0;
-    if (number > 0 && isUnchangedRegistration(model, command))
-      checkNoEvent(command, index, reference.eventsOf(index));
-    const expected = apply(model, command, logged.timeMs, number);
+    if (isUnchangedRegistration(model, command)) checkNoEvent(command, index, reference.eventsOf(index));
+    const expected = apply(model, command, logged.timeMs, index);
     const { kind, ...rest } = outcome.result as RegistryResult;
     const actual = `${kind} ${Object.values(rest).join(' ')}`.trim();
     claimResult(NAME, entry, actual, expected);
@@ -89,7 +83,7 @@ function expire(model: Model, timeMs: number): void {
 /**
  * Applies the command to the model, and returns the expected result as text.
  *
- * @param number - the id to assign to a new registration; 0 if the cluster version does not assign ids yet
+ * @param number - the id to assign to a new registration
  */
 function apply(model: Model, command: RegistryCommand, timeMs: number, number: number): string {
   const key = keyOf(command);
@@ -107,7 +101,7 @@ function apply(model: Model, command: RegistryCommand, timeMs: number, number: n
       draining: false,
       registration: number,
     });
-    return `registered ${before !== undefined}${number === 0 ? '' : ` ${number}`}`;
+    return `registered ${before !== undefined} ${number}`;
   }
   if (before === undefined) return 'unknown-instance';
   const { registration = before.registration } = command;

@@ -1,11 +1,9 @@
 import { CLOCK } from '../../../core/machine/framework/command.ts';
-import { readVersion } from '../../../core/machine/framework/root-records.ts';
 import { bodyForLog } from '../../../core/machine/root/body-for-log.ts';
 import type { Root } from '../../../core/machine/root/root.ts';
 import { sessions } from '../../../core/machine/store/sessions/sessions.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { Random } from '../../../lib/base/random.ts';
-import { SINCE } from '../../../lib/base/version.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 
@@ -28,7 +26,7 @@ export function checkRestoredLog(
   const half = Math.floor(all.length / 2);
   const tree = new RecordTree();
   for (const { index, logged } of all.slice(0, half)) root.apply(tree, logged, { index, term: 1 });
-  if (readVersion(tree) < SINCE.randomSessionIds) return;
+  if (half === 0) return;
   const opening = all.slice(half).filter(({ outcome }) => openedId(outcome) !== undefined);
   const lost = new Set(opening.map(({ outcome }) => openedId(outcome)));
   for (const { index, logged } of opening) {

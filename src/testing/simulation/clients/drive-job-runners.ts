@@ -23,7 +23,7 @@ export function driveJobRunners(world: World, random: SeededRandom): void {
   let isRefused = false;
   let isFinished = false;
   const onTime = ({ kind, ...response }: SimulatedResponse): void => {
-    // A rejection means that the store is full, or that some nodes run an earlier release.
+    // A rejection means that the store is full.
     isRefused = kind === 'refused';
     const isSent = 'result' in response && (response.result as QueueResult).kind === 'sent';
     if (world.calmed && isSent) times++;

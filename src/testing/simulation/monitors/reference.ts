@@ -2,7 +2,6 @@ import type { CommandOutcome, LoggedCommand, StoreEvent } from '../../../core/ma
 import {
   readMembers,
   readRootState,
-  readVersion,
   type RootState,
   writeRootState,
 } from '../../../core/machine/framework/root-records.ts';
@@ -16,7 +15,6 @@ import type { RecordChange } from '../../../core/records/records.ts';
 import { applyConfiguration } from '../../../core/replica/apply/apply-configuration.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, Revision } from '../../../lib/base/flavor.ts';
-import { SINCE } from '../../../lib/base/version.ts';
 import type { Ledger } from '../properties/property.ts';
 import type { Changed, CommittedChanges } from '../properties/state-follows-log.ts';
 import { claim } from '../violation.ts';
@@ -29,8 +27,6 @@ export interface ReferenceEntry {
   readonly outcome: CommandOutcome;
   /** Whether the command took effect in this entry. False for a retry of a command in an earlier entry. */
   readonly effective: boolean;
-  /** Whether the cluster version was too early for `logged` to keep its byte order marks. */
-  readonly dropsMarks?: boolean;
 }
 
 /** The subset of the reference model that is needed to check a run's history. */
@@ -123,12 +119,11 @@ export class Reference implements CommittedChanges {
 
   #apply(index: Index, term: number, data: Uint8Array): void {
     const logged = decodeToApply(this.#codec, data, this.tree);
-    const dropsMarks = readVersion(this.tree) < SINCE.exactTexts;
     this.#checkTime(index, logged.timeMs);
     const outcome = this.#root.apply(this.tree, logged, { index, term });
     this.#noteChanges(index);
     const effective = outcome.kind === 'applied' && outcome.index === index;
-    const entry: ReferenceEntry = { index, term, logged, outcome, effective, dropsMarks };
+    const entry: ReferenceEntry = { index, term, logged, outcome, effective };
     this.entries.set(index, entry);
     if (effective && logged.session !== undefined)
       this.#noteEffect(entry, logged.session.id, logged.session.sequence);

@@ -1,9 +1,7 @@
-import { CLOCK, type CommandOutcome, type LoggedCommand } from '../../../core/machine/framework/command.ts';
+import { type CommandOutcome, type LoggedCommand } from '../../../core/machine/framework/command.ts';
 import { EVENT_KIND_LENGTH_MAX } from '../../../core/machine/framework/limits.ts';
 import { TXN, type Txn, type TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
-import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
-import { versionIn } from '../cluster-version.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { type BankTransfer, checkBankRecords, checkGained, OPENING_BALANCE } from './bank.ts';
@@ -49,9 +47,7 @@ export class BankWorkload implements Workload {
     const model = new Map<string, number>();
     const failed = new Set<string>();
     const balanceOf = (account: string): number => model.get(account) ?? OPENING_BALANCE;
-    let version = FIRST_VERSION;
     for (const { index, logged, outcome: given, effective } of reference.entries.values()) {
-      if (logged.machine === CLOCK) version = Math.max(version, versionIn(logged.body));
       const applied = transferIn(logged, given);
       if (applied === undefined) continue;
       const { outcome } = applied;
@@ -63,7 +59,7 @@ export class BankWorkload implements Workload {
       if (hasFailed && failed.has(stamp)) continue;
       if (hasFailed) failed.add(stamp);
       const left = balanceOf(from) - amount;
-      const isTooLarge = version >= SINCE.machineReports && purpose.length > EVENT_KIND_LENGTH_MAX;
+      const isTooLarge = purpose.length > EVENT_KIND_LENGTH_MAX;
       claim(
         hasFailed === (left < 0 || isTooLarge),
         NAME,

@@ -2,7 +2,7 @@ import { defineMachine } from '../../../core/machine/framework/define-machine.ts
 import type { AnyMachine, MachineEvent } from '../../../core/machine/framework/machine.ts';
 import { complete, type Steps } from '../../../core/machine/framework/steps.ts';
 import type { ReadRecords, Records } from '../../../core/records/records.ts';
-import { SINCE } from '../../../lib/base/version.ts';
+import { FIRST_VERSION } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
 import { claim } from '../violation.ts';
 
@@ -49,8 +49,9 @@ export const bank: AnyMachine = defineMachine<
     gained: { parse: () => ({}), answer: gained },
   },
   expire: (records, { clusterVersion }) => {
-    const mayAct = clusterVersion >= SINCE.machineReports;
-    if (mayAct && records.get(OWN_ACCOUNT) === undefined) records.put(OWN_ACCOUNT, OPENING_BALANCE);
+    // A new cluster's first entry calls this before the state machine is enabled.
+    if (clusterVersion > FIRST_VERSION && records.get(OWN_ACCOUNT) === undefined)
+      records.put(OWN_ACCOUNT, OPENING_BALANCE);
     return [];
   },
 });

@@ -69,8 +69,6 @@ function saleSwarm(): Swarm {
   const swarm = quietSwarm({ nodes: NODES, duplicateChance: 0.05 });
   return {
     ...swarm,
-    // No node starts on an earlier release, because that release does not support the shoppers' idempotency keys.
-    upgradeChance: 0,
     clients: { ...swarm.clients, clients: CLIENTS, watches: 0 },
     limits: {
       ...swarm.limits,

@@ -64,7 +64,7 @@ export class ShopWorkload implements Workload {
     else channel.repeat(random, submit);
   }
 
-  /** Draws an order transition that every release supports. */
+  /** Draws an order transition. */
   #step(random: Random, { orderId }: Order): ShopCommand {
     return random.pick<ShopCommand>([
       { kind: 'pay-order', orderId, paymentReference: `p${this.#channel.fresh()}` },

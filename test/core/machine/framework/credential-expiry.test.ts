@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { SINCE } from '../../../../src/core/machine/framework/since.ts';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
-import { SINCE } from '../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
 import { PROTOCOL_18 } from '../../../support/protocols.ts';
 import { passwordHash, ShopStore } from '../features/shop/shop-store.ts';

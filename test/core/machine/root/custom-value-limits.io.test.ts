@@ -7,13 +7,14 @@ import type { AnyMachine, MachineEvent } from '../../../../src/core/machine/fram
 import { REPLIES_PER_RECORD } from '../../../../src/core/machine/store/sessions/session-records.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { sizeOf, VALUE_DEPTH_MAX, WRAPPING_DEPTH_MAX } from '../../../../src/core/records/size-of.ts';
-import { PROTOCOL_2, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { MSGPACK_DEPTH_MAX } from '../../../../src/lib/codec/msgpack-check.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { DEFAULT_LIMITS, nodeConfig } from '../../../../src/node/config.ts';
 import { decodeServerFrames, encodeServerFrames } from '../../../../src/wire/server-codec.ts';
 import * as wire from '../../../../src/wire/wire-limits.ts';
 import { PACKING } from '../../../node/storage/contract/stored-records.ts';
+import { PROTOCOL_2 } from '../../../support/protocols.ts';
 import { Store } from '../store.ts';
 
 const nested = (levels: number): unknown => (levels === 0 ? 1 : [nested(levels - 1)]);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { SINCE } from '../../../../src/core/machine/framework/since.ts';
 import { packBatch } from '../../../../src/core/machine/root/batch/batch-requests.ts';
-import { SINCE } from '../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
 import { PROTOCOL_18 } from '../../../support/protocols.ts';
 import { Store } from '../store.ts';

@@ -7,7 +7,7 @@ import type { AnyMachine } from '../../../../src/core/machine/framework/machine.
 import { readVersion, readRootState } from '../../../../src/core/machine/framework/root-records.ts';
 import { createRoot, type Root } from '../../../../src/core/machine/root/root.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
-import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import type {
   SimulatedResponse,
   SimulatedCall,
@@ -33,16 +33,11 @@ export class PlainLog implements CommittedHistory {
   readonly #session: number;
   #index = 0;
 
-  constructor(machines: readonly AnyMachine[], version: number = PROTOCOL_VERSION) {
+  constructor(machines: readonly AnyMachine[]) {
     this.#root = createRoot(machines);
     const opened = this.#apply('sessions', { kind: 'open', ttlMs: 3_600_000 });
     this.#session = opened.kind === 'applied' ? (opened.result as { readonly id: number }).id : 0;
-    if (version > FIRST_VERSION) this.raise(version);
-  }
-
-  /** Raises the version of the cluster. */
-  raise(version: number): void {
-    this.#apply(CLOCK, { raiseTo: version });
+    this.#apply(CLOCK, { raiseTo: PROTOCOL_VERSION });
   }
 
   /** Advances log time. */

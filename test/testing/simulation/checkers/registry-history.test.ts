@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { PROTOCOL_6 } from '../../../../src/lib/base/version.ts';
 import { checkRegistryHistory } from '../../../../src/testing/simulation/checkers/registry-history.ts';
 import { type Applied, committed, query } from './committed.ts';
 
@@ -12,7 +11,7 @@ const at = (timeMs: number, kind: string, result: object, more: object = {}): Ap
 const registered = at(
   0,
   'register',
-  { kind: 'registered', replaced: false },
+  { kind: 'registered', replaced: false, registration: 1 },
   { ttlMs: 1000, deregisterAfterMs: 2000, tags: ['blue'] },
 );
 const lookup = { kind: 'lookup', service: 'web', tags: ['blue'], passingOnly: false };
@@ -47,16 +46,15 @@ test('a lookup that returns a wrong status is detected', () => {
   expect(() => checkRegistryHistory(other, committed([registered]))).toThrow('instead of []');
 });
 
-/** Returns a registration as nodes apply it since the second release, with events of these kinds. */
+/** Returns a registration with events of these kinds. */
 const again = (registration: number, ...kinds: readonly string[]): Applied => ({
   ...registered,
-  result: { kind: 'registered', replaced: registration > 2, registration },
+  result: { kind: 'registered', replaced: registration > 1, registration },
   events: kinds.map((kind) => ({ revision: 1, machine: 'registry', kind, key: 'web/a', value: {} })),
 });
 
 test('an event for an unchanged registration is detected', () => {
-  const raise: Applied = { machine: 'clock', body: { raiseTo: PROTOCOL_6 }, result: null, timeMs: 0 };
-  checkRegistryHistory([], committed([raise, again(2, 'register'), again(3)]));
-  const withEvent = committed([raise, again(2, 'register'), again(3, 'register')]);
+  checkRegistryHistory([], committed([again(1, 'register'), again(2)]));
+  const withEvent = committed([again(1, 'register'), again(2, 'register')]);
   expect(() => checkRegistryHistory([], withEvent)).toThrow('registers web/a as it was');
 });

@@ -1,11 +1,9 @@
 import { expect, test } from 'vitest';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
-import { PROTOCOL_6 } from '../../../../src/lib/base/version.ts';
 import { checkRolloutHistory } from '../../../../src/testing/simulation/checkers/rollout-history.ts';
 import { type Applied, committed } from './committed.ts';
 
 const clock = (body: object): Applied => ({ machine: 'clock', body, result: null });
-const raise = clock({ raiseTo: PROTOCOL_6 });
 const enable = clock({ enable: ['notes'] });
 const note: Applied = {
   machine: 'notes',
@@ -19,15 +17,13 @@ function check(enabled: readonly string[], ...entries: readonly Applied[]): void
   checkRolloutHistory(committed(entries, new RecordTree([['root/machines', enabled]])));
 }
 
-test('a state machine may be enabled by a log entry, or because it was already in use', () => {
-  check([], raise);
-  check(['notes'], raise, enable, note);
-  check(['notes'], note, raise, note);
+test('a state machine may be used once a log entry has enabled it', () => {
+  check([]);
+  check(['notes'], enable, note);
 });
 
 test('a state machine that is used too early, enabled twice or not recorded is detected', () => {
-  expect(() => check(['notes'], raise, note, enable)).toThrow('notes is not enabled');
-  expect(() => check(['notes'], raise, enable, enable)).toThrow('enables notes again');
-  expect(() => check(['notes'], note, raise, enable)).toThrow('enables notes again');
-  expect(() => check([], note, raise)).toThrow('[] as enabled instead of [notes]');
+  expect(() => check(['notes'], note, enable)).toThrow('notes is not enabled');
+  expect(() => check(['notes'], enable, enable)).toThrow('enables notes again');
+  expect(() => check([], enable)).toThrow('[] as enabled instead of [notes]');
 });

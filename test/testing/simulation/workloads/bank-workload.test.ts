@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { CommandOutcome } from '../../../../src/core/machine/framework/command.ts';
 import { createRoot } from '../../../../src/core/machine/root/root.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
-import { PROTOCOL_6 } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import type { ReferenceEntry } from '../../../../src/testing/simulation/monitors/reference.ts';
 import { BankWorkload } from '../../../../src/testing/simulation/workloads/bank-workload.ts';
 import { bank, checkBankRecords } from '../../../../src/testing/simulation/workloads/bank.ts';
@@ -56,7 +56,7 @@ test('a transfer with a wrong result is detected', () => {
   expect(() => check([60, 40], [60, -20])).toThrow('60 from a, which held 40, gave applied');
 });
 
-test('a transfer with a long purpose fails once the cluster version enforces that limit', () => {
+test('a transfer with a long purpose fails', () => {
   const root = createRoot([bank]);
   const tree = new RecordTree();
   const entries = new Map<number, ReferenceEntry>();
@@ -69,11 +69,8 @@ test('a transfer with a long purpose fails once the cluster version enforces tha
     return outcome.kind;
   };
   apply('sessions', { kind: 'open', ttlMs: 60_000 });
-  const long = transfer(1, 'p'.repeat(65));
-  expect([apply('bank', long), apply('clock', { raiseTo: PROTOCOL_6 }), apply('bank', long)]).toEqual([
-    'applied',
-    'applied',
-    'refused',
-  ]);
+  apply('clock', { raiseTo: PROTOCOL_VERSION });
+  const outcomes = [64, 65].map((length) => apply('bank', transfer(1, 'p'.repeat(length))));
+  expect(outcomes).toEqual(['applied', 'refused']);
   new BankWorkload().check({ reference: { entries, tree } });
 });

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { REGISTRY_REQUESTS } from '../../../../src/core/machine/features/registry/registry-requests.ts';
 import { SHOP_REQUESTS } from '../../../../src/core/machine/features/shop/shop-requests.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
-import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
 import { RegistryWorkload } from '../../../../src/testing/simulation/workloads/registry-workload.ts';
 import { ShopWorkload } from '../../../../src/testing/simulation/workloads/shop-workload.ts';
@@ -18,7 +17,7 @@ test.for([
   const missing = new Set(Object.keys(commands));
   for (let seed = 0; seed < RUNS_MAX && missing.size > 0; seed++) {
     const [random, workload] = [new SeededRandom(seed), new Workload()];
-    const log = new PlainLog(builtInMachines(), PROTOCOL_VERSION);
+    const log = new PlainLog(builtInMachines());
     for (let calls = 0; calls < CALLS; calls++) {
       workload.next(random, (call, done) => {
         const response = log.submit(call);

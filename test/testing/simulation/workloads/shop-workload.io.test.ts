@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import type { ShopCommand, ShopResult } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { shop } from '../../../../src/core/machine/features/shop/shop.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
-import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { ShopWorkload } from '../../../../src/testing/simulation/workloads/shop-workload.ts';
 import { cases } from '../../../support/cases.ts';
 import { PlainLog } from '../checkers/plain-log.ts';
@@ -18,14 +17,12 @@ interface Played {
   readonly check: () => void;
 }
 
-/** Runs the workload, advancing log time between calls. Some runs start at an older cluster version. */
+/** Runs the workload, advancing log time between calls. */
 function play(seed: number): Played {
   const random = new SeededRandom(seed);
   const workload = new ShopWorkload();
-  const upgradeAt = random.pick([0, 0, 100]);
-  const log = new PlainLog([shop], upgradeAt === 0 ? PROTOCOL_VERSION : FIRST_VERSION);
+  const log = new PlainLog([shop]);
   for (let call = 0; call < CALLS; call++) {
-    if (call === upgradeAt) log.raise(PROTOCOL_VERSION);
     if (random.chance(0.3)) log.timeMs += random.pick([10, 500, 3000]);
     workload.next(random, (each, done) => {
       const response = log.submit(each);

@@ -7,10 +7,10 @@ import type {
 } from '../../../../src/core/machine/features/queue/queue-types.ts';
 import { findRun } from '../../../../src/core/machine/features/queue/run-history.ts';
 import type { RecordStep, StoredStep } from '../../../../src/core/machine/features/queue/step-types.ts';
+import { SINCE } from '../../../../src/core/machine/framework/since.ts';
 import type { TxnResult } from '../../../../src/core/machine/root/txn/txn-requests.ts';
 import { fromKvRow, type KvRow } from '../../../../src/core/machine/store/keys/kv-records.ts';
 import type { Random } from '../../../../src/lib/base/random.ts';
-import { SINCE } from '../../../../src/lib/base/version.ts';
 import type { SimulatedResponse, SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import { machineRecords } from '../../../../src/testing/simulation/machine-records.ts';
 import { claim } from '../../../../src/testing/simulation/violation.ts';

@@ -1,8 +1,8 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../../framework/built-in-machine.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import {
   addEvent,
   conditionKey,

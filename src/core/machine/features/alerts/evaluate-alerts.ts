@@ -1,7 +1,7 @@
 import { backoffMs } from '../../../../lib/base/backoff-ms.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import {
   addResolvedAlert,
   addEvent,

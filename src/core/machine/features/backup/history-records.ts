@@ -34,7 +34,7 @@ export function addKnownName(
   records.put(`n${plan}`, { afterMs, slotsMs: all.slice(-BACKUP_NAMES_MAX) } satisfies KnownNames);
 }
 
-/** Processes of earlier releases announce nothing, so their backup may have counted as lost until its report. */
+/** A backup that was not announced may have counted as lost until its report. */
 export function addReportedName(records: Records, report: BackupReport): void {
   if (report.file !== '') addKnownName(records, report);
   if (report.fault === undefined) records.delete(keyOf(report));

@@ -2,11 +2,11 @@
 
 import { orderedKey } from '../../../../lib/base/binary-string.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
 import type { At } from '../../framework/machine.ts';
 import { readRootState } from '../../framework/root-records.ts';
+import { SINCE } from '../../framework/since.ts';
 import {
   BACKUP_PLANS_MAX,
   type BackupResult,

@@ -8,12 +8,12 @@
  */
 
 import { ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
 import type { CountedRecords, ReadRecords, Records } from '../../../records/records.ts';
 import { sizeOf } from '../../../records/size-of.ts';
 import { lengthPrefixed } from '../../framework/length-prefixed.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { jobResultExpiryMs } from '../../store/keys/job-results.ts';
 import { CUSTOM_ID_TTL_MS, FREED_IDS_MAX, RESULT_TTL_MS } from './queue-limits.ts';
 import { getQueueMetadata } from './queue-metadata.ts';

@@ -1,6 +1,6 @@
 /**
- * A worker of release 0.13 ignores the records of a job that it does not know, and would replay it along another path. If
- * such a job is next in line for such a consumer, it is held back: delayed until a consumer announces a later version.
+ * A consumer that does not announce a job's `stepsVersion` would ignore its stored steps. If such a job is next in line
+ * for such a consumer, it is held back: delayed until a consumer announces that version.
  * Likewise, a run is held back from all consumers but the workers of its workflow with a high enough `version`.
  */
 

@@ -1,9 +1,9 @@
 /** State transitions of a message after it was sent. Each returns the events that wake consumers. */
 
-import { SINCE } from '../../../../lib/base/version.ts';
 import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { addDeadLetter, removeReport } from './dead-letter-records.ts';
 import { messagesOfGroup, isGroupFree } from './find-messages.ts';
 import { hasFreeSlot } from './limit-keys.ts';

@@ -89,3 +89,5 @@ export const WAIT_SIGNALS_MAX = 100;
 export const SHOWN_VALUE_BYTES_MAX: number = 4 * 1_024 * 1_024;
 /** A list of messages shows this many of each run's latest calls. */
 export const LISTED_CALLS_MAX = 100;
+/** The format of a job's stored steps that consumers announce. A job with such steps is held back from other consumers. */
+export const STEPS_VERSION = 14;

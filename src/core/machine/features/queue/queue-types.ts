@@ -43,7 +43,7 @@ export interface QueueSend {
   readonly losses?: number;
   /**
    * Deduplication key. If a message with this key waits for its first delivery, the command sends nothing and returns
-   * that message's id. Before cluster version 13, a message that waits for a retry also counts.
+   * that message's id.
    */
   readonly unique?: string;
   /** Whether this message replaces the waiting one with the same `unique`. It keeps only that one's id and group. */
@@ -332,7 +332,7 @@ export interface QueueSummary {
   readonly queue: string;
   /** Number of messages in each state. */
   readonly counts: Readonly<Record<MessageState, number>>;
-  /** Approximate size of the messages and results, in bytes. Older nodes omit it. */
+  /** Approximate size of the messages and results, in bytes. */
   readonly bytes?: number;
   /** The queue's own budget in bytes, if it has one. */
   readonly bytesMax?: number;

@@ -1,4 +1,4 @@
-/** Durable steps: what a job has done so far, and the signals that it waits for. See job-steps.ts. */
+/** Durable steps: what a job has done so far, and the signals that it waits for. See earlier/job-steps.ts. */
 
 /**
  * - `done`, `undone`: a step has completed, or has been compensated since.

@@ -1,6 +1,6 @@
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { canDeliver } from './deliver-messages.ts';
 import { WAITERS_MAX } from './queue-limits.ts';
 import { rateAllowance, getQueueMetadata, isStopped } from './queue-metadata.ts';

@@ -6,7 +6,6 @@ export const NAME_LENGTH_MAX = 128;
 export const ADDRESS_LENGTH_MAX = 255;
 /** Maximum number of tags per instance. */
 export const TAGS_MAX = 64;
-// Before cluster version 11, the maximum was 128.
 /** Maximum tag length, enough for a reverse proxy's routing rule. */
 export const TAG_LENGTH_MAX = 1_024;
 /** Maximum number of metadata fields per instance. */

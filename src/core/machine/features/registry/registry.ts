@@ -1,10 +1,10 @@
 import { present, unreachable } from '../../../../lib/base/assert.ts';
 import { isInGrace } from '../../../../lib/base/heartbeat-grace.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import { expireRecordsMax, REGISTRY_INSTANCES_MAX } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import {
   countInstances,
   getInstance,

@@ -6,10 +6,10 @@
 
 import { byteOrder, orderedKey } from '../../../../lib/base/binary-string.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import { describeExpiryAt } from '../../framework/credential-expiry.ts';
 import type { Applied, At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { ExpiringList } from './expiring-list.ts';
 import { readOrder } from './order-records.ts';
 import { withoutAddress } from './orders.ts';
@@ -145,8 +145,8 @@ function isSecret(command: ShopCommand): command is SecretCommand & Repeatable {
 }
 
 /**
- * Returns the fingerprint (hash) of a command, followed by its legacy fingerprint from before cluster version 11.
- * Only the legacy fingerprint depends on field order, so it differs for equal addresses with reordered fields.
+ * Returns the fingerprint (hash) of a command, followed by the one that is stored before cluster version 11.
+ * Only the latter depends on field order, so it differs for equal addresses with reordered fields.
  */
 function fingerprintsOf(
   { idempotencyKey: _, caller: __, actor: ___, ...command }: ShopCommand,

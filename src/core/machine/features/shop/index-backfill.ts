@@ -6,9 +6,9 @@
 
 import { present } from '../../../../lib/base/assert.ts';
 import { orderedKey } from '../../../../lib/base/binary-string.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { addDeadline } from './deadlines.ts';
 import { indexOrder, ordersById } from './order-records.ts';
 import { indexProduct, productsById } from './products.ts';

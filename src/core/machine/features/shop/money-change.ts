@@ -1,9 +1,9 @@
 /** What all commands that move money share: storing the order, reviving an expired one, and taking back items. */
 
 import { assert } from '../../../../lib/base/assert.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { withPaymentDeadline, withRefundDue } from './money.ts';
 import { applyOrderChange, type OrderChange } from './order-change.ts';
 import { findLine, reserve } from './order-lines.ts';

@@ -1,9 +1,9 @@
 /** Order lines, and the stock that they reserve, sell and release. */
 
 import { present } from '../../../../lib/base/assert.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { linesOf, readOrder } from './order-records.ts';
 import { findProduct, moveStock, readProduct } from './products.ts';
 import { createRefusal, type Refused } from './refusal.ts';

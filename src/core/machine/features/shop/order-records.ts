@@ -9,10 +9,10 @@
  */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { addDeadline, removeDeadline } from './deadlines.ts';
 import { unsettledAmounts } from './money.ts';
 import { idsByTime, type TimedSelection, timeKeys } from './order-time-index.ts';
@@ -38,14 +38,16 @@ export function linesOf({
 export function putOrder(records: Records, before: Order | undefined, after: Order, at: At): Order {
   const { orderId, userId } = after;
   if (before === undefined) records.put(`ou/${orderedKey(userId)}/${orderedKey(orderId)}`, 1);
-  if (at.clusterVersion < SINCE.orderSearch) {
-    records.put(orderKey(orderId), after);
-    return after;
-  }
-  const stateIndex = before?.state === after.state ? (before.stateIndex ?? orderId) : AppliedAt.id(at);
+  const order = at.clusterVersion < SINCE.orderSearch ? after : reindexOrder(records, before, after, at);
+  records.put(orderKey(orderId), order);
+  return order;
+}
+
+/** Updates the index entries of an order. Returns it with its new revision and `stateIndex`. */
+function reindexOrder(records: Records, before: Order | undefined, after: Order, at: At): Order {
+  const stateIndex = before?.state === after.state ? (before.stateIndex ?? after.orderId) : AppliedAt.id(at);
   const order: Order = { ...after, lines: linesOf(after), stateIndex, modRevision: at.revision };
   updateIndexes(records, before, order, at);
-  records.put(orderKey(orderId), order);
   return order;
 }
 

@@ -1,11 +1,11 @@
 import { assert, unreachable } from '../../../../lib/base/assert.ts';
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { SUPPLIED_MAX } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { createRefusal } from './refusal.ts';
 import type { Product, ProductCommand, ProductFilter, ShopEventKind, ShopResult } from './shop-types.ts';
 

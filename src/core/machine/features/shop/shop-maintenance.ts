@@ -1,10 +1,10 @@
 /** Background maintenance of the shop: expiry as log time passes, and one-time migrations when the cluster version rises. */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH } from '../../../../lib/base/binary-string.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { appendToChangeLog, changeLog } from './change-log.ts';
 import { addDeadline, SHOP_DEADLINES, takeDue } from './deadlines.ts';
 import { cachedResults, removeExpiredResult } from './idempotency.ts';

@@ -1,7 +1,7 @@
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import type { Applied, At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { BACKUPS } from '../backup/backup-requests.ts';
 import { archiveOrders } from './archive/archive-orders.ts';
 import { appendToChangeLog } from './change-log.ts';

@@ -5,9 +5,9 @@
 
 import { orderedKey, textKey } from '../../../../lib/base/binary-string.ts';
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import type { User } from './shop-types.ts';
 
 export interface UserRecord extends User {

@@ -9,11 +9,12 @@
  */
 
 import { describeThrown } from '../../../../lib/base/describe-thrown.ts';
-import { FIRST_VERSION, SINCE } from '../../../../lib/base/version.ts';
+import { FIRST_VERSION } from '../../../../lib/base/version.ts';
 import type { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { type MachineMonitor, MachineRuleError } from '../../framework/machine-monitor.ts';
 import type { AnyMachine, Applied, At, MachineEvent, Parsed } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { isSteps, type Steps } from '../../framework/steps.ts';
 import { discardPromise, synchronous } from '../../framework/synchronous.ts';
 import { type Copy, copyCanonical, copyPlain } from './copy-plain.ts';

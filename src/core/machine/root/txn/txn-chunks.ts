@@ -9,13 +9,13 @@
 import { assert } from '../../../../lib/base/assert.ts';
 import { orderedKey } from '../../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../../lib/base/codec.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
-import { dropByteOrderMarks } from '../../../records/drop-byte-order-marks.ts';
+import { dropByteOrderMarks } from '../../../records/earlier/drop-byte-order-marks.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
 import type { LoggedCommand } from '../../framework/command.ts';
 import type { TxnChunk } from '../../framework/internal-command.ts';
 import { decodeLogged } from '../../framework/logged-command.ts';
 import { readVersion } from '../../framework/root-records.ts';
+import { SINCE } from '../../framework/since.ts';
 import { TXN } from './txn-requests.ts';
 
 /** The body of a clock command that only discards the staged chunks. */

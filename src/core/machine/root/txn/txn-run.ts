@@ -1,11 +1,11 @@
 import { present } from '../../../../lib/base/assert.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import { sizeOf } from '../../../records/size-of.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { AnyBuiltInMachine } from '../../framework/built-in-machine.ts';
 import { EVENTS_BYTES_MAX } from '../../framework/limits.ts';
 import type { AnyMachine, Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { complete, isSteps, type Steps } from '../../framework/steps.ts';
 import { type CrossMachineEvent, newRevision } from '../../store/history/revision-record.ts';
 import type { KvCommand, KvRead, KvResult } from '../../store/keys/kv-types.ts';

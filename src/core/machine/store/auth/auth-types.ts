@@ -23,7 +23,7 @@ export interface CertificateClaims {
   readonly madeMs: number;
 }
 
-/** The `subjectHash` that releases before 0.20 compute for every certificate without a subject, as a binary string. */
+/** The hash of an empty subject, as a binary string. A stored mapping with it must match no certificate. */
 export const EMPTY_SUBJECT_HASH =
   '\xe4\xf6\x0d\x0a\xa6\xd7\xf3\xd3\xb6\xa6\x49\x4b\x1c\x86\x1b\x99\xf6\x49\xc6\xf9\xec\x51\xab\xaf\x20\x1b\x20\xf2\x97\x32\x7c\x95';
 
@@ -125,7 +125,7 @@ export type AuthResult =
 
 export type AuthQuery =
   | { readonly kind: 'mode' }
-  /** Reads the mode, and from cluster version 20 also `changedRevision`. */
+  /** Reads the mode and `changedRevision`. */
   | { readonly kind: 'last-change' }
   /** Lists the holders of revoked certificates, without the first `skip`. */
   | { readonly kind: 'revocations'; readonly skip: number }

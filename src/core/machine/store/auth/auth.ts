@@ -1,12 +1,12 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
 import { binaryText, textKey } from '../../../../lib/base/binary-string.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import { describeExpiryAt } from '../../framework/credential-expiry.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import * as limits from './auth-limits.ts';
 import { queryAuth } from './auth-query.ts';
 import * as table from './auth-records.ts';

@@ -1,5 +1,5 @@
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { PermissionCheck } from '../../framework/requests.ts';
+import { SINCE } from '../../framework/since.ts';
 import { LOG_RECIPIENT_PREFIX } from '../keys/kv-limits.ts';
 import { KV } from '../keys/kv-types.ts';
 import { AUTH } from './auth-requests.ts';

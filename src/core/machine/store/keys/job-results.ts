@@ -5,10 +5,10 @@
  * - `U`: the size of all results.
  */
 
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { KEY_OVERHEAD_BYTES } from './kv-limits.ts';
 import { getKv } from './kv-records.ts';
 import { KV, type KvRecord } from './kv-types.ts';

@@ -1,9 +1,9 @@
 /** Key expiry: a key expires either at its own log time or with a lease. */
 
 import { present } from '../../../../lib/base/assert.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import { LEASE_KEY_BYTES_MAX, LEASE_KEYS_MAX } from '../keys/kv-limits.ts';
 import type { KvLife, KvExpiryOptions, KvRefusal } from '../keys/kv-types.ts';
 import { attachKey, detachKey, cancelKeyExpiry, getLease, scheduleKeyExpiry } from '../keys/lease-records.ts';

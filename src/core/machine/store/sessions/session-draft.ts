@@ -28,7 +28,7 @@ export function sessionDraft(records: RecordSpace): SessionDraft {
   return draft;
 }
 
-/** Placeholder owner for sessions opened by earlier releases, which did not record the user. */
+/** Placeholder owner for sessions from before cluster version 11, which have no recorded user. */
 const UNKNOWN_OWNER: Principal = { user: ANONYMOUS, address: '' };
 
 class SessionDraft implements Draft {

@@ -12,7 +12,7 @@ export type SessionsCommand =
       readonly kind: 'open';
       readonly ttlMs: number;
       readonly drawnId?: number;
-      /** The user who opens the session. From cluster version 11 on, the leader adds this field. */
+      /** The user who opens the session. The leader adds this field; entries before cluster version 11 lack it. */
       readonly by?: Principal;
     }
   | { readonly kind: 'keep-alive'; readonly id: number }

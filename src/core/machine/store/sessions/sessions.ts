@@ -1,12 +1,12 @@
 import { present } from '../../../../lib/base/assert.ts';
 import { fromOrderedKey } from '../../../../lib/base/binary-string.ts';
 import type { Random } from '../../../../lib/base/random.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import { expireRecordsMax, SESSIONS_MAX } from '../../framework/limits.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import type { Principal } from '../../framework/requests.ts';
+import { SINCE } from '../../framework/since.ts';
 import * as table from './session-records.ts';
 import {
   SESSION_REQUESTS,

@@ -1,4 +1,3 @@
-import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 interface LoggedEvents {
@@ -8,7 +7,6 @@ interface LoggedEvents {
 /** Rule: the shop's event log lists the same events that watchers receive, in the same order. */
 export class EventsAreLogged implements ShopRule {
   check(step: ShopStep): void {
-    if (step.version < SINCE.shopChangeLog) return;
     const delivered = step.events.map(({ kind, key }) => `${kind} ${key}`).join();
     const noted = step.logChanges
       .flatMap(({ after }) => (after === undefined ? [] : (after as LoggedEvents).value))

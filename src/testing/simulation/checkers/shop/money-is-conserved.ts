@@ -1,5 +1,4 @@
 import type { Order, OrderState } from '../../../../core/machine/features/shop/shop-types.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import { creditsIn } from './money-balances.ts';
 import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
@@ -27,7 +26,6 @@ export class MoneyIsConserved implements ShopRule {
   readonly #reported = new Map<number, Map<string, number>>();
 
   check(step: ShopStep): void {
-    if (step.version < SINCE.payments) return;
     for (const { orderId } of archivedIn(step)) this.#reported.delete(orderId);
     const paidId = this.#report(step);
     if (paidId !== undefined) this.#compare(step, paidId);
@@ -35,7 +33,7 @@ export class MoneyIsConserved implements ShopRule {
       this.#compare(step, (after ?? before)?.orderId ?? 0);
       if (after === undefined) continue;
       checkMoney(step, before, after);
-      if (step.version >= SINCE.revisedOutcomes) checkRefunds(step, before, after);
+      checkRefunds(step, before, after);
     }
   }
 
@@ -93,8 +91,7 @@ function checkMoney(step: ShopStep, before: Order | undefined, after: Order): vo
   const isNewlyPaid = PAID.includes(after.state) && !PAID.includes(before?.state);
   claimAt(!isNewlyPaid || retained >= price - creditsIn(after), step, () => `${what()}: it is not paid`);
   const isNew = before === undefined || before.state === 'cart';
-  const isCovered =
-    (captured > 0 || (isNew && step.version >= SINCE.freeOrders)) && retained >= price - creditsIn(after);
+  const isCovered = (captured > 0 || isNew) && retained >= price - creditsIn(after);
   claimAt(after.state !== 'created' || !isCovered, step, () => `${what()}: it is paid`);
 }
 

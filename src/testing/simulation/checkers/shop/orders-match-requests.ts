@@ -1,5 +1,4 @@
 import type { Order, ShopCommand, WantedLine } from '../../../../core/machine/features/shop/shop-types.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, unitsOf, type ShopContents, type ShopRule, type ShopStep } from './shop-step.ts';
 
 type Quantities = ReadonlyMap<number, number>;
@@ -48,10 +47,10 @@ function orderBefore({ orders, shop }: ShopStep, orderId: number): Order | undef
   return orders.find(({ before }) => before?.orderId === orderId)?.before ?? shop.orders.get(orderId);
 }
 
-/** Returns the prices that a repeated checkout must preserve, by product. Empty before protocol version 11. */
+/** Returns the prices that a repeated checkout must preserve, by product. */
 function heldPrices(step: ShopStep, orderId: number): ReadonlyMap<number, number> {
   const before = orderBefore(step, orderId);
-  if (before?.state !== 'created' || step.version < SINCE.heldPrices) return new Map();
+  if (before?.state !== 'created') return new Map();
   return new Map((before.lines ?? [before]).map(({ productId, priceMinor }) => [productId, priceMinor]));
 }
 
@@ -97,7 +96,7 @@ function checkPrice(step: ShopStep, { orderId, lines, totalMinor, ...order }: Or
     ...(lines && { lines }),
   })) {
     const product = step.shop.products.get(productId);
-    const isHeld = cartPrices?.has(productId) === true && step.version >= SINCE.moneyReports;
+    const isHeld = cartPrices?.has(productId) === true;
     claimAt(
       isHeld || product?.active !== false,
       step,

@@ -1,5 +1,4 @@
 import type { Order, OrderState, ShopCommand } from '../../../../core/machine/features/shop/shop-types.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import { type Change, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**
@@ -62,7 +61,7 @@ function checkStep(step: ShopStep, { before, after }: Change<Order>): void {
   if (from === 'paid' && to === 'created')
     claimAt(command?.kind === 'record-payment' && command.state === 'failed', step, what);
   claimAt(from !== 'cancelled' || before?.cancelledBy === 'expiry', step, what);
-  if (from === 'cancelled' && step.version >= SINCE.moneyReports)
+  if (from === 'cancelled')
     claimAt(step.shop.users.has(after.userId) && command?.kind.includes('refund') !== true, step, what);
 }
 

@@ -1,5 +1,4 @@
 import type { Order } from '../../../../core/machine/features/shop/shop-types.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import { authorisedIn, creditsIn, heldIn } from './money-balances.ts';
 import { claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
@@ -20,7 +19,7 @@ export class ReservationsExpire implements ShopRule {
   readonly #previous = new Map<number, number>();
 
   check(step: ShopStep): void {
-    const { timeMs, version, changes } = step;
+    const { timeMs, changes } = step;
     for (const { before, after } of step.orders) {
       if (after?.cancelledBy !== 'expiry' || before?.cancelledBy === 'expiry') continue;
       const endMs = this.#expiries.get(after.orderId) ?? Infinity;
@@ -28,7 +27,7 @@ export class ReservationsExpire implements ShopRule {
     }
     for (const { before, after } of step.orders)
       if (after?.state !== 'created') this.#expiries.delete((after ?? before)?.orderId ?? 0);
-    if (version >= SINCE.shopExpiry && changes < ROUND_CHANGES) this.#checkOverdue(step);
+    if (changes < ROUND_CHANGES) this.#checkOverdue(step);
     this.#reserve(step);
   }
 
@@ -38,7 +37,7 @@ export class ReservationsExpire implements ShopRule {
   }
 
   #reserve(step: ShopStep): void {
-    const { applied, first, timeMs, version, orders } = step;
+    const { applied, first, timeMs, orders } = step;
     if (applied === undefined || first !== undefined) return;
     const { command, result } = applied;
     if (result.kind !== 'order' || result.order.state !== 'created') return;
@@ -54,7 +53,7 @@ export class ReservationsExpire implements ShopRule {
     }
     if ((wasReserved || wasPaid) && REPORTS.includes(command.kind)) this.#followPayments(step, result.order);
     if (command.kind !== 'checkout' && command.kind !== 'place-order') return;
-    const isKept = wasReserved && command.reserveMs === undefined && version >= SINCE.keptReservations;
+    const isKept = wasReserved && command.reserveMs === undefined;
     const earliestMs = isKept ? (this.#expiries.get(orderId) ?? Infinity) : 0;
     const wantedMs = timeMs + (command.reserveMs ?? RESERVE_MS);
     if (wantedMs >= earliestMs) {
@@ -68,7 +67,7 @@ export class ReservationsExpire implements ShopRule {
     const { orderId, totalMinor, deadlineMs } = order;
     const endMs = this.#expiries.get(orderId);
     const previousMs = this.#previous.get(orderId);
-    if (step.version < SINCE.moneyReports || endMs === undefined) return;
+    if (endMs === undefined) return;
     const missing = Math.max(0, totalMinor - creditsIn(order)) - heldIn(order) - authorisedIn(order);
     if (missing <= 0 && previousMs === undefined) {
       this.#previous.set(orderId, endMs);

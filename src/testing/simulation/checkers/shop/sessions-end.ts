@@ -1,4 +1,3 @@
-import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, type ShopRead, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**
@@ -15,7 +14,7 @@ export class SessionsEnd implements ShopRule {
   readonly #expiries = new Map<number, number>();
   /** Session of each token. */
   readonly #tokens = new Map<string, number>();
-  /** Log index at which each user's password was set. 0 if it was set under a release that did not record this index. */
+  /** Log index at which each user's password was set. */
   readonly #passwords = new Map<number, number>();
   /** The latest password reset token, by user. */
   readonly #resets = new Map<number, string>();
@@ -46,14 +45,14 @@ export class SessionsEnd implements ShopRule {
   }
 
   #apply(step: ShopStep, { command, result }: NonNullable<ShopStep['applied']>): void {
-    const passwordIndex = step.version < SINCE.userAccounts ? 0 : step.index;
+    const passwordIndex = step.index;
     if (result.kind === 'session') this.#expiries.set(result.session.sessionId, result.session.expiresWallMs);
     if (result.kind === 'user') {
       const { userId, role, email } = result.user;
       const account = `${role} ${email}`;
       const setsPassword = command.kind === 'update-user' && command.passwordHash !== undefined;
       const isChanged = setsPassword || account !== this.#accounts.get(userId);
-      if (isChanged && step.version >= SINCE.resetRevocation) this.#resets.delete(userId);
+      if (isChanged) this.#resets.delete(userId);
       this.#accounts.set(userId, account);
     }
     switch (command.kind) {

@@ -35,8 +35,6 @@ export interface ShopStep {
   readonly index: number;
   /** Log time, ms. */
   readonly timeMs: number;
-  /** The cluster version in effect for this entry. */
-  readonly version: number;
   /** The shop command that took effect in this log entry. Absent if there is none. */
   readonly applied?: AppliedShopCommand;
   /** The original command, if `applied` repeats the idempotency key of an earlier command that took effect. */

@@ -5,10 +5,7 @@ import type {
   ShopResult,
   User,
 } from '../../../../core/machine/features/shop/shop-types.ts';
-import { CLOCK } from '../../../../core/machine/framework/command.ts';
 import { byteOrder } from '../../../../lib/base/binary-string.ts';
-import { FIRST_VERSION } from '../../../../lib/base/version.ts';
-import { versionIn } from '../../cluster-version.ts';
 import type { CommittedHistory, ReferenceEntry } from '../../monitors/reference.ts';
 import type { Changed } from '../../properties/state-follows-log.ts';
 import type { AppliedShopCommand, Change, ShopContents, ShopStep } from './shop-step.ts';
@@ -21,7 +18,6 @@ export class ShopSteps {
   readonly #users = new Map<number, User>();
   /** First command that took effect with each idempotency key. */
   readonly #first = new Map<string, AppliedShopCommand>();
-  #version = FIRST_VERSION;
 
   constructor(reference: CommittedHistory) {
     this.#reference = reference;
@@ -46,12 +42,9 @@ export class ShopSteps {
     for (const each of products) applyChange(this.#products, each, ({ productId }) => productId);
     for (const each of users) applyChange(this.#users, each, ({ userId }) => userId);
     const applied = appliedCommandIn(entry);
-    const version = this.#version;
-    if (logged.machine === CLOCK) this.#version = Math.max(version, versionIn(logged.body));
     return {
       index,
       timeMs: logged.timeMs,
-      version,
       ...(applied !== undefined && { applied, ...this.#firstOf(applied) }),
       orders,
       products,

@@ -1,4 +1,5 @@
 import { messagesOf } from '../../../../core/machine/features/queue/find-messages.ts';
+import { STEPS_VERSION } from '../../../../core/machine/features/queue/queue-limits.ts';
 import { getCounts, type MessageRecord } from '../../../../core/machine/features/queue/queue-records.ts';
 import { QUEUES } from '../../../../core/machine/features/queue/queue-requests.ts';
 import type {
@@ -8,7 +9,6 @@ import type {
   QueueResult,
 } from '../../../../core/machine/features/queue/queue-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
-import { SINCE } from '../../../../lib/base/version.ts';
 import type { SimulatedResponse, SimulatedCall } from '../../calls.ts';
 import { checkWorkflowHistory } from '../../checkers/workflow-history.ts';
 import { machineRecords } from '../../machine-records.ts';
@@ -46,7 +46,7 @@ export function withDefinedWorkflows(subject: Subject): Subject {
 
 /**
  * Orders with two children each, which an application starts, signals and cancels. Workers of two versions and job workers
- * of release 0.14 share their queues, and an operator retries or cancels the dead letters. Once the faults have stopped,
+ * share their queues, and an operator retries or cancels the dead letters. Once the faults have stopped,
  * every run must end. See workflow-history.ts for the other invariants.
  */
 class DefinedWorkflowWorkload implements Workload {
@@ -55,7 +55,7 @@ class DefinedWorkflowWorkload implements Workload {
   #orders = 0;
   /** Number of starts that have no response yet. */
   #starting = 0;
-  /** Whether the store is full, some nodes run a release without these workflows, or a timer is too distant. */
+  /** Whether the store is full, or a timer is too distant. */
   #isBlocked = false;
   #isFinished = false;
 
@@ -129,7 +129,7 @@ class DefinedWorkflowWorkload implements Workload {
     if (this.#isFinished) return;
     const version = world.calmed ? 2 : random.pick([0, 1, 1, 2, 2]);
     const finishMs = world.calmed ? CALM_FINISH_MS : FINISH_MS;
-    const announced = { stepsVersion: SINCE.workflowRuns, ...(version > 0 && { workflow: { version } }) };
+    const announced = { stepsVersion: STEPS_VERSION, ...(version > 0 && { workflow: { version } }) };
     // A call may fail because simulated clients let idle sessions expire. After the faults have stopped, the worker
     // then gives the message back, so that the run does not wait for a visibility timeout each time.
     const send = (call: SimulatedCall, then: (result: unknown) => void, receipt: QueueReceipt): void =>
@@ -164,7 +164,7 @@ class DefinedWorkflowWorkload implements Workload {
       if (response.kind === 'ok') then(response.result);
       const code = response.kind === 'refused' ? response.code : undefined;
       claim(code !== 'BAD_REQUEST', this.name, () => `a call is invalid: ${JSON.stringify(call)}`);
-      this.#isBlocked ||= code === 'NO_SPACE' || code === 'VERSION_UNSUPPORTED';
+      this.#isBlocked ||= code === 'NO_SPACE';
       done?.(response);
     });
   }

@@ -10,7 +10,7 @@ import { reportPayment } from './paying.ts';
 import type { ShopChannel } from './shop-channel.ts';
 
 /**
- * Places an order: via a cart, via `place-order`, or via the first release's `create-order`. Many customers pay immediately.
+ * Places an order: via a cart, via `place-order`, or via `create-order`. Many customers pay immediately.
  */
 export function buy(channel: ShopChannel, random: Random, submit: Submit): void {
   const userId = random.pick(channel.users).userId;

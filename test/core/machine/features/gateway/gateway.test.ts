@@ -88,18 +88,6 @@ test('a malformed or oversized configuration is rejected before it reaches the l
   expect(parse(JSON.stringify({ a: 'x'.repeat(256 * 1024) }))).toMatchObject({ kind: 'malformed' });
 });
 
-test('applying a configuration requires cluster version 6', () => {
-  const parsed = store.root.parseCommand('kvorum-gateway', {
-    kind: 'apply',
-    base: 0,
-    document: '{}',
-    author: '',
-    message: '',
-  });
-  const body = parsed.kind === 'parsed' ? parsed.value : undefined;
-  expect(store.root.versionNeeded({ machine: 'kvorum-gateway', body } as never)).toBe(6);
-});
-
 test('a custom state machine may be called gateway', () => {
   const own = defineMachine({ name: 'gateway', commands: {}, queries: {} });
   expect(createRoot([...builtInMachines(), own]).ownMachines).toEqual(['gateway']);

@@ -3,7 +3,7 @@ import { REQUEUE_MAX, WAKE_MS } from '../../../../../src/core/machine/features/q
 import { SCHEDULE_GROUP } from '../../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { QueueResult } from '../../../../../src/core/machine/features/queue/queue-types.ts';
 import { freesSpace } from '../../../../../src/core/machine/root/txn/txn-budget.ts';
-import { PROTOCOL_11, PROTOCOL_12, PROTOCOL_13 } from '../../../../support/protocols.ts';
+import { PROTOCOL_12, PROTOCOL_13 } from '../../../../support/protocols.ts';
 import { body, Jobs, QUEUE, receiptOf } from './jobs-driver.ts';
 
 const DAY_MS = 86_400_000;
@@ -228,12 +228,6 @@ test('several messages of one transaction get rising ids that are never reused',
   const jobs = new Jobs();
   const send = { kind: 'command', machine: QUEUE, body: { kind: 'send', queue: 'q', body } };
   const txn = { kind: 'txn', compare: [], success: [send, send, send], failure: [] };
-  const sinceOf = (value: object): unknown =>
-    jobs.store.root.versionNeeded({ machine: 'kvorum-txn', body: value, session: undefined });
-  expect([sinceOf(txn), sinceOf({ ...txn, success: [send], failure: [send] })]).toEqual([
-    PROTOCOL_13,
-    PROTOCOL_11,
-  ]);
   const { results } = jobs.store.run<{ results: { id: number }[] }>('kvorum-txn', txn);
   for (const message of jobs.receive({ max: 9 })) jobs.run('acknowledge', receiptOf(message));
   const ids = [...results.map(({ id }) => id), jobs.send()];

@@ -7,9 +7,7 @@ import {
   RESULT_TTL_MS,
 } from '../../../../../src/core/machine/features/queue/queue-limits.ts';
 import { runResultBytes } from '../../../../../src/core/machine/features/queue/workflow/run-results.ts';
-import { TXN } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
-import { SINCE } from '../../../../../src/lib/base/version.ts';
-import { downgradeFrame, requiredVersionOf } from '../../../../../src/wire/downgrade-frame.ts';
+import { SINCE } from '../../../../../src/core/machine/framework/since.ts';
 import type { Untyped } from '../../../../support/untyped.ts';
 import { body, Jobs, QUEUE, receiptOf } from './jobs-driver.ts';
 
@@ -87,19 +85,6 @@ test('free-ids frees the IDs that expire soon enough, but not those of open jobs
   jobs.send({ customId: 'open' });
   jobs.run('free-ids', { expiringWithinMs: CUSTOM_ID_TTL_MS - 1_000 });
   expect(['old', 'new', 'open'].filter((id) => find(jobs, id).id !== undefined)).toEqual(['new', 'open']);
-});
-
-test('an older cluster gets a generated ID as a custom one, also in a transaction', () => {
-  const send = { kind: 'send', queue: 'q', body, customId: 'a', generatedId: 'with-result' };
-  const txn = {
-    kind: 'txn',
-    compare: [],
-    success: [{ kind: 'command', machine: QUEUE, body: send }],
-    failure: [],
-  };
-  const frame: Untyped = { kind: 'command', id: 1, machine: TXN, body: txn };
-  expect(requiredVersionOf(frame)).toBe(SINCE.generatedIds);
-  expect(requiredVersionOf(downgradeFrame(frame, SINCE.generatedIds - 1))).toBe(SINCE.workflowRuns);
 });
 
 test("from protocol 18, the ID of a result counts in the shared budget, but not in its queue's", () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SINCE } from '../../../../../src/lib/base/version.ts';
+import { SINCE } from '../../../../../src/core/machine/framework/since.ts';
 import { PROTOCOL_13 } from '../../../../support/protocols.ts';
 import { body, Jobs, receiptOf } from './jobs-driver.ts';
 

@@ -123,7 +123,6 @@ test('any sequence of commands agrees with the model, and a drained queue leaves
       const now = () => ({
         timeMs: jobs.store.timeMs,
         wallMs: jobs.store.timeMs + jobs.store.aheadMs,
-        isProtocol13: true,
       });
       const run = (fields: { readonly kind: string }): void => {
         const result = jobs.run(fields.kind, fields);

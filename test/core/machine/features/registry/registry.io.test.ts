@@ -8,8 +8,9 @@ import type {
 } from '../../../../../src/core/machine/features/registry/registry-types.ts';
 import { registry } from '../../../../../src/core/machine/features/registry/registry.ts';
 import { expireRecordsMax } from '../../../../../src/core/machine/framework/limits.ts';
-import { FIRST_VERSION, PROTOCOL_VERSION, PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
+import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { eventsFrom } from '../../../../support/events-from.ts';
+import { PROTOCOL_6 } from '../../../../support/protocols.ts';
 import { all, Store } from '../../store.ts';
 
 function request(service: string, id: string, more: Partial<RegisterRequest> = {}): RegisterRequest {

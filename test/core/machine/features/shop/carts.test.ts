@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
-import { PROTOCOL_11 } from '../../../../support/protocols.ts';
+import { PROTOCOL_6, PROTOCOL_11 } from '../../../../support/protocols.ts';
 import { ShopStore } from './shop-store.ts';
 
 const MINUTE_MS = 60_000;

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { shop as machine } from '../../../../../src/core/machine/features/shop/shop.ts';
 import { PROTOCOL_11 } from '../../../../support/protocols.ts';
 import { ShopStore, passwordHash } from './shop-store.ts';
 
@@ -41,18 +40,4 @@ test.each([
   expect(() => new ShopStore(PROTOCOL_11).do({ ...register, name: 'a', email })).toThrow(
     'an address such as',
   );
-});
-
-/** Returns the cluster version that an address requires. */
-function versionFor(email: string): number | undefined {
-  const parsed = machine.parseCommand({ ...register, name: 'a', email });
-  return parsed.kind === 'parsed' ? machine.since?.(parsed.value) : undefined;
-}
-
-test('an address with non-ASCII letters before the `@` requires cluster version 11', () => {
-  expect(['a@example.org', 'a@münchen.example', 'ä@example.org'].map(versionFor)).toEqual([
-    1,
-    1,
-    PROTOCOL_11,
-  ]);
 });

@@ -6,8 +6,7 @@ import type {
   OrderPosition,
   Product,
 } from '../../../../../src/core/machine/features/shop/shop-types.ts';
-import { PROTOCOL_2, PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
-import { PROTOCOL_11 } from '../../../../support/protocols.ts';
+import { PROTOCOL_2, PROTOCOL_6, PROTOCOL_11 } from '../../../../support/protocols.ts';
 import { ShopStore } from './shop-store.ts';
 
 /** More items than one round of maintenance adds to the indexes. */

@@ -8,14 +8,12 @@ import {
   lostMinor,
   unsettledAmounts,
 } from '../../../../../src/core/machine/features/shop/money.ts';
-import { SHOP_REQUESTS } from '../../../../../src/core/machine/features/shop/shop-requests.ts';
 import type {
   Order,
   PaymentState,
   ShopCommandRequest,
 } from '../../../../../src/core/machine/features/shop/shop-types.ts';
-import { versionNeeded } from '../../../../../src/core/machine/framework/requests.ts';
-import { PROTOCOL_VERSION, SINCE } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { cases } from '../../../../support/cases.ts';
 import { PROTOCOL_20 } from '../../../../support/protocols.ts';
 import { ShopStore } from './shop-store.ts';
@@ -187,19 +185,6 @@ test('a void or an authorisation cannot name another authorisation, which would 
     ).toMatchObject({
       message: expect.stringContaining('send its ID as the reference'),
     });
-});
-
-const needed = (command: object): number => {
-  const parsed = new ShopStore().root.parseCommand('shop', { ...command, orderId: 1 });
-  if (parsed.kind !== 'parsed') throw new Error(parsed.message);
-  return versionNeeded(SHOP_REQUESTS, parsed.value as object);
-};
-
-test('only the new fields and states need the new cluster version', () => {
-  for (const command of [payment('a', 'failed'), payment('a', 'captured', 1, 'p'), refund('r', 'failed')])
-    expect(needed(command)).toBe(SINCE.revisedOutcomes);
-  for (const command of [a, { ...refund('r', 'done'), failed: false }])
-    expect(needed(command)).toBeLessThanOrEqual(PROTOCOL_20);
 });
 
 const earlierCommand = fc.oneof(

@@ -4,8 +4,7 @@ import type {
   OrderFilter,
   OrderPosition,
 } from '../../../../../src/core/machine/features/shop/shop-types.ts';
-import { PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
-import { PROTOCOL_11 } from '../../../../support/protocols.ts';
+import { PROTOCOL_6, PROTOCOL_11 } from '../../../../support/protocols.ts';
 import { ShopStore } from './shop-store.ts';
 
 /** A shop with orders in every state. Some of them started as carts. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PROTOCOL_2, PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_2, PROTOCOL_6 } from '../../../../support/protocols.ts';
 import { all } from '../../store.ts';
 import { ShopStore } from './shop-store.ts';
 

@@ -9,8 +9,8 @@ import type {
 import { shop } from '../../../../../src/core/machine/features/shop/shop.ts';
 import { present } from '../../../../../src/lib/base/assert.ts';
 import type { PasswordHash } from '../../../../../src/lib/base/password-hash.ts';
-import { PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
 import { eventsFrom } from '../../../../support/events-from.ts';
+import { PROTOCOL_6 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 type QueryResultOf<Kind> = Extract<ShopQueryResult, { kind: Kind }>;

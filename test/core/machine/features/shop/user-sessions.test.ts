@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SINCE } from '../../../../../src/lib/base/version.ts';
+import { SINCE } from '../../../../../src/core/machine/framework/since.ts';
 import { all } from '../../store.ts';
 import { passwordHash, ShopStore } from './shop-store.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { command, defineMachine } from '../../../../../src/core/machine/framework/define-machine.ts';
-import { SINCE } from '../../../../../src/lib/base/version.ts';
+import { SINCE } from '../../../../../src/core/machine/framework/since.ts';
 import { msgpackCodec } from '../../../../../src/lib/codec/msgpack-codec.ts';
 import { Store } from '../../store.ts';
 

@@ -6,7 +6,6 @@ import { TXN } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
 import type { KvPut } from '../../../../../src/core/machine/store/keys/kv-types.ts';
 import { hashOf } from '../../../../../src/lib/base/hash.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
-import { PROTOCOL_13 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const put = (key: string, bytes = 1): KvPut => ({ kind: 'put', key, value: new Uint8Array(bytes) });
@@ -55,12 +54,12 @@ test.each([
   expect(store.root.parseCommand(TXN, { kind: 'txn', ...parts })).toMatchObject({ code: 'BAD_REQUEST' });
 });
 
-test('a batch is no query, may grow the state, and needs cluster version 13 and permission for its keys', () => {
+test('a batch is no query, may grow the state, and needs permission for its keys', () => {
   const body = { kind: 'txn', compare: [], success: [], failure: [], puts: BATCH };
   const command = { machine: TXN, body, session: undefined };
   expect(store.root.parseCommand(TXN, body)).toEqual({ kind: 'parsed', value: body });
   expect(store.root.parseQuery(TXN, body).kind).toBe('malformed');
-  expect([store.root.mayGrow(command), store.root.versionNeeded(command)]).toEqual([true, PROTOCOL_13]);
+  expect(store.root.mayGrow(command)).toBe(true);
   const missing = missingPermission(store.tree, 'nobody', { kind: 'command', machine: TXN, body });
   expect(missing).toMatchObject({ machine: 'kv', may: 'write', from: 'a/0' });
 });

@@ -3,25 +3,18 @@ import { expect, test } from 'vitest';
 import { parsePermissionText } from '../../../../../src/client/auth/permission-text.ts';
 import { QUEUE_REQUESTS, QUEUES } from '../../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { CommandOutcome } from '../../../../../src/core/machine/framework/command.ts';
-import {
-  type Permission,
-  type Requests,
-  versionNeeded,
-} from '../../../../../src/core/machine/framework/requests.ts';
+import { type Permission } from '../../../../../src/core/machine/framework/requests.ts';
 import {
   authMode,
   missingPermission,
   describeDenial,
 } from '../../../../../src/core/machine/root/auth/authorize.ts';
 import { getSecret } from '../../../../../src/core/machine/store/auth/auth-records.ts';
-import { AUTH_REQUESTS } from '../../../../../src/core/machine/store/auth/auth-requests.ts';
 import type { AuthResult } from '../../../../../src/core/machine/store/auth/auth-types.ts';
 import { Spans } from '../../../../../src/core/machine/store/auth/permission-set.ts';
-import { QUOTA_REQUESTS } from '../../../../../src/core/machine/store/quota/quota-requests.ts';
 import { PUBLIC_KEYS_STORE_KEY, TRUST_STORE_KEYS } from '../../../../../src/lib/base/gateway-store-keys.ts';
-import { SINCE } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
-import { PROTOCOL_11, PROTOCOL_12 } from '../../../../support/protocols.ts';
+import { PROTOCOL_11 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const password = {
@@ -227,15 +220,6 @@ test('a name may not contain invisible characters', () => {
     expect(root.parseCommand('kvorum-auth', { kind: 'delete-user', name }).kind).toBe('malformed');
 });
 
-test.each([
-  [AUTH_REQUESTS, { kind: 'put-user', name: 'ann', roles: ['küche'] }, PROTOCOL_12],
-  [AUTH_REQUESTS, { kind: 'grant', user: 'jörg', role: 'shop' }, PROTOCOL_12],
-  [AUTH_REQUESTS, { kind: 'grant', user: 'joerg', role: 'shop' }, PROTOCOL_11],
-  [QUOTA_REQUESTS, { kind: 'free-requests', name: 'jörg' }, PROTOCOL_12],
-])('non-ASCII names require a version that every node supports: %o', (requests, body, version) => {
-  expect(versionNeeded(requests as Requests, body)).toBe(version);
-});
-
 test('enabling authorization replaces any earlier signing secret', () => {
   const store = opened();
   const setMode = (mode: string, byte: number): unknown => {
@@ -253,9 +237,6 @@ test.each([
 ])('reading %s allows every query of those queues; consuming: %s', (text, mayConsume) => {
   const store = opened();
   const role = { kind: 'put-role', name: 'writer', rights: [parsePermissionText('read', text)] };
-  expect(versionNeeded(AUTH_REQUESTS as Requests, role)).toBe(
-    mayConsume ? SINCE.auth : SINCE.queueInspection,
-  );
   store.run('kvorum-auth', role);
   const allowed = (kind: 'query' | 'command', kinds: object, queue: string) =>
     Object.keys(kinds).filter(

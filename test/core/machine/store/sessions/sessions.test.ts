@@ -10,10 +10,10 @@ import type { SessionsQueryResult } from '../../../../../src/core/machine/store/
 import { RecordTree } from '../../../../../src/core/records/record-tree.ts';
 import { copyOf } from '../../../../../src/lib/base/byte-range.ts';
 import { SeededRandom } from '../../../../../src/lib/base/seeded-random.ts';
-import { PROTOCOL_6 } from '../../../../../src/lib/base/version.ts';
 import { msgpackCodec } from '../../../../../src/lib/codec/msgpack-codec.ts';
 import { WIRE_INTEGER_MAX } from '../../../../../src/wire/field-reader.ts';
 import { PACKING } from '../../../../node/storage/contract/stored-records.ts';
+import { PROTOCOL_6 } from '../../../../support/protocols.ts';
 import { all, reload, Store } from '../../store.ts';
 
 /** A state machine that records each command that is actually applied. */

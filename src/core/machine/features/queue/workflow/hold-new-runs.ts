@@ -7,10 +7,10 @@
  * each queue, which the record `T` holds.
  */
 
-import { SINCE } from '../../../../../lib/base/version.ts';
 import type { RecordTree } from '../../../../records/record-tree.ts';
 import type { ReadRecords, Records } from '../../../../records/records.ts';
 import type { At } from '../../../framework/machine.ts';
+import { SINCE } from '../../../framework/since.ts';
 import { heldRuns, getGroupHead, messagesOfGroup } from '../find-messages.ts';
 import { getQueueMetadata, type QueueMetadata } from '../queue-metadata.ts';
 import { changeMessage, type MessageRecord, HELD_MS } from '../queue-records.ts';

@@ -1,22 +1,23 @@
 /**
- * Durable steps. A job's history is one record beside its message, and is deleted with it. Only the consumer that has the
+ * Steps in jobs. Stored logs contain these commands, and workers of protocol version 21 still send them, to finish their
+ * jobs. Workflows (`../workflow`) have replaced them, so build nothing new on this file.
+ *
+ * A job's history is one record beside its message, and is deleted with it. Only the consumer that has the
  * message can record a step, and only once, so a transaction that contains the command takes effect exactly once.
  * A job that waits for a signal is an ordinary delayed message.
  */
-import { SINCE } from '../../../../lib/base/version.ts';
-import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
-import type { Records } from '../../../records/records.ts';
-import type { Applied, At } from '../../framework/machine.ts';
-import { beginCompensation, isCancelPending } from './cancel-run.ts';
-import { resolveId } from './custom-ids.ts';
-import { makeReady, unblockKey } from './message-states.ts';
-import { STEP_BYTES_MAX, STEPS_MAX } from './queue-limits.ts';
-import { changeMessage, getMessage, getSteps, type MessageRecord, putSteps } from './queue-records.ts';
-import { isSignal, isStep } from './queue-requests.ts';
-import type { QueueResult } from './queue-types.ts';
-import type { RecordStep, SendSignal, StepCommand, StoredStep, WaitForSignal } from './step-types.ts';
-import { signalRun } from './workflow/run-commands.ts';
-import { isWorkflowRun } from './workflow/stored-workflow.ts';
+import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
+import type { Records } from '../../../../records/records.ts';
+import type { Applied, At } from '../../../framework/machine.ts';
+import { SINCE } from '../../../framework/since.ts';
+import { beginCompensation, isCancelPending } from '../cancel-run.ts';
+import { makeReady, unblockKey } from '../message-states.ts';
+import { STEP_BYTES_MAX, STEPS_MAX, STEPS_VERSION } from '../queue-limits.ts';
+import { changeMessage, getSteps, type MessageRecord, putSteps } from '../queue-records.ts';
+import { isSignal, isStep } from '../queue-requests.ts';
+import type { QueueResult } from '../queue-types.ts';
+import type { RecordStep, SendSignal, StepCommand, StoredStep, WaitForSignal } from '../step-types.ts';
+import { isWorkflowRun } from '../workflow/stored-workflow.ts';
 
 /** What a command responds, and what it changes. */
 interface Decision {
@@ -31,21 +32,20 @@ interface Decision {
   readonly wakeWallMs?: number | undefined;
 }
 
-/** States that workers before protocol version 14 do not know. */
+/** States that only a worker with `STEPS_VERSION` knows. */
 const LATER_STATES: ReadonlySet<string> = new Set(['failed', 'retrying', 'input']);
 const KNOWN: Decision = { result: { kind: 'refused', reason: 'step-known' } };
 const DONE = { kind: 'done' } as const;
 const IGNORED: Decision = { result: { kind: 'signalled', isAccepted: false } };
 
-/** Whether a command adds to the steps of a job. That is existing work, which may use the store's reserve. */
-export function isOfWorkflow(kind: string): boolean {
-  return kind === 'step' || kind === 'wait' || kind === 'signal' || kind === 'turn';
-}
-
-export function applyStepCommand(records: Records, command: StepCommand, at: At): Applied<QueueResult> {
-  const message = getMessage(records, command.queue, resolveId(records, command) ?? 0);
+/** @param message - the command's target, which is no workflow run if the command is a signal */
+export function applyStepCommand(
+  records: Records,
+  command: StepCommand,
+  message: MessageRecord | undefined,
+  at: At,
+): Applied<QueueResult> {
   const isRun = message !== undefined && isWorkflowRun(message);
-  if (isRun && command.kind === 'signal') return signalRun(records, message, command, at);
   if (
     command.kind !== 'signal' &&
     (isRun || message?.state !== 'received' || message.receipt !== command.receipt)
@@ -71,7 +71,7 @@ export function applyStepCommand(records: Records, command: StepCommand, at: At)
   const { lost, reason, failure, ...started } = message.notes ?? {};
   const isLater = LATER_STATES.has(step.state);
   const isProgress = command.kind !== 'signal' && step !== existing && !isLater;
-  const version = isLater ? { stepsVersion: SINCE.workflowRuns } : undefined;
+  const version = isLater ? { stepsVersion: STEPS_VERSION } : undefined;
   const notes = {
     ...(isProgress ? started : message.notes),
     hasSteps: true,

@@ -1,11 +1,11 @@
-import { utf8Bytes } from '../../lib/base/utf8-bytes.ts';
+import { utf8Bytes } from '../../../lib/base/utf8-bytes.ts';
 
 const BYTE_ORDER_MARK = 0xfeff;
 /** Texts of up to this many bytes have always kept their byte order mark. */
 const KEPT_BYTES_MAX = 64;
 
 /**
- * Returns a decoded value as releases before 0.15 decoded it: each long text, also a field's name, loses one leading byte
+ * Returns a decoded value as it is read before cluster version 15: each long text, also a field's name, loses one leading byte
  * order mark. Entries from before `SINCE.exactTexts` must see commands and records that way, or replicas would diverge.
  * Returns the value itself if nothing changes.
  */

@@ -1,5 +1,5 @@
 /**
- * Frozen: how reports of money are applied before cluster version 21. Logs of those versions must replay byte for byte,
+ * How reports of money are applied before cluster version 21. Logs of those versions must replay byte for byte,
  * so do not change this file, and build nothing new on it. The current rules are in `../payments.ts` and `../refunds.ts`.
  *
  * These rules treat every outcome as final, and fix a refund's `waivedMinor` when the refund arrives.
