@@ -1,13 +1,13 @@
-/** Continuous backup beside rolling upgrades, with the backup process of the earlier release. */
+/** Continuous backup across upgrades, with the backup process of each release. */
 
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
-import { connect } from '../../../src/client/client.ts';
+import { type Client, connect } from '../../../src/client/client.ts';
+import { type BackupList, BACKUPS } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { getKv } from '../../../src/core/machine/store/keys/kv-records.ts';
-import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
-import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
+import type * as kvorumLibrary from '../../../src/index.ts';
 import { replayToPoint } from '../../../src/operations/backup/log/replay-to-point.ts';
 import { readingOf } from '../../operations/backup/scheduler-fixture.ts';
 import { PROTOCOL_13, PROTOCOL_14 } from '../../support/protocols.ts';
@@ -15,8 +15,9 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { kvorum, launch } from '../processes/command.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
+import { upgradeAllAtOnce } from './upgrade-steps.ts';
 
-test('moments before, during and after the switch from 96b59f8d restore, and backups of 159d9b45 stay its own', async () => {
+test('moments before and after the upgrade from 96b59f8d restore, and backups of 159d9b45 stay its own', async () => {
   const [older, previous] = [await builtCommit('159d9b45'), await builtCommit('96b59f8d')];
   await using cluster = await ProcessCluster.create(3);
   const [{ local, endpoints }, directory] = [cluster, temporaryDirectory()];
@@ -28,8 +29,13 @@ test('moments before, during and after the switch from 96b59f8d restore, and bac
   local.program = older.program;
   await local.start();
   await reach(PROTOCOL_13);
-  await using client = connect(endpoints, { timeoutMs: 60_000 });
-  const ranges = async () => (await new BackupsClient(client).list()).logRanges ?? [];
+  const released = (await import(previous.library)) as typeof kvorumLibrary;
+  await using oldClient = released.connect(endpoints, { timeoutMs: 60_000 });
+  let client: Client = oldClient;
+  const ranges = async () => {
+    const { result } = await client.machine(BACKUPS).query({ kind: 'list' });
+    return (result as BackupList).logRanges ?? [];
+  };
   const moments: { readonly revision: number; readonly value: string }[] = [];
   const write = async (value: string): Promise<void> => {
     const { revision } = await client.kv.put('k', value);
@@ -54,14 +60,11 @@ test('moments before, during and after the switch from 96b59f8d restore, and bac
 
   stop = await ship(previous.program, 2);
   await write('before');
-  local.program = undefined;
-  for (const id of local.ids) {
-    await local.restart(id);
-    await write(`after node ${id}`);
-  }
-  await reach(PROTOCOL_VERSION);
-  await write('after the switch');
   await stop();
+  await oldClient.close();
+  await upgradeAllAtOnce(cluster);
+  await using newClient = connect(endpoints, { timeoutMs: 60_000 });
+  client = newClient;
   stop = await ship(undefined, 2);
   await write('with the new process');
   await until('the check', async () => (await ranges())[1]?.check?.to);

@@ -1,14 +1,13 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { connect } from '../../../src/client/client.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import { SINCE } from '../../../src/lib/base/version.ts';
-import { PROTOCOL_14 } from '../../support/protocols.ts';
 import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
+import { startRelease, upgradeAllAtOnce } from './upgrade-steps.ts';
 
-const files = defineCollection('files', { schema: z.object({ name: z.string() }), key: 'name' });
+const FILES = { schema: z.object({ name: z.string() }), key: 'name' } as const;
+const files = defineCollection('files', FILES);
 const marked = (letter: string): string => `\ufeff${letter.repeat(64)}`;
 
 test('a follower to which 0.14 cannot send a snapshot catches up after the upgrade', async () => {
@@ -19,37 +18,28 @@ test('a follower to which 0.14 cannot send a snapshot catches up after the upgra
     'logEntriesKept=5',
   ]);
   const { local, endpoints } = cluster;
-  local.program = (await builtCommit('96b59f8d')).program;
-  await local.start();
+  const released = await startRelease(cluster, '96b59f8d');
   const leader = await cluster.leader();
-  await cluster.statusWhere(leader, 'runs', ({ clusterVersion }) => clusterVersion === PROTOCOL_14);
-  await using client = connect(endpoints, { timeoutMs: 60_000 });
+  await using oldClient = released.connect(endpoints, { timeoutMs: 60_000 });
   const [lagging, other] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
-  const { lastIndex } = await client.status(endpoints[leader - 1]!);
+  const { lastIndex } = await oldClient.status(endpoints[leader - 1]!);
   await local.kill(lagging);
-  await client.collection(files).insert({ name: marked('a') });
-  await client.shop.users.register({
+  await oldClient.collection(released.defineCollection('files', FILES)).insert({ name: marked('a') });
+  await oldClient.shop.users.register({
     name: 'ann',
     email: 'ann@example.com',
     password: 'correct horse',
     displayName: `\ufeff${marked('b')}`,
   });
   await until('compaction', async () => {
-    await client.kv.put('other', 'x');
-    const statuses = await Promise.all([leader, other].map((id) => client.status(endpoints[id - 1]!)));
+    await oldClient.kv.put('other', 'x');
+    const statuses = await Promise.all([leader, other].map((id) => oldClient.status(endpoints[id - 1]!)));
     return statuses.every(({ firstIndex }) => firstIndex > lastIndex + 10);
   });
 
-  local.program = undefined;
-  for (const id of [lagging, other, leader]) {
-    await local.restart(id);
-    await cluster.statusWhere(id, 'runs this release', ({ protocol }) => protocol >= SINCE.exactTexts);
-  }
-  await cluster.statusWhere(
-    lagging,
-    'has caught up',
-    ({ clusterVersion }) => clusterVersion >= SINCE.exactTexts,
-  );
+  await oldClient.close();
+  await upgradeAllAtOnce(cluster);
+  await using client = connect(endpoints, { timeoutMs: 60_000 });
   await client.collection(files).insert({ name: marked('c') });
   const { revision } = await client.kv.put('other', 'last');
   const statuses = await Promise.all(

@@ -1,4 +1,4 @@
-/** The gateway configurations of releases 0.12.0 to 0.14.0 in this release, and the gateway of 0.12.0 with a newer configuration. */
+/** The gateway configurations of every release from 0.12.0 on, in this release. */
 
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -9,13 +9,9 @@ import { loadSite } from '../../../cli/commands/clusters/up/load-site.ts';
 import { describeRoute } from '../../../src/apps/gateway/plan/describe-route.ts';
 import { explainAddress } from '../../../src/apps/gateway/plan/explain-address.ts';
 import { loadFile } from '../../../src/apps/gateway/settings/reading/load-file.ts';
-import { GATEWAY_NAME } from '../../../src/service/gateway-name.ts';
-import { startInstance } from '../../apps/gateway/proxy/gateway-fixture.ts';
 import { createSettingsFixture } from '../../cli/commands/apps/gateway/settings-fixture.ts';
 import { startNode } from '../../cli/run-cli.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { until } from '../../support/until.ts';
-import { GatewayProcess } from '../processes/gateway/gateway-process.ts';
 
 /** Each release, with the pathspec of the gateway's pages in its manual, and the timeout flags of the site that it generates. */
 const RELEASED = [
@@ -29,6 +25,7 @@ const RELEASED = [
   { commit: '7c8b181f', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '07bda401', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '02b9d67a', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
+  { commit: '5a7382eb5', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
 ];
 
 function examplesIn(commit: string, pages: string): readonly string[] {
@@ -84,23 +81,3 @@ test.each(RELEASED)(
     expect(flags.filter((flag) => flag.includes('--response-timeout'))).toEqual(timeoutFlags);
   },
 );
-
-test('the gateway of 3517d66e never serves a route with forwardAuth', async () => {
-  const released = (await builtCommit('3517d66e')).program;
-  const { client, gateway, write } = await createSettingsFixture();
-  const urls = [await startInstance((_, response) => response.end('secret'))];
-  await using earlier = await GatewayProcess.start(client.endpoints, released);
-  const metadata = async (): Promise<Readonly<Record<string, string>> | undefined> =>
-    (await client.registry.lookup(GATEWAY_NAME))[0]?.meta;
-  await until('its registration', metadata);
-  const settings = { routes: [{ path: '/a', to: 'a', forwardAuth: { to: 'a' } }], services: { a: { urls } } };
-  expect((await gateway('apply', await write(JSON.stringify(settings)))).stderr).toContain(
-    'VERSION_UNSUPPORTED',
-  );
-  await expect(client.gateway.apply(settings, { base: 0 })).rejects.toThrow('would not enforce');
-  // Clients of earlier releases do not make that check.
-  const document = JSON.stringify(settings);
-  await client.machine(GATEWAY_NAME).command({ kind: 'apply', document, base: 0, author: '', message: '' });
-  expect(await until('its rejection', async () => (await metadata())?.['problem'])).toContain('forwardAuth');
-  expect((await fetch(`${earlier.url}/a`)).status).toBe(404);
-});

@@ -1,4 +1,4 @@
-/** Lease reads in clusters that mix this build with release 0.16, whose nodes always ask for promises and give them. */
+/** Lease reads in clusters that mix this build with the last release. */
 
 import { expect, test } from 'vitest';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
@@ -7,6 +7,7 @@ import { linksOf, proxiedCluster } from '../../node/proxied-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { RawClient } from '../processes/raw-client.ts';
+import { RELEASES } from './releases.ts';
 
 const LEASE_READ = {
   kind: 'query',
@@ -18,7 +19,7 @@ const LEASE_READ = {
 test.each(['old new new', 'old old new', 'new old old', 'new new old', 'new new new'])(
   'of the nodes %s, the first serves no stale lease read under resets and partitions',
   async (releases) => {
-    const previous = (await import((await builtCommit('62c0d778')).library)) as typeof current;
+    const previous = (await import((await builtCommit(RELEASES.at(-1)!.commit)).library)) as typeof current;
     const { cluster, network, listen } = await proxiedCluster(3);
     const { members, nodes } = cluster;
     for (const [at, release] of releases.split(' ').entries()) {

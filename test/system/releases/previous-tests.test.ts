@@ -8,8 +8,9 @@ import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import type { JsonTestResults } from 'vitest/node';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { readPage, ROOT } from '../manual/pages.ts';
+import { ROOT } from '../manual/pages.ts';
 import { runIn } from '../package/installed.ts';
+import { currentChanges } from './current-changes.ts';
 import { RELEASES } from './releases.ts';
 
 /** A test of that release that fails on purpose. Empty this list with each release. */
@@ -17,7 +18,7 @@ interface Change {
   readonly test: string;
   /** Part of the failure's message or stack, so that the entry excuses no other failure. */
   readonly failure: string;
-  /** Words of its entry on the upgrade page. Without them, only the wording of a message has changed. */
+  /** Words of its entry in the changelog. Without them, only the wording of a message has changed. */
   readonly entry?: string;
 }
 
@@ -35,9 +36,8 @@ const FILES = [
 ];
 const PROJECTS = ['smoke', 'fast', 'package'].flatMap((name) => ['--project', name]);
 
-test('the upgrade page has the entries that excuse a failure', () => {
-  const { version }: { readonly version: string } = JSON.parse(readPage('package.json'));
-  const page = readPage(`src/docs/upgrading/${version.split('.', 2).join('.')}.md`).replaceAll(/\s+/g, ' ');
+test('the changelog has the entries that excuse a failure', () => {
+  const page = currentChanges();
   expect(CHANGES.filter(({ entry = '' }) => !page.includes(entry))).toEqual([]);
 });
 

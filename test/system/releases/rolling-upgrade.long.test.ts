@@ -33,4 +33,10 @@ test('no call fails in a rolling upgrade from the last release, whichever releas
   }
   expect(bursts.failures).toEqual([]);
   expect((await program.stop()).failures).toEqual([]);
+
+  // After the switch, the last release no longer starts, and leaves the directory usable.
+  cluster.local.program = last.program;
+  await cluster.local.restart(3);
+  await cluster.logged(3, new RegExp(`VERSION_UNSUPPORTED.*this release supports only up to ${protocol}`));
+  await change(cluster, 3, undefined);
 });

@@ -77,18 +77,18 @@ async function fill(client: kvorum.Client, library: Library): Promise<void> {
   for (const quantity of [1, 2]) await shop.orders.place({ userId, lines: [{ productId, quantity }] });
   await shop.orders.openCart(userId, [{ productId, quantity: 3 }]);
   for (const number of [1, 2, 3]) await client.collection(tickets).insert(ticket(number));
-  await startWorkflow(client, library);
+  await startJobWithSteps(client, library);
 }
 
-/** Leaves a workflow that has completed one step and waits for a signal. */
-async function startWorkflow(client: kvorum.Client, { defineJob }: Library): Promise<void> {
-  const job = client.job(defineJob('order'));
-  await using _ = job.work(async (__, run) => {
-    await run.step('charge', () => 'receipt 17');
-    await run.waitFor('paid', { timeoutMs: LONG_MS });
-  });
-  await job.send({});
-  await until('the wait', async () => (await client.queue('order').counts()).delayed === 1);
+/** Leaves a job with one completed step, which waits for a signal. Only commands can still make one. */
+async function startJobWithSteps(client: kvorum.Client, { defineJob }: Library): Promise<void> {
+  await client.job(defineJob('order')).send({});
+  const [message] = await client.queue('order').receive();
+  const delivery = { queue: 'order', id: message?.id, receipt: message?.receipt };
+  const queues = client.machine('kvorum-queue');
+  const value = Buffer.from('"receipt 17"');
+  await queues.command({ kind: 'step', ...delivery, name: 'charge', state: 'done', value });
+  await queues.command({ kind: 'wait', ...delivery, name: 'paid', timeoutMs: LONG_MS });
 }
 
 /** Changes some of the records again. */

@@ -156,7 +156,7 @@ test.each([
   }
 });
 
-/** Checks the batch, the collection and the waiting workflow, which release 0.13 introduced. */
+/** Checks the batch, the collection and the waiting job with steps, which the data has from protocol 13 on. */
 async function expectRecordsOfProtocol13(client: Client): Promise<void> {
   for (const key of ['key/10', 'key/11', 'key/12'])
     expect((await client.kv.get(key))?.text()).toBe('batched');
@@ -167,16 +167,18 @@ async function expectRecordsOfProtocol13(client: Client): Promise<void> {
   await expect(collection.insert(ticket(1, { id: 'new' }))).rejects.toMatchObject({ code: 'DUPLICATE' });
 
   const job = client.job(defineJob('order'));
-  let results: readonly unknown[] | undefined;
-  await using _ = job.work(async (__, workflow) => {
-    results = [
-      await workflow.step('charge', () => 'charged again'),
-      await workflow.waitFor('paid', { timeoutMs: 60_000 }),
-    ];
-  });
-  const { value: waiting } = await client.queue('order').list({ state: 'delayed' }).next();
-  expect(await job.signal(waiting!.id, 'paid', 995)).toBe(true);
-  expect(await until('the end of the workflow', () => results)).toEqual(['receipt 17', 995]);
+  const queue = client.queue('order');
+  let calls = 0;
+  await using _ = job.work(() => void calls++, { signals: false });
+  const { value: waiting } = await queue.list({ state: 'delayed' }).next();
+  const signal = { kind: 'signal', queue: 'order', id: waiting!.id, name: 'paid', value: Buffer.from('995') };
+  await client.machine('kvorum-queue').command(signal);
+  await until('the dead letter', async () => (await queue.counts()).failed === 1);
+  expect(calls).toBe(0);
+  expect((await queue.getRun(waiting!.id))?.steps).toMatchObject([
+    { name: 'charge', state: 'done', result: '"receipt 17"' },
+    { name: 'paid', state: 'signalled', result: '995' },
+  ]);
 }
 
 test.each([
@@ -190,7 +192,7 @@ test.each([
   '07bda401',
   '02b9d67a',
   '5a7382eb5',
-])('a node continues with the batches, collections and workflows that %s stored', async (commit) => {
+])('a node continues with the batches, collections and jobs with steps that %s stored', async (commit) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
   const limits = { logSegmentBytes: 1 << 20 };

@@ -1,10 +1,10 @@
-/** The exports, commands and exit statuses of every release still exist. Additions are fine. */
+/** The exports, commands and exit statuses of the last release still exist, or the changelog names them. */
 
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import {
   API,
   type Checker,
@@ -14,44 +14,46 @@ import {
 } from 'typescript/unstable/async';
 import { expect, test } from 'vitest';
 import type { BuiltCommit } from '../../../../bench/targets/built-commit.ts';
-import { translateCommand } from '../../../../cli/input/translate-line.ts';
 import { EXIT_STATUS } from '../../../../cli/output/exit-status.ts';
 import { createProgram } from '../../../../cli/program.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
 import type { ErrorCode } from '../../../../src/lib/base/errors.ts';
 import { exitCode } from '../../../../src/node/stop-reason.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { lostFeatures, recordOnRequest, releasedFeatures, rootOf, type Surface } from './recorded-surface.ts';
+import { currentChanges } from '../current-changes.ts';
+import { lostFeatures, recordOnRequest, rootOf, type Surface } from './recorded-surface.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../../..');
 
 type CreateProgram = (word: string) => Promise<Command>;
 type Statuses = Readonly<Record<string, number>>;
 
+/** What this release has removed on purpose. Empty these lists with each release. */
+const REMOVED_EXPORTS: readonly string[] = [];
+const REMOVED_COMMANDS: readonly string[] = [];
+
 test('every released export remains, with its members', async () => {
   await recordOnRequest('exports', async (build) => exportsOf(await compiled(build)));
-  expect(lostFeatures('exports', await exportsOf(ROOT))).toEqual([
-    // This option for our own tests still works, but is marked as internal: its type was never exported.
-    'kvorum type NodeParts: openStorages (since 29fe4d5)',
-  ]);
+  expect(lostFeatures('exports', await exportsOf(ROOT))).toEqual(REMOVED_EXPORTS);
 });
 
 test('every released command remains, with its aliases, arguments and flags', async () => {
   await recordOnRequest('commands', async (build) => commandsOf(await programOf(await compiled(build))));
-  const commands = await commandsOf(createProgram);
-  // The CLI translates the former name of a command that has moved.
-  const current = releasedFeatures('commands').map(({ owner }) => {
-    const name = ['kvorum', ...translateCommand(owner.split(' ').slice(1))].join(' ');
-    return [owner, commands[name] ?? []] as const;
-  });
-  expect(lostFeatures('commands', Object.fromEntries(current))).toEqual([]);
+  expect(lostFeatures('commands', await commandsOf(createProgram))).toEqual(REMOVED_COMMANDS);
+});
+
+test('the changelog names each removal', () => {
+  const names = [...REMOVED_EXPORTS, ...REMOVED_COMMANDS].map(
+    (each) => /[\w-]+(?==?$)/.exec(each)?.[0] ?? each,
+  );
+  const words = new Set(currentChanges().match(/[\w-]+/g));
+  expect(names.filter((name) => !words.has(name))).toEqual([]);
 });
 
 test('every released error code keeps its exit status', async () => {
   await recordOnRequest('exit-statuses', async (build) => {
     const root = await compiled(build);
-    const file = ['output', '.'].map((at) => join(root, 'dist/cli', at, 'exit-status.js')).find(existsSync);
-    const module = (await import(present(file, 'a release has exit statuses'))) as { EXIT_STATUS: Statuses };
+    const module = (await import(join(root, 'dist/cli/output/exit-status.js'))) as { EXIT_STATUS: Statuses };
     const node = (await import(join(root, 'dist/src/node/stop-reason.js'))) as { exitCode: typeof exitCode };
     return codesByStatus(module.EXIT_STATUS, node.exitCode);
   });
@@ -163,16 +165,8 @@ function inputsOf(command: Command): readonly string[] {
 }
 
 async function programOf(root: string): Promise<CreateProgram> {
-  const file = join(root, 'dist/cli/program.js');
-  if (existsSync(file)) return ((await import(file)) as { createProgram: CreateProgram }).createProgram;
-  // The first release does not export its program, but each file of a command exports a function that adds it.
-  const program = new Command().version('', '-V, --version');
-  const main = readFileSync(join(root, 'cli/kvorum.ts'), 'utf8');
-  for (const [, name = '', add = ''] of main.matchAll(/import\('\.\/(\w+)\.ts'\)\)\.(\w+)/g)) {
-    const module = (await import(join(root, `dist/cli/${name}.js`))) as Record<string, (to: Command) => void>;
-    present(module[add], `${name}.js exports ${add}`)(program);
-  }
-  return () => Promise.resolve(program);
+  return ((await import(join(root, 'dist/cli/program.js'))) as { createProgram: CreateProgram })
+    .createProgram;
 }
 
 /** Adds modules and declaration files to the build of a release, which has only what is needed to run it. Returns its directory. */

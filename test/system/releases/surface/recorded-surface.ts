@@ -1,6 +1,6 @@
 /**
- * What users' programs can rely on in each release, stored as `KIND.json`. A release lists only what it added. After
- * adding a release to `RELEASES`, run this folder's tests with `RECORD=1`.
+ * What users' programs can rely on in the last release, stored as `KIND.json`. After adding a release to `RELEASES`,
+ * run this folder's tests with `RECORD=1`.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -13,57 +13,46 @@ type Kind = 'exports' | 'commands' | 'exit-statuses' | 'json' | 'routes';
 /** Features by their owner, such as the flags of a command. A feature contains no space. */
 export type Surface = Readonly<Record<string, readonly string[]>>;
 
-/** Space-separated features, by release and owner. */
-type Recorded = Record<string, Record<string, string>>;
+interface Recorded {
+  readonly commit: string;
+  /** Space-separated features, by owner. */
+  readonly features: Readonly<Record<string, string>>;
+}
 
-/** Records the surface of each release that the file lacks, if `RECORD` is set. */
+const { commit: LAST_COMMIT } = RELEASES.at(-1)!;
+
+/** Records the surface of the last release, if `RECORD` is set. */
 export async function recordOnRequest(
   kind: Kind,
   read: (build: BuiltCommit) => Promise<Surface>,
 ): Promise<void> {
   if (process.env['RECORD'] === undefined) return;
-  const recorded = readRecorded(kind);
-  for (const { commit } of RELEASES) {
-    if (commit in recorded) continue;
-    const surface = await read(await builtCommit(commit));
-    const added = Object.entries(surface).flatMap(([owner, features]) => {
-      const known = new Set(Object.values(recorded).flatMap((earlier) => earlier[owner]?.split(' ') ?? []));
-      const own = [...new Set(features)].filter((feature) => !known.has(feature));
-      return own.length === 0 ? [] : [[owner, own.toSorted().join(' ')] as const];
-    });
-    recorded[commit] = Object.fromEntries(added.toSorted(([a], [b]) => (a < b ? -1 : 1)));
-  }
+  const owners = Object.entries(await read(await builtCommit(LAST_COMMIT)))
+    .map(([owner, features]) => [owner, [...new Set(features)].toSorted().join(' ')] as const)
+    .toSorted(([a], [b]) => (a < b ? -1 : 1));
+  const recorded: Recorded = { commit: LAST_COMMIT, features: Object.fromEntries(owners) };
   writeFileSync(fileOf(kind), `${JSON.stringify(recorded, undefined, 2)}\n`);
 }
 
-/** Returns every feature of this kind that a release has, with the first release that has it. */
-export function releasedFeatures(
-  kind: Kind,
-): readonly { readonly commit: string; readonly owner: string; readonly feature: string }[] {
-  const recorded = readRecorded(kind);
-  return RELEASES.flatMap(({ commit }) => {
-    const added = recorded[commit];
-    if (added === undefined) throw new Error(`${kind}.json lacks ${commit}: run this test with RECORD=1`);
-    return Object.entries(added).flatMap(([owner, features]) =>
-      features.split(' ').map((feature) => ({ commit, owner, feature })),
-    );
-  });
+/** Returns the surface of the last release. */
+export function releasedSurface(kind: Kind): Surface {
+  const { commit, features } = JSON.parse(readFileSync(fileOf(kind), 'utf8')) as Recorded;
+  if (commit !== LAST_COMMIT) throw new Error(`${kind}.json is outdated: run this test with RECORD=1`);
+  return Object.fromEntries(Object.entries(features).map(([owner, all]) => [owner, all.split(' ')]));
 }
 
-/** Describes each released feature that `current` lacks. */
+/** Lists what `current` lacks: `OWNER` if all of it is gone, and otherwise `OWNER: FEATURE`. */
 export function lostFeatures(kind: Kind, current: Surface): readonly string[] {
-  return releasedFeatures(kind)
-    .filter(({ owner, feature }) => current[owner]?.includes(feature) !== true)
-    .map(({ commit, owner, feature }) => `${owner}: ${feature} (since ${commit})`);
+  return Object.entries(releasedSurface(kind)).flatMap(([owner, features]) => {
+    const kept = current[owner];
+    if (kept === undefined) return owner;
+    return features.filter((feature) => !kept.includes(feature)).map((feature) => `${owner}: ${feature}`);
+  });
 }
 
 /** Returns the directory that holds the sources of a build. */
 export function rootOf({ program }: BuiltCommit): string {
   return program.slice(0, program.lastIndexOf('/dist/'));
-}
-
-function readRecorded(kind: Kind): Recorded {
-  return JSON.parse(readFileSync(fileOf(kind), 'utf8')) as Recorded;
 }
 
 function fileOf(kind: Kind): string {

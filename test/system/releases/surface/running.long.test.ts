@@ -1,6 +1,6 @@
-/** The JSON output and the HTTP routes of every release still exist. Additions are fine. */
+/** The JSON output and the HTTP routes of the last release still exist. Additions are fine. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { present } from '../../../../src/lib/base/assert.ts';
@@ -8,9 +8,9 @@ import { PROGRAM, type Running, startNode } from '../../../cli/run-cli.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
-import { lostFeatures, recordOnRequest, releasedFeatures, rootOf, type Surface } from './recorded-surface.ts';
+import { lostFeatures, recordOnRequest, releasedSurface, rootOf, type Surface } from './recorded-surface.ts';
 
-/** Commands that run with `--json`. Paragraphs run concurrently. A release is recorded without the commands that it lacks. */
+/** Commands that run with `--json`. Paragraphs run concurrently. */
 const COMMANDS = `
 put greeting hi
 put greeting ho --if-rev 0
@@ -58,22 +58,12 @@ quota list
 `;
 
 /** Folders with the HTTP servers of nodes, gateways and the shop. */
-const SERVER_SOURCES = [
-  'src/node',
-  'src/service',
-  'src/server',
-  'src/http',
-  'src/apps/gateway',
-  'src/apps/http',
-];
+const SERVER_SOURCES = ['src/node', 'src/service', 'src/http', 'src/apps/gateway'];
 
 type Start = (line: string) => Running;
 
-test('`--json` output keeps the exit status, paths and types of every release', async () => {
-  await recordOnRequest('json', async ({ program }) => {
-    const outputs = Object.entries(await outputsOf(program));
-    return Object.fromEntries(outputs.filter(([, [status]]) => status !== 'exit=2'));
-  });
+test('`--json` output keeps the exit status, paths and types of the last release', async () => {
+  await recordOnRequest('json', ({ program }) => outputsOf(program));
   const outputs = Object.entries(await outputsOf(PROGRAM));
   // A path that was null in a release may have any type.
   const current = outputs.map(([line, all]) => [
@@ -83,9 +73,9 @@ test('`--json` output keeps the exit status, paths and types of every release', 
   expect(lostFeatures('json', Object.fromEntries(current) as Surface)).toEqual([]);
 });
 
-test('nodes, the shop and gateways serve the routes of every release', async () => {
+test('nodes, the shop and gateways serve the routes of the last release', async () => {
   await recordOnRequest('routes', (build) => routesOf(build.program, possibleRoutes(rootOf(build))));
-  const released = releasedFeatures('routes').map(({ feature }) => feature);
+  const released = Object.values(releasedSurface('routes')).flat();
   expect(lostFeatures('routes', await routesOf(PROGRAM, [...new Set(released)]))).toEqual([]);
 });
 
@@ -121,8 +111,6 @@ async function routesOf(program: string, candidates: readonly string[]): Promise
   const { start, url } = await startCluster(program);
   const own = candidates.filter((route) => !route.includes('/v1/'));
   const node = await served(url, own);
-  // The first release has neither a gateway nor an HTTP API of the shop.
-  if ((await start('shop serve --port').ended).stderr.includes('unknown command')) return { node };
   const [shop = '', gateway = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   start(`shop serve --port ${new URL(shop).port}`);
   start(`gateway --port ${new URL(gateway).port}`);
@@ -155,13 +143,11 @@ async function served(url: string, routes: readonly string[]): Promise<readonly 
 
 /** Returns a GET and a POST route for each text in the servers' sources that looks like a path. */
 function possibleRoutes(root: string): readonly string[] {
-  const texts = SERVER_SOURCES.map((directory) => join(root, directory))
-    .filter((directory) => existsSync(directory))
-    .flatMap((directory) =>
-      readdirSync(directory, { recursive: true, encoding: 'utf8' })
-        .filter((file) => file.endsWith('.ts'))
-        .map((file) => readFileSync(join(directory, file), 'utf8')),
-    );
+  const texts = SERVER_SOURCES.map((directory) => join(root, directory)).flatMap((directory) =>
+    readdirSync(directory, { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.ts'))
+      .map((file) => readFileSync(join(directory, file), 'utf8')),
+  );
   const paths = new Set(texts.join('\n').match(/(?<=')\/[a-z_][\w./-]*(?=')/g));
   return [...paths].flatMap((path) => [`GET${path}`, `POST${path}`]);
 }

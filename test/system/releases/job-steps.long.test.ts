@@ -1,0 +1,63 @@
+/** Half-finished jobs with steps, which only workers of release 0.22 can run, across the upgrade. */
+
+import { once } from 'node:events';
+import { expect, test } from 'vitest';
+import { builtCommit } from '../../../bench/targets/built-commit.ts';
+import { connect } from '../../../src/client/client.ts';
+import { defineJob } from '../../../src/client/jobs/define-job.ts';
+import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { run, startNode } from '../../cli/run-cli.ts';
+import { until } from '../../support/until.ts';
+import { ProcessCluster } from '../processes/process-cluster.ts';
+import { change, reach, startRelease } from './upgrade-steps.ts';
+
+const LAST_WITH_STEPS = '5a7382eb5';
+
+const OLD_WORKER = `const { connect, defineJob } = await import(process.argv[1]);
+  connect().job(defineJob('order')).work(async (_, run) => {
+    await run.step('charge', (tx) => (tx.put('charged/' + run.id, ''), 'receipt 17'));
+    await run.waitFor('packed', { timeoutMs: 3_600_000 });
+    await run.step('ship', (tx) => tx.put('shipped/' + run.id, ''));
+  });`;
+
+test('a job with steps is named, dead-lettered without running, and finished once by an old worker', async () => {
+  await using cluster = await ProcessCluster.create(3);
+  const { local, endpoints } = cluster;
+  await startRelease(cluster, LAST_WITH_STEPS);
+  const { library } = await builtCommit(LAST_WITH_STEPS);
+  const startOldWorker = () =>
+    startNode(['--input-type=module', '--eval', OLD_WORKER, library], { endpoints });
+  await using client = connect(endpoints, { timeoutMs: 60_000 });
+  const job = client.job(defineJob('order'));
+  const queue = client.queue('order');
+  const { process: oldWorker } = startOldWorker();
+  const id = await job.send({});
+  await until('the wait', async () => (await queue.get(id))?.steps?.at(-1)?.state === 'waiting');
+  oldWorker.kill('SIGTERM');
+  await once(oldWorker, 'exit');
+  const { stdout } = await run(['upgrade', 'check', '--json'], { endpoints });
+  expect(stdout).toMatch(new RegExp(`order[^"]*\\b${id}\\b`));
+
+  for (const node of local.ids) await change(cluster, node, undefined);
+  await reach(cluster, PROTOCOL_VERSION);
+  const handled: number[] = [];
+  const worker = job.work((_, { id }) => void handled.push(id), { signals: false });
+  expect(await run(['queue', 'signal', 'order', `${id}`, 'packed'], { endpoints })).toMatchObject({
+    status: 0,
+  });
+  await until('the dead letter', async () => (await queue.get(id))?.state === 'failed');
+  const plain = await job.send({});
+  await until('the plain job', async () => (await queue.get(plain)) === undefined);
+  await worker.close();
+  expect(handled).toEqual([plain]);
+  expect((await queue.get(id))?.reason).toContain('0.22');
+  expect((await queue.getRun(id))?.steps).toMatchObject([
+    { name: 'charge', state: 'done', result: '"receipt 17"' },
+    { name: 'packed', state: 'signalled' },
+  ]);
+
+  expect(await run(['queue', 'retry', 'order', `${id}`], { endpoints })).toMatchObject({ status: 0 });
+  startOldWorker();
+  await until('the end of the job', async () => (await queue.get(id)) === undefined);
+  for (const key of [`charged/${id}`, `shipped/${id}`]) expect((await client.kv.get(key))?.version).toBe(1);
+});
