@@ -2,9 +2,9 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../src/client/jobs/define-job.ts';
-import type { JobRun } from '../../src/client/jobs/job-run.ts';
 import { serialize } from '../../src/client/jobs/job-shape.ts';
 import type { Stored } from '../../src/client/stored-values.ts';
+import type { WorkflowRun } from '../../src/client/workflows/workflow-run.ts';
 import { field } from '../../src/core/machine/framework/field.ts';
 import type { StoreError } from '../../src/lib/base/errors.ts';
 import { captureWarnings } from '../support/capture-output.ts';
@@ -53,10 +53,13 @@ test('the type of a stored value is that of what is read back', () => {
 });
 
 type PlainResult = { error: { name: string; message: string; stack?: string }; names: [string, ...string[]] };
-const genericStep = <Result>(run: JobRun, value: Result, undo: (result: Result) => void): Promise<Result> =>
-  run.step('a', () => value, { undo: (result) => undo(result) });
-const plainStep = (run: JobRun, value: PlainResult) => run.step('a', (_tx) => value);
-const changedStep = (run: JobRun) => run.step('a', async (_tx) => new URL('https://example.com'));
+const genericStep = <Result>(
+  run: WorkflowRun,
+  value: Result,
+  undo: (result: Result) => void,
+): Promise<Result> => run.step('a', () => value, { undo: (result) => undo(result) });
+const plainStep = (run: WorkflowRun, value: PlainResult) => run.step('a', (_step) => value);
+const changedStep = (run: WorkflowRun) => run.step('a', async (_step) => new URL('https://example.com'));
 
 test('a step changes the type of its result only if storing does', () => {
   expectTypeOf(genericStep<PlainResult>).returns.resolves.toEqualTypeOf<PlainResult>();

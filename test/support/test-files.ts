@@ -57,7 +57,6 @@ export const DAILY: readonly string[] = [
   'test/cli/connection/started-commands.io.test.ts',
   'test/client/collection/whole-calls.io.test.ts',
   'test/client/invalid/wrong-types.io.test.ts',
-  'test/client/jobs/workflow-replay.io.test.ts',
   'test/client/learned-addresses.io.test.ts',
   'test/client/programs/programs.io.test.ts',
   'test/client/workflows/fan-out.io.test.ts',

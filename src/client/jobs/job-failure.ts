@@ -91,14 +91,6 @@ function withShortMessage(stack: string): string {
     : `${stack.slice(0, STACK_MESSAGE_LENGTH_MAX)}…${stack.slice(framesAt)}`;
 }
 
-/** Whether an error is `origin`, or has it among its causes or aggregated errors. */
-export function isCausedBy(error: unknown, origin: unknown, depth: number = CAUSES_MAX): boolean {
-  if (Object.is(error, origin)) return true;
-  const { cause, errors } = Object(error) as { readonly cause?: unknown; readonly errors?: unknown };
-  const causes: readonly unknown[] = Array.isArray(errors) ? [cause, ...errors] : [cause];
-  return depth > 0 && causes.some((each) => each !== undefined && isCausedBy(each, origin, depth - 1));
-}
-
 /** Returns the cause of an error. For an `AggregateError`, such as that of a refused connection, it is the first error. */
 function causeOf(error: unknown): unknown {
   const { cause, errors } = Object(error) as { readonly cause?: unknown; readonly errors?: unknown };

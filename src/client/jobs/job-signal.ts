@@ -19,9 +19,9 @@ import { toNote } from '../queue/queue-message.ts';
 import { addressOf, type JobId } from '../queue/run-record.ts';
 import { serialize } from './job-shape.ts';
 
-/** Returns the command that sends a signal to a job. Its data is `true` by default, to tell it from a timeout. */
+/** Returns the command that sends a signal without a schema. Its data is `true` by default, to tell it from a timeout. */
 export function signalCommand(job: string, id: JobId, name: string, data: unknown = true): SendSignal {
-  requireArgument(name, 'a string', 'the name of a signal', "job.signal(id, 'paid')");
+  requireArgument(name, 'a string', 'the name of a signal', "workflow.signal(id, 'paid')");
   const value = toValue(serialize(`the signal ${JSON.stringify(name)}`, data));
   return { kind: 'signal', ...addressOf(toBinary(job), id), name, value };
 }
@@ -53,11 +53,9 @@ export function isAccepted(result: unknown): boolean {
   return reply.isAccepted;
 }
 
-export function stepsFullError(): StoreError {
+function stepsFullError(): StoreError {
   const message = `a job holds at most ${STEPS_MAX} steps and signals, with ${STEP_BYTES_MAX} bytes in total`;
-  return new StoreError('BAD_REQUEST', message, {
-    advice: 'Store large values under keys, and let a long workflow send a job that continues it.',
-  });
+  return new StoreError('BAD_REQUEST', message, { advice: 'Store large values under keys.' });
 }
 
 function runFullError(): StoreError {

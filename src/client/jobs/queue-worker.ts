@@ -1,9 +1,11 @@
 import { hostname } from 'node:os';
 import { RECEIVE_MAX } from '../../core/machine/features/queue/queue-limits.ts';
-import type { QueueReceive } from '../../core/machine/features/queue/queue-types.ts';
-import type { RunStart } from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import type {
+  RunStart,
+  WorkflowConsumer,
+} from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
-import { StoreError } from '../../lib/base/errors.ts';
+import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '../../lib/process/node-globals.ts';
 import { onAbort } from '../../lib/process/on-abort.ts';
 import { prepareSignals, stopOnSignals } from '../../lib/process/stop-signals.ts';
@@ -28,9 +30,9 @@ export interface Consumer {
     readonly newRun?: () => RunStart;
     readonly overlap?: boolean;
   };
-  /** What the consumer understands. */
-  readonly announced: Pick<QueueReceive, 'stepsVersion' | 'workflow'>;
-  /** Processes a message and reports its outcome. It occupies a slot at once, and never rejects. */
+  /** The workflow whose runs the consumer takes. */
+  readonly workflow?: WorkflowConsumer;
+  /** Processes a message and reports its outcome. It occupies a slot at once, unless it refuses the message, and never rejects. */
   readonly process: (message: QueueMessage) => Promise<void>;
   /** Runs until the worker takes no more messages. */
   readonly background?: (closing: AbortSignal) => Promise<void>;
@@ -59,6 +61,15 @@ export const CLOSED: StoreError = new StoreError(
   'this worker was closed, so another one will run the job',
 );
 
+/** Why a worker dead-letters a job whose stored record has steps or signals. */
+export const HAS_STEPS =
+  'it is a job with steps or signals, which this worker cannot continue: to finish it, start its worker with release 0.22, and retry it';
+
+/**
+ * The format of stored steps that a worker announces. The cluster holds jobs of this format back from a consumer that
+ * announces less, so they would stay delayed for ever instead of being dead-lettered.
+ */
+const STEPS_VERSION = 14;
 const CONCURRENCY = 10;
 /** Default shutdown grace period in ms. It is below 30 s, after which platforms such as Heroku kill the process. */
 const STOP_MS = 25_000;
@@ -157,6 +168,23 @@ export class QueueWorker implements AsyncDisposable {
     }
   }
 
+  /**
+   * Dead-letters a message that this worker must not run, retrying through an outage. Resolves to a sentence that says
+   * what has become of the message, and never rejects.
+   */
+  async deadLetter(message: QueueMessage, reason: string): Promise<string> {
+    const { signal } = this.#over;
+    const outcome = retryTransient(signal, () =>
+      message.giveBack({ isFinal: true, reason, timeoutMs: Infinity, signal }),
+    ).then(
+      (isOwn) => (isOwn ? 'It moved to the dead-letter queue' : 'This worker no longer has it'),
+      (error: unknown) =>
+        `It is delivered again after its visibility timeout, since it could not be dead-lettered: ${errorMessage(error)}`,
+    );
+    await this.renewDuring(message, outcome);
+    return outcome;
+  }
+
   async #work(signals: boolean, workers: Set<AsyncDisposable>): Promise<void> {
     workers.add(this);
     const releaseProcess = this.#channel.hold?.();
@@ -200,11 +228,13 @@ export class QueueWorker implements AsyncDisposable {
   async #receive(): Promise<void> {
     const { signal } = this.#closing;
     const { name, rate } = this.#job;
+    const { workflow } = this.#consumer;
     const request = {
       queue: toBinary(name),
       finishMs: JOB_VISIBILITY_TIMEOUT_MS,
       host: hostname(),
-      ...this.#consumer.announced,
+      stepsVersion: STEPS_VERSION,
+      ...(workflow && { workflow }),
       ...(rate && { rate }),
     };
     while (!signal.aborted) {

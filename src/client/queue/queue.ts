@@ -31,6 +31,7 @@ import {
 } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { sendSignal, signalCommand } from '../jobs/job-signal.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems, eachItem } from '../paged-items.ts';
@@ -246,7 +247,7 @@ export class Queue {
     options: ReadOptions & {
       readonly state?: MessageState;
       readonly limit?: number;
-      /** Leaves each `body` empty, to save its transfer. Older nodes still send it. */
+      /** Leaves each `body` empty, to save its transfer. */
       readonly omitBodies?: boolean;
     } = {},
   ): AsyncGenerator<ListedMessage, void, undefined> {
@@ -339,6 +340,17 @@ export class Queue {
     checkArguments(arguments, { call: 'promote()', effect: 'write', optionsAt: 1 });
     const { result } = await this.#machine.command({ kind: 'promote', ...addressOf(this.#key, id) }, options);
     return expectKind(result, 'promoted').isAccepted;
+  }
+
+  /**
+   * Sends a signal for an operator, who has no definition to check it with. Resolves to whether the run, or the job with
+   * steps, has accepted it.
+   *
+   * @internal
+   */
+  async signal(id: JobId, name: string, data: unknown, options: WriteOptions = {}): Promise<boolean> {
+    checkArguments(arguments, { call: 'signal()', effect: 'write', optionsAt: 3 });
+    return sendSignal(this.#channel, signalCommand(this.name, id, name, data), options);
   }
 
   /** Deletes all dead-lettered messages. Resolves to their number. */
@@ -460,7 +472,7 @@ export function queueOperation<Result>(
 
 type DeliveryOption = 'id' | 'unique' | 'replace' | 'priority' | 'limit';
 
-/** Returns the command fields for these options. Defaults are left out, since clusters before 0.13 reject the fields. */
+/** Returns the command fields for these options. Defaults are left out, to keep the log entry small. */
 export function deliveryFields({
   id,
   unique,

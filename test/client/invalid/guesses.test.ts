@@ -40,7 +40,7 @@ test.each([false, null, 0, ''])(
     expect(await client.migrate([], options)).toEqual([]);
     const collection = defineCollection('mails', { schema: fields, key: 'to' });
     await client.collection(collection).insert({ to: 'ann' });
-    const migration = defineMigration('001-same', { collection, change: (mail) => mail });
+    const migration = defineMigration('001-same', { collection, rewrite: (mail) => mail });
     expect(await client.migrate([migration], options)).toMatchObject([{ state: 'applied' }]);
   },
 );

@@ -238,7 +238,7 @@ test.each<[string, Call]>([
       });
     },
   ],
-])('a call that 0.21 carried out still works: %s', async (_, call) => {
+])('a call with a harmless extra argument works: %s', async (_, call) => {
   await expect(warningsOf(call)).resolves.toBeInstanceOf(Array);
 });
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { RetryAfter } from '../../../src/client/queue/retry-after.ts';
+import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
 import type { MemoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { DAY_MS, mail, off, open } from './fixture.ts';
@@ -8,58 +9,31 @@ import { DAY_MS, mail, off, open } from './fixture.ts';
 const day = { timeoutMs: DAY_MS };
 const serial = { ...off, concurrency: 1 };
 
+const mails = defineWorkflow('mail', { input: { to: field.text({ max: 9 }) }, signals: { go: true } });
+
 /** Starts a workflow that waits for the signal `go`. Returns what it has done so far. */
 function workOnMails(store: MemoryStore): string[] {
   const seen: string[] = [];
-  store.job(mail).work(async ({ to }, run) => {
+  store.workflow(mails).work(async ({ to }, run) => {
     await run.step('start', () => void seen.push(`start ${to}`));
-    seen.push(`${String(await run.waitFor('go', day))} ${to}`);
+    const go = await run.waitFor('go', day);
+    await run.step('end', () => void seen.push(`${String(go)} ${to}`));
   }, serial);
   return seen;
 }
 
-test.each([
-  [false, 'old'],
-  [true, 'new'],
-])('a job with an early signal is still unique, and keeps the signal (replace: %s)', async (replace, to) => {
-  const store = open();
-  const jobs = store.job(mail);
-  const id = await jobs.send({ to: 'old' }, { unique: 'u' });
-  await jobs.signal(id, 'go', 'early');
-  expect(await jobs.send({ to: 'new' }, { unique: 'u', replace })).toBe(id);
-  const seen = workOnMails(store);
-  await store.runAllJobs();
-  expect(seen).toEqual([`start ${to}`, `early ${to}`]);
-  expect(await store.queues()).toEqual([]);
-});
-
-test('replace leaves a workflow alone that has completed a step', async () => {
-  const store = open();
-  const jobs = store.job(mail);
-  const seen = workOnMails(store);
-  const options = { unique: 'u', replace: true, group: 'g' };
-  const id = await jobs.send({ to: 'ann' }, options);
-  await store.runDueJobs();
-  await store.queue('mail').pause();
-  await jobs.signal(id, 'go');
-  for (const to of ['bob', 'cy']) await jobs.send({ to }, { ...options, priority: 9 });
-  await store.queue('mail').resume();
-  await store.runDueJobs();
-  expect(seen).toEqual(['start ann', 'true ann', 'start cy']);
-});
-
 test('a workflow keeps its priority across a wait, and deleting it frees its group', async () => {
   const store = open();
-  const jobs = store.job(mail);
+  const runs = store.workflow(mails);
   const seen = workOnMails(store);
-  const low = await jobs.send({ to: 'low' });
-  const high = await jobs.send({ to: 'high' }, { priority: 1 });
-  const head = await jobs.send({ to: 'head' }, { group: 'g' });
-  await jobs.send({ to: 'next' }, { group: 'g' });
+  const low = await runs.start({ to: 'low' });
+  const high = await runs.start({ to: 'high' }, { priority: 1 });
+  const head = await runs.start({ to: 'head' }, { group: 'g' });
+  await runs.start({ to: 'next' }, { group: 'g' });
   await store.runDueJobs();
   seen.length = 0;
   await store.queue('mail').pause();
-  for (const id of [low, high]) await jobs.signal(id, 'go');
+  for (const id of [low, high]) await runs.signal(id, 'go');
   await store.queue('mail').remove(head);
   await store.queue('mail').resume();
   await store.runDueJobs();
@@ -68,19 +42,19 @@ test('a workflow keeps its priority across a wait, and deleting it frees its gro
 
 test('retention deletes a dead-lettered workflow without undoing it, and spares a waiting one', async () => {
   const store = open();
-  const jobs = store.job({ ...mail, attempts: 1 });
+  const runs = store.workflow(mails);
   await store.queue('mail').configure({ failedTtlMs: 60_000 });
   const undone: string[] = [];
-  jobs.work(async ({ to }, run) => {
+  runs.work(async ({ to }, run) => {
     await run.step('start', () => undefined, { undo: () => undone.push(to) });
     if (to === 'bad') throw new Error('away');
     await run.waitFor('go', day);
   }, serial);
-  const ids = [await jobs.send({ to: 'bad' }), await jobs.send({ to: 'ann' })];
+  const ids = [await runs.start({ to: 'bad' }), await runs.start({ to: 'ann' })];
   await store.runDueJobs();
   store.advance(120_000);
   expect(await store.queue('mail').purgeFailed()).toBe(0);
-  expect(await Promise.all(ids.map((id) => jobs.signal(id, 'go')))).toEqual([false, true]);
+  expect(await Promise.all(ids.map((id) => runs.signal(id, 'go')))).toEqual([false, true]);
   await store.runAllJobs();
   expect(undone).toEqual([]);
 });
@@ -118,16 +92,16 @@ test('the job that has paused its queue is the first to run when the pause ends'
 
 test('RetryAfter in a compensation uses no attempt', async () => {
   const store = open();
-  const jobs = store.job({ ...mail, attempts: 1 });
+  const runs = store.workflow(mails);
   let calls = 0;
   const undo = (): void => {
     if (++calls === 1) throw new RetryAfter(30_000);
   };
-  jobs.work(async (_, run) => {
-    await run.step('charge', () => undefined, { undo });
+  runs.work(async (_, run) => {
+    await run.step('charge', () => undefined, { undo, attempts: 1 });
     throw run.giveUp('not paid');
   }, serial);
-  await jobs.send({ to: 'ann' });
+  const id = await runs.start({ to: 'ann' });
   await store.runAllJobs();
-  expect([calls, await store.queues()]).toEqual([2, []]);
+  expect([calls, await runs.getRun(id)]).toMatchObject([2, { state: 'gave-up', notUndone: [] }]);
 });

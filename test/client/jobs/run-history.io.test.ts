@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
+import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
 import { run } from '../../cli/run-cli.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
@@ -9,7 +10,8 @@ import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../../system/processes/process-cluster.ts';
 import { off } from './fixture.ts';
 
-const note = defineJob('note', { fields: { text: field.text({ max: 1_000 }) }, history: 'full' });
+const fields = { text: field.text({ max: 1_000 }) };
+const note = defineJob('note', { fields, history: 'full' });
 
 async function listedIds(client: Client): Promise<readonly number[]> {
   const ids: number[] = [];
@@ -43,8 +45,9 @@ test('an erasure leaves nothing of a run that was deleted from the history', asy
   const { local, endpoints } = cluster;
   await using client = connect(endpoints);
   const marks = [markOf('j'), markOf('q'), markOf('z')] as const;
-  client.job(note).work((_, job) => job.step('a', () => marks[2]), off);
-  await client.job(note).send({ text: marks[0] }, { id: marks[1] });
+  const notes = client.workflow(defineWorkflow('note', { input: fields, history: 'full' }));
+  notes.work(async (_, each) => void (await each.step('a', () => marks[2])), off);
+  await notes.start({ text: marks[0] }, { id: marks[1] });
   await until('the end', async () => (await listedIds(client)).length === 1);
   const holders = (): readonly string[] => filesHolding(local.directory.dataPath(1), marks);
   expect(holders()).not.toEqual([]);

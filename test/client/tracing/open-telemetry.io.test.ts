@@ -11,7 +11,6 @@ import { memoryStore } from '../../../src/testing/simulation/simulate.ts';
 import { startNode } from '../../cli/run-cli.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
-import { PROTOCOL_14 } from '../../support/protocols.ts';
 import { inOwnSpan, pathsOf, registerSdk, type SeenSpan } from './fixture.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../dist/test/client/tracing/traced-worker.js');
@@ -141,7 +140,7 @@ const fail = () => Promise.reject(new TypeError('secret'));
 test('failed attempts, undos and dead letters show in the trace', async () => {
   const spans = collectSpans();
   await using store = memoryStore({ time: 'virtual' });
-  store.job(mail).work((_, run) => (run.attempt === 1 ? fail() : run.step('render', () => 'sent')));
+  store.job(mail).work((_, run) => (run.attempt === 1 ? fail() : 'sent'));
   store.workflow(order).work(async (input, run) => {
     await run.step('charge', ({ attempt }) => (attempt === 1 ? fail() : 1), { undo: () => undefined });
     throw input.text === 'gives up' ? run.giveUp('secret') : new SyntaxError('secret');
@@ -156,7 +155,7 @@ test('failed attempts, undos and dead letters show in the trace', async () => {
     .toEqual(
       expect.arrayContaining([
         'send mail > process mail: TypeError',
-        'send mail > process mail > step render: ok',
+        'send mail > process mail: ok',
         'send order > process order > step charge: TypeError',
         'send order > process order > step charge: ok',
         'send order > process order > undo charge: ok',
@@ -176,18 +175,6 @@ test('a message gets a traceparent only with an SDK, and beside its body', async
     ['first', undefined],
     ['second', `00-${spans[0]?.traceId}-${spans[0]?.spanId}-01`],
   ]);
-});
-
-test('traced senders are not refused before the cluster switches to version 15, and store no trace', async () => {
-  await using cluster = await InProcessCluster.create(1);
-  await cluster.startNode(1, { protocol: PROTOCOL_14 });
-  await using client = connect(cluster.address(1));
-  collectSpans();
-  for (const send of SENDERS) await send(client, { text: 'hi' });
-  const messages = await client.queue('mail').receive({ max: 10 });
-  expect(messages.map(({ traceparent }) => traceparent)).toEqual(SENDERS.map(() => undefined));
-  const metrics = await (await fetch(`http://${cluster.address(1)}/metrics`)).text();
-  expect(metrics.match(/.*VERSION_UNSUPPORTED.*/gi)).toBeNull();
 });
 
 test('each scheduled run has its own trace, even if the worker starts within a span', async () => {

@@ -12,7 +12,7 @@ import { exactCpuSeconds } from '../../../bench/measure/usage.ts';
 import { scriptFlags } from '../../../bench/script-flags.ts';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { connect } from '../../../src/client/client.ts';
-import { defineJob } from '../../../src/client/jobs/define-job.ts';
+import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
 
@@ -45,15 +45,15 @@ try {
 
 async function run(): Promise<boolean> {
   await using client = connect(cluster.endpoints, { timeoutMs: TIMEOUT_MS });
-  const order = client.job(defineJob('order'));
+  const order = client.workflow(defineWorkflow('order', { signals: { paid: true } }));
   const queue = client.queue('order');
   const calls = { handler: 0, charge: 0, ship: 0 };
   order.work(
-    async (_, job) => {
+    async (_, each) => {
       calls.handler++;
-      await job.step('charge', () => void calls.charge++);
-      await job.waitFor('paid', { timeoutMs: 3 * DAY_MS });
-      await job.step('ship', () => void calls.ship++);
+      await each.step('charge', () => void calls.charge++);
+      await each.waitFor('paid', { timeoutMs: 3 * DAY_MS });
+      await each.step('ship', () => void calls.ship++);
     },
     { concurrency: IN_FLIGHT, signals: false },
   );
@@ -65,12 +65,12 @@ async function run(): Promise<boolean> {
     }
   };
   // The baseline has one waiting workflow, since any pending deadline makes an idle cluster record its time.
-  const ids = [await order.send({})];
+  const ids = [await order.start({})];
   await untilWaiting(1);
   const idle = await measureCores();
   while (ids.length < count) {
     const length = Math.min(IN_FLIGHT, count - ids.length);
-    ids.push(...(await Promise.all(Array.from({ length }, () => order.send({})))));
+    ids.push(...(await Promise.all(Array.from({ length }, () => order.start({})))));
   }
   await untilWaiting(count);
   const before = calls.handler;

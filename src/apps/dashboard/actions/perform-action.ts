@@ -3,7 +3,6 @@ import type { Client } from '../../../client/client.ts';
 import { type PlainObject, toJson } from '../../../client/collection/plain-objects.ts';
 import { ANY, checkShape } from '../../../client/collection/shape/check-shape.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
-import { defineJob } from '../../../client/jobs/define-job.ts';
 import { SCHEDULED_BODY } from '../../../client/jobs/run-job-schedule.ts';
 import { defineWorkflow } from '../../../client/workflows/define-workflow.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
@@ -203,7 +202,7 @@ async function changeRun(action: RunAction, { client }: ActionContext): Promise<
         ? done('The next attempt is due now.')
         : refused('The run is no longer in backoff.');
     case 'signal-run':
-      return (await client.job(defineJob(queue)).signal(id, action.name, parseExactJson(action.data)))
+      return (await client.queue(queue).signal(id, action.name, parseExactJson(action.data)))
         ? done('The run has the signal.')
         : refused('The run has ended or given up, its wait has timed out, or it already has this signal.');
     case 'cancel-run': {

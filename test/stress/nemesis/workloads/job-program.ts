@@ -18,8 +18,8 @@ const client = connect(endpoints, { name, timeoutMs: CALL_TIMEOUT_MS });
 const options = { retryMs: () => RETRY_MS, stopMs: STOP_MS };
 
 /** Acknowledges a job in the same transaction as its effect. */
-async function finish(key: string, { acknowledgement }: JobRun): Promise<void> {
-  await client.txn().do(op.put(key, name), acknowledgement).commit();
+async function finish(key: string, run: JobRun): Promise<void> {
+  await client.txn().do(op.put(key, name), run.op.acknowledge()).commit();
 }
 
 client.job(EFFECT).work(({ key }, run) => finish(key, run), options);

@@ -280,7 +280,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'queue().promote': (client) => client.queue('x').promote(1),
   'job().send': (client) => client.job(JOB).send({}),
   'job().sending': BUILDS,
-  'job().signal': (client) => client.job(JOB).signal(1, 'x'),
+  'queue().signal': (client) => client.queue('x').signal(1, 'x', true),
   'job().signalling': BUILDS,
   'job().cancel': (client) => client.job(JOB).cancel(1),
   'job().cancelling': BUILDS,

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
-import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import type { RunRecord } from '../../../src/client/queue/run-record.ts';
 import { op } from '../../../src/client/txn/operations.ts';
+import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import type { RunOutcome } from '../../../src/core/machine/features/queue/run-types.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
 import { type MemoryStore, memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../support/cases.ts';
-import { day, DAY_MS, flow, mail, off, open, start, stepsOf, sum, startWorker } from './fixture.ts';
+import { DAY_MS, flow, mail, off, open, sum } from './fixture.ts';
 
 async function historyOf(
   store: MemoryStore,
@@ -20,18 +20,17 @@ async function historyOf(
   return runs;
 }
 
-function charge(run: JobRun, seen: string[], action: () => unknown = () => 'receipt'): Promise<unknown> {
-  return run.step('charge', async () => (seen.push('charge'), action()), { undo: () => seen.push('refund') });
-}
-
 test('a webhook that arrives twice starts one order, which is cancelled, and the history shows the refund', async () => {
   const store = open();
-  const job = store.job(flow);
+  const job = store.workflow(defineWorkflow('flow', { signals: { packed: true } }));
   const seen: string[] = [];
-  startWorker(store, (run) => charge(run, seen, () => run.customId).then(() => run.waitFor('packed', day)));
-  const id = await job.send({}, { id: 'order-42' });
+  job.work(async (_, run) => {
+    await run.step('charge', () => (seen.push('charge'), run.customId), { undo: () => seen.push('refund') });
+    await run.waitFor('packed', { timeoutMs: DAY_MS });
+  }, off);
+  const id = await job.start({}, { id: 'order-42' });
   await store.runDueJobs();
-  expect(await job.send({}, { id: 'order-42' })).toBe(id);
+  expect(await job.start({}, { id: 'order-42' })).toBe(id);
   expect((await store.queue('flow').getRun('order-42'))?.steps[0]?.result).toBe('"order-42"');
   const cancelling = job.op.cancel('order-42', { reason: 'ann@example.com asked' });
   expect(await store.txn().do(op.put('order/42', 'cancelled'), cancelling).commit()).toMatchObject({
@@ -41,7 +40,7 @@ test('a webhook that arrives twice starts one order, which is cancelled, and the
   await store.runDueJobs();
   store.advance(DAY_MS);
   expect(seen).toEqual(['charge', 'refund']);
-  expect(await stepsOf(store, 'order-42')).toEqual([
+  expect((await job.getRun('order-42'))?.steps.map(({ name, state }) => `${name} ${state}`)).toEqual([
     'charge undone',
     'packed cancelled',
     'cancelled gave-up',
@@ -55,46 +54,30 @@ test('a webhook that arrives twice starts one order, which is cancelled, and the
   });
 });
 
-test.each(['a further step', 'a wait', 'its end', 'an error'])(
-  'a job that is cancelled during a step undoes it instead of %s',
-  async (next) => {
-    const store = open();
-    const seen: string[] = [];
-    const id = await start(store, async (run) => {
-      await charge(run, seen, () => store.job(flow).cancel(run.id));
-      if (next === 'a further step') await run.step('ship', () => seen.push('ship'));
-      if (next === 'a wait') await run.waitFor('paid', day);
-      if (next === 'an error') throw new Error('away');
-    });
-    expect([seen, (await store.queue('flow').getRun(id))?.state]).toEqual([
-      ['charge', 'refund'],
-      'cancelled',
-    ]);
-  },
-);
-
-test.each([flow, defineJob('flow', { result: {} })])(
-  'a job that is cancelled after its last step is undone too',
-  async (defined) => {
-    const store = open();
-    const job = store.job(defined);
-    const seen: string[] = [];
-    job.work((_, run) => charge(run, seen).then(async () => void (await job.cancel(run.id))), off);
-    const id = await job.send({});
-    await store.runDueJobs();
-    expect(seen).toEqual(['charge', 'refund']);
-    await expect(job.result(id)).rejects.toMatchObject({ code: 'JOB_FAILED' });
-  },
-);
-
-test('cancelling a dead letter undoes its steps, even if a mistake in the handler has put it there', async () => {
+test.each([
+  ['returns', 'completed'],
+  ['throws', 'cancelled'],
+])('a job that is cancelled while it runs, and then %s, is not run again', async (end, state) => {
   const store = open();
-  const seen: string[] = [];
-  const id = await start(store, (run) => charge(run, seen).then(() => charge(run, seen)));
-  expect(await store.queue('flow').counts()).toMatchObject({ failed: 1 });
-  expect(await store.job(flow).cancel(id)).toBe(true);
-  await store.runDueJobs();
-  expect([seen, await store.queues()]).toEqual([['charge', 'refund'], []]);
+  const job = store.job(flow);
+  const accepted: boolean[] = [];
+  job.work(async (_, run) => {
+    accepted.push(await job.cancel(run.id), await job.cancel(run.id));
+    if (end === 'throws') throw new Error('away');
+  }, off);
+  await job.send({}, { id: 'a' });
+  await store.runAllJobs();
+  expect([accepted, await store.queues()]).toEqual([[true, false], []]);
+  expect(await store.queue('flow').getRun('a')).toMatchObject({ state });
+});
+
+test('cancelling a dead letter ends it without a worker', async () => {
+  const store = open();
+  const job = store.job(flow);
+  const id = await job.send({}, { id: 'a' });
+  for (const message of await store.queue('flow').receive()) await message.giveBack({ isFinal: true });
+  expect(await store.txn().do(job.op.cancel(id)).commit()).toMatchObject({ results: [true] });
+  expect(await store.queue('flow').getRun('a')).toMatchObject({ state: 'cancelled' });
 });
 
 test('cancelling a job that has not started needs no worker, and fails a waiting `result`', async () => {
@@ -112,19 +95,22 @@ test('only a job that opts in leaves a history without steps, or retains its inp
   const fields = { to: field.text({ max: 9 }) };
   const full = store.job(defineJob('full', { fields, result: fields, history: 'full' }));
   const summary = store.job(defineJob('summary', { fields, history: 'summary' }));
-  full.work(async (input, run) => {
+  full.work((input) => input, off);
+  const steps = store.workflow(defineWorkflow('steps', { history: 'full' }));
+  steps.work(async (_, run) => {
     await run.step('a', () => 17);
-    await run.step('b', () => Promise.reject(new Error('away'))).catch(() => undefined);
-    return input;
+    await run.step('b', () => Promise.reject(new Error('away')), { attempts: 1 }).catch(() => undefined);
   }, off);
+  await steps.start({});
   for (const job of [summary, store.job(mail)]) job.work(() => undefined, off);
   const [id = 0] = await Promise.all([full, summary, store.job(mail)].map((job) => job.send({ to: 'ann' })));
   await store.runDueJobs();
   store.advance(DAY_MS);
-  const steps = [{ result: '17' }, { state: 'failed', error: { message: 'away', stack: /workflow-runs/ } }];
-  expect(await historyOf(store, 'full')).toMatchObject([
-    { input: '{"to":"ann"}', result: '{"to":"ann"}', steps },
+  const error = { message: 'away', stack: expect.stringContaining('job-runs') };
+  expect(await historyOf(store, 'steps')).toMatchObject([
+    { steps: [{ result: '17' }, { state: 'failed', error }] },
   ]);
+  expect(await historyOf(store, 'full')).toMatchObject([{ input: '{"to":"ann"}', result: '{"to":"ann"}' }]);
   expect(await full.result(id)).toEqual({ to: 'ann' });
   expect((await historyOf(store, 'summary')).map(({ state, input }) => [state, input])).toEqual([
     ['completed', undefined],
