@@ -7,7 +7,6 @@ import { anyOf } from '../client/collection/queries/index-range.ts';
 import type { TransactionCollection } from '../client/collection/transaction-collection.ts';
 import { isDocumentKey } from '../core/machine/features/collection/collection-fields.ts';
 import {
-  EARLIER_RANGES_MAX,
   INDEX_VALUES_BYTES_MAX,
   PAGE_DOCUMENTS_MAX,
   QUERY_RANGES_MAX,
@@ -25,34 +24,33 @@ type Defined = AuthTable['defined'];
 const UNINDEXED_ROWS_MAX = 1_000;
 
 interface FindOptions {
-  readonly isInTransaction: boolean;
   readonly offset: number;
   readonly limit: number;
 }
 
-/** The codes with which an earlier cluster, or a limit, refuses an offset or a long `anyOf`. */
-const REFUSALS = ['VERSION_UNSUPPORTED', 'BAD_REQUEST', 'FRAME_TOO_LARGE', 'VALUE_TOO_LARGE'] as const;
+/** The codes with which a limit refuses an offset or a long `anyOf`. */
+const REFUSALS = ['BAD_REQUEST', 'FRAME_TOO_LARGE', 'VALUE_TOO_LARGE'] as const;
+/** Number of values in an `anyOf` after a longer one was refused. */
+const SHORT_LIST_VALUES = 32;
 
 /** Returns rows that satisfy all conditions with `AND`, and one of those with `OR`. */
 export async function findRows(
   reader: Reader,
   defined: Defined,
   where: readonly CleanedWhere[],
-  { offset, limit, isInTransaction }: FindOptions,
+  { offset, limit }: FindOptions,
 ): Promise<Row[]> {
-  // During an upgrade, only the commit of a transaction would show that the cluster refuses a long list.
-  const rangesMax = isInTransaction ? EARLIER_RANGES_MAX : QUERY_RANGES_MAX;
   const scan = async (ranges: number): Promise<Row[]> =>
     (await scanRows(reader, defined, where, offset + limit, ranges)).slice(offset);
   const isPage = offset > 0 && where.every(({ connector, field }) => connector !== 'OR' && field !== 'id');
   const { name, lists } = bestIndex(defined, isPage ? where : []);
-  if (isPage && lists.length === where.length && (lists[0]?.length ?? 0) <= rangesMax) {
+  if (isPage && lists.length === where.length && (lists[0]?.length ?? 0) <= QUERY_RANGES_MAX) {
     const equal = lists.map((values) => anyOf(...values));
     const page = await unlessCode(reader.query(name, { equal, offset, limit }), ...REFUSALS);
     if (page !== undefined) return page.documents as Row[];
   }
   // The number of ranges decides the order of the rows, so it must not depend on the offset.
-  return (await unlessCode(scan(rangesMax), ...REFUSALS)) ?? scan(EARLIER_RANGES_MAX);
+  return (await unlessCode(scan(QUERY_RANGES_MAX), ...REFUSALS)) ?? scan(SHORT_LIST_VALUES);
 }
 
 async function scanRows(

@@ -1,18 +1,16 @@
-/** Bulk calls give the same results, documents and events as bulk commands and, on an older cluster, as transactions. */
+/** Bulk calls give the same results, documents and events as bulk commands and, after a refusal of those, as transactions. */
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
-import { SINCE } from '../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
 import { probe } from '../../support/probe.ts';
-import { until } from '../../support/until.ts';
 import type { Untyped } from '../../support/untyped.ts';
+import { connectWithoutBulkCommands } from './connect-without-bulk-commands.ts';
 
-const OLD = SINCE.bulkCommands - 1;
 const schema = z.object({ id: z.number(), email: z.number(), tags: z.array(z.number()), views: z.number() });
 const indexes = { byEmail: { on: ['email'], unique: true }, byTag: { on: [each('tags')] } };
 const open = (client: Client, name: string): Untyped =>
@@ -50,21 +48,17 @@ const program = fc.record({
 });
 type Program = typeof program extends fc.Arbitrary<infer Value> ? Value : never;
 
-async function start(size: number, protocol: number): Promise<InProcessCluster> {
-  const cluster = await InProcessCluster.create(size);
-  await Promise.all(cluster.members.map(({ id }) => cluster.startNode(id, { protocol })));
-  return cluster;
-}
+const connectAsUsual = (endpoints: readonly string[]): Client => connect(endpoints, { timeoutMs: 60_000 });
 
 async function play(
   cluster: InProcessCluster,
-  protocol: number,
+  connectClient: (endpoints: readonly string[]) => Client,
   name: string,
   { calls, documentsMax }: Program,
 ): Promise<unknown> {
   const endpoints = cluster.members.map(({ address }) => address);
-  await using client = connect(endpoints, { timeoutMs: 60_000 });
-  await using other = connect(endpoints, { timeoutMs: 60_000 });
+  await using client = connectClient(endpoints);
+  await using other = connectAsUsual(endpoints);
   const items = open(client, name);
   await client.collections.limit(name, { documentsMax });
   const { revision } = await client.kv.put('start', '');
@@ -93,7 +87,7 @@ async function play(
     const [result] = await Promise.all([
       made.catch(({ code, message, count, cursor }: Untyped) => ({ code, message, count, cursor })),
       open(other, name).increment(-1, 'views', 1),
-      failsOver && cluster.stop(leader).then(() => cluster.startNode(leader, { protocol })),
+      failsOver && cluster.stop(leader).then(() => cluster.startNode(leader)),
     ]);
     results.push(result);
     await lock?.release();
@@ -113,32 +107,32 @@ async function play(
 }
 
 test('both paths agree, with duplicates, quotas, fences, another writer and failovers', async () => {
-  await using old = await start(3, OLD);
-  await using current = await start(3, SINCE.bulkCommands);
+  await using fallback = await InProcessCluster.start(3);
+  await using usual = await InProcessCluster.start(3);
   let count = 0;
   const property = fc.asyncProperty(program, async (given) => {
     const name = `items${count++}`;
-    expect(await play(current, SINCE.bulkCommands, name, given)).toEqual(await play(old, OLD, name, given));
+    expect(await play(usual, connectAsUsual, name, given)).toEqual(
+      await play(fallback, connectWithoutBulkCommands, name, given),
+    );
   });
   await fc.assert(property, { numRuns: cases(9), endOnFailure: true });
 });
 
-test('a client uses the bulk commands once its cluster is upgraded', async () => {
-  await using cluster = await start(1, OLD);
-  await using client = connect(cluster.address(1), { timeoutMs: 60_000 });
-  const items = open(client, 'items');
+test('a client uses transactions only if the bulk commands are refused', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using usual = connectAsUsual(cluster.endpoints);
+  await using refused = connectWithoutBulkCommands(cluster.endpoints);
   const transactions = async () => {
     const metrics = await (await probe(`http://${cluster.address(1)}/metrics`)).text();
     return /_count\{machine="kvorum-txn",kind="command"\} (\d+)/.exec(metrics)?.[1];
   };
-  const usesBoth = async () => {
+  const usesBoth = async (client: Client) => {
+    const items = open(client, 'items');
     const before = await transactions();
     expect(await items.insertMany([itemAt(1)])).toMatchObject([{ kind: 'inserted' }]);
     expect(await items.deleteMany('id')).toBe(1);
     return (await transactions()) === before;
   };
-  expect(await usesBoth()).toBe(false);
-  await cluster.stop(1);
-  await cluster.startNode(1);
-  await until('the client uses both commands', usesBoth);
+  expect([await usesBoth(refused), await usesBoth(usual)]).toEqual([false, true]);
 });

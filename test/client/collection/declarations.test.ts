@@ -172,22 +172,13 @@ test('a step of updateMany ends once it has written a MiB', async () => {
   await expect(t.updateMany('id', { cursor: 'other' }, grow)).rejects.toThrow('the cursor is not from');
 });
 
-test('tx.do takes several operations of keys, jobs and queues, and the deprecated names describe the same', async () => {
+test('tx.do takes several operations of keys, jobs and queues', async () => {
   const store = open();
   const [mail, queue] = [store.job(defineJob('mail')), store.queue('plain')];
   await store.transact(async (tx) =>
     tx.do(op.put('a', '1'), mail.op.send({}), queue.op.send('x'), queue.op.send('y')),
   );
   const [one, other] = await queue.receive({ max: 2 });
-  expect(
-    [mail.sending({}), mail.signalling(1, 's'), mail.cancelling(1), one!.acknowledgement].map(
-      ({ request }) => request,
-    ),
-  ).toEqual(
-    [mail.op.send({}), mail.op.signal(1, 's'), mail.op.cancel(1), one!.op.acknowledge()].map(
-      ({ request }) => request,
-    ),
-  );
   await store.transact(async (tx) =>
     [one!.op.acknowledge(), queue.op.acknowledge(other!)].forEach(tx.do.bind(tx) as never),
   );
@@ -233,7 +224,7 @@ test('a query accepts with a warning the kinds that the schema coerces or that d
     .toMatchObject(['coerced', 'caught', 'derived'].map((name) => warning('KVORUM_QUERY_TYPE', name)));
 });
 
-test('the errors for a changed index and for anyOf of 0.14 give the next step', async () => {
+test('the errors for a changed index and for a list in place of a value give the next step', async () => {
   const store = open();
   const indexed = (unique: boolean) =>
     store.collection(
@@ -247,7 +238,7 @@ test('the errors for a changed index and for anyOf of 0.14 give the next step', 
   await expect(indexed(true).ready()).rejects.toMatchObject({
     advice: expect.stringContaining('collection drop posts --index by'),
   });
-  await expect(indexed(false).count('by', { equal: [{ anyOf: ['a'] }] })).rejects.toMatchObject({
-    advice: expect.stringContaining('older copy'),
+  await expect(indexed(false).count('by', { equal: [['a'] as never] })).rejects.toMatchObject({
+    advice: expect.stringContaining('anyOf(...values)'),
   });
 });

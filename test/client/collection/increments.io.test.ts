@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import { SINCE } from '../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { clientOf } from '../fixture.ts';
+import { connectWithoutBulkCommands } from './connect-without-bulk-commands.ts';
 
 const schema = z.object({ id: z.string(), views: z.number().default(10), from: z.number(), to: z.number() });
 const pages = defineCollection('pages', { schema, key: 'id', indexes: { byViews: { on: ['views'] } } });
@@ -34,9 +34,8 @@ test("one client's increments are in flight together, and stay in call order wit
 });
 
 test('a deleteMany that reads first ends beside increments of its index, and spares a document that they move out of its range', async () => {
-  await using cluster = await InProcessCluster.create(1);
-  await cluster.startNode(1, { protocol: SINCE.bulkCommands - 1 });
-  const client = clientOf([cluster.address(1)]);
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connectWithoutBulkCommands(cluster.endpoints);
   const t = client.collection(pages);
   await t.insertMany([HOME, { ...HOME, id: 'other' }]);
   const count = async (key: string, until: number): Promise<number | undefined> => {

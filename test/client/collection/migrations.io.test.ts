@@ -27,7 +27,7 @@ const items = defineCollection('items', {
 function appending(name: string) {
   return defineMigration(name, {
     collection: items,
-    change: (item) => {
+    rewrite: (item) => {
       if (item.flaw === 'throws') throw new Error('flawed');
       const slot = item.flaw === 'duplicate' ? 0 : item.flaw === 'invalid' ? NaN : item.slot;
       return { ...item, slot, steps: item.steps + name };
@@ -126,14 +126,14 @@ test('a step shrinks until it fits the limit of a transaction', async () => {
     indexes: { byTag: { on: [each('tags')] } },
   });
   const tags = Array.from({ length: 1_000 }, (_, tag) => tag);
-  await store.migrate([defineMigration('tags', { collection, change: (item) => ({ ...item, tags }) })]);
+  await store.migrate([defineMigration('tags', { collection, rewrite: (item) => ({ ...item, tags }) })]);
   expect((await store.collections.describe('items'))?.indexes).toMatchObject([
     { entries: 30 },
     { entries: 30_000 },
   ]);
 });
 
-test('a dry run writes nothing, names invalid documents, and checks only the first pending migration', async () => {
+test('a dry run writes nothing, names invalid documents, and without a rewrite checks only the first migration', async () => {
   const store = open();
   await fill(store, 150, new Map([[120, 'invalid']]));
   const dryRun = () => store.migrate(LIST, { dryRun: true });
@@ -146,7 +146,12 @@ test('a dry run writes nothing, names invalid documents, and checks only the fir
   await failureOf(store.migrate(LIST));
   expect(await failureOf(dryRun())).toMatchObject(failed);
   await store.collection(items).update(120, { flaw: undefined });
-  expect(await dryRun()).toMatchObject([{ state: 'checked', changed: 150 }, { state: 'unchecked' }]);
+  expect(await dryRun()).toMatchObject([{ state: 'checked', changed: 150 }, { state: 'checked' }]);
+  const plain = ['c', 'd'].map((name) => defineMigration(name, { collection: items }));
+  expect(await store.migrate(plain, { dryRun: true })).toMatchObject([
+    { state: 'checked' },
+    { state: 'unchecked' },
+  ]);
   expect((await stepsOf(store))[120]).toBe('');
   expect(await store.migrate(LIST)).toMatchObject([{ state: 'applied' }, { state: 'applied' }]);
   expect(await dryRun()).toMatchObject([{ state: 'skipped' }, { state: 'skipped' }]);
@@ -179,7 +184,8 @@ test('invalid definitions, lists and options are refused', async () => {
     ['a/1', { collection: items }],
     ['a', undefined],
     ['a', { collection: 'items' }],
-    ['a', { collection: items, change: {} }],
+    ['a', { collection: items, rewrite: {} }],
+    ['a', { collection: items, change: () => ({}) }],
     ['a', { collection: items, up: () => ({}) }],
     ['a', { collection: long }],
   ] as const)
@@ -188,6 +194,7 @@ test('invalid definitions, lists and options are refused', async () => {
   for (const [list, options] of [
     [LIST[0]],
     [[items]],
+    [[{ ...LIST[0], rewrite: undefined, change: () => ({}) }]],
     [[...LIST, appending('a')]],
     [LIST, { dry: true }],
     [LIST, { dryRun: 'yes' }],

@@ -159,34 +159,3 @@ test('a dry run after a crash also checks the documents that the first migration
     cause: { name: 'm1', changed: 109, refusals: [{ key: 0 }] },
   });
 });
-
-test('change and rewrite mix only once one of them is complete', async () => {
-  const store = open();
-  await raw(store).insert({ id: 1, a: 1 });
-  const options = { collection: defineThings(z.any()), change: rename('a', 'b') };
-  const list = [defineMigration('old', options), ...listOf(z.any(), [rename('b', 'c')])];
-  for (const each of [list, list.toReversed()])
-    await expect(store.migrate(each)).rejects.toThrow('mix `change` (old) and `rewrite` (m0)');
-  expect(await stored(store)).toEqual([{ id: 1, a: 1 }]);
-  await store.migrate(list.slice(0, 1));
-  await store.migrate(list);
-  expect(await stored(store)).toEqual([{ id: 1, c: 1 }]);
-  expect(() => defineMigration('both', { ...options, rewrite: options.change })).toThrow('no `change`');
-});
-
-test('change warns of a default and of a dropped field, also in a dry run', async () => {
-  const [warnings, store] = [captureWarnings(), open()];
-  await raw(store).insertMany([1, 2].map((at) => ({ id: at, euros: 1 })));
-  const collection = defineThings(z.object({ id, cents: z.number().default(0) }));
-  await store.migrate([defineMigration('harmless', { collection, change: (old) => old })], { dryRun: true });
-  await store.migrate(
-    [defineMigration('lossy', { collection, change: (old) => ({ ...old, euros: undefined, price: 1 }) })],
-    { dryRun: true },
-  );
-  await expect
-    .poll(() => warnings.map(({ message }) => message))
-    .toEqual([
-      expect.stringMatching(/lossy.* price is returned/),
-      expect.stringMatching(/lossy.* cents has a default.* euros/),
-    ]);
-});

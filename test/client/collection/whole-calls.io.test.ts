@@ -6,10 +6,7 @@ import { op } from '../../../src/client/client.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
 import { TXN_COLLECTION_WORK_MAX } from '../../../src/core/machine/features/collection/collection-limits.ts';
 import { TXN_DELETED_KEYS_MAX } from '../../../src/core/machine/root/txn/txn-requests.ts';
-import { SINCE } from '../../../src/lib/base/version.ts';
-import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
-import { RawClient } from '../../node/raw-client.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 import { clientOf, refusingEndpoint, setUp } from '../fixture.ts';
 import { fill, plainTickets, ticket, tickets } from './fixture.ts';
@@ -99,13 +96,6 @@ test('a failed index raises an alarm until it is ready, and warns only the write
     [{ message: expect.stringContaining('byEmail of "tickets"') }],
     [],
   ]);
-  const earlier = await RawClient.open(cluster.address(1), {
-    [PROTOCOL_HEADER]: String(SINCE.collections - 1),
-  });
-  earlier.send({ kind: 'status-request', request: 1 });
-  const { status } = await earlier.next('status');
-  earlier.close();
-  expect(status.alarms.map(({ code }) => code)).not.toContain('INDEX_FAILED');
   await client.collection(tickets).update('t1', { status: 'done' });
   await expect
     .poll(() => warnings)

@@ -154,7 +154,7 @@ test('a migration changes a document once', async () => {
   await client.collection(notes).insert({ id: 'a', text: 'hi' });
   const migration = defineMigration('exclaim', {
     collection: notes,
-    change: ({ id, text }) => ({ id, text: `${text}!` }),
+    rewrite: ({ id, text }) => ({ id, text: `${text}!` }),
   });
   await client.migrate([migration]);
   await client.migrate([migration]);

@@ -13,8 +13,7 @@ export async function warnOfUnderivedDocuments(
   options: CallOptions,
 ): Promise<void> {
   const { name, key, indexes, shape } = channel.defined;
-  // A definition from an older copy of this package has no `rederived`.
-  if (!shape.hasDerive || indexes.length === 0 || !('rederived' in shape)) return;
+  if (!shape.hasDerive || indexes.length === 0) return;
   const { documents } = await channel.page(new Pager(channel.defined, undefined, {}).page, options);
   for (const stored of documents) {
     const derived = (toJson(shape.rederived(shape.read(copyOf(stored)))) ?? stored) as JsonObject;

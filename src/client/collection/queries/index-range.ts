@@ -107,7 +107,6 @@ export function untypedWritten<Options = object>(range: unknown): AnyIndexRange 
 
 const LIST_ADVICE = 'An index on a list is queried by equality. Name the item, or several with anyOf().';
 const ANY_OF_ADVICE = 'Select several values with anyOf(...values).';
-const OLD_ANY_OF_ADVICE = `${ANY_OF_ADVICE} If you did, it came from an older copy of this package (0.14): find it with \`npm ls kvorum\`, and upgrade it.`;
 const TYPE_ADVICE =
   'Convert the value. If the schema stores it in this form, let the schema accept its own output.';
 
@@ -277,8 +276,8 @@ class QueryValues {
     const field = this.index.on[at] ?? '';
     const encoded = encodeIndexed(JSON.parse(tryOr(() => toTypedJson(value), '') || '{}'), this.index);
     if (encoded === undefined) {
-      const other = Array.isArray(value) ? ANY_OF_ADVICE : INDEXABLE_ADVICE;
-      const advice = Array.isArray(ownValue(value, 'anyOf')) ? OLD_ANY_OF_ADVICE : other;
+      const isList = Array.isArray(value) || Array.isArray(ownValue(value, 'anyOf'));
+      const advice = isList ? ANY_OF_ADVICE : INDEXABLE_ADVICE;
       throw this.invalid(`has an invalid value of ${field}`, advice);
     }
     if (encoded.length > INDEX_VALUES_BYTES_MAX)

@@ -228,12 +228,9 @@ export class Pager {
   #readCursor(cursor: unknown): Heading & { readonly position: string } {
     const bytes = Buffer.from(typeof cursor === 'string' ? cursor : '', 'base64url').toString('latin1');
     const position = bytes.slice(FINGERPRINT_LENGTH);
-    // The cursors of release 0.13 include the bounds.
-    for (const span of [this.#unbounded, this.#span]) {
-      const heading = HEADINGS.find((each) => bytes.startsWith(this.#fingerprint(span, position, each)));
-      if (heading !== undefined && position >= span.from && position < span.to)
-        return { position, ...heading };
-    }
+    const span = this.#unbounded;
+    const heading = HEADINGS.find((each) => bytes.startsWith(this.#fingerprint(span, position, each)));
+    if (heading !== undefined && position >= span.from && position < span.to) return { position, ...heading };
     const { index, collection } = this.#span;
     const message = `the cursor is not from this query of ${index.name || index.on[0]} in ${JSON.stringify(collection)}`;
     throw new StoreError('BAD_REQUEST', message, {
