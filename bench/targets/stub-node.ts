@@ -5,10 +5,12 @@
  */
 
 import { type WebSocket, WebSocketServer } from 'ws';
+import { PROTOCOL_VERSION } from '../../src/lib/base/version.ts';
 import { decodeClientFrames } from '../../src/wire/client-codec.ts';
 import type { CommandFrame, QueryFrame } from '../../src/wire/client-frames.ts';
 import type { ClientFrame, ServerFrame } from '../../src/wire/frames.ts';
 import { encodeServerFrames } from '../../src/wire/server-codec.ts';
+import { PROTOCOL_HEADER } from '../../src/wire/wire-limits.ts';
 import { VALUE } from '../benchmarks/keys.ts';
 
 /** Maximum number of responses per message, so that the client handles the first batch while the next is being created. */
@@ -17,6 +19,7 @@ const RESPONSES_PER_MESSAGE = 64;
 const HOST = '127.0.0.1';
 const port = Number(process.argv[2]);
 const server = new WebSocketServer({ host: HOST, port, perMessageDeflate: false, skipUTF8Validation: true });
+server.on('headers', (headers) => headers.push(`${PROTOCOL_HEADER}: ${PROTOCOL_VERSION}`));
 server.on('connection', serve);
 
 function serve(socket: WebSocket): void {

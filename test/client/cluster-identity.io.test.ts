@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import type { StoreError } from '../../src/lib/base/errors.ts';
+import { StoppedClock } from '../support/stopped-clock.ts';
 import { until } from '../support/until.ts';
 import { clientOf, refusingEndpoint } from './fixture.ts';
 import { ScriptedCluster, type ScriptedNode } from './scripted-cluster.ts';
@@ -15,7 +16,6 @@ const CHILD = { clusterId: 'shop~0000000b', clusterNumber: 7, ancestors: [0xa] }
 /** The client's cluster, and the other node's. */
 const RELATIONS: Record<string, readonly [Identity, Identity]> = {
   same: [OWN, OWN],
-  'older release': [OWN, { ...OWN, clusterNumber: undefined }],
   'no number yet': [OWN, FORMING],
   'own is forming': [FORMING, OWN],
   'both are forming': [FORMING, FORMING],
@@ -40,7 +40,6 @@ test('the outcome of a put for each relation and address', async () => {
     "
                       at the start      same endpoint     other endpoint    learned address
     same              written           written           written           written
-    older release     written           written           written           written
     no number yet     written           waits             waits             waits
     own is forming    written           written           written           waits
     both are forming  written           written           written           written
@@ -103,6 +102,26 @@ test('a client that has got its number at a learned address follows a recreation
   cluster.clusterNumber = 8;
   cluster.node(2).cut();
   expect(await client.kv.put('a', '1')).toMatchObject({ version: 1 });
+});
+
+test('at its deadline, a call says that its cluster does not respond, and that another one does', async () => {
+  const endpoints = [(await start({ clusterId: 'other' })).node(1).address];
+  using clock = StoppedClock.ofClients();
+  const client = clientOf(endpoints, {
+    clusterId: 'shop',
+    timeoutMs: 20,
+    backoffMinMs: 60_000,
+    backoffMaxMs: 60_000,
+  });
+  await expect(client.kv.get('a')).rejects.toMatchObject({ code: 'CLUSTER_MISMATCH' });
+  const late = client.kv.get('a');
+  clock.advance(20);
+  await expect(late).rejects.toMatchObject({
+    code: 'CLUSTER_MISMATCH',
+    message: expect.stringMatching(
+      /the expected cluster does not respond at .*: a node there belongs to cluster other/,
+    ),
+  });
 });
 
 async function outcomeOf(pair: readonly [Identity, Identity], address: (typeof ADDRESSES)[number]) {

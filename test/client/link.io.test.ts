@@ -1,4 +1,4 @@
-/** Failure detection on a client's connection, with nodes of old and new releases. */
+/** Failure detection on a client's connection. */
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -8,9 +8,10 @@ import { connect } from '../../src/client/client.ts';
 import { Link } from '../../src/client/connections/link.ts';
 import { clientSettings } from '../../src/client/options.ts';
 import type { StoreError } from '../../src/lib/base/errors.ts';
+import { PROTOCOL_VERSION } from '../../src/lib/base/version.ts';
 import { decodeClientFrames } from '../../src/wire/client-codec.ts';
 import { encodeServerFrames } from '../../src/wire/server-codec.ts';
-import { HEARTBEAT_HEADER } from '../../src/wire/wire-limits.ts';
+import { HEARTBEAT_HEADER, PROTOCOL_HEADER } from '../../src/wire/wire-limits.ts';
 import { until } from '../support/until.ts';
 
 interface Silent {
@@ -26,6 +27,7 @@ async function silentNode(heartbeatMs?: number): Promise<Silent> {
   await once(server, 'listening');
   const node: Silent = { endpoint: `127.0.0.1:${(server.address() as AddressInfo).port}`, pings: 0 };
   server.on('headers', (headers) => {
+    headers.push(`${PROTOCOL_HEADER}: ${PROTOCOL_VERSION}`);
     if (heartbeatMs !== undefined) headers.push(`${HEARTBEAT_HEADER}: ${heartbeatMs}`);
   });
   server.on('connection', (socket) =>
@@ -73,10 +75,10 @@ test('a client gives up on a port that accepts connections but sends nothing', a
 });
 
 test('a client pings only nodes that do not advertise heartbeats', async () => {
-  const [promising, earlier] = [await silentNode(60_000), await silentNode()];
+  const [promising, other] = [await silentNode(60_000), await silentNode()];
   void lost(promising, 600_000);
-  void lost(earlier, 600_000);
-  await until('many pings to the earlier release', () => earlier.pings > 20 || undefined);
+  void lost(other, 600_000);
+  await until('many pings to the other node', () => other.pings > 20 || undefined);
   expect(promising.pings).toBe(0);
 });
 

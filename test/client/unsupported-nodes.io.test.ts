@@ -1,0 +1,64 @@
+/** A client and nodes whose protocol version is below its minimum. */
+
+import { expect, onTestFinished, test } from 'vitest';
+import { PROTOCOL_VERSION_MIN } from '../../src/lib/base/version.ts';
+import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { until } from '../support/until.ts';
+import { clientOf, refusingEndpoint } from './fixture.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
+
+const REFUSAL = {
+  code: 'CONFIG_INVALID',
+  message: expect.stringContaining('older than release 0.22'),
+  advice: expect.stringMatching(/Stop all nodes.*rolling upgrade to 0\.22.*client of their release/),
+};
+
+async function start(size: number, protocol: number | undefined): Promise<ScriptedCluster> {
+  const cluster = await ScriptedCluster.start(size);
+  onTestFinished(() => cluster.close());
+  cluster.protocol = protocol;
+  return cluster;
+}
+
+test.each([undefined, PROTOCOL_VERSION_MIN - 1])(
+  'nodes with the protocol %s are refused without waiting for a deadline, and get no request',
+  async (protocol) => {
+    const cluster = await start(2, protocol);
+    const client = clientOf([...cluster.endpoints, await refusingEndpoint()], { timeoutMs: 3_600_000 });
+    await expect(client.kv.put('a', '1')).rejects.toMatchObject({ ...REFUSAL, outcome: 'not-applied' });
+    await expect(client.watch({ key: 'a' }).next()).rejects.toMatchObject(REFUSAL);
+    await expect(client.status(cluster.node(1).address)).rejects.toMatchObject(REFUSAL);
+    expect(cluster.seen.filter(({ frame }) => frame.kind !== 'hello')).toEqual([]);
+  },
+);
+
+test.each(['first', 'last'])(
+  'an unsupported node as the %s endpoint fails no call, even while the other node restarts',
+  async (position) => {
+    const [unsupported, own] = await Promise.all([
+      start(1, PROTOCOL_VERSION_MIN - 1),
+      start(1, PROTOCOL_VERSION_MIN),
+    ]);
+    const endpoints = [...unsupported.endpoints, ...own.endpoints];
+    const reasons: string[] = [];
+    const client = clientOf(position === 'first' ? endpoints : endpoints.toReversed(), {
+      onConnection: (event) => 'reason' in event && reasons.push(event.reason),
+    });
+    await client.kv.put('a', '1');
+    await own.node(1).stop();
+    reasons.length = 0;
+    const put = client.kv.put('a', '2');
+    await until('several rounds', () => reasons.filter((each) => each.includes('older than')).length > 2);
+    await own.node(1).restart();
+    expect(await put).toMatchObject({ version: 2 });
+  },
+);
+
+test('a client works with nodes of the minimum protocol', async () => {
+  await using cluster = await InProcessCluster.create(1);
+  await cluster.startNode(1, { protocol: PROTOCOL_VERSION_MIN });
+  const client = clientOf(cluster.endpoints);
+  const watch = client.watch({ key: 'a', fromRevision: (await client.kv.put('a', '1')).revision });
+  expect((await watch.next()).value?.text()).toBe('1');
+  expect(await client.status(cluster.address(1))).toMatchObject({ clusterVersion: PROTOCOL_VERSION_MIN });
+});
