@@ -9,6 +9,7 @@ type Metadata = Readonly<Record<string, string>>;
  */
 export function gatewayMetadata(responseMs: number | undefined): Metadata {
   return {
+    // Supported clients may refuse to store `forwardAuth` while a gateway without this field is registered.
     configVersion: String(PROTOCOL_VERSION),
     ...(responseMs !== undefined && { responseTimeoutMs: String(responseMs) }),
   };

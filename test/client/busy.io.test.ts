@@ -40,17 +40,13 @@ test('reads and writes are sent alternately when many of both are queued', async
   expect(half.filter(({ kind }) => kind === 'query').length).toBeGreaterThan(CALLS / 3);
 });
 
-test('each request propagates its deadline, except to nodes of an older release', async () => {
-  for (const takesTimeLeft of [true, false]) {
-    const { cluster, client } = await setUp(1);
-    cluster.takesTimeLeft = takesTimeLeft;
-    const options = { timeoutMs: 20_000 };
-    for (let call = 0; call < CALLS; call++) await client.kv.put('a', '1', options);
-    await client.kv.get('a', options);
-    const left = requests(cluster).map((frame) => ('timeLeftMs' in frame ? frame.timeLeftMs : undefined));
-    if (takesTimeLeft) expect(left.every((ms) => ms! > 0 && ms! <= 20_000)).toBe(true);
-    else expect(new Set(left)).toEqual(new Set([undefined]));
-  }
+test('each request propagates its deadline', async () => {
+  const { cluster, client } = await setUp(1);
+  const options = { timeoutMs: 20_000 };
+  for (let call = 0; call < CALLS; call++) await client.kv.put('a', '1', options);
+  await client.kv.get('a', options);
+  const left = requests(cluster).map((frame) => ('timeLeftMs' in frame ? frame.timeLeftMs : undefined));
+  expect(left.every((ms) => ms! > 0 && ms! <= 20_000)).toBe(true);
 });
 
 test('long text is not copied while it is queued', async () => {

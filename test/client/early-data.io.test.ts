@@ -38,7 +38,6 @@ test('a first put that is resent after its early session has ended does not appl
 
 test('a client opens its session as usual at a leader that ignores early data', async () => {
   const { cluster } = await setUp(2);
-  cluster.protocol = 16;
   await clientOf([cluster.node(2).address]).kv.put('a', '1');
   expect(cluster.sessions).toBe(1);
 });

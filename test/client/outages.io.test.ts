@@ -3,13 +3,12 @@ import { pipeline } from 'node:stream';
 import fc from 'fast-check';
 import { expect, test, onTestFinished } from 'vitest';
 import type { StoreError } from '../../src/lib/base/errors.ts';
-import { PROTOCOL_VERSION } from '../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../src/lib/base/version.ts';
 import { CALLER_ADDRESS_HEADER } from '../../src/wire/wire-limits.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { proxiedCluster } from '../node/proxied-cluster.ts';
 import { cases } from '../support/cases.ts';
 import { freePorts } from '../support/free-ports.ts';
-import { PROTOCOL_14 } from '../support/protocols.ts';
 import { until } from '../support/until.ts';
 import { clientOf, setUp } from './fixture.ts';
 import { IDS, startProxiedCluster } from './proxied-cluster.ts';
@@ -42,18 +41,24 @@ test('after a wipe under the same name, watches end and mirrors reload', async (
 
 test("a client learns its cluster's number after the handshake, and neither a version switch nor a restart is a wipe", async () => {
   await using cluster = await InProcessCluster.create(3);
-  for (const id of IDS) await cluster.startNode(id, { protocol: PROTOCOL_14 });
+  for (const id of IDS) await cluster.startNode(id, { protocol: PROTOCOL_VERSION_MIN });
   await cluster.leader();
   const client = clientOf([cluster.address(1)], QUIET);
-  await until('the older version', () => cluster.nodes.get(1)?.status().clusterVersion === PROTOCOL_14);
+  await until(
+    'the older version',
+    () => cluster.nodes.get(1)?.status().clusterVersion === PROTOCOL_VERSION_MIN,
+  );
   const next = client.watch({ key: 'a' }).next();
   await client.kv.put('b', '1');
-  expect(client.clusterNumber).toBeUndefined();
+  const clusterNumber = await until('the number', () => client.clusterNumber);
   for (const id of IDS) {
     await cluster.stop(id);
     await cluster.startNode(id);
   }
-  await until('the number', () => client.clusterNumber);
+  await until('the switch', () =>
+    IDS.every((id) => cluster.nodes.get(id)?.status().clusterVersion === PROTOCOL_VERSION),
+  );
+  expect(client.clusterNumber).toBe(clusterNumber);
   expect(await client.status(cluster.address(await cluster.leader()))).toMatchObject({
     clusterVersion: PROTOCOL_VERSION,
     counts: { clusterNumber: client.clusterNumber },

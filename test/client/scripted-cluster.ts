@@ -15,7 +15,7 @@ import { ERROR_FACTS } from '../../src/lib/base/errors.ts';
 import type { ErrorCode } from '../../src/lib/base/errors.ts';
 import { selectsKey } from '../../src/lib/base/key-selection.ts';
 import { SeededRandom } from '../../src/lib/base/seeded-random.ts';
-import { PROTOCOL_VERSION } from '../../src/lib/base/version.ts';
+import { FIRST_VERSION, PROTOCOL_VERSION } from '../../src/lib/base/version.ts';
 import { builtInMachines } from '../../src/node/built-in-machines.ts';
 import { decodeClientFrames } from '../../src/wire/client-codec.ts';
 import type {
@@ -33,7 +33,6 @@ import {
   ANCESTORS_HEADER,
   CLUSTER_NUMBER_HEADER,
   EARLY_DATA_HEADER,
-  LOAD_HEADER,
   PROTOCOL_HEADER,
 } from '../../src/wire/wire-limits.ts';
 import { eventsFrom } from '../support/events-from.ts';
@@ -73,14 +72,12 @@ export class ScriptedCluster {
   readonly nodes: readonly ScriptedNode[];
   #leader: number | undefined = 1;
   clusterId = 'test';
-  /** Nodes of older releases announce neither a number nor ancestors. */
+  /** The nodes announce a number and ancestors only if a test sets them. */
   clusterNumber: number | undefined;
   ancestors: readonly number[] | undefined;
-  /** Whether the nodes support deadline propagation. Nodes of older releases do not. */
-  takesTimeLeft = true;
   /** Whether the nodes handle the frames in an upgrade request. */
   takesEarlyData = false;
-  /** Latest protocol version that the nodes advertise. Nodes of older releases advertise none. */
+  /** Latest protocol version that the nodes advertise. */
   protocol: number | undefined = PROTOCOL_VERSION;
   /** Counts reported in each node's status. */
   counts: Readonly<Record<string, number>> = {};
@@ -361,11 +358,10 @@ export class ScriptedNode {
 
   #listen(): void {
     this.#server.on('headers', (headers) => {
-      const { takesTimeLeft, protocol, clusterNumber, ancestors } = this.#cluster;
+      const { protocol, clusterNumber, ancestors } = this.#cluster;
       if (clusterNumber !== undefined) headers.push(`${CLUSTER_NUMBER_HEADER}: ${clusterNumber}`);
       if (ancestors !== undefined) headers.push(`${ANCESTORS_HEADER}: ${ancestors.join()}`);
       if (this.#cluster.takesEarlyData) headers.push(`${EARLY_DATA_HEADER}: accepted`);
-      if (takesTimeLeft) headers.push(`${LOAD_HEADER}: 1`);
       if (protocol !== undefined) headers.push(`${PROTOCOL_HEADER}: ${protocol}`);
     });
     this.#server.on('connection', (socket, { headers }) => {
@@ -492,8 +488,8 @@ export class ScriptedNode {
       connections: this.connections,
       stateBytes: 0,
       uptimeMs: 1,
-      protocol: this.#cluster.protocol ?? 2,
-      clusterVersion: this.#cluster.protocol ?? 2,
+      protocol: this.#cluster.protocol ?? FIRST_VERSION,
+      clusterVersion: this.#cluster.protocol ?? FIRST_VERSION,
       alarms: [],
     };
   }

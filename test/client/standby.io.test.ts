@@ -11,7 +11,6 @@ import { MEMBER_HEADER, OPERATOR_HEADER, STANDBY_HEADER } from '../../src/wire/w
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { RawClient } from '../node/raw-client.ts';
 import { cases } from '../support/cases.ts';
-import { PROTOCOL_20 } from '../support/protocols.ts';
 import { until } from '../support/until.ts';
 import { clientOf, setUp } from './fixture.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
@@ -156,21 +155,6 @@ test('a standby connection does not give way to another one that names its node 
   surplus.close();
   expect(kind).toBe('goodbye');
   expect(cluster.nodes.get(1)!.status().counts['standbyConnections']).toBe(1);
-});
-
-test('standby connections begin only once the cluster has switched to their protocol version', async () => {
-  await using cluster = await InProcessCluster.create(3);
-  await Promise.all([1, 2, 3].map((id) => cluster.startNode(id, { protocol: PROTOCOL_20 })));
-  const client = clientOf(cluster.endpoints, STANDBY);
-  await client.kv.put('a', '1');
-  await outlastDelay();
-  await untilCounted(cluster, 1, 0);
-  for (const id of [1, 2, 3]) {
-    await cluster.stop(id);
-    await cluster.startNode(id);
-  }
-  await client.kv.put('a', '2');
-  await untilCounted(cluster, 1, 2);
 });
 
 test('a client dials only voters, and after a crash asks for no relay to the leader that they still report', async () => {

@@ -17,20 +17,6 @@ test('a watch can select a range of keys, and only puts or only deletions', asyn
   expect((await take(deletions, 1)).map(formatEvent)).toEqual(['delete c 6']);
 });
 
-test('a client filters the events itself if its nodes run an older release', async () => {
-  const { cluster, client } = await setUp(1);
-  cluster.protocol = 7;
-  const range = client.watch({ from: 'ab', to: 'ad', only: 'put', fromRevision: 2 });
-  for (const key of ['aa', 'ab', 'ac', 'ad', 'b']) await client.kv.put(key, '');
-  await client.kv.delete('ab');
-  await client.kv.put('ab', '');
-  expect((await take(range, 3)).map(formatEvent)).toEqual(['put ab 3', 'put ac 4', 'put ab 8']);
-  const sent = cluster.seen.flatMap(({ frame }) => (frame.kind === 'watch' ? [frame] : []));
-  expect(sent[0]).toMatchObject({ key: 'a', prefix: true });
-  const previous = client.watch({ prefix: '', previous: true });
-  await expect(previous.next()).rejects.toMatchObject({ code: 'VERSION_UNSUPPORTED' });
-});
-
 test('events contain the previous record if the watch requests it', async () => {
   await using store = memoryStore();
   const watch = store.watch({ prefix: '', previous: true, fromRevision: 2 });

@@ -190,17 +190,17 @@ test.for([
   });
 });
 
-test.for(['this release', '0.21'])(
+test.for(['join', 'a plain registration'])(
   'a handler of %s that passes its headers to a service behind the same ingress runs once',
-  async (release) => {
+  async (kind) => {
     let runs = 0;
     const users = await listen((_, response) => response.end('users'));
     const web = await startProxy(users, () => runs++);
     const address = addressOf(await startProxy(web));
-    const service = `web of ${release}`;
+    const service = `web of ${kind}`;
     const { place } = await joinServer(users, { service: 'users', address });
     const meta = { keepAliveMs: '75000', tells: 'requests figures' };
-    if (release === '0.21') await client.registry.registerOnce({ service, ...place, meta, ttlMs: HOUR_MS });
+    if (kind !== 'join') await client.registry.registerOnce({ service, ...place, meta, ttlMs: HOUR_MS });
     else await joinServer(web, { service, address });
     expect(await (await callerOf(service).fetch('/', POST)).text()).toBe('users');
     expect(runs).toBe(1);

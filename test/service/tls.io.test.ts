@@ -24,7 +24,7 @@ test('services call each other over HTTPS', async () => {
     response.end(String('encrypted' in socket)),
   );
   expect(await (await users.call('users').fetch('/')).text()).toBe('true');
-  // Callers of earlier releases can still connect without TLS.
+  // Callers can also connect without TLS.
   expect(await (await fetch(urlOf(users))).text()).toBe('false');
   await (await users.call('users').fetch('/', { headers: { 'x-request-id': 'known' } })).text();
   const trust = createSecureContext({ ca: CA.cert });

@@ -13,10 +13,7 @@ export interface AddOptions extends WriteOptions {
   readonly min?: number;
   /** Upper bound of the counter. */
   readonly max?: number;
-  /**
-   * TTL of the counter in ms. Later calls do not extend it, which suits fixed-window rate limiting. Needs cluster
-   * version 12.
-   */
+  /** TTL of the counter in ms. Later calls do not extend it, which suits fixed-window rate limiting. */
   readonly ttlMs?: number;
 }
 

@@ -88,7 +88,7 @@ export class ShopChannel {
   }
 }
 
-/** Adds to each order of a result what the store does not keep, so that orders of every release have it. */
+/** Adds to each order of a result the fields that the store does not keep. */
 export function withDerivedFields<Result extends ShopResult | ShopQueryResult>(original: Result): Result {
   const result: ShopResult | ShopQueryResult = original;
   if (result.kind === 'order' && result.order !== undefined)
@@ -104,8 +104,8 @@ export function withDerivedFields<Result extends ShopResult | ShopQueryResult>(o
 }
 
 /**
- * Builds the revision condition. Uses `ifRevision` for an update with a single revision, since older nodes accept
- * only that form.
+ * Builds the revision condition. An update with a single revision uses `ifRevision`: the fingerprints of stored
+ * idempotency keys cover that form, so a retry in another form would be refused as a reused key.
  */
 function conditionOf(
   { kind }: ShopCommandRequest,
@@ -114,6 +114,6 @@ function conditionOf(
   const ifRevisions = types.isSet(revisions) ? [...revisions] : revisions;
   requireArgument(ifRevisions, 'a list', 'the option ifRevisions', '{ ifRevisions: [record.modRevision] }');
   const [ifRevision] = ifRevisions;
-  const isKnownToAll = ifRevision !== undefined && ifRevisions.length === 1 && kind.startsWith('update-');
-  return isKnownToAll ? { ifRevision } : { ifRevisions };
+  const isSingle = ifRevision !== undefined && ifRevisions.length === 1 && kind.startsWith('update-');
+  return isSingle ? { ifRevision } : { ifRevisions };
 }

@@ -1,6 +1,6 @@
 import type { AnnouncedCluster } from './compare-clusters.ts';
 
-/** Passes a `KnownCluster` to a started program. Earlier releases ignore it, and could not check its addresses. */
+/** Passes a `KnownCluster` to a started program. */
 export const KNOWN_CLUSTER_VARIABLE = 'KVORUM_KNOWN_CLUSTER';
 
 /** A cluster's identity, and addresses that a client tries beside its endpoints, and checks like any learned ones. */

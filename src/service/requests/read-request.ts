@@ -6,7 +6,7 @@ type Fields = Readonly<Record<string, unknown>>;
 const STATES: readonly unknown[] = ['good', 'slow', 'refused', 'failed'] satisfies readonly RequestState[];
 const PARTS_MAX = 1_000;
 
-/** Parses a request summary from another process, which may run any release. Returns undefined if it is invalid. */
+/** Parses a request summary from another process. Returns undefined if it is invalid. */
 export function readSummary(value: unknown): RequestSummary | undefined {
   const fields = fieldsOf(value);
   const { startMs, tookMs, status, state } = fields;

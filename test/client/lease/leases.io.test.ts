@@ -215,15 +215,3 @@ test('clients send few renewals during an outage, and a closed client abandons i
   await client.close();
   expect(last.signal.aborted).toBe(true);
 });
-
-test('a TTL is rejected if the nodes run an older release', async () => {
-  const { cluster, client } = await setUp(1);
-  cluster.protocol = 7;
-  for (const call of [
-    (): Promise<unknown> => client.kv.put('a', '1', { ttlMs: 1_000 }),
-    (): Promise<unknown> => client.kv.touch('a', { ttlMs: 1_000 }),
-    (): Promise<unknown> => client.leases.grant({ ttlMs: 1_000 }),
-  ])
-    await expect(call()).rejects.toMatchObject({ code: 'VERSION_UNSUPPORTED', outcome: 'not-applied' });
-  expect((await client.kv.put('a', '1', { keepTtl: false })).version).toBe(1);
-});

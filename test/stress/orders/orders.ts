@@ -1,6 +1,6 @@
 /**
  * `npm run stress -- orders [--orders N] [--port P]`: runs orders with two children each on three real nodes, while leaders
- * are killed, and workers get SIGKILL and SIGTERM. A job worker of release 0.14 shares their queues. Exits with 1 if a run
+ * are killed, and workers get SIGKILL and SIGTERM. A job worker of the previous release shares their queues. Exits with 1 if a run
  * does not end, the bank's ledger does not balance, or the old worker gets a run or spins.
  */
 
@@ -20,6 +20,7 @@ import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { waitUntil } from '../../../cluster/wait-until.ts';
 import { connect } from '../../../src/client/client.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
+import { RELEASES } from '../../system/releases/releases.ts';
 import { ORDER, PARCEL, POSTAGE } from './order-workflows.ts';
 
 const TIMEOUT_MS = 300_000;
@@ -32,7 +33,7 @@ const flags = scriptFlags('stress -- orders', {
   port: { type: 'string', default: String(clusterPort()) },
 });
 const count = Number(flags.orders);
-const { library } = await builtCommit('96b59f8d');
+const { library } = await builtCommit(RELEASES.at(-1)!.commit);
 
 /** The bank books each idempotency key once. */
 const ledger = { keys: new Set<string>(), balances: new Map<number, number>(), repeated: 0 };
@@ -75,7 +76,7 @@ async function run(): Promise<boolean> {
   const before = exactCpuSeconds([old.pid ?? 0]);
   await pause(IDLE_SECONDS * 1_000);
   const cores = (exactCpuSeconds([old.pid ?? 0]) - before) / IDLE_SECONDS;
-  console.info(`the worker of 0.14 uses ${(100 * cores).toFixed(2)} % of a core beside ${count} held runs`);
+  console.info(`the job worker uses ${(100 * cores).toFixed(2)} % of a core beside ${count} held runs`);
   await injectFaults([startWorker(), startWorker()]);
   const failed = await waitUntil({ what: 'the end of all runs', timeoutMs: TIMEOUT_MS }, async () => {
     const counts = await Promise.all([ORDER, PARCEL].map(({ name }) => client.queue(name).counts()));
@@ -87,7 +88,7 @@ async function run(): Promise<boolean> {
   );
   console.info(`${ledger.keys.size} bookings, and ${ledger.repeated} repeated under their keys`);
   console.info(`${wrong.length} wrong balances, ${failed} dead letters`);
-  if (old.exitCode !== null) console.error('the worker of 0.14 has exited');
+  if (old.exitCode !== null) console.error('the job worker has exited');
   return wrong.length + failed === 0 && cores <= IDLE_CORES_MAX && old.exitCode === null;
 }
 
