@@ -26,10 +26,6 @@ export function readStepError(bytes: Uint8Array): { readonly message: string; re
 function toThrown(stored: StoredError): unknown {
   if ('value' in stored) return fromTypedJson(stored.value);
   const properties = Object.entries(stored.properties).map(([key, text]) => [key, fromTypedJson(text)]);
-  return {
-    name: 'Error',
-    message: '',
-    ...Object.fromEntries(properties),
-    cause: stored.cause && toThrown(stored.cause),
-  };
+  const cause = stored.cause && toThrown(stored.cause);
+  return Object.assign(new Error('', { cause }), { stack: undefined }, Object.fromEntries(properties));
 }

@@ -138,6 +138,7 @@ test.each<[unknown, object]>([
   [error({ name: 'TypeError', message: 'no' }), { message: 'TypeError: no' }],
   [error({ message: '' }), { message: 'Error' }],
   [error({}), { message: 'Error' }],
+  [error({ name: 5, message: 'odd' }), { message: "it threw 'odd'" }],
   [
     error({ message: 'a', stack: 'both' }, error({ message: 'b', stack: 'b' })),
     { message: 'a; caused by b', stack: 'both' },
