@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { RECEIVE_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { RECEIVE_MAX, STEPS_VERSION } from '../../core/machine/features/queue/queue-limits.ts';
 import type {
   RunStart,
   WorkflowConsumer,
@@ -65,11 +65,6 @@ export const CLOSED: StoreError = new StoreError(
 export const HAS_STEPS =
   'it is a job with steps or signals, which this worker cannot continue: to finish it, start its worker with release 0.22, and retry it';
 
-/**
- * The format of stored steps that a worker announces. The cluster holds jobs of this format back from a consumer that
- * announces less, so they would stay delayed for ever instead of being dead-lettered.
- */
-const STEPS_VERSION = 14;
 const CONCURRENCY = 10;
 /** Default shutdown grace period in ms. It is below 30 s, after which platforms such as Heroku kill the process. */
 const STOP_MS = 25_000;
@@ -233,6 +228,7 @@ export class QueueWorker implements AsyncDisposable {
       queue: toBinary(name),
       finishMs: JOB_VISIBILITY_TIMEOUT_MS,
       host: hostname(),
+      // Without this, a job with steps would stay held back for ever, instead of being dead-lettered.
       stepsVersion: STEPS_VERSION,
       ...(workflow && { workflow }),
       ...(rate && { rate }),

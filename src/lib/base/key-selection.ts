@@ -23,10 +23,3 @@ export function selectsKey({ key, prefix, to }: KeySelection, candidate: string)
   if (to !== undefined) return candidate >= key && (to === '' || candidate < to);
   return prefix ? candidate.startsWith(key) : candidate === key;
 }
-
-/** Longest prefix that all keys of a range share. */
-export function prefixOfRange(from: string, to: string): string {
-  let length = 0;
-  while (length < from.length && from[length] === to[length]) length++;
-  return from.slice(0, length);
-}

@@ -1,6 +1,6 @@
 import { assert, present } from '../../lib/base/assert.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, UPGRADE_PATHS } from '../../lib/base/version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, UPGRADE_ADVICE } from '../../lib/base/version.ts';
 import type { PeerHelloFrame } from '../../wire/peer-frames.ts';
 import type { Identity } from '../storage/identity.ts';
 import type { PeerHandshake, PeerDecision } from '../transport/peer-handshake.ts';
@@ -165,7 +165,7 @@ export class Formation implements PeerHandshake {
     const versions =
       `node ${nodeId} supports versions ${protocolMin} to ${protocol}, node ${self} supports ` +
       `${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}, and the cluster version is ${this.#clusterVersion()}`;
-    const message = protocol < PROTOCOL_VERSION_MIN ? `${versions}: ${UPGRADE_PATHS}` : versions;
+    const message = protocol < PROTOCOL_VERSION_MIN ? `${versions}. ${UPGRADE_ADVICE}` : versions;
     return { kind: 'refuse', code: 'VERSION_UNSUPPORTED', message };
   }
 

@@ -316,7 +316,7 @@ test('a node below the minimum version is refused at any cluster version, with b
   const old = { ...hello, protocolMin: 1, protocol: PROTOCOL_VERSION_MIN - 1 };
   const refusal = {
     kind: 'refuse',
-    message: expect.stringMatching(/stop all of them.*or first upgrade them to/),
+    message: expect.stringMatching(/Stop all nodes.*or first upgrade them to/),
   };
   expect([one.validateCaller(old), one.validateResponder(2, old)]).toMatchObject([refusal, refusal]);
   expect(one.protocols.has(2)).toBe(false);

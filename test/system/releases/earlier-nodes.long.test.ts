@@ -33,7 +33,7 @@ test.each(REFUSED)(
     local.program = undefined;
     await local.stop([3]);
     cluster.startExtra({ id: 3, dataOf: 3 });
-    await cluster.logged(3, /peer refused.*stop all of them/);
+    await cluster.logged(3, /peer refused.*Stop all nodes/);
     expect((await probe(`http://${endpoints[2]}/ready`)).status).toBe(503);
     await using oldClient = released.connect(endpoints.slice(0, 2), { timeoutMs: 60_000 });
     await oldClient.kv.put('old', '');

@@ -73,9 +73,13 @@ test.each([...logs(30, false), ...logs(12, true)])(
       (_, before) => safety.ledger.at(before + 1)!.entry,
     ).filter(({ kind }) => kind === 'command');
     expect(log.length, `seed ${seed}: ${run.failure?.detail}`).toBeGreaterThan(0);
-    const [before, now] = [previous, current].map((parts) =>
-      replay(parts, parts.buildWorld(seed, swarm, parts.builtInSubject(swarm, seed)).root, log),
-    );
+    // The bank stands for an application's state machine, which an upgrade does not change.
+    const bank = previous.builtInSubject(swarm, seed).machines.find(({ name }) => name === 'bank');
+    const [before, now] = [previous, current].map((parts) => {
+      const subject = parts.builtInSubject(swarm, seed);
+      const machines = subject.machines.map((each) => (each.name === 'bank' ? bank! : each));
+      return replay(parts, parts.buildWorld(seed, swarm, { ...subject, machines }).root, log);
+    });
     expect(now).toEqual(before);
   },
 );

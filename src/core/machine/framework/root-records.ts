@@ -95,11 +95,6 @@ export function readVersion(tree: RecordTree): number {
   return readActiveFeatures(tree).version;
 }
 
-/** Like `readVersion`, for a query, which sees only some record spaces. */
-export function readVersionIn(spaces: ReadSpaces): number {
-  return spaces.space(SPACE).get<number>(VERSION) ?? FIRST_VERSION;
-}
-
 export function writeVersion(tree: RecordTree, version: number): void {
   tree.space(SPACE).put(VERSION, version);
   followVersion(tree);
