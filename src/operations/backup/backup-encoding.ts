@@ -1,4 +1,7 @@
-/** A stored backup or log segment is its contents, compressed with gzip, and then encrypted with age. Both are optional. */
+/**
+ * A stored backup or log segment is its contents, compressed with gzip, and then optionally encrypted with age. Readers
+ * also accept uncompressed files.
+ */
 
 import { Readable } from 'node:stream';
 import { constants, createGunzip, createGzip, type Gunzip, gunzipSync, type Gzip } from 'node:zlib';
@@ -14,12 +17,6 @@ import {
   type Recipients,
 } from './age-stream.ts';
 
-/** How to store a file. */
-export interface Encoding {
-  readonly recipients: Recipients;
-  readonly isCompressed: boolean;
-}
-
 const GZIP_MAGIC: Buffer = Buffer.from([0x1f, 0x8b]);
 /** The compression level. Higher levels need twice the CPU time, and save only a few percent. */
 const GZIP_LEVEL = 3;
@@ -27,10 +24,10 @@ const GZIP_LEVEL = 3;
 /** Compresses and encrypts a stream, with backpressure. */
 export function encodeStream(
   plain: AsyncIterable<Uint8Array>,
-  { recipients, isCompressed }: Encoding,
+  recipients: Recipients,
 ): Promise<EncryptedStream> {
   return encryptStream(
-    isCompressed ? through(plain, () => createGzip({ level: GZIP_LEVEL })) : plain,
+    through(plain, () => createGzip({ level: GZIP_LEVEL })),
     recipients,
   );
 }

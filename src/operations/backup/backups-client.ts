@@ -34,10 +34,7 @@ export class BackupsClient {
     return expectKind((await this.#machine.query({ kind: 'list' }, options)).result, 'list');
   }
 
-  /**
-   * Reads the lost files of all plans, and the backup names that one plan has used. Needs cluster version 17, as do
-   * `announce`, `recordLost` and `forgetLost`.
-   */
+  /** Reads the lost files of all plans, and the backup names that one plan has used. */
   async history(of: { readonly plan?: string }, options: ReadOptions = {}): Promise<BackupHistory> {
     return expectKind((await this.#machine.query({ kind: 'history', ...of }, options)).result, 'history');
   }

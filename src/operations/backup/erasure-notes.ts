@@ -75,7 +75,7 @@ export async function findNotedErasure(
 /** Whether a backup predates an erasure in its own cluster, or in one that is related to it by a restore or a recovery. */
 function undoes(header: BackupHeader, cluster: ClusterLineage, erasure: KnownErasure): boolean {
   const isSameId = cluster.clusterId === header.clusterId;
-  // A backup from before cluster version 12 has no cluster number.
+  // The header of a backup may lack the cluster number.
   const isRelated = generationsOf(cluster).some(({ clusterId, numbers }) =>
     header.clusterNumber === undefined
       ? clusterId === header.clusterId

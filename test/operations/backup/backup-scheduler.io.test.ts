@@ -150,7 +150,7 @@ test('a backup whose read-back is interrupted stays as a draft that restores, an
 test('clusters with the same id can share a backup directory, and delete only their own backups', async () => {
   const directory = temporaryDirectory();
   const { signal } = new AbortController();
-  // Earlier releases recorded no cluster number. Only the first cluster has a record of one of these backups.
+  // These names lack the cluster number. Only the first cluster has a record of one of these backups.
   const known = writeEarlierBackup(directory, '20260302T020000Z', 1);
   const unknown = writeEarlierBackup(directory, '20260303T020000Z', 2);
   const [first, second] = await Promise.all([openCluster(1), openCluster(1)]);
@@ -175,7 +175,7 @@ test('clusters with the same id can share a backup directory, and delete only th
   expect(await findNewestInDirectory(directory, readingOf(), chosen)).toBe(join(directory, last[0] ?? ''));
 });
 
-test('a backup of an earlier release is pruned even after the cluster has dropped its record', async () => {
+test('a backup without a cluster number is pruned even after the cluster has dropped its record', async () => {
   const directory = temporaryDirectory();
   const { signal } = new AbortController();
   const { client } = await openCluster(1);
@@ -197,7 +197,7 @@ test('a backup of an earlier release is pruned even after the cluster has droppe
   expect(new Set(backupsIn(directory))).toEqual(new Set([unknown, last]));
 });
 
-/** Writes a backup header as earlier releases did, and returns the file name. */
+/** Writes a backup header without a cluster number, and returns the file name. */
 function writeEarlierBackup(directory: string, stamp: string, revision: number): string {
   const header = { clusterId: 'test', revision, position: { index: 1, term: 1 }, takenMs: 1 };
   const line = `kvorum-backup 1 ${JSON.stringify(header)}\n`;

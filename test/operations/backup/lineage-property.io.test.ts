@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { rangeKv } from '../../../src/core/machine/store/keys/kv-records.ts';
-import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../src/lib/base/version.ts';
 import type { LogReplay, RecoveryTarget } from '../../../src/node/backup/log-replay.ts';
 import type { RunningNode } from '../../../src/node/running-node.ts';
 import { identityText } from '../../../src/operations/backup/lineage/lineage.ts';
@@ -18,7 +18,6 @@ import type { BackupStorage } from '../../../src/operations/backup/storage/backu
 import { openStorage } from '../../../src/operations/backup/storage/open-storage.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
-import { PROTOCOL_14 } from '../../support/protocols.ts';
 import { until } from '../../support/until.ts';
 import { startRestored } from './restored-node.ts';
 import { DENIED, type S3Fault, S3Server } from './s3-server.ts';
@@ -139,7 +138,7 @@ class World implements AsyncDisposable {
   }
 
   async begin(): Promise<void> {
-    const [cluster, site] = await this.#found(PROTOCOL_14);
+    const [cluster, site] = await this.#found(PROTOCOL_VERSION_MIN);
     this.#outdated = cluster;
     this.#sites.push(site);
     await site.ship();

@@ -58,11 +58,11 @@ async function fill(): Promise<void> {
   await using client = connect(address, { timeoutMs: 60_000 });
   await client.kv.put('first', '');
   const identity = await generateIdentity();
-  const encoding = { recipients: [await identityToRecipient(identity)], isCompressed: true };
+  const recipients = [await identityToRecipient(identity)];
   const store = async (name: string, bytes: Uint8Array): Promise<void> =>
     writeFileSync(
       join(backupDirectory, name),
-      await buffer((await encodeStream(Readable.from([bytes]), encoding)).bytes),
+      await buffer((await encodeStream(Readable.from([bytes]), recipients)).bytes),
     );
   const names = new BackupNames(await describeCluster(client), 'main', { isEncrypted: true });
   const [reader, { signal }] = [new LogReader(client), new AbortController()];
@@ -77,7 +77,7 @@ async function fill(): Promise<void> {
     const { revision: _, commandDigest: __, ...header } = chunk.header;
     const stored = Array.from(chunk.entries(), (entry) => {
       const span = { afterIndex: entry.index - 1, lastIndex: entry.index };
-      const name = segmentName({ files: names.prefix, ...span }, encoding.recipients);
+      const name = segmentName({ files: names.prefix, ...span }, recipients);
       return store(join(LOG_DIRECTORY, name), encodeLogChunk({ ...header, ...span }, [entry]));
     });
     await Promise.all(stored);

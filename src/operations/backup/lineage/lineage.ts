@@ -1,6 +1,6 @@
 /**
- * Each restore or recovery starts a new generation of a cluster, with a cluster id of its own. A generation has several
- * cluster numbers if a switch to cluster version 12, 13 or 14 has assigned a new random number.
+ * Each restore or recovery starts a new generation of a cluster, with a cluster id of its own. The stored files of one
+ * generation may have several cluster numbers, since raising a cluster version below 15 has assigned a new one.
  */
 
 import type {

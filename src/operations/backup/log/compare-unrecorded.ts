@@ -22,8 +22,8 @@ export interface Discrepancy {
   readonly path: string;
 }
 
-/** What is needed to compare the files of a plan with the cluster's log. */
-export interface Comparison {
+/** One plan's destination, and the cluster to compare its files with. */
+export interface Destination {
   readonly inventory: Inventory;
   readonly names: BackupNames;
   readonly backups: BackupsClient;
@@ -37,10 +37,10 @@ export interface Comparison {
  */
 export async function compareUnrecorded(
   recordedIndex: Index,
-  comparison: Comparison,
+  destination: Destination,
 ): Promise<Discrepancy | undefined> {
-  const { names, backups, signal } = comparison;
-  const inventory = comparison.inventory.withSignal(signal);
+  const { names, backups, signal } = destination;
+  const inventory = destination.inventory.withSignal(signal);
   const call = { timeoutMs: Infinity, signal };
   await inventory.check(() => backups.list(call));
   const segments = (await inventory.segments(names)).filter(
@@ -60,7 +60,7 @@ export async function compareUnrecorded(
   let unknown: Discrepancy | undefined;
   for (const segment of segments.filter(({ lastIndex }) => lastIndex < endIndex).toReversed()) {
     const { path } = segment;
-    const kind = await compareWithLog(segment, recordedIndex, comparison);
+    const kind = await compareWithLog(segment, recordedIndex, destination);
     if (kind === 'different') return { kind, path };
     if (kind !== 'same') unknown = { kind: 'unknown', path };
     // Stop, because the nodes have compacted the entries of all earlier segments too. If the destination was moved,
@@ -74,7 +74,7 @@ export async function compareUnrecorded(
 export async function compareWithLog(
   segment: SegmentFile,
   afterIndex: Index,
-  { inventory, reader, signal }: Comparison,
+  { inventory, reader, signal }: Destination,
 ): Promise<'different' | 'same' | 'compacted' | 'unknown'> {
   const stored = new SegmentReader({ storage: inventory.withSignal(signal).storage, identities: [] });
   const chunks = segment.path.endsWith(AGE_SUFFIX) ? undefined : await stored.tryRead(segment);

@@ -73,10 +73,6 @@ export class LogReader {
     try {
       const path = after === undefined ? '/backup/log' : `/backup/log?after=${after}`;
       const response = await this.#client.requestNode(address, { method: 'POST', path, signal });
-      if (response.statusCode === 404) {
-        response.destroy();
-        throw new StoreError('VERSION_UNSUPPORTED', 'its release does not support continuous backup');
-      }
       const [chunk] = decodeLogChunks(await buffer(await expectOk(response)));
       if (chunk === undefined || chunk.header.afterIndex !== (after ?? chunk.header.afterIndex))
         throw new StoreError('UNREACHABLE', 'it did not send the requested log entries');

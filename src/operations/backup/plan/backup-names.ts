@@ -53,8 +53,8 @@ export class BackupNames {
 
   /**
    * Returns the time at which the backup with this name was due, or undefined for any other file. Accepts encrypted
-   * and unencrypted backups, and also names without a cluster number, as written by earlier releases, although
-   * such a backup may belong to another cluster.
+   * and unencrypted backups, and also names without a cluster number, although such a backup may belong
+   * to another cluster.
    */
   slotOf(name: string): number | undefined {
     if (!name.startsWith(this.#prefix)) return undefined;
@@ -72,7 +72,7 @@ export class BackupNames {
     );
   }
 
-  /** Whether a backup's file name lacks a number of this cluster, as the names written by earlier releases do. */
+  /** Whether a backup's file name lacks a number of this cluster. */
   lacksClusterNumber(name: string): boolean {
     return this.#clusterNumberHex === undefined || !hasFileName(this.generation, name);
   }

@@ -12,7 +12,6 @@ export interface StoredBackup {
 }
 
 interface StoreTask {
-  readonly isCompressed: boolean;
   /** Aborts the task. An aborted task leaves nothing that looks like a complete file. */
   readonly signal: AbortSignal;
 }

@@ -35,9 +35,9 @@ export class PipeTarget implements BackupTarget {
    * Pipes a backup to the command, withholding the last chunk until an in-memory test node has started from the backup.
    * If that test fails, the command is killed before its input is closed, so it never stores a bad backup as complete.
    */
-  store({ backup, names, slotMs, isCompressed, signal }: BackupTask): Promise<StoredBackup> {
+  store({ backup, names, slotMs, signal }: BackupTask): Promise<StoredBackup> {
     return this.#command.pipe(names.nameAt(slotMs), signal, async (running) => {
-      const stored = await encodeStream(backup, { recipients: this.recipients, isCompressed });
+      const stored = await encodeStream(backup, this.recipients);
       let bytes = 0;
       let withheld: Uint8Array = new Uint8Array();
       async function* passed(): AsyncGenerator<Uint8Array> {
@@ -65,15 +65,12 @@ export class PipeTarget implements BackupTarget {
    * log indexes, and a pipe cannot be inspected. Without the digest, a new segment could overwrite the lost history.
    */
   storeSegment(task: SegmentTask): Promise<void> {
-    const { chunks, isCompressed, signal } = task;
+    const { chunks, signal } = task;
     const digest = chunks
       .reduce((sum, chunk) => sum.update(chunk), createHmac('sha256', this.#digestKey))
       .digest('hex');
     return this.#command.pipe(segmentName(task, this.recipients, digest), signal, async (running) => {
-      const { bytes } = await encodeStream(Readable.from(chunks), {
-        recipients: this.recipients,
-        isCompressed,
-      });
+      const { bytes } = await encodeStream(Readable.from(chunks), this.recipients);
       for await (const chunk of bytes) await running.write(chunk);
     });
   }

@@ -38,7 +38,7 @@ export class StorageTarget implements BackupTarget {
   }
 
   async store(task: BackupTask): Promise<StoredBackup> {
-    const { backup, names, slotMs, isBase, hasLog, isCompressed, signal, onProgress } = task;
+    const { backup, names, slotMs, isBase, hasLog, signal, onProgress } = task;
     const { storage, logDirectory } = this.inventory.withSignal(signal);
     await this.inventory.check(this.#list);
     await this.#removeDrafts(this.location, (name) => {
@@ -48,7 +48,7 @@ export class StorageTarget implements BackupTarget {
     });
     const file = names.nameAt(slotMs);
     const path = childPath(this.location, file);
-    const encoded = await encodeStream(backup, { recipients: this.recipients, isCompressed });
+    const encoded = await encodeStream(backup, this.recipients);
     let bytes = 0;
     async function* counted(stored: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
       for await (const chunk of stored) {
@@ -70,7 +70,7 @@ export class StorageTarget implements BackupTarget {
   }
 
   async storeSegment(task: SegmentTask): Promise<void> {
-    const { files, chunks, isCompressed, signal } = task;
+    const { files, chunks, signal } = task;
     const { storage, logDirectory } = this.inventory;
     await this.inventory.check(this.#list);
     if (!this.#hasStoredSegment)
@@ -78,10 +78,7 @@ export class StorageTarget implements BackupTarget {
         logDirectory,
         (name) => name.startsWith(files) && /\.log(?:\.age)?$/.test(name),
       );
-    const { bytes } = await encodeStream(Readable.from(chunks), {
-      recipients: this.recipients,
-      isCompressed,
-    });
+    const { bytes } = await encodeStream(Readable.from(chunks), this.recipients);
     await storage.write(childPath(logDirectory, segmentName(task, this.recipients)), bytes, { signal });
     this.#hasStoredSegment = true;
   }

@@ -95,7 +95,7 @@ function explainTooEarly(error: unknown): never {
   if (!(error instanceof MomentTooEarlyError)) throw error;
   const message = `the window begins before this cluster's oldest backup, which has revision ${error.earliestRevision}`;
   const advice =
-    'Backups under an earlier cluster number need --adopt. Those of a predecessor count only if it was restored by release 0.15 or later: ' +
+    'Backups under an earlier cluster number need --adopt. Those of a predecessor count only if the restore has recorded that predecessor: ' +
     'otherwise, copy the data from `npx kvorum backup drill --from-cluster`.';
   throw new OperationError('NOT_FOUND', message, advice);
 }
