@@ -22,7 +22,7 @@ export function formatProducts(
   { separator, decimal, currency = 'EUR', clusterId = '' }: FormatOptions,
 ): string {
   // Currencies with two decimals keep the heading `price`, which existing tools expect. Other currencies get their code
-  // in the heading, because earlier releases wrote their prices with the wrong number of decimals.
+  // in the heading, because their prices are ambiguous without it: see `checkPriceUnit`.
   const price = minorDigits(currency) === 2 ? 'price' : `price (${currency})`;
   const header = ['sku', 'name', 'description', price, 'stock', 'active', EXPORTED_HEADING];
   const rows = products.map((product) => {

@@ -36,7 +36,7 @@ export interface ImportPlan {
 export interface PlanOptions {
   /** Id of the cluster that holds the products. Rows exported from this cluster change only what was edited. */
   readonly clusterId?: string;
-  /** The id of this cluster as recorded by earlier releases. */
+  /** The id of this cluster without its cluster number, which is all that some exported lists record. */
   readonly earlierId?: string;
   /** Whether edited cells win over changes that the shop has made since the export. */
   readonly overwrite?: boolean;

@@ -47,8 +47,6 @@ export interface ListOptions {
   readonly decimal?: DecimalSign;
   /** Currency of the shop; by default EUR. */
   readonly currency?: string;
-  /** Number of decimal places of prices; by default that of the currency. */
-  readonly digits?: number;
 }
 
 /**
@@ -57,7 +55,7 @@ export interface ListOptions {
  */
 export function readProducts(
   bytes: Uint8Array,
-  { encoding, decimal, currency = 'EUR', digits = minorDigits(currency) }: ListOptions = {},
+  { encoding, decimal, currency = 'EUR' }: ListOptions = {},
 ): ProductList {
   const { rows, separator } = readTable(decodeList(bytes, encoding));
   const header = findHeader(rows);
@@ -66,6 +64,7 @@ export function readProducts(
   const { line = 1, cells = [] } = rows[header] ?? {};
   const columns = readHeader(line, cells, currency);
   const usualDecimal = separator === ';' ? ',' : '.';
+  const digits = minorDigits(currency);
   const style = { ...(decimal !== undefined && { decimal }), usualDecimal, currency, digits } as const;
   const products: ListedProduct[] = [];
   const faults: ListError[] = [];

@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
+import { checkPriceUnit } from '../../../../src/apps/shop/csv/check-price-unit.ts';
 import { formatProducts } from '../../../../src/apps/shop/csv/format-products.ts';
-import { isOldExport } from '../../../../src/apps/shop/csv/old-export.ts';
 import { type ImportPlan, planImport, type PlanOptions } from '../../../../src/apps/shop/csv/plan-import.ts';
 import { readProducts } from '../../../../src/apps/shop/csv/read-products.ts';
 import type { Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
-import { present } from '../../../../src/lib/base/assert.ts';
 
 const SHOP = { clusterId: 'shop' };
 const VASE: Product = {
@@ -45,12 +44,9 @@ function stock(count: number): (list: string) => string {
   return (list) => list.replace('20.00,10,', `20.00,${count},`);
 }
 
-/** Whether a shop in yen detects a list as an export of version 0.7.0. */
-function isOld(text: string, products: readonly Product[]): boolean {
+function checkUnit(text: string, products: readonly Product[], currency = 'JPY'): void {
   const bytes = Buffer.from(text);
-  const [read, old] = [0, 2].map((digits) => readProducts(bytes, { currency: 'JPY', digits }));
-  const lists = { read: present(read, 'it is read'), old: present(old, 'it is read') };
-  return isOldExport(bytes, undefined, lists, products);
+  checkPriceUnit(bytes, { currency }, readProducts(bytes, { currency }), products);
 }
 
 /** Summarizes each step of a plan as its change, or else its kind. */
@@ -134,12 +130,33 @@ test('without the last column, or in another shop, every cell of a list counts a
   expect(effectOf(plain)).toEqual([{ restock: 3 }, 'keep']);
 });
 
-test('an export in yen of version 0.7.0 is recognized by its two extra digits', () => {
-  const header = 'sku,name,description,price,stock,active\r\n';
-  const products = [{ ...VASE, priceMinor: 1500 }];
-  expect(isOld(`${header}vase,Vase,,15.00,1,yes\r\n`, [])).toBe(true);
-  expect(isOld(`${header}vase,Vase,,15,1,yes\r\njug,Jug,,20,1,yes\r\n`, products)).toBe(true);
-  expect(isOld(`${header}vase,Vase,,1500,1,yes\r\n`, products)).toBe(false);
-  expect(isOld(`${header}vase,Vase,,1500,1,yes\r\n`, [])).toBe(false);
-  expect(isOld('sku,name,price\r\nvase,Vase,15.00\r\n', products)).toBe(false);
+const BARE_HEADER = 'sku,name,description,price,stock,active\r\n';
+const AT_1500 = [{ ...VASE, priceMinor: 1500 }];
+
+test('an exported list with a bare `price` is refused unless the currency has two decimals', () => {
+  const exported = `${BARE_HEADER}vase,Vase,,15.00,1,yes\r\n`;
+  expect(() => checkUnit(exported, [])).toThrow(
+    expect.objectContaining({
+      code: 'LIST_INVALID',
+      message: expect.stringContaining('15.00 means 1500 JPY'),
+      advice: expect.stringContaining('name the column "price (JPY)"'),
+    }),
+  );
+  expect(() => checkUnit(exported, AT_1500, 'KWD')).toThrow('15.00 means 1.500 KWD');
+  // A spreadsheet has dropped the zeros.
+  const saved = `${BARE_HEADER}vase,Vase,,15,1,yes\r\njug,Jug,,20,1,yes\r\n`;
+  expect(() => checkUnit(saved, AT_1500)).toThrow('is ambiguous');
+  expect(() => checkUnit(exported, AT_1500, 'EUR')).not.toThrow();
+  expect(() => checkUnit(exported.replace('price', 'price (JPY)'), AT_1500)).not.toThrow();
+});
+
+test.each([
+  [`${BARE_HEADER}vase,Vase,,1500,1,yes\r\n`, AT_1500],
+  [`${BARE_HEADER}vase,Vase,,1500,1,yes\r\n`, []],
+  [`${BARE_HEADER}vase,Vase,,1500.00,1,yes\r\n`, AT_1500],
+  [BARE_HEADER, AT_1500],
+  ['sku,name,price\r\nvase,Vase,15.00\r\n', AT_1500],
+  [formatProducts(AT_1500, { separator: ',', decimal: '.', currency: 'JPY' }), AT_1500],
+])('a handwritten list in yen, or an export that names the currency, is accepted: %j', (text, products) => {
+  expect(() => checkUnit(text, products)).not.toThrow();
 });
