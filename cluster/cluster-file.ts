@@ -9,6 +9,7 @@ import type { ProcessIdentity } from '../src/lib/platform/process-identity.ts';
 import { OPERATOR_FILE } from '../src/node/auth/login-tokens.ts';
 import { damaged, readJson, writeJson } from './json-file.ts';
 import { readProcess } from './local-process.ts';
+import { migrateNodeFlags } from './migrate-node-flags.ts';
 
 const VERSION = 1;
 
@@ -28,7 +29,7 @@ export interface ClusterFile {
   readonly nodes: readonly LocalNodeAddress[];
   /** Flags that every node gets unchanged at each start. */
   readonly nodeFlags: readonly string[];
-  /** The directory in which the cluster was last started. Absent before release 0.15. */
+  /** The directory in which the cluster was last started. A stored file may lack it. */
   readonly origin?: DirectoryIdentity;
 }
 
@@ -65,7 +66,7 @@ export class ClusterDirectory {
     if (!isClusterFile(found)) {
       throw damaged(`${this.#clusterPath} is not a cluster file of version ${VERSION}`);
     }
-    return found;
+    return { ...found, nodeFlags: migrateNodeFlags(found.nodeFlags) };
   }
 
   write(contents: Omit<ClusterFile, 'version'>): ClusterFile {
@@ -99,8 +100,8 @@ export class ClusterDirectory {
 
   /**
    * Returns the operator token that most of these nodes' data directories have, or else the newest; undefined if there is
-   * none. The newest file alone may hold a replaced token: after a crash, a node of release 0.21, or one with a damaged log,
-   * writes the token of its stored state until it has caught up.
+   * none. The newest file alone may hold a replaced token: after a crash, a node with a damaged log writes
+   * the token of its stored state until it has caught up.
    */
   operatorToken(...ids: readonly NodeId[]): string | undefined {
     const files = ids.flatMap((id) => {

@@ -8,6 +8,7 @@ import { STATE_POLL_INTERVAL_MS } from '../src/lib/platform/process-identity.ts'
 import { ClusterError } from './cluster-error.ts';
 import { dirFlag } from './dir-flag.ts';
 import { updateJsonBestEffort, readJson, writeJson, writeText } from './json-file.ts';
+import { migrateNodeFlags } from './migrate-node-flags.ts';
 
 /**
  * One run of a local cluster, from `cluster start` to `cluster stop`. The latest run is recorded in `run.json`. A
@@ -32,7 +33,7 @@ export class ClusterRun {
 
   /**
    * Returns the current run if it is supervised, meaning that crashed processes are restarted. Returns undefined for a
-   * stopped run, and for a run started by an earlier release.
+   * stopped run, and for one whose file lacks `kept`.
    */
   static present(directory: string): ClusterRun | undefined {
     const last = readJson(pathIn(directory));
@@ -75,7 +76,8 @@ export class ClusterRun {
   /** The nodes' flags, until `cluster start` has made the cluster ready. The next start continues with them. */
   get startingFlags(): readonly string[] | undefined {
     const last = readJson(this.#path);
-    return isObject(last) ? (last['startingFlags'] as readonly string[] | undefined) : undefined;
+    const flags = isObject(last) ? (last['startingFlags'] as readonly string[] | undefined) : undefined;
+    return flags && migrateNodeFlags(flags);
   }
 
   /** Records that the cluster is ready. Call it under the cluster lock, while the run is active. */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { ClusterError } from '../../cluster/cluster-error.ts';
 import { ClusterDirectory } from '../../cluster/cluster-file.ts';
+import { ClusterRun } from '../../cluster/cluster-run.ts';
 import { LocalCluster } from '../../cluster/local-cluster.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { addNodeFlag, relocateNode } from './edit-cluster.ts';
@@ -38,6 +39,18 @@ test("a node's changed address and an added flag are persisted", async () => {
   const found = LocalCluster.open({ path });
   expect(found.nodes).toEqual([first, { ...address, former: second?.address }, third]);
   expect(found.nodeFlags).toEqual(['--log=text', '--machine=/counter.js']);
+});
+
+test.each([
+  ['--log=text --limit=stateChangesMax=9', '--log=text'],
+  ['--limit stateChangesMax=9 --log text', '--log text'],
+  ['--limit=newsDelayMs=20,stateChangesMax=9,watchesMax=5', '--limit=commitNoticeDelayMs=20,watchesMax=5'],
+  ['--limit commitNoticeDelayMs=7 --limit newsDelayMs=20', '--limit=commitNoticeDelayMs=7'],
+  ['--limit watchesMax=5', '--limit watchesMax=5'],
+])('the saved flags %s are read as %s', async (saved, read) => {
+  await LocalCluster.create({ path, size: 1, firstPort: 21_000, nodeFlags: saved.split(' ') });
+  expect(LocalCluster.open({ path }).nodeFlags).toEqual(read.split(' '));
+  expect(ClusterRun.begin(path, saved.split(' ')).startingFlags).toEqual(read.split(' '));
 });
 
 test('a directory holds only one cluster', async () => {
