@@ -1,11 +1,10 @@
 import type { Slowness } from '../core/replica/health/slow-node-detector.ts';
-import { IS_SLOW } from '../lib/base/error-reason.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
 import type { Alarm } from '../wire/client-frames.ts';
 
 /** Returns the alarm with which a slow node names itself. */
 export function slowAlarm(id: NodeId, slowness: Slowness): Alarm {
-  return { code: 'TIMEOUT', kind: 'node-slow', message: `n${id}${IS_SLOW}${describeSlowness(slowness)}` };
+  return { code: 'TIMEOUT', kind: 'node-slow', message: `n${id} is slow: ${describeSlowness(slowness)}` };
 }
 
 export function describeSlowness({ cause, ms }: Slowness): string {

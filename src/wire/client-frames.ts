@@ -227,7 +227,7 @@ export interface Alarm {
   readonly code: ErrorCode;
   readonly message: string;
   /** The condition that the alarm reports. */
-  readonly kind?: AlarmKind;
+  readonly kind: AlarmKind;
   /** The member that the alarm is about, for the kinds that a node also reports about others. */
   readonly subject?: NodeId;
 }

@@ -147,7 +147,9 @@ const status = fc.record({
   uptimeMs: count,
   protocol: count,
   clusterVersion: count,
-  alarms: fc.array(fc.record({ code, message: text }), { maxLength: 3 }),
+  alarms: fc.array(fc.record({ code, message: text, kind: fc.constant('disk-full' as const) }), {
+    maxLength: 3,
+  }),
 });
 
 export const serverFrame: Arbitrary<ServerFrame> = fc.oneof(

@@ -1,9 +1,7 @@
 /**
- * Reasons tell errors with the same code apart, and kinds do so for alarms. Nodes of earlier releases send only a code
- * and a text, and their clients read it, so these texts never change. This is the only module that looks for them.
+ * Reasons tell errors with the same code apart. A node's error frame has only a code and a text, from which clients
+ * derive the reason, so these texts never change. This is the only module that looks for them.
  */
-
-import type { AlarmKind } from './alarm-kind.ts';
 
 export type ErrorReason =
   | 'unauthenticated' // the cluster requires credentials, and the client has none
@@ -27,8 +25,6 @@ export const NO_DELEGATION = 'cannot act on behalf of';
 export const CHANGED_TWICE = 'a transaction changes a key only once';
 export const SKIPPED_MESSAGE = 'an operator skipped this command, because it exceeded the time limit';
 export const NO_SIGNER = 'no node has the key of the CA: start one with --ca-key';
-export const IS_SLOW = ' is slow: ';
-export const CA_EXPIRY_PREFIX = 'the CA of the cluster ends';
 
 export const CANNOT_AUTHENTICATE = 'this node cannot authenticate you right now';
 export const LACKS_STATE = 'the node is waiting for its state, so try another one';
@@ -60,60 +56,4 @@ export function decodeReason({
     default:
       return undefined;
   }
-}
-
-interface ReportedAlarm {
-  readonly code: string;
-  readonly message: string;
-  readonly kind?: AlarmKind;
-  readonly subject?: number;
-}
-
-/** The fields of a node's status that classify its alarms. */
-interface AlarmReport {
-  readonly nodeId: number;
-  readonly alarms: readonly ReportedAlarm[];
-  readonly counts: Readonly<Record<string, number>>;
-}
-
-export interface ClassifiedAlarm extends Required<ReportedAlarm> {
-  /** The node that has raised the alarm. Unless it names another, it is also the `subject`. */
-  readonly reporter: number;
-}
-
-/** Returns the alarms of a node of any release, with their kinds and subjects. */
-export function classifyAlarms({ nodeId, alarms, counts }: AlarmReport): readonly ClassifiedAlarm[] {
-  return alarms.map((alarm, at) => {
-    const kind = alarm.kind ?? decodeAlarmKind(alarm, at, counts);
-    const namesNode = kind === 'node-unreachable' || kind === 'node-behind';
-    const [, named = nodeId] = (namesNode && /^node (\d+)\b/.exec(alarm.message)) || [];
-    return { ...alarm, kind, subject: alarm.subject ?? Number(named), reporter: nodeId };
-  });
-}
-
-/** The kind of an alarm before release 0.19, unless its position or text shows another. */
-const KIND_BY_CODE: Readonly<Record<string, AlarmKind>> = {
-  BACKUP_LATE: 'backup-late',
-  CERTIFICATE_REFUSED: 'certificate',
-  INDEX_FAILED: 'index-failed',
-  LEARNER_BEHIND: 'node-behind',
-  LOG_CORRUPT: 'log-damaged',
-  MACHINE_FAILED: 'machine-failed',
-  NO_SPACE: 'disk-full',
-  STATE_CORRUPT: 'state-damaged',
-  TIMEOUT: 'leader-distant',
-  UNPROTECTED: 'unprotected',
-  UNREACHABLE: 'node-unreachable',
-};
-
-function decodeAlarmKind(
-  { code, message }: ReportedAlarm,
-  position: number,
-  { storeAlarms = 0, quotaAlarms = 0 }: AlarmReport['counts'],
-): AlarmKind {
-  if (position < storeAlarms) return 'store-full';
-  if (position < storeAlarms + quotaAlarms) return 'quota-full';
-  if (code === 'CERTIFICATE_REFUSED' && message.startsWith(CA_EXPIRY_PREFIX)) return 'ca-expiry';
-  if (code === 'TIMEOUT' && message.includes(IS_SLOW)) return 'node-slow';
-  return KIND_BY_CODE[code] ?? (message.startsWith('the query ') ? 'query-slow' : 'rate-limited');
 }

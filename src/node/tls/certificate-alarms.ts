@@ -1,6 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
 import { present } from '../../lib/base/assert.ts';
-import { CA_EXPIRY_PREFIX } from '../../lib/base/error-reason.ts';
 import { DAY_MS } from '../../lib/base/time-units.ts';
 import {
   type CertificateExpectation,
@@ -75,7 +74,7 @@ export class CertificateAlarms {
     const next = isTrusted
       ? NEW_CA
       : "it is an intermediate CA, so renew it, and then the nodes' certificates";
-    const message = `${CA_EXPIRY_PREFIX} on ${endDateOf(issuer)}: ${next}`;
+    const message = `the CA of the cluster ends on ${endDateOf(issuer)}: ${next}`;
     return { code: 'CERTIFICATE_REFUSED', kind: 'ca-expiry', message };
   }
 }

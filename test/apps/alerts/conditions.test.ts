@@ -5,7 +5,6 @@ import { ServiceConditions } from '../../../src/apps/alerts/conditions/service-c
 import type { ClusterState, NodeStatus } from '../../../src/client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../../src/client/cluster/evaluate-cluster.ts';
 import type { ServiceInstance } from '../../../src/core/machine/features/registry/registry-types.ts';
-import { CA_EXPIRY_PREFIX } from '../../../src/lib/base/error-reason.ts';
 import { slowAlarm } from '../../../src/node/slow-alarm.ts';
 
 /** Returns the result of a poll in which some nodes do not respond. */
@@ -84,11 +83,16 @@ test('a process that takes over retains the names of the open conditions', () =>
 
 test('a store-wide condition is reported once, even if several nodes report it', () => {
   const alarms = [
-    { code: 'NO_SPACE', message: 'the store is nearly full: 91 %' },
-    { code: 'CERTIFICATE_REFUSED', message: 'the certificate of this node ends soon' },
-    { code: 'UNREACHABLE', message: 'node 9 has not answered for 3 min' },
+    { code: 'NO_SPACE', kind: 'store-full', message: 'the store is nearly full: 91 %' },
+    { code: 'CERTIFICATE_REFUSED', kind: 'certificate', message: 'the certificate of this node ends soon' },
+    {
+      code: 'UNREACHABLE',
+      kind: 'node-unreachable',
+      subject: 9,
+      message: 'node 9 has not answered for 3 min',
+    },
   ] as const;
-  const status = { alarms, counts: { storeAlarms: 1 } };
+  const status = { alarms };
   const look = pollResult(3, [], { 1: status, 2: status });
   expect(titles(new NodeConditions().evaluate(look))).toEqual([
     'store-full',
@@ -98,7 +102,9 @@ test('a store-wide condition is reported once, even if several nodes report it',
 });
 
 test("a node's problem stays open while the node is unresponsive, even for the next process", () => {
-  const full = { 3: { alarms: [{ code: 'NO_SPACE', message: '1 GiB is free' }] } } as const;
+  const full = {
+    3: { alarms: [{ code: 'NO_SPACE', kind: 'disk-full', message: '1 GiB is free' }] },
+  } as const;
   const nodes = new NodeConditions();
   expect(titles(nodes.evaluate(pollResult(5, [], full)))).toEqual(['disk-full n3']);
   const silent = nodes.evaluate(pollResult(5, [3]));
@@ -168,7 +174,9 @@ test('a gateway certificate that expires soon is reported', () => {
 });
 
 test('a CA that expires soon is reported once for all nodes', () => {
-  const alarms = [{ code: 'CERTIFICATE_REFUSED', message: `${CA_EXPIRY_PREFIX} on 2026-03-31` }] as const;
+  const alarms = [
+    { code: 'CERTIFICATE_REFUSED', kind: 'ca-expiry', message: 'the CA ends on 2026-03-31' },
+  ] as const;
   const look = pollResult(3, [], { 1: { alarms }, 2: { alarms }, 3: { alarms } });
   expect(titles(new NodeConditions().evaluate(look))).toEqual(['certificate']);
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { alarmsOf } from '../../../src/apps/etcd/members/maintenance-calls.ts';
+import type { Alarm } from '../../../src/wire/client-frames.ts';
 import { EtcdFixture } from './etcd-fixture.ts';
 
 test('the member list has the URLs of the etcd-compatible servers, and the status names the leader', async () => {
@@ -31,16 +32,21 @@ test('unsupported and invalid calls fail with a reason, and name the Kvorum comm
   expect(moved.body).toMatchObject({ code: 9, message: 'etcdserver: bad leader transferee' });
 });
 
-const alarm = (code: 'NO_SPACE' | 'STATE_CORRUPT' | 'UNPROTECTED') => ({ code, message: '' });
+const alarm = (code: Alarm['code'], kind: Alarm['kind']): Alarm => ({ code, kind, message: '' });
 
 test('only a full or corrupt store raises an etcd alarm', () => {
-  const counts = { storeAlarms: 1, stateBytesUsed: 99, stateBytesMax: 100 };
-  const full = { nodeId: 2, alarms: [alarm('NO_SPACE')], counts };
+  const counts = { stateBytesUsed: 99, stateBytesMax: 100 };
+  const full = { nodeId: 2, alarms: [alarm('NO_SPACE', 'store-full')], counts };
   expect(alarmsOf({ ...full, counts: { ...counts, stateBytesUsed: 85 } })).toEqual([]);
-  expect(alarmsOf({ ...full, counts: { storeAlarms: 0 } })).toEqual([{ memberID: 2n, alarm: 'NOSPACE' }]);
+  const disk = { nodeId: 2, alarms: [alarm('NO_SPACE', 'disk-full')], counts: {} };
+  expect(alarmsOf(disk)).toEqual([{ memberID: 2n, alarm: 'NOSPACE' }]);
   expect(alarmsOf(full)).toEqual([{ memberID: 2n, alarm: 'NOSPACE' }]);
-  const quota = { nodeId: 2, alarms: [alarm('NO_SPACE')], counts: { storeAlarms: 0, quotaAlarms: 1 } };
+  const quota = { nodeId: 2, alarms: [alarm('NO_SPACE', 'quota-full')], counts: {} };
   expect(alarmsOf(quota)).toEqual([]);
-  const others = { nodeId: 2, alarms: [alarm('UNPROTECTED'), alarm('STATE_CORRUPT')], counts: {} };
+  const others = {
+    nodeId: 2,
+    alarms: [alarm('UNPROTECTED', 'unprotected'), alarm('STATE_CORRUPT', 'state-damaged')],
+    counts: {},
+  };
   expect(alarmsOf(others)).toEqual([{ memberID: 2n, alarm: 'CORRUPT' }]);
 });

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { fetchStages } from '../../../../cluster/node-stages.ts';
 import type { NodeReport } from '../../../../src/client/client.ts';
 import { evaluateCluster, noResponseError } from '../../../../src/client/cluster/evaluate-cluster.ts';
-import { classifyAlarms } from '../../../../src/lib/base/error-reason.ts';
+import { classifyAlarms } from '../../../../src/lib/base/classify-alarms.ts';
 import type { StageReport } from '../../../../src/node/metrics/stage-histograms.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { type Finding, printFinding } from './finding.ts';
@@ -118,7 +118,7 @@ export function explainDisks(
   };
 }
 
-/** Returns the total and slow log syncs since the node started; 0 for earlier releases, which do not count them. */
+/** Returns the total and slow log syncs since the node started; 0 for a node that does not respond. */
 function syncsOf(report: NodeReport): { readonly syncs: number; readonly slow: number } {
   const { logSyncs: syncs = 0, slowLogSyncs: slow = 0 } = 'status' in report ? report.status.counts : {};
   return { syncs, slow };

@@ -8,7 +8,7 @@ import {
   PROBLEMS,
 } from '../../../client/cluster/cluster-state.ts';
 import type { AlarmKind } from '../../../lib/base/alarm-kind.ts';
-import { classifyAlarms } from '../../../lib/base/error-reason.ts';
+import { classifyAlarms } from '../../../lib/base/classify-alarms.ts';
 import { type ConditionName, conditionOf } from './condition-table.ts';
 import { CLOCKS_MIN, LastKnownConditions } from './last-known-conditions.ts';
 
@@ -137,7 +137,7 @@ export class NodeConditions {
     }
     if (isDue) this.#disks.set(nodeId, { atMs, syncs, slow, isSlow });
     const text = `The disk of n${nodeId} takes more than 100 ms for most log writes.`;
-    const isReported = classifyAlarms({ nodeId, counts, alarms }).some(({ kind }) => kind === 'node-slow');
+    const isReported = alarms.some(({ kind }) => kind === 'node-slow');
     return isSlow && !isReported ? [conditionOf('node-slow', `n${nodeId}`, text)] : [];
   }
 }

@@ -1,6 +1,5 @@
 import type { NodeStatus } from '../../../client/cluster/cluster-state.ts';
 import { STORE_FULL_SHARE } from '../../../core/machine/framework/limits.ts';
-import { classifyAlarms } from '../../../lib/base/error-reason.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { type CallContext, type EtcdCall, refused, unary } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
@@ -132,17 +131,13 @@ export function alarmsOf({
   counts,
 }: Pick<NodeStatus, 'nodeId' | 'alarms' | 'counts'>): readonly Message<'AlarmMember'>[] {
   const {
-    storeAlarms,
     stateBytesUsed = 0,
     stateBytesMax = Infinity,
     diskValueBytes = 0,
     diskValueBytesMax = Infinity,
   } = counts;
-  // In etcd, NOSPACE means that writes fail, unlike a store that is getting full. Early releases, which lack that count,
-  // report both alike.
-  const isDiskFull =
-    storeAlarms !== undefined &&
-    classifyAlarms({ nodeId, alarms, counts }).some(({ kind }) => kind === 'disk-full');
+  // In etcd, NOSPACE means that writes fail, unlike a store that is getting full.
+  const isDiskFull = alarms.some(({ kind }) => kind === 'disk-full');
   const isFull =
     isDiskFull ||
     stateBytesUsed > STORE_FULL_SHARE * stateBytesMax ||
