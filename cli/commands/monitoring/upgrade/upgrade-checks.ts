@@ -1,7 +1,6 @@
 import type { NodeReport } from '../../../../src/client/client.ts';
 import { isCatchingUp } from '../../../../src/client/cluster/cluster-state.ts';
-import { classifyAlarms } from '../../../../src/lib/base/error-reason.ts';
-import { plural } from '../../../../src/lib/text/plural.ts';
+import { classifyAlarms } from '../../../../src/lib/base/classify-alarms.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
 import { formatTime } from '../../../output/output.ts';
@@ -10,12 +9,22 @@ import { describeMachine, summarizeMachines } from '../../apps/machine/describe-
 /** The result of one pre-upgrade check. */
 export interface UpgradeCheck {
   readonly check: string;
-  /** `wait` means that upgrading now is not safe; `note` is only informational. */
-  readonly state: 'ready' | 'note' | 'wait';
+  /** `wait` means that upgrading now is not safe; `note` is only informational; `unknown`: the check lacks a permission. */
+  readonly state: 'ready' | 'note' | 'wait' | 'unknown';
   readonly detail: string;
 }
 
 const BACKUP_AGE_MS = 86_400_000;
+
+/** Returns the result of a check that the cluster has denied. */
+export function deniedCheck(check: string): UpgradeCheck {
+  return { check, state: 'unknown', detail: 'could not check: run this as an administrator' };
+}
+
+/** Joins the names that a check shows, and counts the rest of `total`. */
+export function listNames(names: readonly string[], total: number): string {
+  return names.join(', ') + (total > names.length ? ` and ${total - names.length} more` : '');
+}
 
 /** Checks whether each part of a cluster is ready for a rolling restart with the next release. */
 export function upgradeChecks(
@@ -28,7 +37,6 @@ export function upgradeChecks(
     checkReleases(statuses),
     checkVoters(members),
     checkAlarms(statuses),
-    checkClients(statuses),
     checkMachines(statuses),
     checkBackup(statuses),
   ];
@@ -56,7 +64,7 @@ function checkReleases(statuses: readonly NodeStatus[]): UpgradeCheck {
       detail: `it is not finished: the nodes run ${[...releases].join(' and ')}`,
     };
   if (pending.length > 0)
-    return { check, state: 'wait', detail: 'the cluster still uses the version of an earlier release' };
+    return { check, state: 'wait', detail: 'the cluster has not switched to the version of its nodes yet' };
   return { check, state: 'ready', detail: `every node runs ${[...releases].join()}` };
 }
 
@@ -67,31 +75,12 @@ function checkVoters(members: readonly MemberReport[]): UpgradeCheck {
   return { check, state: 'note', detail: `only ${voters}: clients wait while a node restarts` };
 }
 
-/** Returns the result of a check that found no problem: `ready`, or `note` if a node's release does not report the data. */
-function nothingFound(check: string, detail: string, statuses: readonly NodeStatus[]): UpgradeCheck {
-  const nonReporting = describeNonReportingNodes(statuses);
-  return nonReporting === undefined
-    ? { check, state: 'ready', detail }
-    : { check, state: 'note', detail: nonReporting };
-}
-
-function describeNonReportingNodes(statuses: readonly NodeStatus[]): string | undefined {
-  const nonReporting = statuses.filter((status) => !reportsCounts(status));
-  if (nonReporting.length === 0) return undefined;
-  const nodes = nonReporting.map(({ nodeId, version }) => `node ${nodeId} runs ${version}`);
-  return `not known: ${nodes.join(', ')}, which does not report it`;
-}
-
-function reportsCounts({ counts }: NodeStatus): boolean {
-  return Object.keys(counts).length > 0;
-}
-
 function checkAlarms(statuses: readonly NodeStatus[]): UpgradeCheck {
   const alarms = statuses
     .flatMap(classifyAlarms)
     .filter(({ kind }) => kind !== 'unprotected' && kind !== 'node-slow')
     .map(({ code, reporter }) => `${code} on node ${reporter}`);
-  if (alarms.length === 0) return nothingFound('alarms', 'none', statuses);
+  if (alarms.length === 0) return { check: 'alarms', state: 'ready', detail: 'none' };
   return {
     check: 'alarms',
     state: 'wait',
@@ -99,24 +88,16 @@ function checkAlarms(statuses: readonly NodeStatus[]): UpgradeCheck {
   };
 }
 
-function checkClients(statuses: readonly NodeStatus[]): UpgradeCheck {
-  const earlier = statuses.reduce((sum, { counts }) => sum + (counts['earlierClients'] ?? 0), 0);
-  if (earlier === 0) return nothingFound('clients', 'none is of an earlier release', statuses);
-  const detail = `${plural(earlier, 'connection is', 'connections are')} of earlier releases: they keep working; upgrade clients last`;
-  return { check: 'clients', state: 'note', detail };
-}
-
 function checkMachines(statuses: readonly NodeStatus[]): UpgradeCheck {
   const check = 'own machines';
-  const reporting = statuses.filter(reportsCounts);
-  const counts = new Set(reporting.map((status) => status.counts['ownMachines'] ?? 0));
+  const counts = new Set(statuses.map((status) => status.counts['ownMachines'] ?? 0));
   const machines = summarizeMachines(statuses);
   const versions = machines.map(describeMachine).join('; ');
   if (machines.some(({ state }) => state === 'rolling-out'))
     return { check, state: 'wait', detail: `${versions}: give all nodes the same \`--machine\`` };
   if (counts.size <= 1)
-    return nothingFound(check, versions || `${[...counts].join()} on every node`, statuses);
-  const nodeCounts = reporting.map(
+    return { check, state: 'ready', detail: versions || `${[...counts].join()} on every node` };
+  const nodeCounts = statuses.map(
     ({ nodeId, counts: each }) => `node ${nodeId} runs ${each['ownMachines'] ?? 0}`,
   );
   return { check, state: 'wait', detail: `${nodeCounts.join(', ')}: give all nodes the same \`--machine\`` };
@@ -127,7 +108,7 @@ function checkBackup(statuses: readonly NodeStatus[]): UpgradeCheck {
   const ageMs = ages.length === 0 ? undefined : Math.min(...ages);
   if (ageMs !== undefined && ageMs < BACKUP_AGE_MS)
     return { check: 'backup', state: 'ready', detail: `${formatTime(ageMs)} old` };
-  const unknown = describeNonReportingNodes(statuses) ?? 'the cluster knows of none';
-  const detail = ageMs === undefined ? unknown : `the last good one is ${formatTime(ageMs)} old`;
+  const detail =
+    ageMs === undefined ? 'the cluster knows of none' : `the last good one is ${formatTime(ageMs)} old`;
   return { check: 'backup', state: 'note', detail: `${detail}: \`npx kvorum backup run --once --to DIR\`` };
 }

@@ -36,8 +36,8 @@ test.each(['kvorum.yaml', 'secrets.env'])(
     const dir = writeSite('environment-file: secrets.env\n');
     chmodSync(join(dir, name), 0);
     expect(await checkUnprivileged(dir)).toMatchObject({
-      state: 'note',
-      detail: 'not known: run this with sudo',
+      state: 'unknown',
+      detail: 'could not check: run this with sudo',
     });
   },
 );

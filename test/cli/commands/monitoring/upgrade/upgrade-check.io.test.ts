@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { checkTokens } from '../../../../../cli/commands/monitoring/upgrade/operator-tasks.ts';
-import { upgradeChecks } from '../../../../../cli/commands/monitoring/upgrade/upgrade-checks.ts';
+import { checkClients } from '../../../../../cli/commands/monitoring/upgrade/check-clients.ts';
 import { connect } from '../../../../../src/client/client.ts';
-import { DAY_MS } from '../../../../../src/lib/base/time-units.ts';
-import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
+import { defineWorkflow } from '../../../../../src/client/workflows/define-workflow.ts';
+import { QUEUE_LIST_MAX } from '../../../../../src/core/machine/features/queue/queue-limits.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
-import { PROTOCOL_18 } from '../../../../support/protocols.ts';
+import { storeJobWithSteps } from '../../../../support/job-with-steps.ts';
 import { until } from '../../../../support/until.ts';
 import { run } from '../../../run-cli.ts';
 
@@ -47,23 +47,7 @@ test('the upgrade check says to wait for a node that is down, even in maintenanc
   expect(await client.members.release(2)).toBe(true);
 });
 
-test('checks name the nodes whose release is too old to report the needed data', async () => {
-  await using cluster = await InProcessCluster.start(1);
-  await using client = connect(cluster.address(1));
-  const [{ members }, reports] = await Promise.all([client.members.list(), client.statusAll()]);
-  const early = reports.map((report) =>
-    'status' in report ? { ...report, status: { ...report.status, version: '0.1.0', counts: {} } } : report,
-  );
-  const unsure = upgradeChecks(early, members).filter(({ detail }) => detail.includes('node 1 runs 0.1.0'));
-  expect(unsure.map(({ check, state }) => `${check} ${state}`)).toEqual([
-    'alarms note',
-    'clients note',
-    'own machines note',
-    'backup note',
-  ]);
-});
-
-test('the upgrade check names the command that gives the alerts role of release 0.11 what it lacks', async () => {
+test('the upgrade check names the command that gives a stored alerts role what it lacks', async () => {
   await using cluster = await InProcessCluster.start(1);
   const endpoints = [cluster.address(1)];
   await using client = connect(endpoints);
@@ -81,29 +65,90 @@ test('the upgrade check names the command that gives the alerts role of release 
   expect(await run(['upgrade', 'check'], { endpoints })).toMatchObject({ status: 0 });
 });
 
-test('the upgrade check names the overdue tokens that an earlier release still accepts', async () => {
+async function checkOfJobs(
+  cluster: InProcessCluster,
+): Promise<Partial<Check> & { readonly status: number | null }> {
+  const { status, stdout } = await run(['upgrade', 'check', '--json'], { endpoints: [cluster.address(1)] });
+  return { status, ...(JSON.parse(stdout) as Check[]).find(({ check }) => check === 'jobs with steps') };
+}
+
+test('the upgrade check names the jobs with steps on any page, but no run of a workflow', async () => {
   await using cluster = await InProcessCluster.start(1);
   await using client = connect(cluster.address(1));
-  for (const [user, options] of Object.entries({
-    ann: { ttlMs: DAY_MS },
-    bob: { ttlMs: 3 * DAY_MS },
-    eve: {},
-  })) {
-    await client.auth.addUser(user);
-    await client.auth.createToken(user, options);
-  }
+  const trips = client.workflow(defineWorkflow('trip', { signals: { paid: true } }));
+  await using _ = trips.work((__, trip) => trip.waitFor('paid'), { signals: false });
+  await trips.start({});
+  await until('the wait', async () => (await client.queue('trip').counts()).delayed === 1);
+  const orders = client.queue('order');
+  await Promise.all(Array.from({ length: QUEUE_LIST_MAX }, () => orders.send('{}', { delayMs: 3_600_000 })));
+  expect(await checkOfJobs(cluster)).toMatchObject({ status: 0, state: 'ready' });
+
+  const id = await storeJobWithSteps(client, 'order');
+  await storeJobWithSteps(client, 'order', 'order-42');
+  expect(await checkOfJobs(cluster)).toMatchObject({
+    status: 1,
+    state: 'wait',
+    detail: `2 jobs are half-finished, in "order" (${id}, "order-42"): let them finish before you upgrade their workers`,
+  });
+});
+
+test('the upgrade check counts the jobs with steps, and their queues, that it does not name', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  for (const queue of 'aaaaaaabcdefg') await storeJobWithSteps(client, queue);
+  expect((await checkOfJobs(cluster)).detail).toMatch(
+    /^13 jobs are half-finished, in "a" \((\d+, ){4}\d+ and 2 more\), .*"e" \(\d+\) and 2 more: /,
+  );
+});
+
+test('a dead letter with steps is only a note of the upgrade check', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  const endpoints = [cluster.address(1)];
+  await run(['queue', 'signal', 'order', String(await storeJobWithSteps(client, 'order')), 'paid'], {
+    endpoints,
+  });
+  await (await client.queue('order').receive())[0]?.giveBack({ isFinal: true });
+  expect(await checkOfJobs(cluster)).toMatchObject({
+    status: 0,
+    state: 'note',
+    detail: expect.stringContaining('Retry or delete the 1 dead letter'),
+  });
+});
+
+test('the upgrade check says that it could not check the jobs without the permission', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  await storeJobWithSteps(client, 'order');
+  await client.auth.addRole('members', { read: ['cluster'] });
+  await client.auth.addUser('anonymous', { roles: ['members'] });
+  await client.auth.addUser('ann', { roles: ['admin'] });
+  await client.auth.createToken('ann');
+  await client.auth.setMode('on');
+  expect(await checkOfJobs(cluster)).toMatchObject({
+    state: 'unknown',
+    detail: 'could not check: run this as an administrator',
+  });
+});
+
+test('clients that are older than their node are a reason to wait only if this release refuses them', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1), { name: 'billing' });
+  await client.ready();
   const reports = await client.statusAll();
-  const counts = { clusterWallMs: Date.now() + 2 * DAY_MS };
-  const check = (protocol: number) =>
-    checkTokens(
+  const check = (protocol: number, earlierClients: number) =>
+    checkClients(
       { client, call: { timeoutMs: 60_000, signal: new AbortController().signal } },
       reports.map((report) =>
-        'status' in report ? { ...report, status: { ...report.status, protocol, counts } } : report,
+        'status' in report
+          ? { ...report, status: { ...report.status, protocol, counts: { earlierClients } } }
+          : report,
       ),
     );
-  expect(await check(PROTOCOL_18)).toMatchObject({
-    state: 'note',
-    detail: expect.stringMatching(/: \d+ \(ann\)\. /),
+  expect(await check(PROTOCOL_VERSION_MIN, 0)).toMatchObject({ state: 'ready' });
+  expect(await check(PROTOCOL_VERSION, 2)).toMatchObject({ state: 'note' });
+  expect(await check(PROTOCOL_VERSION_MIN, 2)).toMatchObject({
+    state: 'wait',
+    detail: expect.stringMatching(/^2 connections are .* among the clients of n1: "billing" \(anonymous at /),
   });
-  expect(await check(PROTOCOL_VERSION)).toMatchObject({ state: 'ready' });
 });
