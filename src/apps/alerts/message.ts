@@ -9,7 +9,7 @@ export interface Message {
   readonly id: string;
   /** Name of the affected cluster, as chosen by its operators. */
   readonly cluster: string;
-  /** Unique id of the cluster, even among clusters with the same name. Alerts from before cluster version 12 lack it. */
+  /** Unique id of the cluster, even among clusters with the same name. Only the name for a stored alert with `hasShortId`. */
   readonly clusterId: string;
   readonly state: 'begin' | 'end';
   readonly name: string;

@@ -5,7 +5,7 @@ import type { Revision } from '../../lib/base/flavor.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
 
-/** Any shop record. A record written before cluster version 6 has no revision until it next changes. */
+/** Any shop record. A stored record may lack a revision until it next changes. */
 interface VersionedRecord {
   readonly modRevision?: Revision;
 }

@@ -71,7 +71,7 @@ test('reporting `passing` ends the current drain, and heartbeats keep a later on
   await expect.poll(() => statusOf('api')).toBe('draining');
 });
 
-test('a drain is stored and read as in release 0.18, and an undo prints the resulting status', async () => {
+test('a drain that is stored as a maintenance mode is read as a drain, and an undo prints the resulting status', async () => {
   const { fixture, statusOf, drain } = await setUp();
   const directory = temporaryDirectory();
   const first = await fixture.agent({ directory });
@@ -80,9 +80,9 @@ test('a drain is stored and read as in release 0.18, and an undo prints the resu
   await drain(true, 'db', 'db', '--agent', first.server.url);
   await first.stop();
   const file = join(directory, 'services', readdirSync(join(directory, 'services'))[0]!);
-  const { isDrained: _, ...earlier } = JSON.parse(readFileSync(file, 'utf8'));
-  expect(earlier).toMatchObject({ version: 1, maintenance: 'drained by `kvorum service drain`' });
-  writeFileSync(file, JSON.stringify(earlier));
+  const { isDrained, ...stored } = JSON.parse(readFileSync(file, 'utf8'));
+  expect([isDrained, stored.maintenance]).toEqual([true, undefined]);
+  writeFileSync(file, JSON.stringify({ ...stored, maintenance: 'drained by `kvorum service drain`' }));
 
   const agent = await fixture.agent({ directory });
   await agent.until('/v1/agent/services', ({ body }) => 'db' in body);

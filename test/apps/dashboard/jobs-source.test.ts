@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { z } from 'zod';
 import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import type { RunAction } from '../../../src/apps/dashboard/actions/action.ts';
 import { performAction } from '../../../src/apps/dashboard/actions/perform-action.ts';
@@ -6,11 +7,13 @@ import type { JobsData, RunsPage } from '../../../src/apps/dashboard/sources/job
 import { followJobs } from '../../../src/apps/dashboard/sources/jobs-source.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
+import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import type { MemoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { open } from '../../client/collection/fixture.ts';
+import { storeJobWithSteps } from '../../support/job-with-steps.ts';
 import { firstData } from './source-data.ts';
 
-const order = defineJob('order', { attempts: 1, history: 'full' });
+const order = defineWorkflow('order', { signals: { paid: z.object({ by: z.string() }) } });
 
 const read = (client: Client, query: string): Promise<JobsData> => firstData(followJobs, client, query);
 
@@ -21,14 +24,18 @@ async function pageOf(client: Client, query: string): Promise<RunsPage> {
 /** Runs a workflow for each ID. Those in `broken` fail, and those that start with `waits` wait for a signal. */
 async function start(ids: readonly string[], broken: ReadonlySet<string>): Promise<MemoryStore> {
   const store = open();
-  store.job(order).work(async (_, run) => {
+  store.workflow(order).work(async (_, run) => {
     await run.step('reserve', () => ({ seats: 2n }));
-    await run.step('charge', () => {
-      if (broken.has(run.customId ?? '')) throw new Error('card declined');
-    });
+    await run.step(
+      'charge',
+      () => {
+        if (broken.has(run.customId ?? '')) throw new Error('card declined');
+      },
+      { attempts: 1 },
+    );
     if (run.customId?.startsWith('waits')) await run.waitFor('paid', { timeoutMs: 86_400_000 });
   });
-  for (const id of ids) await store.job(order).send({}, { id });
+  for (const id of ids) await store.workflow(order).start({}, { id });
   await store.runDueJobs();
   return store;
 }
@@ -83,11 +90,13 @@ test('retry, signal and cancel affect one run, and a cancelled run no longer wai
   broken.clear();
   const acts: readonly RunAction[] = [
     { kind: 'retry-run', queue: 'order', id: retried },
-    { ...signal, data: '{"by":"ann"}' },
     { kind: 'cancel-run', queue: 'order', id: cancelled, reason: 'a mistake' },
   ];
   for (const action of acts) expect([await perform(action), await perform(action)]).toEqual([true, false]);
+  const paid = { ...signal, data: '{"by":"ann"}' };
+  expect(await perform(paid)).toBe(true);
   await store.runDueJobs();
+  expect(await perform(paid)).toBe(false);
   const after = await runs();
   expect(after.map((run) => run?.state)).toEqual([
     'completed',
@@ -99,6 +108,23 @@ test('retry, signal and cancel affect one run, and a cancelled run no longer wai
   const waits = after.slice(2).map((run) => run?.steps.find(({ name }) => name === 'paid'));
   expect(waits).toMatchObject([{ result: '{"by":"ann"}' }, { state: 'cancelled' }, { state: 'waiting' }]);
   expect(waits[1]).not.toHaveProperty('untilWallMs');
+});
+
+test('the stored steps of a job are shown, and it accepts the signal that it waits for', async () => {
+  const store = open();
+  const id = await storeJobWithSteps(store, 'order');
+  expect((await read(store, `queue=order&run=${id}`)).run).toMatchObject({
+    timeline: [
+      { name: 'charge', state: 'done', result: '"a secret"' },
+      { name: 'paid', state: 'waiting' },
+    ],
+  });
+  const signal = { kind: 'signal-run', queue: 'order', id, name: 'paid', data: 'true' } as const;
+  for (const isDone of [true, false])
+    expect(await performAction(signal, { client: store, guide: GATEWAY_GUIDE, user: '' })).toMatchObject({
+      isDone,
+    });
+  expect(await store.queue('order').get(id)).toMatchObject({ state: 'ready' });
 });
 
 test('a search finds text of an input that JSON escapes', async () => {

@@ -30,7 +30,7 @@ export function webhook(url: URL, secret: string | undefined): AlertChannel {
 
 /**
  * Returns the signing keys. A secret with the prefix `whsec_` is base64. Without it, valid base64 may just as well be
- * plain text, as release 0.11 read it, so it yields one key for each interpretation.
+ * plain text, so it yields one key for each interpretation.
  */
 function keysOf(secret: string): readonly Buffer[] {
   if (secret.startsWith(SECRET_PREFIX)) return [Buffer.from(secret.slice(SECRET_PREFIX.length), 'base64')];

@@ -43,7 +43,7 @@ export interface PersistedService {
   readonly replaced?: readonly ReplacedCheck[];
 }
 
-/** A deregistration that the registry has not confirmed yet. Release 0.20 ignores its file. */
+/** A deregistration that the registry has not confirmed yet. */
 export interface Removal extends Pick<ServiceDefinition, 'id' | 'node'> {
   readonly uuid: string;
   /** The service's name, or several during a rename. */
@@ -54,7 +54,7 @@ export interface Removal extends Pick<ServiceDefinition, 'id' | 'node'> {
 
 /** Persisted state of the agent's host. */
 export interface PersistedHost {
-  /** Name of the host; undefined if an earlier release wrote the directory. */
+  /** Name of the host; undefined if the directory does not record it. */
   readonly node?: string | undefined;
   /** Reason why the host is in maintenance; undefined if it is not. */
   readonly maintenance?: string | undefined;
@@ -89,6 +89,7 @@ export class AgentDirectory {
       const { version, ...service } = JSON.parse(text) as PersistedService & { readonly version: number };
       if (version !== VERSION || typeof service.definition.id !== 'string')
         throw new TypeError('another version');
+      // A file may record a drain as a maintenance mode with this reason.
       const isOnlyDrained = service.maintenance === DRAIN_REASON;
       return isOnlyDrained ? { ...service, maintenance: undefined, isDrained: true } : service;
     });
@@ -114,11 +115,9 @@ export class AgentDirectory {
 
   async save(service: PersistedService): Promise<void> {
     if (this.#path === undefined) return;
-    // Release 0.18 knows a drain only as a maintenance mode with this reason.
-    const maintenance = service.maintenance ?? (service.isDrained === true ? DRAIN_REASON : undefined);
     await this.#write(
       this.#fileOf(this.#path, service.definition),
-      `${JSON.stringify({ version: VERSION, ...service, maintenance })}\n`,
+      `${JSON.stringify({ version: VERSION, ...service })}\n`,
     );
   }
 

@@ -9,7 +9,7 @@ export class AgentHost {
   /** Current name of the host. */
   readonly node: string;
   readonly #directory: AgentDirectory;
-  /** Host name stored in the agent's directory; undefined if the directory is new or was written by an earlier release. */
+  /** Host name stored in the agent's directory; undefined if the directory is new or does not record it. */
   #persistedNode: string | undefined;
   #maintenance: string | undefined;
 
@@ -50,7 +50,7 @@ export class AgentHost {
 }
 
 /**
- * Infers the host's names from its local services, because earlier releases did not persist the name.
+ * Infers the host's names from its local services, for a directory that does not record the name.
  * A service is local if it has no address, or has a check that the agent runs.
  */
 function namesIn(services: readonly PersistedService[]): readonly string[] {

@@ -46,7 +46,7 @@ const known = new WeakMap<ServiceInstance, HostNote>();
 
 /**
  * Parses an instance's `hostNote` (extra Consul attributes). The result is empty if the instance was registered
- * without an agent, or by an agent of an earlier release.
+ * without a note, as it is without an agent.
  */
 export function noteOf(instance: ServiceInstance): HostNote {
   const { hostNote } = instance;

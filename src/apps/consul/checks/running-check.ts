@@ -19,7 +19,7 @@ export interface CheckListener {
 /** The state with which a check continues, after a restart or a rollback. */
 export interface CheckProgress {
   readonly last?: Outcome | undefined;
-  /** When the TTL expires, in ms since 1970. Release 0.20 has not stored it. */
+  /** When the TTL expires, in ms since 1970. A stored check may lack it. */
   readonly expiresWallMs?: number | undefined;
 }
 

@@ -78,11 +78,8 @@ export async function findDocuments(
   const usable = indexes.filter(({ state }) => state === 'ready').map(({ name }) => name);
   for (const index of [key, ...usable]) {
     try {
-      // Send one query for each type that the text may stand for, since a cluster before version 14 has no `anyOf`.
-      const pages = readingsOf(text).map((value) =>
-        collection.query(index, { ...read, equal: [value], limit: 2 }),
-      );
-      const [first, second] = (await Promise.all(pages)).flatMap(({ documents }) => documents);
+      const equal = [{ anyOf: readingsOf(text) }];
+      const [first, second] = (await collection.query(index, { ...read, equal, limit: 2 })).documents;
       if (second !== undefined) return { index, eq0: text };
       if (first !== undefined) return { key: JSON.stringify(first[key]) };
     } catch (error) {

@@ -4,7 +4,6 @@ import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import type { KeyChange, KeyRow, KeysData, ShownEntry, ShownValue } from './keys-data.ts';
-import { orNothing } from './or-nothing.ts';
 import { polled, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -144,7 +143,7 @@ class ValuePreviews {
   /** Reads one value, and returns its size in bytes. */
   async #read({ name, modRevision = 0 }: KeyRow): Promise<number> {
     const call = { signal: this.#signal, consistency: 'stale' } as const;
-    const entry = await orNothing(this.#client.kv.get(keyOfName(name), call));
+    const entry = await ifAllowed(this.#client.kv.get(keyOfName(name), call));
     this.#cache.set(name, {
       modRevision: entry?.modRevision ?? modRevision,
       ...(entry !== undefined && { value: shownValue(entry.value, PREVIEW_BYTES_MAX) }),

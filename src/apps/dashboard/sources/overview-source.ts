@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import type { Client } from '../../../client/client.ts';
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import { readableCollections, readableQueues } from '../../../client/readable.ts';
 import type { SettingsRevision } from '../../../core/machine/features/gateway/gateway-requests.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
@@ -10,7 +11,6 @@ import { collectionRows } from './collections-source.ts';
 import { withFailingJobs } from './failing-jobs.ts';
 import { queueRows } from './jobs-source.ts';
 import { openAlerts } from './open-alerts.ts';
-import { orNothing } from './or-nothing.ts';
 import type { ChangeRow, OverviewData } from './overview-data.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 
@@ -39,12 +39,12 @@ async function readOverview({ client, signal }: SourceContext): Promise<Overview
   const call = { signal, consistency: 'stale' } as const;
   // Each read is optional: a viewer without permission for it still sees the nodes and services.
   const [list, events, revisions, metrics, collections = [], queues = []] = await Promise.all([
-    orNothing(client.alerts.list(call)),
-    orNothing(client.alerts.events({ ...call, limit: CHANGES_MAX })),
-    orNothing(client.gateway.history(call)),
-    orNothing(readNodeMetrics(client)),
-    orNothing(readableCollections(client, call)),
-    orNothing(readableQueues(client, call)),
+    ifAllowed(client.alerts.list(call)),
+    ifAllowed(client.alerts.events({ ...call, limit: CHANGES_MAX })),
+    ifAllowed(client.gateway.history(call)),
+    ifAllowed(readNodeMetrics(client)),
+    ifAllowed(readableCollections(client, call)),
+    ifAllowed(readableQueues(client, call)),
   ]);
   const alerts = list === undefined ? [] : openAlerts(list);
   const acts = (events ?? []).map(({ id, wallMs, name, subject, reason }): ChangeRow => ({

@@ -1,9 +1,9 @@
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { responseTimeoutsOf } from '../../../service/gateway-metadata.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
 import type { RouteExplanation } from './gateway-guide.ts';
-import { orNothing } from './or-nothing.ts';
 import type { RoutesData, TriedRequest } from './routes-data.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 
@@ -19,7 +19,7 @@ export const followRoutes: ViewSource = (context) => {
     const call = { signal, consistency: 'stale' } as const;
     const [live = { revision: 0, document: '{}' }, gateways] = await Promise.all([
       client.gateway.read(call),
-      orNothing(client.registry.lookup(GATEWAY_NAME, call)),
+      ifAllowed(client.registry.lookup(GATEWAY_NAME, call)),
     ]);
     const { revision, document } = live;
     const defaultsMs = responseTimeoutsOf(gateways ?? []);
@@ -37,7 +37,7 @@ export const followRoutes: ViewSource = (context) => {
         /^\s*(?:([A-Za-z]+)\s+)?(\S.*?)\s*$/.exec(query.get('try') ?? '') ?? [];
       if (address === '') return false;
       const { services, ...explanation } = guide.explain(document, method, address, defaultsMs);
-      return { ...explanation, instances: await orNothing(instancesOf(services, { client, call })) };
+      return { ...explanation, instances: await ifAllowed(instancesOf(services, { client, call })) };
     }
   })(context);
 };

@@ -1,6 +1,7 @@
 import type { Client } from '../../../client/client.ts';
 import type { ClusterState } from '../../../client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../../client/cluster/evaluate-cluster.ts';
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import { readableQueues } from '../../../client/readable.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { sleep } from '../../../lib/process/retry.ts';
@@ -11,7 +12,6 @@ import type { NodeRow, Summary, UnservedRow } from '../dashboard-update.ts';
 import { type ScannedQueue, scanForFailingJobs, withFailingJobs } from '../sources/failing-jobs.ts';
 import type { GatewayGuide } from '../sources/gateway-guide.ts';
 import { openAlerts } from '../sources/open-alerts.ts';
-import { orNothing } from '../sources/or-nothing.ts';
 import type { AlertRow } from '../sources/overview-data.ts';
 import { lastCommit, nodeRows } from './node-rows.ts';
 import { reuseIfEqual } from './reuse-if-equal.ts';
@@ -116,7 +116,7 @@ export class ClusterView {
       this.client.members.list(stale).catch(() => undefined),
       this.client.members.holds(stale).catch(() => []),
       this.client.alerts.list(stale).catch(() => undefined),
-      orNothing(readableQueues(this.client, stale)).catch(() => this.#queues),
+      ifAllowed(readableQueues(this.client, stale)).catch(() => this.#queues),
       this.#targets?.refresh(this.client, stale).catch(() => undefined),
     ]);
     // Only the leader knows whether it hears from a node, which may differ from what this host sees.

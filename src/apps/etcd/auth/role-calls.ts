@@ -124,7 +124,7 @@ async function findRole(name: string, { client, timeoutMs }: CallContext): Promi
   throw new EtcdError('failed-precondition', 'role name not found');
 }
 
-/** Reads a role of a caller who may not list all roles. Rethrows that denial for any other role, or on an earlier cluster. */
+/** Reads a role of a caller who may not list all roles. Rethrows that denial for any other role. */
 async function findOwnRole(
   name: string,
   denial: unknown,

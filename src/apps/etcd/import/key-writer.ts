@@ -41,8 +41,7 @@ export class KeyWriter {
       const isAccepted = result.kind === 'import-begun' && result.isAccepted;
       return new KeyWriter(client, isAccepted ? undefined : 'the cluster has user keys');
     } catch (error) {
-      if (!(error instanceof StoreError && ['VERSION_UNSUPPORTED', 'DENIED'].includes(error.code)))
-        throw error;
+      if (!(error instanceof StoreError && error.code === 'DENIED')) throw error;
       return new KeyWriter(client, error.message);
     }
   }

@@ -220,7 +220,6 @@ const PERMANENT_ERRORS: ReadonlySet<unknown> = new Set([
   'REVISION_FUTURE',
   'DENIED',
   'WATCH_LIMIT',
-  'VERSION_UNSUPPORTED',
 ]);
 
 /** Whether a range ends at or before its first key. One zero byte means no upper bound. */

@@ -24,7 +24,7 @@ const STORE_TIMEOUT_MS = 1_000;
  * a local key, which services cannot verify.
  */
 const STARTUP_WAIT_MS = 5_000;
-/** Prefix of each line with a private key on disk. Earlier releases ignore these lines. */
+/** Prefix of each line with a private key on disk. */
 const PRIVATE_LINE_PREFIX = 'private ';
 
 export interface KeyRotatorOptions {

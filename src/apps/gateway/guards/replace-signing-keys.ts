@@ -13,7 +13,7 @@ import { keysText, readKeys, type SharedKey } from '../../../service/shared-keys
 import { newKey } from './key-ring.ts';
 import { POLL_INTERVAL_MS, PROPAGATION_MS } from './key-rotator.ts';
 
-/** Maximum wait for the gateways, in ms. Those before release 0.21 confirm nothing, but switch at their next poll. */
+/** Maximum wait for the gateways, in ms. One that misses the change switches at its next poll. */
 const SWITCH_MS = POLL_INTERVAL_MS + 5_000;
 const LOOKUP_INTERVAL_MS = 200;
 /** Time in ms for requests with an old signature to reach their services. */

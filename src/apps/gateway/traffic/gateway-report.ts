@@ -27,8 +27,8 @@ export interface GatewayReport {
   readonly routes: readonly TrafficReport[];
   readonly instances: readonly TrafficReport[];
   readonly states: readonly InstanceState[];
-  /** Routed services without an instance, whose callers get 503. Gateways of earlier releases do not report them. */
-  readonly emptyServices?: readonly string[];
+  /** Routed services without an instance, whose callers get 503. */
+  readonly emptyServices: readonly string[];
 }
 
 export function reportTraffic(

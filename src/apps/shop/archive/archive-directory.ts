@@ -19,7 +19,7 @@ export interface PendingFile {
 }
 
 const PENDING = /^orders-([\w-]+)\.([0-9a-f]{64})\.pending$/;
-/** A draft of a release before 0.20, whose name does not identify its writer. */
+/** A draft whose name does not identify its writer. */
 const DRAFT = /^orders-([\w-]+)\.draft$/;
 
 /**

@@ -169,7 +169,7 @@ class ArchiveRun {
 }
 
 async function clusterIdOf({ client, call }: ArchiveRunOptions): Promise<string> {
-  // This also fails, before any file is written, if the cluster is too old or the user may not read its archives.
+  // This also fails, before any file is written, if the user may not read its archives.
   await client.shop.orders.archives({}, { ...call, limit: 1 });
   let failure: unknown;
   for (const endpoint of client.endpoints) {

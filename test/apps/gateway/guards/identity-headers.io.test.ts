@@ -6,7 +6,6 @@ import type { HeaderSettings, RouteSettings } from '../../../../src/apps/gateway
 import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { checkSettings } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
 import { LiveSettings } from '../../../../src/apps/gateway/settings/live-settings.ts';
-import { memoryStore } from '../../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../../support/cases.ts';
 import { ALLOW_ALL } from '../allow-all.ts';
 import { PlainClient, startInstance } from '../proxy/gateway-fixture.ts';
@@ -115,21 +114,4 @@ test("no header that any route treats as verified reaches that service with the 
   );
   await fc.assert(property, { numRuns: cases(600) });
   expect(Math.min(seen.verified, seen.passedOn)).toBeGreaterThan(0);
-});
-
-test('a wildcard is not applied while a gateway runs that would take it literally', async () => {
-  await using store = memoryStore({ time: 'virtual' });
-  await store.machine('registry').command({
-    kind: 'register',
-    service: 'kvorum-gateway',
-    id: 'earlier',
-    address: '127.0.0.1',
-    port: 1,
-    ttlMs: 60_000,
-    meta: { configVersion: '13' },
-  });
-  const apply = (headers: string): Promise<unknown> =>
-    store.gateway.apply({ routes: [{ to: 'a', forwardAuth: { to: 'auth', headers } }] }, { base: 0 });
-  await expect(apply('Remote-*')).rejects.toMatchObject({ code: 'VERSION_UNSUPPORTED' });
-  expect(await apply('Remote-User')).toMatchObject({ kind: 'live' });
 });

@@ -111,7 +111,7 @@ test('a gateway is not ready until it knows its configuration, which may be that
   writeFileSync(keepInstances, '{}');
   writeFileSync(keep, 'damaged');
   expect(await isUnknown()).toBe(true);
-  // Release 0.17 leaves only the instances.
+  // A directory may hold only the instances.
   rmSync(keep);
   expect(await isUnknown()).toBe(false);
 });

@@ -229,13 +229,9 @@ test.each(orderedStates())(
     }
     const saved = (name: string) => readFileSync(`${world.directory}/${name}`, 'utf8');
     await until('the saved configuration', () => JSON.parse(saved('settings')).revision === 2);
-    if (protocol >= SINCE.accessChanges)
-      await until('the saved list', () => saved('revocations').includes(holderFingerprint('second')));
+    await until('the saved list', () => saved('revocations').includes(holderFingerprint('second')));
 
-    // An earlier cluster has no list of revocations, so a server knows only the certificates that it has seen.
-    const refused = callers.filter(
-      (each) => !isValid(each) && (protocol >= SINCE.accessChanges || isUsed(each)),
-    );
+    const refused = callers.filter((each) => !isValid(each));
     const valid = callers.filter((each) => isValid(each) && !each.name.endsWith('session'));
     for (const { disturb, starts, refuses } of states.map((name) => SERVER_STATES[name])) {
       await disturb?.(cluster);

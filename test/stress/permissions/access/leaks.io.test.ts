@@ -6,7 +6,7 @@ import {
   PRIVATE_KEYS_STORE_KEY,
   SHARED_SECRETS_STORE_KEY,
 } from '../../../../src/lib/base/gateway-store-keys.ts';
-import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { readClaims } from '../../../../src/lib/passwords/login-claims.ts';
 import { loginToken, operatorToken, searchToken } from '../../../../src/node/auth/login-tokens.ts';
@@ -18,7 +18,6 @@ import { run } from '../../../cli/run-cli.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { Disks, leaderOf } from '../../../node/disks.ts';
 import { startService, urlOf } from '../../../service/fixture.ts';
-import { PROTOCOL_19 } from '../../../support/protocols.ts';
 import { until } from '../../../support/until.ts';
 import { createServerToken } from './callers.ts';
 import { consumersOf, keyOf, startGuardedGateway } from './guarded-gateway.ts';
@@ -93,7 +92,7 @@ async function forgeIdentities({ kv }: Client) {
   };
 }
 
-test.each([PROTOCOL_19, PROTOCOL_VERSION])(
+test.each([PROTOCOL_VERSION_MIN, PROTOCOL_VERSION])(
   'a restored copy shares only passwords and API tokens with its original, at version %i',
   async (protocol) => {
     const { disks, nodes, kvorum, token } = await setUp(1, protocol);

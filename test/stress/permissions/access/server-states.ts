@@ -1,9 +1,8 @@
 /** The states of its cluster and of its own credentials in which every server other than a node is tested. */
 
 import fc from 'fast-check';
-import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
-import { PROTOCOL_19 } from '../../../support/protocols.ts';
 import type { DisturbedCluster } from './disturbed-cluster.ts';
 
 export interface ServerState {
@@ -61,7 +60,7 @@ export function orderedStates(): [readonly StateName[], number][] {
   const disturbed = NAMES.filter((name) => SERVER_STATES[name].disturb !== undefined);
   return [
     ...disturbed.map((name): [StateName[], number] => [[name], PROTOCOL_VERSION]),
-    [['in an outage'], PROTOCOL_19],
+    [['in an outage'], PROTOCOL_VERSION_MIN],
   ];
 }
 

@@ -7,6 +7,7 @@ import { serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.t
 import type { RunningServer } from '../../../../src/apps/shared/running-server.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { serve } from '../../../apps/dashboard/dashboard-fixture.ts';
 import { fill, ticket, tickets } from '../../../client/collection/fixture.ts';
 import { PublishedNode } from '../../../client/published-node.ts';
@@ -267,7 +268,7 @@ test('a change first shows its command, and can be made by keyboard alone', asyn
 });
 
 test('the page of a queue shows the steps of a workflow, and a user can send the signal that it waits for', async () => {
-  const order = client.job(defineJob('order'));
+  const order = client.workflow(defineWorkflow('order', { signals: { paid: true } }));
   await using _ = order.work(
     async (__, run) => {
       await run.step('charge', () => undefined);
@@ -275,7 +276,7 @@ test('the page of a queue shows the steps of a workflow, and a user can send the
     },
     { signals: false },
   );
-  await order.send({});
+  await order.start({});
   await browser.goTo(new URL('?view=jobs&queue=order', dashboard.url).href);
   expect(await untilText('main', /signal paid, until /)).toContain('charge');
   await tabTo('tbody a');

@@ -10,7 +10,6 @@ import type { RunningServer } from '../../../../src/apps/shared/running-server.t
 import { parsePermissionText } from '../../../../src/client/auth/permission-text.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineCollection } from '../../../../src/client/collection/define-collection.ts';
-import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { ticket, tickets } from '../../../client/collection/fixture.ts';
 import { GuardedCluster, headersOf, tokenOf } from '../../../node/guarded-cluster.ts';
@@ -40,7 +39,7 @@ const users = defineCollection('users', {
   key: 'id',
   indexes: { byEmail: { on: ['email'], unique: true } },
 });
-const order = defineJob('order', { attempts: 1, history: 'full' });
+const order = defineWorkflow('order');
 
 function user(id: number): z.input<typeof schema> {
   const typed = { credit: 2n ** 60n, createdAt: new Date(1.8e12 + id), avatar: Uint8Array.of(0, 255) };
@@ -87,19 +86,23 @@ afterAll(async () => {
 
 /** Runs the workflows, of which every tenth fails. */
 async function runOrders(): Promise<void> {
-  client.job(order).work(
+  client.workflow(order).work(
     async (_, run) => {
       await run.step('reserve', () => ({ seats: 2 }));
       await run.sleep('grace period', 100);
-      await run.step('charge', () => {
-        if (isBankDown && run.customId?.endsWith('0')) throw new Error('the bank does not respond');
-      });
+      await run.step(
+        'charge',
+        () => {
+          if (isBankDown && run.customId?.endsWith('0')) throw new Error('the bank does not respond');
+        },
+        { attempts: 1 },
+      );
     },
     { signals: false, concurrency: 100 },
   );
   for (let from = 0; from < RUNS; from += 50)
     await Promise.all(
-      Array.from({ length: 50 }, (_, at) => client.job(order).send({}, { id: `order-${from + at}` })),
+      Array.from({ length: 50 }, (_, at) => client.workflow(order).start({}, { id: `order-${from + at}` })),
     );
   await until({ what: 'the end of all runs', timeoutMs: 240_000 }, async () => {
     const { failed, ...others } = await client.queue('order').counts();

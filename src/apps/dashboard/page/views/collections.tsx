@@ -4,8 +4,7 @@ import type { CollectionRow, CollectionsData, IndexRow } from '../../sources/col
 import { type Column, DataTable, type DataTableProps } from '../data-table.tsx';
 import { GettingStarted } from '../getting-started.tsx';
 import { urlWithFilter } from '../page-filter.ts';
-import { goTo, isCurrent, type PageLocation, urlWith } from '../page-location.ts';
-import { QueryForm } from '../query-form.tsx';
+import { isCurrent, type PageLocation, urlWith } from '../page-location.ts';
 import { Redirect } from '../redirect.tsx';
 import { collectionUrl, Documents } from './documents.tsx';
 import { SelectedDocument } from './selected-document.tsx';
@@ -41,16 +40,7 @@ export function Collections({ pageState: { parts }, location, filter }: ViewProp
         ))}
       </>
     );
-  // Nodes before 0.15 do not report which collections a viewer may read, but the viewer can open one.
-  if (rows === undefined && parts['problem'])
-    return (
-      <QueryForm
-        label="Collection"
-        text=""
-        verb="Open"
-        onQuery={(text) => goTo(collectionUrl(text.trim()))}
-      />
-    );
+  if (rows === undefined && parts['problem']) return <></>;
   if (rows?.length === 0) return <GettingStarted area="collections" />;
   return <CollectionTable rows={rows ?? []} total={data.total ?? 0} filter={filter} />;
 }
