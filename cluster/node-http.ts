@@ -24,8 +24,7 @@ export async function fetchStatus(address: string, token?: string): Promise<Node
         agent: false,
       });
       const found: unknown = await json(response);
-      // Nodes of early releases omit `counts`.
-      if (isStatus(found)) return { ...found, counts: { ...found.counts } };
+      if (isStatus(found)) return found;
     }
   } catch {
     // The node is down, paused or still starting.

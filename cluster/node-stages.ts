@@ -23,6 +23,6 @@ export async function fetchStages(
     return JSON.parse(await text(await expectOk(response))) as readonly StageReport[];
   } catch (error) {
     if (error instanceof StoreError && isRefusal(error)) throw error;
-    return undefined; // the node is down, or runs another release
+    return undefined; // the node is down
   }
 }

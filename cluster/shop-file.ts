@@ -25,8 +25,7 @@ export interface ShopFile {
 }
 
 /**
- * The shop's files in the directory of a local cluster. The cluster file does not mention them, so that releases
- * without these processes can still read it:
+ * The shop's files in the directory of a local cluster. The cluster file does not mention them:
  *
  *     shop.json               the processes and their ports
  *     shop.key                key that authenticates a request as coming from staff

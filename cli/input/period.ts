@@ -119,7 +119,7 @@ function readStart(text: string, calendar: Calendar): number {
   if (text.trim().toLowerCase() === 'now') return nowMs;
   const day = readDay(text, calendar);
   if (day !== undefined) return fromLocalTime(day * DAY_MS, timeZone);
-  // Lower-case the text for backward compatibility: the first release with this flag read `90M` as minutes.
+  // Units are case-insensitive here, so `90M` means minutes.
   const ago = text.toLowerCase().replace(/ ago\s*$/, '');
   // Do not read a bare 0 as "0 seconds ago": some users mean the beginning of time.
   const agoMs = Number(ago) === 0 ? undefined : readDuration(ago);

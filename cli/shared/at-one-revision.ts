@@ -2,8 +2,8 @@ import { type ErrorCode, StoreError } from '../../src/lib/base/errors.ts';
 import { printWarning } from '../output/output.ts';
 
 const ATTEMPTS = 3;
-/** The revision was compacted, a stale read has moved to a node that lacks it, or the cluster has no history. */
-const LACKS_REVISION: readonly ErrorCode[] = ['REVISION_COMPACTED', 'REVISION_FUTURE', 'VERSION_UNSUPPORTED'];
+/** The revision was compacted, or a stale read has moved to a node that lacks it. */
+const LACKS_REVISION: readonly ErrorCode[] = ['REVISION_COMPACTED', 'REVISION_FUTURE'];
 
 /** Options of a read that takes several requests. */
 export interface Snapshot {

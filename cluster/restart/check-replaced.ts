@@ -32,7 +32,7 @@ export async function readResponses(
 }
 
 /** Returns the response that explains a failure, preferably from the host of the failed instance. */
-export function findFailed(hosts: readonly RespondingHost[]): RespondingHost | undefined {
+function findFailed(hosts: readonly RespondingHost[]): RespondingHost | undefined {
   const failed = hosts.filter(({ state }) => state === 'failed');
   return failed.find(({ failedHost }) => failedHost === undefined) ?? failed[0];
 }
@@ -48,7 +48,7 @@ export async function checkReplaced(
   const endMs = performance.now() + waitMs;
   const outdated = new Set((await read()).map(({ modRevision }) => modRevision));
   const faultOf = ({ replaced, replacedFault, modRevision }: RespondingHost): string => {
-    if (replaced === 0 || replacedFault === undefined) return '';
+    if (replaced === 0) return '';
     return outdated.has(modRevision) ? 'its host has stopped reporting' : replacedFault;
   };
   const { failed } = await poll({ delayMs: POLL_INTERVAL_MS }, async () => {

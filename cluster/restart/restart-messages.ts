@@ -50,9 +50,9 @@ export interface HostResponse {
   readonly failure?: string;
   /** The host of that instance, if it is another one. */
   readonly failedHost?: string;
-  /** Why a replaced instance is not healthy now; empty if all are. Hosts before 0.16 omit it, and stop reporting once done. */
-  readonly replacedFault?: string;
-  /** What the replaced instances have passed. Absent before 0.16. */
+  /** Why a replaced instance is not healthy now; empty if all are. */
+  readonly replacedFault: string;
+  /** What the replaced instances have passed. Absent until an instance has reported it. */
   readonly check?: HealthCheck | undefined;
   /** The last output of the failed instance, encrypted. */
   readonly log?: string;

@@ -19,7 +19,7 @@ test('a cluster without a shop has none of its files', async () => {
   expect(cluster.shop.directory.read()).toBeUndefined();
 });
 
-test('the shop does not change the cluster file, so older releases can read it', async () => {
+test('the shop does not change the cluster file', async () => {
   const cluster = await LocalCluster.create({ path, size: 3, firstPort: 21_000 });
   const before = readFileSync(join(path, 'cluster.json'), 'utf8');
   cluster.shop.processEntries = [{ name: 'shop-1', port: 21_100 }];

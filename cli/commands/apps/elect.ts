@@ -14,7 +14,7 @@ export function addElectCommand(program: Command): void {
   addLeadCommand(elect);
   addListCommand(elect);
   addShowCommand(elect);
-  addBreakCommand(elect, { example: 'npx kvorum elect break scheduler' });
+  addBreakCommand(elect, 'npx kvorum elect break scheduler');
 }
 
 interface LeadFlags extends DataFlags {

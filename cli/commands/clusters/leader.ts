@@ -35,7 +35,7 @@ function addTransferCommand(parent: Command): void {
     const leader = await cli.client.leader.transfer(id, cli.call);
     const durationMs = Math.ceil(performance.now() - startedMs);
     printDone(flags, { leader, tookMs: durationMs }, `node ${leader} is the leader now (${durationMs} ms)`);
-    // A cluster of an earlier release has no preferred leaders, and rejects the query.
+    // The transfer has succeeded, so a failed read only omits the note.
     const preferred = (await cli.client.leader.preference(cli.call).catch(() => undefined))?.members ?? [];
     if (preferred.length === 0 || preferred.includes(leader)) return;
     note(

@@ -106,7 +106,7 @@ function onlyNode(node: string | undefined, state: ClusterState): ClusterState {
 
 /**
  * Reads the open alerts. Returns the error if an alert may be open but cannot be read, and undefined if the cluster's
- * own fault says more or its release has no alerts.
+ * own fault says more.
  */
 async function openAlerts(
   { client, call }: Pick<CliContext, 'client' | 'call'>,
@@ -126,8 +126,7 @@ async function openAlerts(
       });
   } catch (error) {
     if (!(error instanceof StoreError) || error.code === 'ABORTED') throw error;
-    const hasNoAlerts = error.code === 'UNKNOWN_MACHINE' || error.code === 'VERSION_UNSUPPORTED';
-    return fault !== undefined || hasNoAlerts ? undefined : error;
+    return fault === undefined ? error : undefined;
   }
 }
 
@@ -263,10 +262,11 @@ function valuesOnDiskNotes(nodes: readonly EvaluatedNode[]): readonly string[] {
   return [`without --values-on-disk: ${names}. Documents count as memory until all voters have that option`];
 }
 
-/** Describes the storage used and what determines the storage limit. Empty for nodes of earlier releases. */
+/** Describes the storage used and what determines the storage limit. Empty if no node has reported it. */
 function capacityNotes(counts: Readonly<Record<string, number>> = {}): readonly string[] {
   const { stateBytesUsed: used, stateBytesMax: max, stateLimitMember: member } = counts;
-  if (used === undefined || max === undefined || member === undefined) return [];
+  const cause = STATE_LIMIT_CAUSES[counts['stateLimitCause'] ?? -1];
+  if (used === undefined || max === undefined || member === undefined || cause === undefined) return [];
   const sources: Readonly<Record<StateLimitCause, string>> = {
     configuration: 'the limit configured on the node',
     default: 'the default until all members have reported their memory',
@@ -274,10 +274,8 @@ function capacityNotes(counts: Readonly<Record<string, number>> = {}): readonly 
     maximum: 'the highest automatic limit, which --limit stateBytesMax=N raises',
     data: `more than the memory of n${member} allows`,
   };
-  const cause = STATE_LIMIT_CAUSES[counts['stateLimitCause'] ?? -1];
-  const source = sources[cause ?? (member === 0 ? 'configuration' : 'memory')];
   const { diskValueBytes, diskValueBytesMax } = counts;
-  const note = `records use ${sizeText(used)} of ${sizeText(max)}, ${source}`;
+  const note = `records use ${sizeText(used)} of ${sizeText(max)}, ${sources[cause]}`;
   if (diskValueBytes === undefined || diskValueBytesMax === undefined) return [note];
   return [note, `values on disk use ${sizeText(diskValueBytes)} of ${sizeText(diskValueBytesMax)}`];
 }

@@ -52,11 +52,8 @@ async function fetchWhoami({ client, call }: CliContext): Promise<Whoami> {
       return JSON.parse(await text(await expectOk(await client.requestNode(endpoint, request)))) as Whoami;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      // Nodes of earlier releases do not serve this path.
-      failure = error.code === 'BAD_REQUEST' ? new StoreError('VERSION_UNSUPPORTED', TOO_OLD) : error;
+      failure = error;
     }
   }
   throw failure;
 }
-
-const TOO_OLD = "the nodes run an earlier release, which does not report a client's identity";

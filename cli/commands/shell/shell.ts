@@ -111,7 +111,7 @@ async function runLine(
   if (words.length === 0 || line.startsWith('#')) return 0;
   try {
     await refuseOtherProject(flags);
-    const { trustedEndpoints, known } = await programConnection(flags);
+    const { trustedEndpoints, known } = programConnection(flags);
     Object.assign(environment, endpointVariables(trustedEndpoints, known));
   } catch (error) {
     return reportFailure(error, {});

@@ -61,20 +61,20 @@ test('inherited variables stay, credentials are not mixed, and the operator toke
   );
 });
 
-test('a saved login passes on its CA, but not its token', async () => {
+test('a saved login passes on its CA, but not its token', () => {
   const login = { endpoints: ['a:1'], user: 'ann', token: 'kvl_secret', endsAt: '' };
   const pem = '-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n';
-  const withAuthorities = async (authorities: readonly string[]) => {
+  const withAuthorities = (authorities: readonly string[]) => {
     const target = {
       endpoints: 'a:1',
       source: 'login',
       reason: '',
       login: { ...login, authorities },
     } as const;
-    return environmentOf({}, await programConnection({ endpoints: 'a:1', timeout: 1, target }));
+    return environmentOf({}, programConnection({ endpoints: 'a:1', timeout: 1, target }));
   };
-  expect(await withAuthorities([pem])).toEqual({ KVORUM_ENDPOINTS: 'a:1', KVORUM_CA: pem });
-  expect(await withAuthorities([])).toEqual({ KVORUM_ENDPOINTS: 'https://a:1' });
+  expect(withAuthorities([pem])).toEqual({ KVORUM_ENDPOINTS: 'a:1', KVORUM_CA: pem });
+  expect(withAuthorities([])).toEqual({ KVORUM_ENDPOINTS: 'https://a:1' });
 });
 
 test('unverified addresses travel with their cluster, and apply only to the same endpoints', () => {

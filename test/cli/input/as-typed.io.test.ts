@@ -104,12 +104,15 @@ test.each([
   ['put b 2 && get a b --print-value-only', 'one\n2\n', 'reads two keys as a range'],
   ['put piped - --command-timeout 9s && get piped', 'input', 'stores - literally'],
   ['SETEX cached 900 - && get cached', 'input', 'Redis stores - literally'],
-])('"%s" works as in 0.17, and warns that the other tool differs', async (lines, stdout, warning) => {
-  const [first = '', second = ''] = lines.split(' && ');
-  const [written, read] = [await cli(first, { input: 'input' }), await cli(second)];
-  expect([written, read]).toMatchObject([{ status: 0 }, { status: 0, stdout }]);
-  expect(written.stderr + read.stderr).toContain(warning);
-});
+])(
+  '"%s" works as Kvorum defines it, and warns that the other tool differs',
+  async (lines, stdout, warning) => {
+    const [first = '', second = ''] = lines.split(' && ');
+    const [written, read] = [await cli(first, { input: 'input' }), await cli(second)];
+    expect([written, read]).toMatchObject([{ status: 0 }, { status: 0, stdout }]);
+    expect(written.stderr + read.stderr).toContain(warning);
+  },
+);
 
 test("Kvorum's own --keys lists all levels after kv too", async () => {
   await fixture.client.kv.put('tree/x/y', '1');

@@ -68,7 +68,7 @@ test('a destructive command shows what will be lost in a terminal, and asks for 
   expect(again).toMatchObject({ status: 0, stderr: '2 keys imported, 2 of them replaced\n' });
 });
 
-test('the common verbs are aliases of the verbs of etcd and of earlier releases', async () => {
+test('the common verbs are aliases of the specific verbs, such as those of etcd', async () => {
   for (const [noun, one, other] of [
     ['lease', 'add', 'grant'],
     ['lease', 'delete', 'revoke'],

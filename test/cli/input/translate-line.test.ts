@@ -30,7 +30,6 @@ test.each([
   ['kv get -keys a/', 'ls --delimiter=/ a/'],
   ['watch a --rev 0', 'watch a'],
   ['get a --prefix --limit 2 --keys-only', 'get --prefix=a --limit 2 --keys'],
-  ['cluster sim --seed 1', 'sim --seed 1'],
 ])('"%s" means "%s"', (typed, meant) => {
   expect(translated(typed)).toBe(meant);
 });

@@ -76,10 +76,8 @@ async function getByKeys(
 ): Promise<readonly (object | CommandFailure)[]> {
   const located = await Promise.all(texts.map((text) => locate(cli, name, text)));
   const keys = located.map(({ key }) => key);
-  const { collection, key } = present(located[0], 'there is a key');
-  // A single key uses `get`, because `getMany` needs cluster version 14.
-  const documents =
-    keys.length === 1 ? [await collection.get(key, cli.call)] : await collection.getMany(keys, cli.call);
+  const { collection } = present(located[0], 'there is a key');
+  const documents = await collection.getMany(keys, cli.call);
   return keys.map((each, at) => documents[at] ?? noDocument(name, each));
 }
 

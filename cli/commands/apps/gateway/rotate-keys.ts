@@ -38,9 +38,7 @@ export function addRotateKeysCommand(parent: Command): void {
         unconfirmed,
       });
     for (const address of unconfirmed)
-      printWarning(
-        `the gateway at ${address} has not confirmed the switch: it is down, cut off, or older than 0.21`,
-      );
+      printWarning(`the gateway at ${address} has not confirmed the switch: it is down or cut off`);
     note(`The old keys were retired at ${formatTimestamp(retiredMs)}.`);
     note(`Services that reach the cluster refuse them by ${formatTimestamp(refusedMs)}.`);
   });

@@ -8,7 +8,7 @@ import type { TrafficRate } from './traffic-rates.ts';
 
 /** Builds one frame of `kvorum gateway top`. Problems and their causes come first. */
 export function viewOf(
-  { revision, storeAway, problem, states, emptyServices = [] }: GatewayReport,
+  { revision, storeAway, problem, states, emptyServices }: GatewayReport,
   routes: readonly TrafficRate[],
   instances: readonly TrafficRate[],
 ): TablesView {

@@ -20,9 +20,9 @@ interface HoldFlags extends DataFlags {
 }
 
 /** Adds `kvorum lock NAME -- COMMAND`. The long form `lock hold NAME` is needed only if NAME is also a subcommand. */
-export function addLockHoldCommand(parent: Command): Command {
+export function addLockHoldCommand(parent: Command): void {
   const summary = 'Run a command while holding a lock; `lock NAME -- COMMAND` is short for this';
-  return dataCommand(
+  dataCommand(
     parent,
     'hold <name> <command...>',
     summary,
@@ -52,7 +52,7 @@ function runLocked(name: string, args: readonly string[], flags: HoldFlags): Pro
   checkArguments(args);
   return withClient(flags, async ({ client, call, signal }) => {
     await client.ready(call);
-    const parent = connectedParent(await programConnection(flags));
+    const parent = connectedParent(programConnection(flags));
     if (flags.wait === undefined) releaseWarnings();
     const mutex = client.locks.mutex(name);
     const lockOptions = {

@@ -3,31 +3,28 @@ import type { ListedLock } from '../../../../src/client/lock/locks-client.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { readWords } from '../../../input/argument-aliases.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { addLimitFlag, type LimitFlag } from '../../../input/parsers.ts';
-import { notFound } from '../../../output/failure.ts';
+import { badUsage, notFound } from '../../../output/failure.ts';
 import { printDone, printJson, printTable } from '../../../output/output.ts';
 import { addLockHoldCommand } from './hold.ts';
+
+const BREAK_ALIASES = ['delete', 'remove', 'rm'];
 
 /** Adds `kvorum lock`, which runs a command under a distributed lock and shows who holds which lock. */
 export function addLockCommand(program: Command): void {
   const lock = program.command('lock').description('Run a command while holding a distributed lock');
-  const locked = lockIn(addLockHoldCommand(lock), context().args);
+  addLockHoldCommand(lock);
   addLockListCommand(lock);
-  if (locked !== 'show') addLockShowCommand(lock);
-  addBreakCommand(lock, { example: 'npx kvorum lock break backup', isFree: (word) => word !== locked });
+  addLockShowCommand(lock);
+  addBreakCommand(lock, 'npx kvorum lock break backup');
+  lock.hook('preSubcommand', ({ args: [word = ''] }) => refuseShortHold(word));
 }
 
-/**
- * Returns NAME if the line can only mean `lock NAME COMMAND`. Release 0.11 had no `show`, `delete`, `remove` or `rm`,
- * so scripts may use locks of these names. Only a single word after one of them is the argument of that subcommand.
- */
-function lockIn(hold: Command, line: readonly string[]): string | undefined {
-  const words = readWords(hold, line.slice(line.indexOf('lock') + 1));
-  const [name, ...others] = words.filter(({ flag }) => flag === undefined);
-  const isHold = others.length > 1 || words.some(({ flag = '' }) => ['--', '--wait', '--ttl'].includes(flag));
-  return isHold ? name?.typed[0] : undefined;
+/** Refuses a line such as `lock rm -- ./clean.sh`, whose subcommand would take the user's command for the name of a lock. */
+function refuseShortHold(word: string): void {
+  if (!['show', ...BREAK_ALIASES].includes(word) || !context().args.includes('--')) return;
+  throw badUsage(`for a lock named ${word}, run \`npx kvorum lock hold ${word} -- COMMAND\``);
 }
 
 function addLockListCommand(parent: Command): void {
@@ -55,16 +52,13 @@ function addLockShowCommand(parent: Command): void {
 }
 
 /** Adds the `break` subcommand, which force-releases a lock or an election. Elections are implemented as locks. */
-export function addBreakCommand(
-  parent: Command,
-  { example, isFree = () => true }: { readonly example: string; readonly isFree?: (word: string) => boolean },
-): void {
+export function addBreakCommand(parent: Command, example: string): void {
   const command = dataCommand(
     parent,
     'break <name>',
     'Force-release a lock or an election; its holders must stop',
     [example, `${example} --dry-run`],
-  ).aliases(['delete', 'remove', 'rm'].filter(isFree));
+  ).aliases(BREAK_ALIASES);
   addConfirmFlags(command);
   onCluster(command, async (cli, name: string, flags: DataFlags & ConfirmFlags) => {
     const { client, call } = cli;

@@ -19,7 +19,7 @@ import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/
 import { parseBytes, parsePause, parseTime } from '../../../input/parsers.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
 import { noteWarning, printDone, shorten, toLine } from '../../../output/output.ts';
-import { findMessage, findRun, ID_HELP, noMessage, openCompensations, parseJobId } from './runs.ts';
+import { findMessage, ID_HELP, noMessage, openCompensations, parseJobId } from './runs.ts';
 
 type Flags = DataFlags & ConfirmFlags;
 type ReturnFlags = Flags & {
@@ -171,7 +171,7 @@ function warnOfCompensations(name: string, messages: readonly ListedMessage[]): 
 
 async function forgetRun(cli: CliContext, name: string, id: JobId, flags: Flags): Promise<void> {
   const look = async () => {
-    const run = await findRun(cli, name, id);
+    const run = await cli.client.queue(name).getRun(id, cli.call);
     // An ID that a sender has chosen can outlive the history of its run.
     if (run === undefined && typeof id === 'number') throw noMessage(name, id);
     const question = 'Delete this run from the history? Its ID can then start a new run.';

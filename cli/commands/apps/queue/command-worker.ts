@@ -75,7 +75,7 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
   checkArguments(work.command);
   // Remove the listener limit, because each running command adds listeners to this process.
   process.setMaxListeners(0);
-  const parent = connectedParent(await programConnection(flags));
+  const parent = connectedParent(programConnection(flags));
   await withClient({ ...flags, timeout: REQUEST_TIMEOUT_MS, follow: true }, async ({ client }) => {
     const { job, concurrency, onFree } = work;
     const { notice: noticeMs } = flags;

@@ -20,8 +20,7 @@ const HELP = `
 The service is an entry of \`services\` in kvorum.yaml. The restart stops with status 1 as soon as a new instance exits or
 is not healthy in time. It needs read and write permission for kv:kvorum/restart/SERVICE/.`;
 
-const HOST_ADVICE =
-  'Each host needs a running `kvorum up` of release 0.15 or later, whose log names a missing permission.';
+const HOST_ADVICE = 'Each host needs a running `kvorum up`, whose log names a missing permission.';
 
 const PASSED = {
   path: 'is healthy',

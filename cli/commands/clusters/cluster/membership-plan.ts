@@ -36,7 +36,7 @@ export interface Join {
   readonly word?: string;
 }
 
-/** Release 0.19 reads and writes the same file, with the first two fields. */
+/** The contents of `growth.json`. */
 interface MembershipPlan {
   /** The number of members to grow to; 0 for no growth. */
   readonly size: number;

@@ -25,7 +25,7 @@ export function addListMembersCommand(parent: Command): void {
     const list = await listMembers(cli);
     const consistency = list.nodeId === list.leader ? 'linearizable' : 'stale';
     const call = { ...cli.call, consistency } as const;
-    // Ignore errors here: nodes of earlier releases support neither spares nor maintenance mode.
+    // The members are listed even if the spares and maintenance modes cannot be read, as without the permission.
     const spares = await cli.client.spares.list(call).catch(() => undefined);
     if (flags.json === true) return printJson({ ...toJson(list), ...spares });
     printMembers(list, new Set(spares?.spares.map(({ id }) => id)));

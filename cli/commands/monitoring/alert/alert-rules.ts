@@ -122,7 +122,7 @@ export const ALERT_RULES: readonly AlertRule[] = [
   },
   {
     name: 'KvorumCertificateEnds',
-    // Only in the last quarter of a lifetime. With `unless`, it also covers gateways before 0.20, which report no start.
+    // Only in the last quarter of a lifetime.
     when:
       'kvorum_gateway_certificate_end_seconds - time() < 7 * 86400 unless ' +
       '4 * (kvorum_gateway_certificate_end_seconds - time()) > ' +

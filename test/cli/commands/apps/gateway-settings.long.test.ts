@@ -19,12 +19,12 @@ test('a configuration can be planned, applied, compared and rolled back', async 
     stderr: 'open without authentication: /a/*\nno running instance of: a\n',
   });
   expect(await gateway('show')).toMatchObject({ status: 1 });
-  const applied = await gateway('apply', file, '--message', 'first', '--author', 'ann', '--json');
+  const applied = await gateway('apply', file, '--reason', 'first', '--author', 'ann', '--json');
   expect(JSON.parse(applied.stdout)).toMatchObject({ revision: 1, changed: true, gateways: 0 });
   expect((await gateway('show')).stdout).toBe('shop: false\nroutes:\n  - path: /a/*\n    to: a\n');
 
   await write(SECOND);
-  expect(await gateway('apply', file, '--if-revision', '7')).toMatchObject({
+  expect(await gateway('apply', file, '--if-rev', '7')).toMatchObject({
     status: 6,
     stderr: expect.stringContaining('BASE_CHANGED'),
   });
@@ -109,7 +109,7 @@ test('plan rejects a configuration that is too large, and long lists and message
   expect(await gateway('plan', file, '--no-store')).toMatchObject({ status: 0 });
   await write(longRoutes(30));
   const message = 'é'.repeat(2_000);
-  expect(await gateway('apply', file, '--message', message)).toMatchObject({
+  expect(await gateway('apply', file, '--reason', message)).toMatchObject({
     status: 0,
     stderr: expect.stringMatching(/open without authentication: .*\/19 and 10 more; --json lists all\n/),
   });

@@ -51,14 +51,16 @@ test('lock and exec have the documented status for a program that cannot start, 
   }
 });
 
-test('a lock may have the name of a subcommand that was added later', async () => {
+test('a lock with the name of a subcommand needs `lock hold`', async () => {
   const { cluster } = await setUp(1);
-  const { endpoints } = cluster;
-  for (const words of ['show -- echo', 'rm -- echo', 'show echo', 'rm --timeout 30s echo'])
-    expect((await run(['lock', ...words.split(' '), 'ran'], { endpoints })).stdout).toBe('ran\n');
-  expect((await run(['lock', 'rm', '--timeout', '30s', 'echo'], { endpoints })).stderr).toContain(
-    'no process holds',
-  );
+  const lock = (words: string) => run(['lock', ...words.split(' ')], { endpoints: cluster.endpoints });
+  for (const name of ['show', 'delete', 'remove', 'rm']) {
+    expect((await lock(`hold ${name} -- echo ran`)).stdout).toBe('ran\n');
+    for (const words of ['-- echo', '-- echo ran', 'echo ran', '--wait 1s echo'])
+      expect(await lock(`${name} ${words}`)).toMatchObject({ status: 2, stdout: '' });
+    expect((await lock(`${name} -- echo`)).stderr).toContain(`lock hold ${name} -- COMMAND`);
+    expect((await lock(`${name} --timeout 30s echo`)).stderr).toContain('no process holds');
+  }
 });
 
 test('a command that does not wait for its lock exits immediately if the lock is held', async () => {

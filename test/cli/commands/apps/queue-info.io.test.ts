@@ -7,6 +7,7 @@ import { defineWorkflow } from '../../../../src/client/workflows/define-workflow
 import { setUp } from '../../../client/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { captureWarnings } from '../../../support/capture-output.ts';
+import { storeJobWithSteps } from '../../../support/job-with-steps.ts';
 import { until } from '../../../support/until.ts';
 import { run } from '../../run-cli.ts';
 
@@ -115,7 +116,9 @@ test('the queue list shows a scheduled run that no worker has started', async ()
 test('the steps of a workflow and its wait are shown, and a signal continues it', async () => {
   const { cluster, client } = await setUp(1);
   const kvorum = (...words: string[]) => run(['queue', ...words], { endpoints: cluster.endpoints });
-  const job = client.job(defineJob('order'));
+  const job = client.workflow(
+    defineWorkflow('order', { signals: { paid: z.object({ cents: z.number() }) } }),
+  );
   let paid: unknown;
   await using _ = job.work(
     async (__, order) => {
@@ -124,7 +127,7 @@ test('the steps of a workflow and its wait are shown, and a signal continues it'
     },
     { signals: false },
   );
-  const id = String(await job.send({}));
+  const id = String(await job.start({}));
   await until('the job waits', async () => (await client.queue('order').counts()).delayed === 1);
   expect((await kvorum('list', 'order')).stdout).toMatch(/LAST STEP +WAITS FOR\n.* charge +paid\n$/);
   expect((await kvorum('show', 'order', id)).stdout).toMatch(
@@ -146,6 +149,20 @@ test('the steps of a workflow and its wait are shown, and a signal continues it'
   expect(await kvorum('signal', 'order', id, 'paid')).toMatchObject({ status: 1 });
 });
 
+test('the stored steps of a job are shown, and it accepts the signal that it waits for', async () => {
+  const { cluster, client } = await setUp(1);
+  const kvorum = (...words: string[]) => run(['queue', ...words], { endpoints: cluster.endpoints });
+  const id = String(await storeJobWithSteps(client, 'order'));
+  expect((await kvorum('list', 'order')).stdout).toMatch(/LAST STEP +WAITS FOR\n.* charge +paid\n$/);
+  expect((await kvorum('show', 'order', id)).stdout).toMatch(
+    /\n\nSTEP +STATE +SINCE +UNTIL\ncharge +done +\S+Z +-\npaid +waiting +\S+Z +\S+Z\n$/,
+  );
+  expect(await kvorum('signal', 'order', id, 'paid', '--data', '{"cents":5}')).toMatchObject({ status: 0 });
+  expect((await kvorum('show', 'order', id, '--results')).stdout).toMatch(
+    /state +ready\n.*charge +done .*"a secret".*paid +signalled .*\{"cents":5\}/s,
+  );
+});
+
 test('a workflow is found, repaired, cancelled and deleted by the ID that its sender has chosen', async () => {
   const { cluster, client } = await setUp(1);
   const kvorum = (...words: string[]) => run(['queue', ...words], { endpoints: cluster.endpoints });
@@ -156,7 +173,7 @@ test('a workflow is found, repaired, cancelled and deleted by the ID that its se
       async () => (await client.queue('order').getRun('order-42'))?.state === state,
     );
   let isBroken = true;
-  await using _ = client.job(defineJob('order')).work(
+  await using _ = client.workflow(defineWorkflow('order', { signals: { packed: true } })).work(
     async (__, job) => {
       await job.step('charge', () => 'receipt', { undo: () => undefined });
       await job.step('mail', () => isBroken && Promise.reject(new Error('no route')));
@@ -168,7 +185,7 @@ test('a workflow is found, repaired, cancelled and deleted by the ID that its se
   expect((await kvorum('send', 'order', '{}', '--id', 'order-42')).stdout).toBe(id);
   await reaches('failed');
   expect((await kvorum('show', 'order', 'order-42')).stdout).toMatch(
-    /failed at +\S+Z\nfailed step +mail\n.*mail +failed .*no route\n\nError: no route\n +at .*queue-info/s,
+    /failed at +\S+Z\nfailed step +mail\n.*mail +failed .*no route\n\nStepError: mail: Error: no route\n +at .*queue-info/s,
   );
   const warning = await until('the warning', () => warnings[0]);
   expect(warning.message).toMatch(/failed in the step "mail" at 2\S+: no route/);

@@ -37,7 +37,7 @@ test('`events --since 1970-01-01` lists all events, not only the latest', async 
   const lines = async (...words: string[]): Promise<number> =>
     (await run(['events', '--json', ...words], { endpoints })).stdout.trim().split('\n').length;
   expect(await Promise.all([lines(), lines('--since', '1970-01-01')])).toEqual([20, 21]);
-  const counts = [lines('--limit', '3'), lines('--last', '4'), lines('--since', '1h', '--limit', '5')];
+  const counts = [lines('--limit', '3'), lines('--limit', '4'), lines('--since', '1h', '--limit', '5')];
   expect(await Promise.all(counts)).toEqual([3, 4, 5]);
   expect((await run(['events', '--until', '2020-01-01'], { endpoints })).stdout).toBe(
     'Nothing has happened in this time.\n',

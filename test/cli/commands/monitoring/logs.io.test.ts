@@ -218,5 +218,5 @@ test('the command shows the last lines of a time range', async () => {
   const until = '2026-01-31T12:00:03Z';
   expect(await lines('--until', until, '--limit', '2')).toEqual(['line 2', 'line 3']);
   expect(await lines('--since', until)).toEqual(['line 3', 'line 4']);
-  expect(await lines('--last', '1')).toEqual(['line 4']);
+  expect(await lines('--limit', '1')).toEqual(['line 4']);
 });

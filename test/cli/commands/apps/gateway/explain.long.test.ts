@@ -117,7 +117,7 @@ test('a request can be explained from a file without a store', async () => {
   expect(await run(args, options)).toMatchObject({ status: 3 });
 });
 
-test("explain shows the rewritten path and the gateways' timeout, and apply spares earlier gateways", async () => {
+test("explain shows the rewritten path and the gateways' timeout", async () => {
   const { client, gateway, write } = await createSettingsFixture();
   const file = await write('routes: [{ path: /a/*, to: a, rewrite: /b/*, forwardAuth: { to: auth } }]\n');
   await startGateway({ services: {} }, { client, limits: { responseMs: 60_000 } });
@@ -125,11 +125,4 @@ test("explain shows the rewritten path and the gateways' timeout, and apply spar
   expect(JSON.parse((await gateway('explain', '/a/1?x', '--file', file, '--json')).stdout)).toMatchObject({
     rules: { timeout: '1m', rewritten: '/b/1?x', forwardAuth: 'auth / within 5s' },
   });
-  const earlier = { service: GATEWAY_NAME, address: '127.0.0.1', port: 1, meta: { config: '0' } };
-  await using _registration = await client.registry.register(earlier);
-  expect(await gateway('apply', file)).toMatchObject({
-    status: 6,
-    stderr: expect.stringContaining('would not enforce `forwardAuth`: 127.0.0.1:1 (VERSION_UNSUPPORTED)'),
-  });
-  expect(await client.gateway.read()).toBeUndefined();
 });
