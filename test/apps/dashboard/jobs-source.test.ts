@@ -13,7 +13,7 @@ import { open } from '../../client/collection/fixture.ts';
 import { storeJobWithSteps } from '../../support/job-with-steps.ts';
 import { firstData } from './source-data.ts';
 
-const order = defineWorkflow('order', { signals: { paid: z.object({ by: z.string() }) } });
+const order = defineWorkflow('order', { history: 'full', signals: { paid: z.object({ by: z.string() }) } });
 
 const read = (client: Client, query: string): Promise<JobsData> => firstData(followJobs, client, query);
 

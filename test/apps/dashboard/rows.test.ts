@@ -167,8 +167,18 @@ test('an unresponsive node in maintenance mode is shown with a warning and the r
 
 test('an alarm about another member marks that member, and not its reporter', () => {
   const alarms = [
-    { code: 'UNREACHABLE', message: 'node 3 at h3:1 has not responded for 3 min: start it' },
-    { code: 'LEARNER_BEHIND', message: 'node 2 is not catching up: it is 9 entries behind' },
+    {
+      code: 'UNREACHABLE',
+      kind: 'node-unreachable',
+      subject: 3,
+      message: 'node 3 at h3:1 has not responded for 3 min: start it',
+    },
+    {
+      code: 'LEARNER_BEHIND',
+      kind: 'node-behind',
+      subject: 2,
+      message: 'node 2 is not catching up: it is 9 entries behind',
+    },
   ];
   const reports = [
     responsive(1, { role: 'leader', leader: 1, alarms }),

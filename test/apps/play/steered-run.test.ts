@@ -38,10 +38,12 @@ test('a step advances to the next visible event, and playback can have a fixed d
   run.execute({ kind: 'play', forMs: 3_000 });
   run.poll(60_000, whole);
   expect(run.poll(0, whole)).toMatchObject({ view: { nowMs: 3_000 }, clock: { isPlaying: false } });
+  const before = run.poll(0, whole)?.view?.messages ?? [];
   run.execute({ kind: 'step' });
   const { messages = [], nowMs = 0 } = run.poll(0, whole)?.view ?? {};
   expect(nowMs).toBeGreaterThan(3_000);
-  expect(messages.length).toBeGreaterThan(0);
+  // The visible event sends a message, or delivers one.
+  expect(messages).not.toEqual(before);
 });
 
 test('a run halts on an invariant violation until it is rewound', () => {

@@ -4,7 +4,7 @@ import type { Collection } from '../../../client/collection/collection.ts';
 import type { UntypedCollection } from '../../../client/collection/collections-client.ts';
 import type { IndexValue } from '../../../client/collection/define-collection.ts';
 import { type PlainObject, ownValue } from '../../../client/collection/plain-objects.ts';
-import type { AnyIndexRange } from '../../../client/collection/queries/index-range.ts';
+import { type AnyIndexRange, anyOf } from '../../../client/collection/queries/index-range.ts';
 import {
   type IndexField,
   readingsOf,
@@ -78,7 +78,7 @@ export async function findDocuments(
   const usable = indexes.filter(({ state }) => state === 'ready').map(({ name }) => name);
   for (const index of [key, ...usable]) {
     try {
-      const equal = [{ anyOf: readingsOf(text) }];
+      const equal = [anyOf(...readingsOf(text))];
       const [first, second] = (await collection.query(index, { ...read, equal, limit: 2 })).documents;
       if (second !== undefined) return { index, eq0: text };
       if (first !== undefined) return { key: JSON.stringify(first[key]) };

@@ -39,7 +39,7 @@ const users = defineCollection('users', {
   key: 'id',
   indexes: { byEmail: { on: ['email'], unique: true } },
 });
-const order = defineWorkflow('order');
+const order = defineWorkflow('order', { history: 'full' });
 
 function user(id: number): z.input<typeof schema> {
   const typed = { credit: 2n ** 60n, createdAt: new Date(1.8e12 + id), avatar: Uint8Array.of(0, 255) };
