@@ -17,7 +17,13 @@ import { type NodeFlags, nodeOptions } from './options.ts';
 const HELP = `Each flag can also be set by the environment variable shown after it; the flag takes precedence. A data
 directory stores the id, cluster and address of its node: \`npx kvorum node --dir ./n1\` restarts it.
 
+To join a cluster that has authentication but no TLS, set KVORUM_TOKEN_FILE to an administrator's token file.
+
 ${exitStatusHelp(NODE_EXIT_MEANINGS)}`;
+
+/** Errors with which a cluster refuses the credentials of a joining node. */
+const JOIN_REFUSALS: readonly string[] = ['DENIED', 'NOT_ENCRYPTED', 'CERTIFICATE_REFUSED'];
+const EXIT_NOT_JOINED = 8;
 
 /** Maps each node setting to the flag that sets it. */
 const FLAG_OF: Readonly<Record<string, keyof NodeFlags>> = {
@@ -114,7 +120,8 @@ async function startOrExit(flags: NodeFlags, log: EventLog, command: Command): P
     const { exitCode } = await import('../../../../src/node/stop-reason.ts');
     const { code, message, advice } = withFlagNames(error, command);
     log.error('node not started', { code, message, advice });
-    process.exit(exitCode(error.code));
+    const isRefusedJoin = flags.join !== undefined && JOIN_REFUSALS.includes(error.code);
+    process.exit(isRefusedJoin ? EXIT_NOT_JOINED : exitCode(error.code));
   }
 }
 

@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { clientOf, take } from '../../../client/fixture.ts';
+import { GuardedCluster } from '../../../node/guarded-cluster.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { PROGRAM, run, start } from '../../run-cli.ts';
@@ -69,4 +70,19 @@ test('a node that npm started shuts down gracefully when npm is terminated', asy
   // The pipe closes when the last process that writes to it exits.
   await once(npm.stderr, 'close');
   expect(log).toContain('"event":"stopped"');
+});
+
+test('a node whose join is denied exits with the status that its help page lists', async () => {
+  await using guarded = await GuardedCluster.start(1, {});
+  const [port] = await freePorts(1);
+  const flags = ['--join', guarded.cluster.address(1), '--port', String(port), '--dir', temporaryDirectory()];
+  expect(await run(['node', ...flags])).toMatchObject({
+    status: 8,
+    stderr: expect.stringContaining('DENIED'),
+  });
+  expect((await run(['node', '--help'])).stdout).toMatch(/8\s+could\s+not\s+join/);
+});
+
+test("a node's help page names the variable with the token for a join without TLS", async () => {
+  expect((await run(['node', '--help'])).stdout).toContain('KVORUM_TOKEN_FILE');
 });
