@@ -131,12 +131,12 @@ test('reversed dates are refused before the file is replaced, and an empty perio
   });
 });
 
-test("an export by a user who may not read the cluster's status names the missing permission", async () => {
+test("only an export of products needs to read the cluster's status, and it names that permission", async () => {
   await using guarded = await GuardedCluster.start(1, { clerk: [parsePermissionText('read', 'shop')] });
   const options = { endpoints: [guarded.cluster.address(1)], env: { KVORUM_TOKEN: tokenOf('clerk') } };
-  for (const records of ['order', 'product'])
-    expect(await run(['shop', records, 'export'], options)).toMatchObject({
-      status: 5,
-      stderr: expect.stringContaining("may not read the cluster's status"),
-    });
+  expect(await run(['shop', 'order', 'export'], options)).toMatchObject({ status: 0 });
+  expect(await run(['shop', 'product', 'export'], options)).toMatchObject({
+    status: 5,
+    stderr: expect.stringContaining("may not read the cluster's status"),
+  });
 });
