@@ -1,9 +1,10 @@
 /** The only module that evaluates a cluster's health. Views, alerts and commands only display the result. */
 
-import { type ErrorCode, errorMessage, StoreError } from '../../lib/base/errors.ts';
+import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { NodeStatus } from '../../wire/client-frames.ts';
 import { ONE_CLUSTER_ADVICE } from '../connections/endpoint-survey.ts';
+import { isRefusal } from '../connections/refused-client.ts';
 import { distinctNodes, type NodeReport } from '../fetch-all-statuses.ts';
 import type {
   ClusterObservation,
@@ -13,9 +14,6 @@ import type {
   Member,
   NodeCondition,
 } from './cluster-state.ts';
-
-/** Errors from a node that is running but rejects the caller. */
-const REFUSALS: ReadonlySet<ErrorCode> = new Set(['DENIED', 'NOT_ENCRYPTED', 'CERTIFICATE_REFUSED']);
 
 /** Determines a cluster's leader, the state of each node, and any cluster-wide error. */
 export function evaluateCluster(observation: ClusterObservation): ClusterState {
@@ -87,7 +85,7 @@ function evaluateUnresponsive(
   const error = reason instanceof StoreError ? reason : new StoreError('UNREACHABLE', message);
   const member = members?.find(({ address }) => address === endpoint);
   const conditions: readonly (readonly [NodeCondition, boolean])[] = [
-    ['refusing', REFUSALS.has(error.code)],
+    ['refusing', isRefusal(error) || error.reason === 'provisional-denial'],
     ['unknown', members !== undefined && member === undefined],
     ['awaited', member?.incarnation === ''],
     ['out-of-reach', member !== undefined && isAlive(member)],
