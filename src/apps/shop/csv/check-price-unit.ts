@@ -9,9 +9,8 @@ const HEADINGS = ['sku', 'name', 'description', 'price', 'stock', 'active'];
 const TWO_DECIMALS = /^\d+[.,]\d\d$/;
 
 /**
- * Refuses an exported list whose prices have two decimals although the currency has not, so that 15.00 means 1,500 yen.
- * Such a list has exactly `HEADINGS`. A handwritten one may have them too, so the prices decide: whether more of them
- * equal the shop's in that unit, or on a tie, whether all have two decimals.
+ * Refuses a list that may be an export with two decimals for every currency, in which 15.00 means 1,500 yen. Such a list
+ * has exactly `HEADINGS`, and a price that has two decimals, or that equals the shop's price if it is read that way.
  *
  * @param list - what `readProducts` has made of `bytes`
  * @param products - those of the shop
@@ -26,16 +25,14 @@ export function checkPriceUnit(
   const digits = minorDigits(currency);
   if (digits === 2) return;
   const [header, ...rows] = readTable(decodeList(bytes, encoding)).rows;
-  if (header?.cells.join() !== HEADINGS.join() || rows.length === 0) return;
+  if (header?.cells.join() !== HEADINGS.join()) return;
   const prices = new Map(products.map(({ sku, priceMinor }) => [sku?.toLowerCase(), priceMinor]));
-  const countEqual = (decimals: number): number =>
-    list.products.filter(
-      ({ sku = '', priceMinor = NaN }) =>
-        prices.get(sku.toLowerCase()) === (priceMinor * 10 ** decimals) / 10 ** digits,
-    ).length;
-  const lead = countEqual(2) - countEqual(digits);
-  const hasTwoDecimals = rows.every(({ cells }) => TWO_DECIMALS.test(cells[HEADINGS.indexOf('price')] ?? ''));
-  if (lead < 0 || (lead === 0 && !hasTwoDecimals)) return;
+  const isInHundredths = list.products.some(
+    ({ sku = '', priceMinor = 0 }) =>
+      priceMinor > 0 && prices.get(sku.toLowerCase()) === (priceMinor * 100) / 10 ** digits,
+  );
+  const hasTwoDecimals = rows.some(({ cells }) => TWO_DECIMALS.test(cells[HEADINGS.indexOf('price')] ?? ''));
+  if (!isInHundredths && !hasTwoDecimals) return;
   const meant = (1500 / 10 ** digits).toFixed(digits);
   throw unreadableList(
     `the column "price" is ambiguous: in an exported list with this heading, 15.00 means ${meant} ${currency}`,

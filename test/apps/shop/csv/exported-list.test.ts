@@ -143,6 +143,7 @@ test('an exported list with a bare `price` is refused unless the currency has tw
     }),
   );
   expect(() => checkUnit(exported, AT_1500, 'KWD')).toThrow('15.00 means 1.500 KWD');
+  expect(() => checkUnit(exported.replace('15.00', '1500.00'), AT_1500)).toThrow('ambiguous');
   // A spreadsheet has dropped the zeros.
   const saved = `${BARE_HEADER}vase,Vase,,15,1,yes\r\njug,Jug,,20,1,yes\r\n`;
   expect(() => checkUnit(saved, AT_1500)).toThrow('is ambiguous');
@@ -153,7 +154,7 @@ test('an exported list with a bare `price` is refused unless the currency has tw
 test.each([
   [`${BARE_HEADER}vase,Vase,,1500,1,yes\r\n`, AT_1500],
   [`${BARE_HEADER}vase,Vase,,1500,1,yes\r\n`, []],
-  [`${BARE_HEADER}vase,Vase,,1500.00,1,yes\r\n`, AT_1500],
+  [`${BARE_HEADER}vase,Vase,,0,1,yes\r\n`, [{ ...VASE, priceMinor: 0 }]],
   [BARE_HEADER, AT_1500],
   ['sku,name,price\r\nvase,Vase,15.00\r\n', AT_1500],
   [formatProducts(AT_1500, { separator: ',', decimal: '.', currency: 'JPY' }), AT_1500],
