@@ -52,7 +52,9 @@ function member(id: number, more: Partial<Member> = {}): Member {
 }
 
 const THREE = [1, 2, 3].map((id) => member(id));
-const BEHIND = [{ code: 'LEARNER_BEHIND', message: 'node 3 does not catch up' }] as const;
+const BEHIND = [
+  { code: 'LEARNER_BEHIND', kind: 'node-behind', message: 'node 3 does not catch up' },
+] as const;
 
 interface Scenario {
   readonly state: string;

@@ -6,7 +6,6 @@ import type * as kvorum from '../../../src/index.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
 import { PROTOCOL_11, PROTOCOL_20 } from '../../support/protocols.ts';
-import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { RELEASES } from './releases.ts';
 import { reach, startRelease } from './upgrade-steps.ts';
@@ -72,7 +71,7 @@ test.each(TESTED)(
     await local.start(rest);
     await using client = connect(endpoints, { timeoutMs: 60_000 });
     await expectData(client, keys);
-    await until('the removal', () => client.members.remove(lost).catch(() => undefined));
+    await client.members.remove(lost);
     for (const id of rest)
       await cluster.statusWhere(id, 'switches', ({ clusterVersion }) => clusterVersion === PROTOCOL_VERSION);
     await expectData(client, keys);

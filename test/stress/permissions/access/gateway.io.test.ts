@@ -9,7 +9,6 @@ import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { PAGE_PATH } from '../../../../src/apps/gateway/built-in-page.ts';
 import { BUILT_IN_AUTH_METHODS } from '../../../../src/apps/gateway/settings/checking/name-errors.ts';
-import { SINCE } from '../../../../src/core/machine/framework/since.ts';
 import { holderFingerprint } from '../../../../src/lib/base/certificate-revocation.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { REQUESTS_PATH } from '../../../../src/service/handled-request.ts';

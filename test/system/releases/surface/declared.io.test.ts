@@ -29,8 +29,56 @@ type CreateProgram = (word: string) => Promise<Command>;
 type Statuses = Readonly<Record<string, number>>;
 
 /** What this release has removed on purpose. Empty these lists with each release. */
-const REMOVED_EXPORTS: readonly string[] = [];
-const REMOVED_COMMANDS: readonly string[] = [];
+const REMOVED_EXPORTS: readonly string[] = [
+  'kvorum type Act',
+  'kvorum type DefinedMigration: change',
+  'kvorum type DiskLimits: stateChangesMax',
+  'kvorum type ErrorClass',
+  'kvorum type EventBatch: only',
+  'kvorum type Hold',
+  'kvorum type HoldOptions',
+  'kvorum type HostFacts',
+  'kvorum type JobClient: cancelling',
+  'kvorum type JobClient: sending',
+  'kvorum type JobClient: signal',
+  'kvorum type JobClient: signalling',
+  'kvorum type JobOperations: signal',
+  'kvorum type JobRun: acknowledgement',
+  'kvorum type JobRun: giveUp',
+  'kvorum type JobRun: sleep',
+  'kvorum type JobRun: sleepUntil',
+  'kvorum type JobRun: step',
+  'kvorum type JobRun: waitFor',
+  'kvorum type JobWish',
+  'kvorum type LockWish',
+  'kvorum type MigrationOptions: change',
+  'kvorum type NodeLimits: newsDelayMs',
+  'kvorum type NodeLimits: stateChangesMax',
+  'kvorum type NodeParts',
+  'kvorum type PastClient',
+  'kvorum type PastLimits',
+  'kvorum type Place',
+  'kvorum type QueueMessage: acknowledgement',
+  'kvorum type RoleRights',
+  'kvorum type StepAttempt',
+  'kvorum type StepOptions',
+  'kvorum type Tell',
+  'kvorum type Wish',
+  'kvorum type WorkOptions: errors',
+  'kvorum value PastClient',
+  'kvorum/service type Instance: isIll',
+];
+const REMOVED_COMMANDS: readonly string[] = [
+  'kvorum alert events: --last=',
+  'kvorum events: --last=',
+  'kvorum gateway apply: --if-revision=',
+  'kvorum gateway apply: --message=',
+  'kvorum gateway apply: -m=',
+  'kvorum gateway rollback: --message=',
+  'kvorum gateway rollback: -m=',
+  'kvorum logs: --last=',
+  'kvorum queue receive: --max=',
+];
 
 test('every released export remains, with its members', async () => {
   await recordOnRequest('exports', async (build) => exportsOf(await compiled(build)));

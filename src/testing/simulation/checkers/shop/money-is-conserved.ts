@@ -116,15 +116,13 @@ function checkRefunds(step: ShopStep, before: Order | undefined, after: Order): 
   claimAt(due === expected, step, () => `order ${orderId} has ${due} due, and not ${expected}`);
 }
 
-function moneyOf({ payments, refunds = [], refundDueMinor = 0, paidWallMs, ...order }: Order): Money {
+function moneyOf({ payments, refunds = [], refundDueMinor = 0, ...order }: Order): Money {
   const price = OWING.includes(order.state) ? order.totalMinor : 0;
   let captured = 0;
   let failed = 0;
   for (const { state, amountMinor } of payments ?? [])
     if (state === 'captured') captured += amountMinor;
     else if (state === 'failed') failed += amountMinor;
-  // Orders paid under an older release have no payment records, and count as paid in full.
-  if (payments === undefined && paidWallMs !== undefined) captured = order.totalMinor;
   let refunded = 0;
   for (const { state, amountMinor } of refunds) if (state !== 'failed') refunded += amountMinor;
   return { captured, failed, refunded, due: refundDueMinor, price };

@@ -77,7 +77,7 @@ export interface OrderUnits {
   readonly returned: number;
 }
 
-/** Returns the units in an order, by product. Orders from the first release have no list of lines. */
+/** Returns the units in an order, by product. The type allows an order without a list of lines. */
 export function unitsOf({ lines, productId, quantity }: Order): readonly OrderUnits[] {
   if (lines === undefined) return [{ productId, quantity, returned: 0 }];
   return lines.map((line) => ({ ...line, returned: line.returned ?? 0 }));
