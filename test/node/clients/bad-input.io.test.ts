@@ -402,9 +402,10 @@ test('a peer that impersonates another node is disconnected', async () => {
   expect(three.nodes.get(1)!.status().term).toBeLessThan(2 ** 40);
 });
 
+const announcing = (version: number) => ({ [PROTOCOL_HEADER]: String(version) });
+
 test('a client below the minimum version is refused with the way forward, and one that announces none is served', async () => {
   await using cluster = await InProcessCluster.start(1);
-  const announcing = (version: number) => ({ [PROTOCOL_HEADER]: String(version) });
   const old = new RawClient(cluster.address(1), '/client', announcing(PROTOCOL_VERSION_MIN - 1));
   await old.opened();
   old.send({ kind: 'hello', clusterId: undefined, client: 'old' }, { kind: 'status-request', request: 1 });
