@@ -23,6 +23,9 @@ const FORBIDDEN_GLOBALS: Readonly<Record<string, string>> = {
 
 const lines = (count: number): string => 'value += 1;\n'.repeat(count);
 
+const usesSince = (root: string): string =>
+  `import { SINCE } from '${root}/core/machine/framework/since.ts';\nexport const gates: unknown = SINCE;`;
+
 export const INSIDE: readonly string[] = [
   'lib/base',
   'core/records',
@@ -124,5 +127,6 @@ export const VIOLATIONS: readonly Violation[] = [...inTheRings, ...anywhere];
 export const ALLOWED: readonly Pick<Violation, 'path' | 'source'>[] = [
   { path: 'src/lib/platform/system.ts', source: 'export const system: unknown = process.platform;' },
   { path: 'src/wire/shape.ts', source: 'export interface Shape { readonly side: number }' },
+  { path: 'src/core/machine/since-user.ts', source: usesSince('../..') },
   ...INSIDE.map((ring) => ({ path: `src/${ring}/thing.ts`, source: 'export const thing = 1;' })),
 ];
