@@ -121,7 +121,19 @@ export function name(kind: Kind): string { switch (kind) { case 'a': return 'A';
   })),
 ];
 
-export const VIOLATIONS: readonly Violation[] = [...inTheRings, ...anywhere];
+const outsideStateMachines: readonly Violation[] = [
+  'src/client/calls',
+  'src/core/replica',
+  'src/node/clients',
+  'src/apps/shop',
+  'cli/commands/keys',
+].map((directory) => ({
+  path: `${directory}/since-user.ts`,
+  source: usesSince('../../../src'),
+  rule: 'no-restricted-imports',
+}));
+
+export const VIOLATIONS: readonly Violation[] = [...inTheRings, ...anywhere, ...outsideStateMachines];
 
 /** Files that break no rule: examples of what the layers may do. */
 export const ALLOWED: readonly Pick<Violation, 'path' | 'source'>[] = [
