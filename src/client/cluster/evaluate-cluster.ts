@@ -60,7 +60,7 @@ export function evaluateCluster(observation: ClusterObservation): ClusterState {
         : clusters.size > 1
           ? mixedClustersError(clusters)
           : leader === undefined
-            ? noLeaderError(voters, missing)
+            ? noLeaderError(voters, missing, nodes)
             : undefined,
   };
 }
@@ -125,7 +125,17 @@ function mixedClustersError(clusters: ReadonlyMap<string, readonly string[]>): S
 }
 
 /** Creates the NO_LEADER error. Its advice mentions `kvorum recover`, which can lose writes, only if the quorum is lost. */
-function noLeaderError(voters: readonly Member[], missing: readonly Member[]): StoreError {
+function noLeaderError(
+  voters: readonly Member[],
+  missing: readonly Member[],
+  nodes: readonly EvaluatedNode[],
+): StoreError {
+  // A node that refuses this client is running, and may be part of a quorum.
+  const { endpoint, error } = nodes.find(({ condition }) => condition === 'refusing') ?? {};
+  if (error !== undefined) {
+    const message = `no leader is known, and ${endpoint} cannot be asked: ${error.message}`;
+    return new StoreError('NO_LEADER', message, { advice: error.advice });
+  }
   const names = missing.map(({ id, address }) => `n${id} at ${address}`).join(', ');
   const advice =
     missing.length * 2 < voters.length || voters.length === 0

@@ -163,9 +163,14 @@ export class Formation implements PeerHandshake {
     const needed = Math.max(PROTOCOL_VERSION_MIN, this.#clusterVersion());
     if (protocol >= needed && protocolMin <= PROTOCOL_VERSION) return undefined;
     const versions =
-      `node ${nodeId} supports versions ${protocolMin} to ${protocol}, node ${self} supports ` +
+      `node ${nodeId} supports protocol versions ${protocolMin} to ${protocol}, node ${self} supports ` +
       `${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}, and the cluster version is ${this.#clusterVersion()}`;
-    const message = protocol < PROTOCOL_VERSION_MIN ? `${versions}. ${UPGRADE_ADVICE}` : versions;
+    const older = protocolMin > PROTOCOL_VERSION ? self : nodeId;
+    const advice =
+      this.#clusterVersion() < PROTOCOL_VERSION_MIN && older === nodeId
+        ? UPGRADE_ADVICE
+        : `Upgrade node ${older}.`;
+    const message = `${versions}. ${advice}`;
     return { kind: 'refuse', code: 'VERSION_UNSUPPORTED', message };
   }
 

@@ -300,7 +300,7 @@ test("a node that does not support the cluster's version is rejected with a reas
   const refusal = { kind: 'refuse', code: 'VERSION_UNSUPPORTED' };
   expect(one.validateCaller(older)).toMatchObject(refusal);
   expect(one.validateResponder(2, older)).toMatchObject({
-    message: `node 2 supports versions 1 to ${PROTOCOL_VERSION_MIN}, node 1 supports ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}, and the cluster version is ${PROTOCOL_VERSION}`,
+    message: `node 2 supports protocol versions 1 to ${PROTOCOL_VERSION_MIN}, node 1 supports ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}, and the cluster version is ${PROTOCOL_VERSION}. Upgrade node 2.`,
   });
   expect(one.validateCaller(hello)).toEqual({ kind: 'accept' });
   // A much later release no longer supports the versions of this release.
@@ -309,7 +309,7 @@ test("a node that does not support the cluster's version is rejected with a reas
   ).toMatchObject(refusal);
 });
 
-test('a node below the minimum version is refused at any cluster version, with both ways to upgrade', () => {
+test('a node below the minimum version is refused before the switch too, with both ways to upgrade', () => {
   const who = identity(1, 'i1', { 2: 'i2', 3: 'i3' });
   const one = new Formation(who, rosterOf(who, MEMBERS), () => PROTOCOL_VERSION_MIN - 1);
   const hello = founder(identity(2, 'i2', { 1: 'i1', 3: 'i3' }), MEMBERS).helloTo(1);
