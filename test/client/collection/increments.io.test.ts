@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
+import { anyOf } from '../../../src/client/collection/queries/index-range.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { probe } from '../../support/probe.ts';
 import { clientOf } from '../fixture.ts';
 import { connectWithoutBulkCommands } from './connect-without-bulk-commands.ts';
 
@@ -70,4 +72,18 @@ test('patches beside increments still conflict with each other', async () => {
     ]);
     expect(await t.get('home')).toMatchObject({ views: 11 });
   }
+});
+
+test('without a conflict, an updateMany over many values logs each document without those values', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const t = clientOf([cluster.address(1)]).collection(pages);
+  const views = Array.from({ length: 500 }, (_, at) => at);
+  await t.insertMany(views.map((count) => ({ ...HOME, id: `p${count}`, views: count })));
+  const logBytes = async (): Promise<number> => {
+    const metrics = await (await probe(`http://${cluster.address(1)}/metrics`)).text();
+    return Number(/^kvorum_log_bytes (\d+)/m.exec(metrics)?.[1]);
+  };
+  const before = await logBytes();
+  expect(await t.updateMany('byViews', { equal: [anyOf(...views)] }, { to: 5 })).toBe(500);
+  expect((await logBytes()) - before).toBeLessThan(500 * 1_000);
 });
