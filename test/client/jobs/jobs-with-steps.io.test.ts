@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { JobFailure } from '../../../src/client/jobs/job-failure.ts';
+import { storeJobWithSteps } from '../../support/job-with-steps.ts';
 import { until } from '../../support/until.ts';
 import { setUp } from '../fixture.ts';
 import { flow, off } from './fixture.ts';
@@ -9,7 +10,7 @@ test.each([
   ['DENIED', 'received', /^It is delivered again after its visibility timeout/],
 ] as const)('if dead-lettering a job with steps fails once with %s, it is %s', async (code, state, next) => {
   const { cluster, client } = await setUp(1);
-  const id = await client.job(flow).send({});
+  const id = await storeJobWithSteps(client, 'flow');
   await client.queue('flow').signal(id, 'paid', true);
   let tries = 0;
   cluster.fault = (frame) =>
@@ -21,6 +22,6 @@ test.each([
   expect(await until('the report', () => reports[0])).toMatch(next);
   expect([calls, await client.queue('flow').getRun(id)]).toMatchObject([
     0,
-    { state, steps: [{ name: 'paid' }] },
+    { state, steps: [{ name: 'charge' }, { name: 'paid' }] },
   ]);
 });

@@ -55,7 +55,6 @@ test.each<[string, (store: MemoryStore, id: number) => Promise<unknown>, readonl
     (store) => record(store, failedStep('{"value":"1"}', 'retrying'), GIVE_BACK),
     ['ship retrying'],
   ],
-  ['has only a signal', (store, id) => store.queue('flow').signal(id, 'paid', true), ['paid signalled']],
   [
     'is cancelled, and must undo a step',
     (store, id) => record(store, CHARGE, GIVE_BACK).then(() => store.job(flow).cancel(id)),
@@ -85,6 +84,16 @@ test.each<[string, (store: MemoryStore, id: number) => Promise<unknown>, readonl
     expect([calls, dead.length, await stepsOf(store, id)]).toEqual([[plain], 2, steps]);
   },
 );
+
+test('a job that has only received a signal runs, since it has no step to repeat', async () => {
+  const store = open();
+  const id = await store.job(flow).send({});
+  await store.queue('flow').signal(id, 'paid', true);
+  const calls: number[] = [];
+  store.job(flow).work((_, run) => calls.push(run.id), off);
+  await store.runAllJobs();
+  expect([calls, await store.queue('flow').getRun(id)]).toMatchObject([[id], { state: 'completed' }]);
+});
 
 test('after a retry, a worker with steps continues where the job has stopped', async () => {
   const store = open();
