@@ -163,7 +163,7 @@ test('a client keeps retrying while a node cannot verify its token yet', async (
   await using cluster = await InProcessCluster.create(3);
   await cluster.startNode(1);
   const waiting = clientOf([cluster.address(1)], { token: 'kvt_new', timeoutMs: 1_000 }).kv.get('a');
-  await expect(waiting).rejects.toMatchObject({ code: 'UNREACHABLE' });
+  await expect(waiting).rejects.toMatchObject({ code: 'NO_LEADER' });
 });
 
 test('a client sends no token to a node with an untrusted certificate', async () => {

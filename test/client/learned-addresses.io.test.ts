@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DelayingProxy } from '../../bench/network/delaying-proxy.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
-import { run, runAsProcess, start } from '../cli/run-cli.ts';
+import { PROGRAM, run, runAsProcess, start } from '../cli/run-cli.ts';
 import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { TestAuthority } from '../node/test-authority.ts';
@@ -44,6 +44,7 @@ interface ObservedClient extends AsyncDisposable {
 
 const PASSWORD = 'correct horse';
 const PRINT_ENDPOINTS = ['--', process.execPath, '-p', 'process.env.KVORUM_ENDPOINTS'];
+const PRINT_KNOWN_CLUSTER = ['--', process.execPath, '-p', 'process.env.KVORUM_KNOWN_CLUSTER'];
 const UNRELATED = ['namesake', 'other name', 'recovered namesake', 'parent', 'sibling'] as const;
 const STEPS = ['restart', 'restart both', 'put', 'delete', 'any', 'nearest', 'status'] as const;
 
@@ -231,7 +232,11 @@ test('a login through a tunnel works at a member that becomes reachable later', 
   expect((await run(['get', 'owner', '--endpoints', member], options)).stdout.trim()).toBe('ann');
   expect((await run(['shell'], { ...options, input: 'get owner\n' })).stdout.trim()).toBe('ann');
   for (const words of [['exec'], ['lock', 'name'], ['watch', 'owner', '--with-state', '--limit', '1']])
-    expect((await runAsProcess([...words, ...PRINT_ENDPOINTS], options)).stdout).toContain(member);
+    expect((await runAsProcess([...words, ...PRINT_KNOWN_CLUSTER], options)).stdout).toContain(
+      encodeURIComponent(member),
+    );
+  const get = ['exec', '--', process.execPath, PROGRAM, 'get', 'owner'];
+  expect((await runAsProcess(get, options)).stdout.trim()).toBe('ann');
   expect(await run(['login', 'ann'], options)).toMatchObject({ status: 0 });
   expect(loginsIn(options.env)).toMatchObject([{ endpoints: [member, node.endpoint], unverified: [] }]);
 });

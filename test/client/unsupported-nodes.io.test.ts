@@ -10,7 +10,7 @@ import { ScriptedCluster } from './scripted-cluster.ts';
 const REFUSAL = {
   code: 'CONFIG_INVALID',
   message: expect.stringContaining('older than release 0.22'),
-  advice: expect.stringMatching(/Stop all nodes.*rolling upgrade to 0\.22.*client of their release/),
+  advice: expect.stringMatching(/Stop all nodes.*first upgrade them to 0\.22.*client of their release/),
 };
 
 async function start(size: number, protocol: number | undefined): Promise<ScriptedCluster> {

@@ -43,7 +43,6 @@ const OPTIONAL_COUNTS: Readonly<Record<string, number>> = {
   'auth.addUser': 1,
   'leader.transfer': 1,
   'queue().returnFailed': 1,
-  'queue().signal': 1,
   'collection().increment': 1,
   'collection().op.increment': 1,
   'tx.collection().increment': 1,

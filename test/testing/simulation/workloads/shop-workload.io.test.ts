@@ -57,6 +57,7 @@ test('the workload uses every command, and causes every possible rejection', () 
       "already-cancelled",
       "already-confirmed",
       "already-paid",
+      "already-received",
       "archive-orders",
       "cancel-order",
       "change-address",
