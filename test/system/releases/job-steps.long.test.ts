@@ -36,7 +36,12 @@ test('a job with steps is named, dead-lettered without running, and finished onc
   oldWorker.kill('SIGTERM');
   await once(oldWorker, 'exit');
   const { stdout } = await run(['upgrade', 'check', '--json'], { endpoints });
-  expect(stdout).toMatch(new RegExp(`order[^"]*\\b${id}\\b`));
+  const named = {
+    check: 'jobs with steps',
+    state: 'wait',
+    detail: expect.stringContaining(`"order" (${id})`),
+  };
+  expect(JSON.parse(stdout)).toContainEqual(named);
 
   for (const node of local.ids) await change(cluster, node, undefined);
   await reach(cluster, PROTOCOL_VERSION);

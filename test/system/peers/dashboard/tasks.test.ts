@@ -275,7 +275,7 @@ test('a failed workflow is found by its ID, shows its cause, and is retried with
   await click('Jobs');
   await enter('Run ID', FAILED);
   expect(await see('The step charge failed')).toMatch(
-    /the bank does not respond[^]*at .*\.test\.ts[^]*reserve[^]*"seats":2[^]*grace period[^]*charge\s+failed/,
+    /the bank does not respond[^]*at .*\.test\.ts[^]*reserve[^]*"seats":2[^]*grace period[^]*charge\s+in doubt/,
   );
   await checkPage();
   isBankDown = false;
