@@ -43,6 +43,8 @@ export class FaultNetwork {
   readonly #random: Random;
   readonly #servers = new Map<NodeId, Server>();
   readonly #connections = new Set<Connection>();
+  /** The open sockets of all connections. One may still deliver held bytes after the other has closed. */
+  readonly #sockets = new Set<Socket>();
   readonly #unknown = new Set<Socket>();
   /** Current faults, each with the links that it affects. */
   readonly #faults = new Map<symbol, { readonly links: ReadonlySet<string>; readonly fault: LinkFault }>();
@@ -100,10 +102,10 @@ export class FaultNetwork {
 
   async close(): Promise<void> {
     for (const socket of this.#unknown) socket.destroy();
-    for (const { near, far } of this.#connections) {
-      near.destroy();
-      far.destroy();
-    }
+    // A pipe clears its timer only when its socket has closed.
+    await Promise.all(
+      [...this.#sockets].map((socket) => new Promise((done) => socket.destroy().once('close', done))),
+    );
     await Promise.all([...this.#servers.values()].map((server) => new Promise((done) => server.close(done))));
   }
 
@@ -161,6 +163,8 @@ export class FaultNetwork {
     const back = new FaultyPipe({ ...common, from: far, to: near });
     const connection: Connection = { link, near, far, pipes: [forth, back] };
     this.#connections.add(connection);
+    for (const socket of [near, far].filter(({ closed }) => !closed))
+      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
     far.on('error', () => far.destroy());
     near.on('close', () => this.#connections.delete(connection));
     forth.begin(head);
