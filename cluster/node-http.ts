@@ -24,7 +24,8 @@ export async function fetchStatus(address: string, token?: string): Promise<Node
         agent: false,
       });
       const found: unknown = await json(response);
-      if (isStatus(found)) return found;
+      // A local cluster's processes may be of any release, and must be listed so that they can be stopped.
+      if (isStatus(found)) return { ...found, counts: { ...found.counts } };
     }
   } catch {
     // The node is down, paused or still starting.
