@@ -22,7 +22,28 @@ interface Change {
   readonly entry?: string;
 }
 
-const CHANGES: readonly Change[] = [];
+const CHANGES: readonly Change[] = [
+  {
+    test: 'a lock may have the name of a subcommand that was added later',
+    failure: 'locks-and-queues.io.test.ts:58:',
+    entry: '`lock hold NAME -- COMMAND`',
+  },
+  {
+    test: '`events --since 1970-01-01` lists all events, not only the latest',
+    failure: 'expected [ 3, 1, 5 ]',
+    entry: '`--last` of `logs`, `events`',
+  },
+  {
+    test: 'the command shows the last lines of a time range',
+    failure: 'logs.io.test.ts:221:',
+    entry: '`--last` of `logs`, `events`',
+  },
+  {
+    test: "an export by a user who may not read the cluster's status names the missing permission",
+    failure: 'order-money.io.test.ts:138:',
+    entry: '`shop order export` no longer needs',
+  },
+];
 
 /**
  * Removes races from that release's tests, and updates reworded messages where the failure would hide a test's other
