@@ -7,6 +7,7 @@ import { connect } from '../../../src/client/client.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { run, startNode } from '../../cli/run-cli.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { change, reach, startRelease } from './upgrade-steps.ts';
@@ -46,6 +47,7 @@ test('a job with steps is named, dead-lettered without running, and finished onc
   for (const node of local.ids) await change(cluster, node, undefined);
   await reach(cluster, PROTOCOL_VERSION);
   const handled: number[] = [];
+  captureWarnings();
   const worker = job.work((_, { id }) => void handled.push(id), { signals: false });
   expect(await run(['queue', 'signal', 'order', `${id}`, 'packed'], { endpoints })).toMatchObject({
     status: 0,

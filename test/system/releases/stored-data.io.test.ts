@@ -14,6 +14,7 @@ import { nodeConfig } from '../../../src/node/config.ts';
 import { startNode } from '../../../src/node/node.ts';
 import { run } from '../../cli/run-cli.ts';
 import { idsOf, ticket, tickets } from '../../client/collection/fixture.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
@@ -169,6 +170,7 @@ async function expectRecordsOfProtocol13(client: Client): Promise<void> {
   const job = client.job(defineJob('order'));
   const queue = client.queue('order');
   let calls = 0;
+  captureWarnings();
   await using _ = job.work(() => void calls++, { signals: false });
   const { value: waiting } = await queue.list({ state: 'delayed' }).next();
   const signal = { kind: 'signal', queue: 'order', id: waiting!.id, name: 'paid', value: Buffer.from('995') };
