@@ -25,6 +25,8 @@ const SAMPLE_DOCUMENTS = 100;
 export class PublishedShapes {
   /** What any of the shapes allows, which permits a write; `any` if there is none. */
   readonly united: Shape;
+  /** Whether the newest definition derives fields, which a write without that definition would leave stale. */
+  readonly derivesFields: boolean;
   readonly #newest: Shape;
   #newestWithValues: Shape | undefined;
   readonly #scan: () => AsyncIterable<unknown>;
@@ -34,6 +36,7 @@ export class PublishedShapes {
   constructor(shapes: readonly Shape[], scan: () => AsyncIterable<unknown>) {
     this.united = shapes.length === 0 ? ANY : shapes.flat();
     this.#newest = shapes[0] ?? ANY;
+    this.derivesFields = this.#newest.some(({ derived, derivesAnyField }) => derived ?? derivesAnyField);
     this.#scan = scan;
   }
 
