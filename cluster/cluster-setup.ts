@@ -1,5 +1,9 @@
 import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { NodeId } from '../src/lib/base/flavor.ts';
+import { shellQuote } from '../src/lib/text/shell-quote.ts';
+import { IDENTITY_FILES, RESTORING_FILE } from '../src/node/storage/identity.ts';
 import { ClusterError } from './cluster-error.ts';
 import type { ClusterDirectory, ClusterFile, LocalNodeAddress } from './cluster-file.ts';
 import { dirFlag } from './dir-flag.ts';
@@ -39,13 +43,19 @@ export function openClusterFile(directory: ClusterDirectory, options: LocalClust
   return nodeFlags === undefined ? file : directory.write({ ...file, nodeFlags });
 }
 
-/** Writes the cluster file of a new cluster. Throws ClusterError `bad-request` if the directory already has a cluster. */
+/** Writes the cluster file of a new cluster. Throws ClusterError `bad-request` if the directory already has a cluster, or a node's data. */
 export async function createClusterFile(
   directory: ClusterDirectory,
   options: NewClusterOptions,
 ): Promise<ClusterFile> {
   if (directory.read() !== undefined) {
     throw new ClusterError('bad-request', `${options.path} already contains a cluster; choose another --dir`);
+  }
+  if ([...IDENTITY_FILES, RESTORING_FILE].some((name) => existsSync(join(options.path, name)))) {
+    throw new ClusterError(
+      'bad-request',
+      `${options.path} is the data directory of one node, as \`backup restore\` creates it; start it with \`npx kvorum node --dir ${shellQuote(options.path)} --address HOST:PORT\`, or choose another --dir`,
+    );
   }
   const ids = Array.from({ length: options.size }, (_, at) => at + 1);
   const nodes = options.addresses ?? (await allocateAddresses(options.firstPort, ids));

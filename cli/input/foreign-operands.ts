@@ -2,26 +2,27 @@
 
 import type { Command } from 'commander';
 import { badUsage } from '../output/failure.ts';
-import { printWarning } from '../output/output.ts';
 import type { Word } from './argument-aliases.ts';
 import { rangeAdvice } from './key-range.ts';
 
-/** For each Redis command that stores a value, the position of that value. Lower-case `set` is Kvorum's own. */
-const REDIS_VALUES = new Map(Object.entries({ set: 2, setnx: 2, getset: 2, setex: 3, psetex: 3 }));
+/** For each Redis command that stores a value, the position of that value. */
+const REDIS_VALUES = new Map(
+  Object.entries({ set: 2, setnx: 2, getset: 2, setex: 3, psetex: 3, lpush: 2, rpush: 2 }),
+);
 
 /** Matches the flags, with their values, that only etcdctl has. */
 const ETCDCTL_FLAG =
   /^(?:-w|--(?:write-out|cacert|command-timeout|dial-timeout|count-only|from-key|ignore-lease|keys-only|order|prev-kv|print-value-only|sort-by|consistency=[ls]))(?:=|$)/;
 
-/** Returns the position of a value that the other tool stores literally, but that Kvorum would read as a flag. */
+/** Returns the position of a value that the other tool stores literally, but that Kvorum would read as a flag or a source. */
 export function literalValueIn(typed: readonly string[]): number | undefined {
   const [first = '', second = ''] = typed;
-  if (first === 'set' || typed.includes('--')) return undefined;
+  // Lower-case `set` is Kvorum's own, unless it has an option of Redis.
+  const isOwn = first === 'set' && !/^(?:ex|px|nx|get|keepttl)$/i.test(typed[3] ?? '');
+  if (isOwn || typed.includes('--')) return undefined;
   const at = REDIS_VALUES.get(first.toLowerCase());
-  if (at !== undefined && !second.startsWith('-')) {
-    warnIfRead('Redis', typed[at]);
-    return /^-(?!-[a-z]|$)/.test(typed[at] ?? '') ? at : undefined;
-  }
+  if (at !== undefined && !second.startsWith('-'))
+    return /^(?:@|-(?!-[a-z]))/.test(typed[at] ?? '') ? at : undefined;
   if (first !== 'kv' || second !== 'put') return undefined;
   // Consul reads `-` and `@file` as Kvorum does, but no flag after the key except for help. A long flag is Kvorum's.
   const last = typed.length - 1;
@@ -30,18 +31,16 @@ export function literalValueIn(typed: readonly string[]): number | undefined {
     : undefined;
 }
 
-/** Warns of a key that `consul kv` reads differently, and translates `get -keys`, which lists one level. */
+/** Refuses a key that `consul kv` reads differently, and translates `get -keys`, which lists one level without `-recurse`. */
 export function adaptConsulLine(line: readonly string[]): readonly string[] {
   const [first, verb, ...rest] = line;
   if (first !== 'kv' || verb === 'import') return line;
   if (line[consulKeyIn(line)]?.startsWith('/') === true)
-    printWarning("Consul drops a key's leading slash, but Kvorum keeps it: omit the slash, or the word kv");
+    throw badUsage("Consul drops a key's leading slash, but Kvorum keeps it: omit the slash, or the word kv");
   const others = rest.filter((word) => !/^-keys(?:=true)?$/.test(word));
   if (verb !== 'get' || others.length === rest.length) return line;
-  if (!others.some((word) => /^(?:--?recurse(?:=true)?|--prefix(?:=.*)?)$/.test(word)))
-    return ['ls', '--delimiter=/', ...others];
-  printWarning('Consul 1.7 lists one level whenever -keys is given, but Kvorum lists all levels here');
-  return line;
+  const isRecursive = others.some((word) => /^(?:--?recurse(?:=true)?|--prefix(?:=.*)?)$/.test(word));
+  return isRecursive ? line : ['ls', '--delimiter=/', ...others];
 }
 
 /** Returns the position of the first operand. Of the flags that are translated, the listed ones take a value. */
@@ -55,10 +54,10 @@ function consulKeyIn(line: readonly string[]): number {
 
 /**
  * Checks the words of a key command that has another tool's flags. Returns them without etcdctl's `--limit 0` and
- * `--rev 0`, which mean no limit and the latest revision. Operands keep Kvorum's meaning, since a flag does not prove
- * that the line was written for etcdctl.
+ * `--rev 0`, which mean no limit and the latest revision. Operands that the two tools read differently are refused,
+ * since a flag does not prove that the line was written for etcdctl.
  *
- * @throws CommandFailure BAD_USAGE if Kvorum would drop a condition
+ * @throws CommandFailure BAD_USAGE if Kvorum would drop a condition, or if an operand is ambiguous
  */
 export function adaptKeyWords(command: Command, words: readonly Word[]): readonly Word[] {
   const name = command.name();
@@ -70,16 +69,12 @@ export function adaptKeyWords(command: Command, words: readonly Word[]): readonl
   const isEtcdctl = has(ETCDCTL_FLAG) || (name === 'watch' && has(/^--rev\b/));
   if (!isEtcdctl) return words;
   if (['get', 'delete'].includes(name) && operands.length === 2 && !has(/^--prefix/))
-    printWarning(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(operands, name)}`);
-  if (name === 'put' && words.at(-2)?.flag !== '--') warnIfRead('etcdctl', operands[1]);
-  return withoutZeroFlags(words);
-}
-
-function warnIfRead(tool: string, value = ''): void {
-  if (/^(?:@|-$)/.test(value))
-    printWarning(
-      `${tool} stores ${value} literally, but Kvorum reads from it: use put with Kvorum's flags, and -- before a literal value`,
+    throw badUsage(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(operands, name)}`);
+  if (name === 'put' && words.at(-2)?.flag !== '--' && /^(?:@|-$)/.test(operands[1] ?? ''))
+    throw badUsage(
+      `etcdctl stores ${operands[1]} literally, but Kvorum reads from it: use put with Kvorum's flags, or -- before a literal value`,
     );
+  return withoutZeroFlags(words);
 }
 
 /** Removes etcdctl's `--limit 0` and `--rev 0`. */

@@ -38,7 +38,7 @@ export function addPeriodFlags(command: Command): Command {
   return command
     .option(...SINCE_FLAG, parseStart)
     .option(...UNTIL_FLAG, parseEnd)
-    .hook('preAction', () => warnIfEmpty(command.opts<PeriodFlags>()));
+    .hook('preAction', () => refuseReversed(command.opts<PeriodFlags>()));
 }
 
 /** Flags that select a time range in a time zone. The times are still text, since their meaning depends on the zone. */
@@ -67,14 +67,13 @@ export function readZonedPeriod({ since, until, timeZone }: ZonedPeriodFlags): P
     ...(since !== undefined && { since: readStart(since, calendar) }),
     ...(until !== undefined && { until: readEnd(until, calendar) }),
   };
-  // `until` is the period's last millisecond.
-  if ((period.since ?? 0) > (period.until ?? Infinity) + 1)
-    throw badUsage(`--since ${since} is later than --until ${until}; swap them`);
-  warnIfEmpty(period);
+  refuseReversed(period);
   return period;
 }
 
-function warnIfEmpty({ since = 0, until = Infinity }: PeriodFlags): void {
+/** `until` is the period's last millisecond, so an empty period ends one millisecond before it begins. */
+function refuseReversed({ since = 0, until = Infinity }: PeriodFlags): void {
+  if (since > until + 1) throw badUsage('--since is later than --until; swap them');
   if (since > until) printWarning('--since is later than --until, so nothing matches');
 }
 

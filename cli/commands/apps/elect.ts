@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
-import { warnIfIgnored } from '../../input/ignored-flags.ts';
 import { addLimitFlag, type LimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
-import { notFound } from '../../output/failure.ts';
-import { print, printJson, printTable, printWarning, releaseWarnings } from '../../output/output.ts';
+import { refuseIfUnused } from '../../input/unused-input.ts';
+import { badUsage, notFound } from '../../output/failure.ts';
+import { print, printJson, printTable, releaseWarnings } from '../../output/output.ts';
 import { addBreakCommand } from './lock/lock.ts';
 
 /** Adds `kvorum elect`, which takes part in a leader election and shows the leader. */
@@ -46,10 +46,11 @@ function addLeadCommand(parent: Command): void {
     )
     .action((name: string, value: string | undefined, flags: LeadFlags) => {
       if (flags.watch !== true) return lead(name, value ?? '', flags);
-      if (value !== undefined) printWarning('the value has no effect with --watch, which does not campaign');
+      if (value !== undefined)
+        throw badUsage('the value has no effect with --watch, which does not campaign');
       return watch(name, flags);
     });
-  warnIfIgnored<LeadFlags>(command, 'with --watch', ['--ttl'], (flags) => flags.watch === true);
+  refuseIfUnused<LeadFlags>(command, 'with --watch', ['--ttl'], (flags) => flags.watch === true);
 }
 
 function watch(name: string, flags: LeadFlags): Promise<void> {

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { ifAllowed } from '../../../src/client/if-allowed.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-limits.ts';
@@ -10,7 +10,7 @@ import {
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../input/confirm.ts';
-import { addRangeFlags, rangeAdvice, type RangeFlags, rangeOf } from '../../input/key-range.ts';
+import { rangeAdvice, type RangeFlags, rangeOf } from '../../input/key-range.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { badUsage, conditionFalse, noKey, notFound } from '../../output/failure.ts';
 import { note, printResult, shorten, toLine, toWord } from '../../output/output.ts';
@@ -25,6 +25,8 @@ import {
 import { addIfLockedFlag, enclosingLockFence, type IfLockedFlag } from '../apps/lock/enclosing-lock.ts';
 
 interface DeleteFlags extends DataFlags, IfLockedFlag, ConfirmFlags, RangeFlags {
+  readonly all?: boolean;
+  readonly toEnd?: boolean;
   readonly previous?: boolean;
   readonly ifRev?: number;
 }
@@ -43,7 +45,11 @@ export function addDeleteCommand(parent: Command): void {
     'npx kvorum delete --prefix user/',
     'npx kvorum delete greeting --if-rev 17',
   ]);
-  addRangeFlags(command)
+  command
+    .option('--prefix <prefix>', 'all keys with this prefix')
+    .option('--to <key>', 'all keys from the given one up to, but excluding, this one')
+    .addOption(new Option('--to-end', 'all keys from the given one on').conflicts(['to', 'prefix']))
+    .addOption(new Option('--all', 'all keys').conflicts(['to', 'toEnd', 'prefix']))
     .aliases(['del', 'rm', 'remove'])
     .option('--previous', 'print the value that the key had, instead of the count')
     .option('--if-rev <revision>', 'only if the key was last changed at this revision', parseWhole)
@@ -51,7 +57,7 @@ export function addDeleteCommand(parent: Command): void {
   addConfirmFlags(addIfLockedFlag(command));
   onCluster(command, async (cli, keys: readonly string[], flags: DeleteFlags) => {
     const [key = ''] = keys;
-    const range = rangeOf(keys, flags);
+    const range = deletedRange(keys, flags);
     const isSingle = range === undefined && keys.length === 1;
     if (!isSingle && (flags.ifRev ?? flags.ifLocked ?? flags.previous) !== undefined)
       throw badUsage('--if-rev, --if-locked and --previous work with a single key');
@@ -59,6 +65,18 @@ export function addDeleteCommand(parent: Command): void {
     const look = (): Promise<ConfirmationPrompt> => lossOf(cli, keys);
     await (isSingle ? deleteKey(cli, key, flags, look) : deleteKeys(cli, [...new Set(keys)], flags, look));
   });
+}
+
+/** Returns the range that the flags select; undefined if the command names single keys. */
+function deletedRange(keys: readonly string[], flags: DeleteFlags): TextRange | undefined {
+  const [from, ...others] = keys;
+  if (flags.all === true) {
+    if (from !== undefined) throw badUsage('give either a key or --all');
+    return { prefix: '' };
+  }
+  if (flags.toEnd !== true) return rangeOf(keys, flags);
+  if (from === undefined || others.length > 0) throw badUsage('--to-end needs a key, and only one');
+  return { from };
 }
 
 /** Builds the confirmation prompt, including the values so that the user sees what will be lost. */

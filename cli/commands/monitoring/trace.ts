@@ -14,6 +14,7 @@ import { dataCommand, type DataFlags, onCluster } from '../../connection/data-co
 import { context } from '../../context.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.ts';
+import { refuseIfUnused } from '../../input/unused-input.ts';
 import { notFound } from '../../output/failure.ts';
 import { formatTable, note, print, printJson } from '../../output/output.ts';
 import { printSentences } from '../../output/print-sentences.ts';
@@ -43,6 +44,12 @@ export function addTraceCommand(parent: Command): void {
     'npx kvorum trace 0b0e7c9c-5d6c-4b7e-9a43-3f0a3a1ff0a1',
   ]).option('--limit <count>', 'list at most this many requests', parseWhole, 20);
   addPeriodFlags(command);
+  refuseIfUnused(
+    command,
+    'with an id',
+    ['--limit', '--since', '--until'],
+    (_, operands) => operands.length > 0,
+  );
   onCluster(command, async ({ client }, id: string | undefined, flags: TraceFlags) => {
     if (id === undefined) {
       const found = await requestsOf(client.registry, flags);

@@ -70,6 +70,11 @@ function addAddRoleCommand(parent: Command): void {
     const granted = { read, write, own, roles };
     if (Object.values(granted).every((each) => each.length === 0))
       throw badUsage('a role needs --read, --write, --own or --include');
+    const unnamed = [...read, ...write, ...own].find((resource) => /^[^:]*:$/.test(resource));
+    if (unnamed !== undefined)
+      throw badUsage(
+        `${unnamed} has an empty name; is a variable unset? To grant all of it, write ${unnamed.slice(0, -1)}`,
+      );
     const put = async ({ client: { auth }, call }: CliContext) =>
       accepted(
         await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),

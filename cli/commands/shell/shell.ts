@@ -18,8 +18,8 @@ import { noteLoginTarget } from '../../connection/note-login-target.ts';
 import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
 import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
-import { reportFailure } from '../../output/failure.ts';
-import { note, printWarning, releaseWarnings } from '../../output/output.ts';
+import { badUsage, reportFailure } from '../../output/failure.ts';
+import { note } from '../../output/output.ts';
 import { candidatesFor, type CreateProgram } from './completion/candidates.ts';
 
 /** Maximum number of history lines that persist between sessions. */
@@ -52,8 +52,7 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
     .action(async (flags: DataFlags) => {
       noteLoginTarget(flags);
       if (flags.json === true)
-        printWarning('--json has no effect on the commands of the shell: add it to each of them');
-      releaseWarnings();
+        throw badUsage('--json has no effect on the commands of the shell: add it to each of them');
       const output = { isLineOpen: false };
       // The remaining commands run even if nobody reads their output.
       context().stdout.on('error', ({ code }: NodeJS.ErrnoException) => {

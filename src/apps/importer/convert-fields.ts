@@ -45,6 +45,8 @@ export interface Conversion {
   /** The key field that `--key-from` fills, and the fields of which it does so. */
   readonly compositeKey?: { readonly field: string; readonly parts: readonly string[] } | undefined;
   readonly warn: Warn;
+  /** Reports input that the import would drop or ignore. It throws, unless the import is forced. */
+  readonly refuse: Warn;
   /** The columns of `names` that no row has had so far. */
   readonly unseen: Set<string>;
 }
@@ -55,12 +57,12 @@ export interface Conversion {
  * @throws Error that names the field which cannot be converted, or is invalid
  */
 export function convertFields(input: PlainObject, conversion: Conversion): PlainObject {
-  const { defined, shape, types, warn } = conversion;
+  const { defined, shape, types, warn, refuse } = conversion;
   let document = renamed(input, conversion);
   for (const [field, type] of types) {
     const column = findOtherCase(document, field);
     if (column !== undefined && !types.has(column))
-      warn(
+      refuse(
         `type ${field}`,
         `--type names ${field}, but the field is ${column}; use --type ${column}=${type}`,
       );
@@ -145,7 +147,7 @@ function shaped(input: unknown, shape: Shape, path: DocumentPath, conversion: Co
 function validated(
   document: PlainObject,
   defined: DefinedCollection,
-  { shape, warn }: Conversion,
+  { shape, refuse }: Conversion,
 ): PlainObject {
   const misfit = checkShape(shape, toJson(document), undefined).find(({ isError }) => isError);
   if (misfit !== undefined) {
@@ -154,12 +156,12 @@ function validated(
   }
   try {
     const output = defined.shape.created(document);
-    warnOfDropped(document, pairItems(document, output, ANY).aligned, shape, warn);
+    warnOfDropped(document, pairItems(document, output, ANY).aligned, shape, refuse);
     return output;
   } catch (error) {
-    // Warn about unknown columns even on failure, because a misspelled column may be why a field is missing.
+    // Name unknown columns even on failure, because a misspelled column may be why a field is missing.
     for (const name of Object.keys(document).filter((each) => fieldShape(shape, each).length === 0))
-      warn(
+      refuse(
         `dropped ${name}`,
         `the schema has no field ${name}; add --rename ${name}=FIELD, or --ignore ${name}`,
       );

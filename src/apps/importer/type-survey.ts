@@ -76,16 +76,18 @@ export class TypeSurvey {
     }
   }
 
-  /** Warns about unused types, and about text that looks like another type, once all documents are added. */
-  finish(): void {
-    for (const column of this.#conversion.unseen)
-      this.#conversion.warn(
-        `column ${column}`,
-        `--rename or --ignore names ${column}, which no document has`,
-      );
-    if (this.#conversion.defined === undefined)
+  /** Refuses the flags that name a column which none of the added documents has. */
+  checkFlags(): void {
+    const { unseen, defined, refuse } = this.#conversion;
+    for (const column of unseen)
+      refuse(`column ${column}`, `--rename or --ignore names ${column}, which no document has`);
+    if (defined === undefined)
       for (const field of this.#unseen)
-        this.#conversion.warn(`type ${field}`, `--type names ${field}, which no document has`);
+        refuse(`type ${field}`, `--type names ${field}, which no document has`);
+  }
+
+  /** Warns about text that looks like another type, once all documents are added. */
+  finish(): void {
     const flags = [...this.#lookalikes].flatMap(([field, [type]]) =>
       type === undefined ? [] : `${field}=${type}`,
     );

@@ -66,16 +66,25 @@ test('a listing whose revision is compacted three times warns, unless the revisi
 });
 
 test.each([
-  ['get a --limit 1', 0, '--limit has no effect without --prefix'],
-  ['get --prefix a --count --reverse', 0, '--reverse has no effect with --count'],
-  ['get --prefix b --prefix a', 0, 'the last --prefix overrides'],
-  ['service list --checks', 0, '--checks has no effect'],
-  ['service add x 127.0.0.1:1 --every 1s', 0, '--every has no effect'],
-  ['shop order list --user-by id --until now', 0, '--user-by has no effect'],
+  ['get a --limit 1', 2, '--limit has no effect without --prefix'],
+  ['get --prefix a --count --reverse', 2, '--reverse has no effect with --count'],
+  ['get --prefix b --prefix a', 2, '--prefix takes one value'],
+  ['get a --consistency stale --consistency lease', 2, '--consistency takes one value'],
+  ['elect scheduler me --watch', 2, 'the value has no effect'],
+  ['role add wide --write kv:', 2, 'kv: has an empty name'],
+  ['events --since 1h --until 2h', 2, 'swap them'],
+  ['kv put /app/x 1', 2, 'leading slash'],
+  ['kv put --ttl 1h /app/y 1', 2, 'leading slash'],
+  ['keys dir/', 2, 'end the pattern with *'],
+  ['get a b --print-value-only', 2, 'reads two keys as a range'],
+  ['put piped - --command-timeout 9s', 2, 'stores - literally'],
+  ['service list --checks', 2, '--checks has no effect'],
+  ['service add x 127.0.0.1:1 --every 1s', 2, '--every has no effect'],
+  ['shop order list --user-by id --until now', 2, '--user-by has no effect'],
   ['lock l echo dump -h db', 2, 'write -- before it'],
   ['exec echo --version', 2, 'nothing was run'],
   ['schedule s --every 1h echo -h', 2, 'nothing was run'],
-  ['lock l echo --wait 10s --raw', 0, 'Kvorum takes --wait, --raw as its own'],
+  ['lock l echo --wait 10s --raw', 2, '--wait follows echo'],
   ['put a -Verbose', 2, 'would only print the version'],
   ['put a -Xmx512m', 2, 'write -- before the value'],
   ['put a @ann', 2, '-- @ann'],
@@ -96,31 +105,24 @@ test.each(['put a --help', 'lock l --help', 'service add y 127.0.0.1:1 --tag a -
 );
 
 test.each([
-  ['kv put /app/x 1 && kv get /app/x', '1', 'leading slash'],
-  ['kv put --ttl 1h /app/y 1 && get /app/y', '1', 'leading slash'],
-  ['put deep/x/y 1 && kv get -recurse -keys deep/', 'deep/x/y\n', 'lists all levels'],
-  ['put deep/x/y 1 && kv get -keys --prefix deep/', 'deep/x/y\n', 'lists all levels'],
-  ['put dir/x 1 && keys dir/', 'dir/x\n', 'without a final *'],
-  ['put b 2 && get a b --print-value-only', 'one\n2\n', 'reads two keys as a range'],
-  ['put piped - --command-timeout 9s && get piped', 'input', 'stores - literally'],
-  ['SETEX cached 900 - && get cached', 'input', 'Redis stores - literally'],
-])(
-  '"%s" works as Kvorum defines it, and warns that the other tool differs',
-  async (lines, stdout, warning) => {
-    const [first = '', second = ''] = lines.split(' && ');
-    const [written, read] = [await cli(first, { input: 'input' }), await cli(second)];
-    expect([written, read]).toMatchObject([{ status: 0 }, { status: 0, stdout }]);
-    expect(written.stderr + read.stderr).toContain(warning);
-  },
-);
+  ['put deep/x/y 1 && kv get -recurse -keys deep/', 'deep/x/y\n'],
+  ['put deep/x/y 1 && kv get -keys --prefix deep/', 'deep/x/y\n'],
+  ['SETEX cached 900 - && get cached', '-'],
+  ['SET literal - && get literal', '-'],
+  ['set author @ann EX 60 && get author', '@ann'],
+])('"%s" works as in the other tool', async (lines, stdout) => {
+  const [first = '', second = ''] = lines.split(' && ');
+  await cli(first, { input: 'input' });
+  expect(await cli(second)).toEqual({ status: 0, stdout, stderr: '' });
+});
 
 test("Kvorum's own --keys lists all levels after kv too", async () => {
   await fixture.client.kv.put('tree/x/y', '1');
   expect(await cli('kv get --keys --prefix tree/')).toEqual({ status: 0, stdout: 'tree/x/y\n', stderr: '' });
 });
 
-test('a transaction warns of operations that cannot run, and keeps its status if the reader leaves', async () => {
-  expect(await cli('txn', { input: '\nput b 1\n\nput c 2\n' })).toMatchObject(ended(0, 'never run'));
+test('a transaction refuses operations that cannot run, and keeps its status if the reader leaves', async () => {
+  expect(await cli('txn', { input: '\nput b 1\n\nput c 2\n' })).toMatchObject(ended(2, 'never run'));
   expect(await cli('txn', { input: 'put b 1\n' })).toMatchObject(ended(2, 'an empty line must precede'));
   const failed = start(['txn'], { endpoints, input: 'missing(a)\n\n\nget a\n' });
   failed.process.stdout.destroy();
@@ -142,10 +144,8 @@ test('an instance with a check is listed, shown, drained and deleted by the ID t
   const instances = () => fixture.client.registry.lookup('api');
   const untilStatus = (status: string) =>
     until(status, async () => (await instances())[0]?.status === status);
-  expect(await cli(`${add} 127.0.0.1:1 ${at} --ttl 5s`)).toMatchObject({
-    ...ended(0, '--ttl has no effect'),
-    stdout: 'api\n',
-  });
+  expect(await cli(`${add} 127.0.0.1:1 ${at} --ttl 5s`)).toMatchObject(ended(2, '--ttl has no effect'));
+  expect(await cli(`${add} 127.0.0.1:1 ${at}`)).toMatchObject({ status: 0, stdout: 'api\n' });
   expect(await cli(`${add} 127.0.0.1:2 ${at}`)).toMatchObject(ended(0, 'replaces api/api at 127.0.0.1:1'));
   await until('the new port', async () => (await cli('service show api api')).stdout.includes('127.0.0.1:2'));
   expect((await cli('service list --tag checked')).stdout).toMatch(/^SERVICE.*\napi .*\n$/);

@@ -3,7 +3,6 @@ import { joinArguments, resolveCommand, splitArguments } from '../../../cli/inpu
 import { ADVICE, EQUIVALENTS } from '../../../cli/input/foreign-commands.ts';
 import { translateCommand, translateFlags } from '../../../cli/input/translate-line.ts';
 import { createProgram } from '../../../cli/program.ts';
-import { captureStderr } from '../../support/capture-output.ts';
 import { PAGES, readPage } from '../../system/manual/pages.ts';
 
 const program = await createProgram('');
@@ -20,6 +19,7 @@ test.each([
   ['get a --from-key --order DESCEND --consistency=s', 'get a --to= --reverse --stale'],
   ['--cacert ca.pem -w table endpoint status --cluster', 'status --ca ca.pem'],
   ['watch a/ --prefix --rev=3 --prev-kv', 'watch --prefix=a/ --from-rev=3 --previous'],
+  ['del a --from-key', 'del a --to-end'],
   ['kv get -recurse a/', 'get --prefix a/'],
   ['kv put -cas -modify-index=7 a b', 'put --if-rev=7 a b'],
   ['-h db -p 7401 SET a b EX 10 NX', 'set --endpoints db:7401 a b --ttl 10 --if-rev 0'],
@@ -86,10 +86,11 @@ test('no advice and no page of the manual pipes get into put', () => {
   expect(texts.flatMap((text) => /kvorum get [^`\n]*\| *(?:npx )?kvorum put.*/.exec(text) ?? [])).toEqual([]);
 });
 
-test.each(['--scan --pattern', 'SCAN 0 MATCH'])('%s takes only a pattern that ends like a prefix', (scan) => {
-  const warnings = captureStderr();
-  expect(() => translated(`${scan} user:1`)).toThrow('a scan for one key');
-  for (const prefix of ['user:', 'dir/']) expect(translated(`${scan} ${prefix}`)).toBe(`ls ${prefix}`);
-  expect(translated('KEYS user:1')).toBe('ls user:1');
-  expect(warnings).toHaveLength(3);
-});
+test.each(['--scan --pattern', 'SCAN 0 MATCH', 'KEYS'])(
+  '%s takes only a pattern that ends with a wildcard',
+  (list) => {
+    for (const key of ['user:1', 'user:', 'dir/'])
+      expect(() => translated(`${list} ${key}`)).toThrow('a pattern for one key');
+    expect(translated(`${list} user:*`)).toBe('ls user:');
+  },
+);

@@ -56,18 +56,14 @@ test.for([
 
 test('with --json, warnings are part of an early error, and otherwise appear before the command waits', async () => {
   const { endpoints } = (await setUp(1)).cluster;
-  const flags = ['--json', '--timeout', '50s', '--timeout', '60s'];
-  const warning = 'the last --timeout overrides an earlier value';
-  const failed = await run(['get', 'missing', ...flags], { endpoints });
+  const flags = ['--json', '--since', '2026-02-01', '--until', '2026-01-31'];
+  const warning = '--since is later than --until, so nothing matches';
+  const list = ['shop', 'order', 'list'];
+  const failed = await run([...list, 'missing', ...flags], { endpoints });
   expect(JSON.parse(failed.stderr)).toMatchObject({ error: { code: 'NOT_FOUND' }, warnings: [warning] });
-  expect((await run(['put', 'a', '1', ...flags], { endpoints })).stderr).toBe(`warning: ${warning}\n`);
-  for (const words of [
-    ['watch', 'quiet'],
-    ['events', '--follow'],
-  ]) {
-    const waiting = start([...words, ...flags], { endpoints });
-    await until('the warning', () => waiting.stderr().includes(warning));
-  }
+  expect((await run([...list, ...flags], { endpoints })).stderr).toBe(`warning: ${warning}\n`);
+  const waiting = start(['events', '--follow', ...flags], { endpoints });
+  await until('the warning', () => waiting.stderr().includes(warning));
 });
 
 test('a --no- flag overrides its opposite without a warning, as in `npm start -- --no-shop`', async () => {

@@ -44,12 +44,12 @@ test('a local cluster can be started, broken, repaired, stopped and started agai
   expect((await Promise.all(versions)).map((response) => response.status)).toEqual([200, 200, 200]);
   expect(more.stderr).toContain(`etcdctl --endpoints=${etcd.urls.join(',')} put hello world`);
   const moved = await cluster('start', '--detach', '--port', '19999');
-  expect(moved).toMatchObject({ status: 0, stdout: again.stdout });
+  expect(moved).toMatchObject({ status: 2, stdout: '' });
   expect(moved.stderr).toContain('--port has no effect, because nodes are running');
   // A state machine is loaded by all nodes or by none, so running nodes must not pick it up one by one as they restart.
   const late = await cluster('start', '--detach', '--machine', 'counter.js');
-  expect(late).toMatchObject({ status: 0, stdout: again.stdout });
-  expect(late.stderr).toContain('--machine has no effect and was not saved');
+  expect(late).toMatchObject({ status: 2, stdout: '' });
+  expect(late.stderr).toContain('--machine has no effect');
   expect(readFileSync(join(own.dir, 'cluster.json'), 'utf8')).not.toContain('counter.js');
   expect(await cluster('start', '--nodes', '1')).toMatchObject({ status: 2, stdout: '' });
 

@@ -23,6 +23,129 @@ interface Change {
 }
 
 const CHANGES: readonly Change[] = [
+  ...[
+    'kv put /app/x 1 && kv get /app/x',
+    'kv put --ttl 1h /app/y 1 && get /app/y',
+    'put dir/x 1 && keys dir/',
+    'put b 2 && get a b --print-value-only',
+    'put piped - --command-timeout 9s && get piped',
+  ].map((lines) => ({
+    test: `"${lines}" works as in 0.17, and warns that the other tool differs`,
+    failure: 'as-typed.io.test.ts:110:',
+    entry: 'Lines that another tool reads differently',
+  })),
+  ...['SETEX cached 900 - && get cached'].map((lines) => ({
+    test: `"${lines}" works as in 0.17, and warns that the other tool differs`,
+    failure: 'as-typed.io.test.ts:110:',
+    entry: 'store `-` and `@file` literally',
+  })),
+  ...['put deep/x/y 1 && kv get -recurse -keys deep/', 'put deep/x/y 1 && kv get -keys --prefix deep/'].map(
+    (lines) => ({
+      test: `"${lines}" works as in 0.17, and warns that the other tool differs`,
+      failure: 'as-typed.io.test.ts:111:',
+    }),
+  ),
+  ...[
+    '"get a --limit 1" exits with 0, and says "--limit has no effect without --prefix"',
+    '"get --prefix a --count --reverse" exits with 0, and says "--reverse has no effect with --count"',
+    '"service list --checks" exits with 0, and says "--checks has no effect"',
+    '"service add x 127.0.0.1:1 --every 1s" exits with 0, and says "--every has no effect"',
+    '"shop order list --user-by id --until now" exits with 0, and says "--user-by has no effect"',
+  ].map((test) => ({
+    test,
+    failure: 'as-typed.io.test.ts:88:',
+    entry: 'A flag or operand that has no effect',
+  })),
+  {
+    test: '"get --prefix b --prefix a" exits with 0, and says "the last --prefix overrides"',
+    failure: 'as-typed.io.test.ts:88:',
+    entry: 'Two values for a flag',
+  },
+  {
+    test: '"lock l echo --wait 10s --raw" exits with 0, and says "Kvorum takes --wait, --raw as its own"',
+    failure: 'as-typed.io.test.ts:88:',
+    entry: 'A flag after the name of a program',
+  },
+  {
+    test: 'a transaction warns of operations that cannot run, and keeps its status if the reader leaves',
+    failure: 'as-typed.io.test.ts:120:',
+    entry: 'that can never run',
+  },
+  {
+    test: 'an instance with a check is listed, shown, drained and deleted by the ID that was printed',
+    failure: 'as-typed.io.test.ts:142:',
+    entry: 'A flag or operand that has no effect',
+  },
+  {
+    test: 'with --json, warnings are part of an early error, and otherwise appear before the command waits',
+    failure: 'output.io.test.ts:62:',
+    entry: 'Two values for a flag',
+  },
+  {
+    test: 'a script writes with --if-locked only while its lock is held',
+    failure: 'locks-and-queues.io.test.ts:100:',
+    entry: '`delete --all`',
+  },
+  {
+    test: 'a copy of a stopped cluster becomes a cluster of its own, with the same data',
+    failure: 'dev.io.test.ts:281:',
+    entry: 'that running nodes do not have',
+  },
+  {
+    test: '`run` warns if PORT overrides its port',
+    failure: 'dev.io.test.ts:347:',
+    entry: 'if `PORT` differs',
+  },
+  {
+    test: "deleting a prefix skips Kvorum's internal keys, unless the prefix names them",
+    failure: 'delete-keys.io.test.ts:44:',
+    entry: '`delete --all`',
+  },
+  {
+    test: 'delete asks for confirmation in a terminal, and changes nothing unless the answer is yes',
+    failure: 'delete-keys.io.test.ts:70:',
+    entry: '`delete --all`',
+  },
+  {
+    test: 'a write of a wrong kind or enum value is refused unless it is forced, and an unchanged one may stay',
+    failure: 'shapes.io.test.ts:70:',
+    entry: 'a field that the published shape lacks',
+  },
+  {
+    test: 'an import converts before the schema runs, and names what it would lose',
+    failure: 'shapes.io.test.ts:204:',
+    entry: 'a column that `--schema` would drop',
+  },
+  {
+    test: 'an import accepts the enum values of an older shape with a warning, and no others',
+    failure: 'shapes.io.test.ts:308:',
+    entry: 'without a required field',
+  },
+  {
+    test: 'the flags ["--older-than","1d","--to","missing"] are rejected',
+    failure: 'archive.io.test.ts:258:',
+    entry: 'Two values for a flag',
+  },
+  {
+    test: 'a number that names two records causes a warning unless a flag decides, and money is shown in its currency',
+    failure: 'shop.io.test.ts:178:',
+    entry: 'the SKU or name of another',
+  },
+  {
+    test: 'a restore to the middle of a backfill completes the index, and no command omits collections silently',
+    failure: 'continuous-backup.io.test.ts:87:',
+    entry: "`--prefix ''` of `backup restore`",
+  },
+  {
+    test: 'every backup command works with encrypted backups, and explains a missing or wrong key',
+    failure: 'encrypted-backups.io.test.ts:65:',
+    entry: 'a name that ends with `.age`',
+  },
+  {
+    test: 'a request runs once and alone, and a crash after the first health check fails it',
+    failure: 'service-restart.io.test.ts:91:',
+    entry: 'Two values for a flag',
+  },
   {
     test: 'a lock may have the name of a subcommand that was added later',
     failure: 'locks-and-queues.io.test.ts:58:',

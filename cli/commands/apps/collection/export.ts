@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { printDone } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { writeOutputFile } from '../../../output/write-output-file.ts';
@@ -31,6 +32,7 @@ export function addExportCommand(parent: Command): void {
     .option('--force', 'replace the file if it exists')
     .option('--snapshot', 'export all documents at one revision; holds them in memory first')
     .addHelpText('after', HELP);
+  refuseIfUnused(command, 'without a file', ['--force'], (_, [, file = '-']) => file === '-');
   onCollection(command, async (cli, name: string, file: string = '-', flags: ExportFlags) => {
     if (file === '-') {
       await writeDocuments(cli, name, flags, toStdout);

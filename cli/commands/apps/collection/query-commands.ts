@@ -53,7 +53,9 @@ export function addQueryCommands(parent: Command): void {
     .option('--reverse', 'list in descending order')
     .option('--limit <count>', 'list at most this many (default: 100)', parseLimit)
     .option('--cursor <cursor>', 'continue the same query with its next page')
-    .addOption(new Option('--count', 'print only the number of documents').conflicts(['limit', 'cursor']));
+    .addOption(
+      new Option('--count', 'print only the number of documents').conflicts(['limit', 'cursor', 'reverse']),
+    );
   onCollection(listing, query);
 
   const counting = dataCommand(
@@ -158,11 +160,9 @@ async function writeMany(
 ): Promise<void> {
   if ((indexName ?? flags.where) === undefined)
     throw badUsage('name an index, or select the documents with --where');
-  const selected = await selectDocuments(cli, name, indexName, flags, ({ message, isWide }) => {
-    if (patch !== undefined || !isWide || flags.force === true) return printWarning(message);
-    throw badUsage(
-      printable(`${message}, so the condition would keep no document; correct it, or add --force`),
-    );
+  const selected = await selectDocuments(cli, name, indexName, flags, ({ message, isMistake }) => {
+    if (!isMistake || flags.force === true) return printWarning(message);
+    throw badUsage(printable(`${message}; correct the condition, or add --force`));
   });
   const { collection, index, range, collation } = selected;
   if (patch !== undefined)

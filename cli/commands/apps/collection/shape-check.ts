@@ -18,9 +18,9 @@ export function addForceFlag(command: Command): Command {
 }
 
 /**
- * Checks the fields in which a document differs from the stored one, and warns of unknown and missing ones.
+ * Checks the fields in which a document differs from the stored one.
  *
- * @throws CommandFailure BAD_USAGE for a wrong kind or enum value, unless it is forced
+ * @throws CommandFailure BAD_USAGE for a wrong kind or enum value, or an unknown or missing field, unless it is forced
  */
 export async function checkWrite(
   shapes: PublishedShapes,
@@ -31,10 +31,9 @@ export async function checkWrite(
   const json = toJson(document);
   const before = toJson(stored);
   const issues = checkShape(force ? shapes.united : await shapes.forWrite(json, before), json, before);
-  const errors = force ? [] : issues.filter(({ isError }) => isError);
-  if (errors.length > 0) {
-    const message = printable(errors.map((issue) => issue.message).join('; '));
-    const advice = "The application's schema says so. Correct the value, or add --force.";
+  if (!force && issues.length > 0) {
+    const message = printable(issues.map((issue) => issue.message).join('; '));
+    const advice = "The application's schema says so. Correct the document, or add --force.";
     throw new CommandFailure('BAD_USAGE', EXIT.badUsage, message, advice, 'not-applied');
   }
   for (const { message } of issues) printWarning(message);

@@ -34,8 +34,11 @@ export interface Condition {
 /** A reason to think that a condition does not select what its author means. */
 export interface ConditionWarning {
   readonly message: string;
-  /** Whether the condition then holds for documents that it was probably meant to exclude. */
-  readonly isWide: boolean;
+  /**
+   * Whether the condition contradicts the schema, or holds for documents that it was probably meant to exclude. Any other
+   * may be right, and merely match no document today.
+   */
+  readonly isMistake: boolean;
 }
 
 /** What a collection is known to have. */
@@ -103,7 +106,7 @@ export async function findConditionWarning(
     if (allows(shapeAt(await knownFields.shapes.withDerivedKinds(used, Infinity), path))) return undefined;
     return {
       message: `--where ${text}: the schema has ${describeShape(shape)} in ${path}`,
-      isWide: operator === '!=',
+      isMistake: true,
     };
   }
   // An index does not prove that a formerly declared field exists: the index of a renamed field stays until it is
@@ -122,12 +125,13 @@ export async function findConditionWarning(
     else if (!needsType || candidates.some((each) => !Number.isNaN(compare(value, each)))) return undefined;
     else if (value !== null) problem ??= `no document has a value of that type in ${path}`;
   }
-  if (problem !== undefined) return { message: `--where ${text}: ${problem}`, isWide: condition.holds({}) };
+  if (problem !== undefined)
+    return { message: `--where ${text}: ${problem}`, isMistake: condition.holds({}) };
   if (isNamed || isStored) return undefined;
   if (/[*^$|&%+?:/-]$/.test(path)) throw unknownOperator(text);
   return {
     message: `--where ${text}: ${wasDeclared ? 'no document, and only an older schema,' : 'no schema, index or document'} has the field ${path}`,
-    isWide: condition.holds({}),
+    isMistake: condition.holds({}),
   };
 }
 

@@ -161,15 +161,15 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
 
 function collectTtl(
   text: string,
-  before: ReadonlyMap<string, number> = new Map(),
+  before: ReadonlyMap<string, number> | undefined,
 ): ReadonlyMap<string, number> {
   const [, service = '', time = ''] = /^([^=]+)=(.+)$/.exec(text) ?? [];
   if (service === '') throw new InvalidArgumentError('It must be service=time, such as web=10s.');
-  return new Map([...before, [service, Math.round(parsePause(time) / 1_000)]]);
+  return new Map([...(before ?? []), [service, Math.round(parsePause(time) / 1_000)]]);
 }
 
-function collectRecursor(text: string, before: readonly HostPort[] = []): readonly HostPort[] {
-  return [...before, parseHostPortFlag(/:\d+$/.test(text) ? text : `${text}:53`)];
+function collectRecursor(text: string, before: readonly HostPort[] | undefined): readonly HostPort[] {
+  return [...(before ?? []), parseHostPortFlag(/:\d+$/.test(text) ? text : `${text}:53`)];
 }
 
 /** Parses `host:port`, or a bare port, which means that port on 127.0.0.1. */

@@ -5,8 +5,9 @@ import {
   missingProgram,
 } from '../../../../cluster/programs/user-program.ts';
 import type { DefinedJob } from '../../../../src/client/jobs/define-job.ts';
-import type { JobFailure } from '../../../../src/client/jobs/job-failure.ts';
+import { type JobFailure, reasonOf } from '../../../../src/client/jobs/job-failure.ts';
 import type { JobRun } from '../../../../src/client/jobs/job-run.ts';
+import { HAS_STEPS } from '../../../../src/client/jobs/queue-worker.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { DAY_MS, SECOND_MS } from '../../../../src/lib/base/time-units.ts';
@@ -95,7 +96,15 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
       }
     };
     const stopMs = noticeMs + KILL_GRACE_MS + ABANDON_AFTER_KILL_MS;
-    const onFailure = async ({ id, describeNext }: JobFailure): Promise<void> => {
+    const onFailure = async ({ id, error, describeNext }: JobFailure): Promise<void> => {
+      // The handler has not run for a job with steps, so nothing has reported its failure yet.
+      const reason = reasonOf(error);
+      if (reason === HAS_STEPS)
+        printDone(
+          flags,
+          { event: 'failed', queue: job.name, id, reason },
+          `${job.name} ${id} failed: ${reason}`,
+        );
       if (flags.json !== true) note(`${job.name} ${id}: ${await describeNext()}`);
     };
     const worker = client.job(job).work(handler, { signals: false, concurrency, stopMs, onFailure });

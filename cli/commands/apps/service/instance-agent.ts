@@ -54,8 +54,8 @@ export async function changeAtAgent(
   flags: AgentFlags,
 ): Promise<boolean> {
   if (instance?.host === undefined) {
-    if (flags.agent !== undefined)
-      printWarning('--agent has no effect, since no agent is known to own this instance');
+    if (instance !== undefined && flags.agent !== undefined)
+      throw badUsage('--agent has no effect, since no agent is known to own this instance');
     return false;
   }
   const { service, port, host, hostId = instance.id } = instance;

@@ -6,8 +6,8 @@ import type {
 } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
-import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { addLimitFlag, collect } from '../../../input/parsers.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { notFound } from '../../../output/failure.ts';
 import { printJson, printTable, shortenCell } from '../../../output/output.ts';
 import { printColumns } from '../../../output/print-columns.ts';
@@ -40,7 +40,7 @@ export function addServiceListCommand(parent: Command): void {
     .option('--checks', 'show the checks of each instance with their last output');
   addReadFlags(command);
   addLimitFlag(command);
-  warnIfIgnored(command, 'without a service', ['--checks'], (_, operands) => operands.length === 0);
+  refuseIfUnused(command, 'without a service', ['--checks'], (_, operands) => operands.length === 0);
   onCluster(command, (cli, service: string | undefined, flags: ListFlags) =>
     service === undefined ? listServices(cli, flags) : listInstances(cli, service, flags),
   );

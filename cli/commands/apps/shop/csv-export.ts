@@ -5,7 +5,7 @@ import type { FormatOptions } from '../../../../src/apps/shop/csv/format-product
 import type { DecimalSign } from '../../../../src/lib/text/decimal-number.ts';
 import { type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { warnIfIgnored } from '../../../input/ignored-flags.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { printDone } from '../../../output/output.ts';
 import { writeOutputFile } from '../../../output/write-output-file.ts';
 
@@ -50,7 +50,7 @@ export function addCsvExport(command: Command, read: Exporter): void {
     .addOption(new Option('--encoding <name>', 'encoding').choices(LIST_ENCODINGS).default('utf-8'))
     .option('--force', 'replace the file if it exists')
     .addHelpText('after', HELP);
-  warnIfIgnored(command, 'without a file', ['--force', '--json'], (_, [file = '-']) => file === '-');
+  refuseIfUnused(command, 'without a file', ['--force', '--json'], (_, [file = '-']) => file === '-');
   onCluster(command, async (cli, file: string, flags: Flags) => {
     if (file === '-') {
       context().stdout.write((await exported(read, cli, flags)).bytes);

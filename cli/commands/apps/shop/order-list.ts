@@ -10,9 +10,9 @@ import type {
 } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { parseWhole } from '../../../input/parsers.ts';
 import { addPeriodFlags, type PeriodFlags } from '../../../input/period.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { printJson } from '../../../output/output.ts';
 import { userIdOf, namingOption } from './named-records.ts';
 import { printOrders } from './rows.ts';
@@ -36,7 +36,7 @@ export function addListOrdersCommand(parent: Command): void {
     .option('--limit <count>', 'at most this many orders, the newest ones', parseWhole);
   addPeriodFlags(command);
   command.addOption(namingOption('user'));
-  warnIfIgnored(command, 'without a user', ['--user-by'], (_, operands) => operands.length === 0);
+  refuseIfUnused(command, 'without a user', ['--user-by'], (_, operands) => operands.length === 0);
   onCluster(command, async (cli, user: string | undefined, flags: ListFlags) => {
     const { client, call } = cli;
     const { limit = Infinity, json } = flags;

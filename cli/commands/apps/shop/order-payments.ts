@@ -8,7 +8,7 @@ import type { NewRefund } from '../../../../src/core/machine/features/shop/order
 import type { PaymentState, Order, Refund } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
-import { warnIfIgnored } from '../../../input/ignored-flags.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { printWarning } from '../../../output/output.ts';
 import { namedLines, parseId, namingOption } from './named-records.ts';
@@ -141,7 +141,7 @@ function addRefundCommand(parent: Command): void {
       collectLines,
     );
   command.addOption(namingOption('product'));
-  warnIfIgnored<RefundFlags>(
+  refuseIfUnused<RefundFlags>(
     command,
     'without --restock',
     ['--product-by'],

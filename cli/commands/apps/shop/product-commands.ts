@@ -4,8 +4,8 @@ import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts'
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { runChange } from '../../../connection/run-change.ts';
 import { addConfirmFlags, type ConfirmFlags } from '../../../input/confirm.ts';
-import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { addLimitFlag, parseSigned, parseWhole } from '../../../input/parsers.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { printDone, printJson } from '../../../output/output.ts';
 import { findProduct, productIdOf, namingOption } from './named-records.ts';
@@ -137,7 +137,7 @@ function addShowProductCommand(parent: Command): void {
     'npx kvorum shop product show 23 --json',
   ]).option('--sku', 'treat a number as an article number, even if it is also an id');
   command.addOption(namingOption('product'));
-  warnIfIgnored<ShowFlags>(command, 'with --sku', ['--product-by'], ({ sku }) => sku === true);
+  refuseIfUnused<ShowFlags>(command, 'with --sku', ['--product-by'], ({ sku }) => sku === true);
   onCluster(command, async (cli, word: string, flags: ShowFlags) => {
     const product = await findProduct(cli, word, flags.sku === true ? { ...flags, productBy: 'sku' } : flags);
     await printProduct(product, flags, cli);

@@ -28,6 +28,7 @@ import type { DataFlags } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { collect, parseWhole } from '../../../input/parsers.ts';
 import { parseStart } from '../../../input/period.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { note, printJson, printWarning } from '../../../output/output.ts';
 
@@ -51,6 +52,12 @@ const CLUSTER_TIMEOUT_MS = 2_000;
 
 /** Adds `--time`, `--revision`, `--latest`, `--from-cluster` and `--machine`. */
 export function addPointFlags(command: Command): Command {
+  refuseIfUnused<PointFlags>(
+    command,
+    'without --time, --revision or --latest',
+    ['--machine'],
+    (flags) => !hasPoint(flags),
+  );
   return command
     .addOption(
       new Option(

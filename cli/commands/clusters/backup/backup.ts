@@ -8,6 +8,7 @@ import { notFound } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { printDone } from '../../../output/output.ts';
 import { openBackupInput, printBackupSummary } from './backup-source.ts';
+import { refuseUnknownVariables } from './backup-variables.ts';
 import { addDrillCommand } from './drill.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 import { addListBackupsCommand } from './list.ts';
@@ -20,6 +21,7 @@ import { addUndoCommand } from './undo.ts';
 /** Adds `kvorum backup`, which saves and restores all data of a cluster. */
 export function addBackupCommand(program: Command): void {
   const backup = program.command('backup').description('Back up and restore a cluster');
+  backup.hook('preAction', refuseUnknownVariables);
   addSaveBackupCommand(backup);
   addVerifyBackupCommand(backup);
   addRestoreBackupCommand(backup);

@@ -7,6 +7,7 @@ import type { Identities } from '../../../../src/operations/backup/age-stream.ts
 import type { ClusterLineage } from '../../../../src/operations/backup/lineage/lineage.ts';
 import { dataCommand, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { formatTime, note, print, printJson, printTable } from '../../../output/output.ts';
@@ -40,6 +41,7 @@ export function addDrillCommand(parent: Command): void {
     'npx kvorum backup drill monday.backup --check # exits at once',
     'npx kvorum backup drill --time 10m            # the state of 10 minutes ago',
   ]);
+  refuseIfUnused(command, 'with a file', ['--to'], (_, operands) => operands.length > 0);
   addPointFlags(addIdentityFlag(command))
     .argument('[file]', 'the backup, or a backup directory or S3 address (default: the newest good backup)')
     .addOption(

@@ -10,6 +10,7 @@ import {
   USE_AGE_ADVICE,
 } from '../../../../src/operations/backup/age-stream.ts';
 import { collect } from '../../../input/parsers.ts';
+import { badUsage } from '../../../output/failure.ts';
 
 /** Flags of a command that writes backups. */
 export interface RecipientFlags {
@@ -44,7 +45,20 @@ export function addRecipientFlags(command: Command): Command {
       new Option('--recipients-file <file>', 'encrypt to the age public keys in this file, one per line')
         .argParser(collect)
         .env('KVORUM_BACKUP_RECIPIENTS_FILE'),
-    );
+    )
+    .hook('preAction', refuseEmptyRecipient);
+}
+
+/** An empty variable is a recipient that a script has failed to set. It is harmless only beside another recipient. */
+function refuseEmptyRecipient(command: Command): void {
+  const empty = command.options.filter((option) => {
+    const value: unknown = command.getOptionValue(option.attributeName());
+    return option.long?.startsWith('--recipient') === true && Array.isArray(value) && value[0] === '';
+  });
+  for (const option of empty) command.setOptionValue(option.attributeName(), undefined);
+  const { recipient, recipientsFile } = command.opts<RecipientFlags>();
+  if (empty.length > 0 && (recipient ?? recipientsFile) === undefined)
+    throw badUsage(`${empty[0]?.envVar} is empty; set it, or unset it for a backup that is not encrypted`);
 }
 
 /** Adds `--identity`. */

@@ -17,9 +17,9 @@ export interface AdoptFlags {
 /** Returns `--adopt`. `scope` says for how long it applies. */
 export function adoptOption(scope: string): Option {
   const help = `include this cluster's own older backups that \`backup list\` shows under another cluster number (never another cluster's), ${scope}; repeatable`;
-  return new Option('--adopt <cluster>', help).argParser((text, before: AdoptFlags['adopt'] = []) => {
+  return new Option('--adopt <cluster>', help).argParser((text, before: AdoptFlags['adopt']) => {
     const identity = parseIdentity(text);
-    if (identity !== undefined) return [...before, identity];
+    if (identity !== undefined) return [...(before ?? []), identity];
     throw new InvalidArgumentError(
       'It must be a cluster as `backup list DESTINATION` shows it, such as prod/5f3a9c01.',
     );

@@ -19,6 +19,7 @@ import {
 import { context } from '../../../context.ts';
 import { parseWhole } from '../../../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../../../input/period.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { fitColumns } from '../../../output/fit-columns.ts';
 import { formatRecoverable } from '../../../output/format-recoverable.ts';
 import { formatTime, note, printJson, printTable } from '../../../output/output.ts';
@@ -51,6 +52,13 @@ export function addListBackupsCommand(parent: Command): void {
     .alias('ls')
     .option('--to <dir>', 'list the backups in this directory or at this S3 address, without a cluster')
     .option('--limit <count>', 'list at most this many, newest first', parseWhole);
+  refuseIfUnused(command, 'with a destination', ['--to'], (_, operands) => operands.length > 0);
+  refuseIfUnused<ListFlags>(
+    command,
+    'without a destination',
+    ['--identity'],
+    ({ to }, [given]) => (given ?? to) === undefined,
+  );
   addIdentityFlag(addPeriodFlags(command)).action((given: string | undefined, flags: ListFlags) => {
     const destination = given ?? flags.to;
     return destination === undefined

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Backup } from '../../../../src/node/backup/backup-file.ts';
 import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
 import { dataCommand, withClient, type CliContext } from '../../../connection/data-command.ts';
@@ -9,6 +9,7 @@ import {
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note, noteWarning, printJson } from '../../../output/output.ts';
@@ -34,6 +35,7 @@ const COLLECTIONS_NOTE =
 
 interface RestoreFlags extends PointFlags, ConfirmFlags, IdentityFlags {
   readonly prefix?: string;
+  readonly all?: boolean;
   readonly overwrite?: boolean;
   readonly exact?: boolean;
 }
@@ -56,20 +58,22 @@ export function addRestoreBackupCommand(parent: Command): void {
     .argument('<file>', 'the backup, or a backup directory or S3 address to replay; - reads standard input')
     .argument('[dir]', 'empty directory for the first node of the new cluster')
     .option('--prefix <prefix>', 'restore only the keys with this prefix, into the running cluster')
-    .option('--overwrite', 'with --prefix: also overwrite existing keys')
-    .option('--exact', 'with --prefix: also overwrite keys, and remove those that the backup lacks')
+    .addOption(new Option('--all', 'restore all keys, into the running cluster').conflicts('prefix'))
+    .option('--overwrite', 'with --prefix or --all: also overwrite existing keys')
+    .option('--exact', 'with --prefix or --all: also overwrite keys, and remove those that the backup lacks')
     .addHelpText('after', HELP)
     .action(async (file: string, directory: string | undefined, flags: RestoreFlags) => {
-      const { prefix } = flags;
+      const prefix = flags.all === true ? '' : flags.prefix;
       if (directory !== undefined && prefix === undefined && flags.exact !== true)
         return restoreAll(file, directory, flags);
       return withClient(flags, async (cli) => {
-        if (flags.exact === true && prefix === undefined) throw badUsage('--exact needs --prefix');
+        if (flags.exact === true && prefix === undefined) throw badUsage('--exact needs --prefix or --all');
         if (directory !== undefined || prefix === undefined)
-          throw badUsage('give either a directory or --prefix');
+          throw badUsage('give either a directory, --prefix or --all');
         await restorePrefix(file, prefix, flags, cli);
       });
     });
+  refuseIfUnused(command, 'with a directory', ['--overwrite'], (_, operands) => operands.length > 1);
 }
 
 async function restoreAll(file: string, directory: string, flags: RestoreFlags): Promise<void> {

@@ -37,6 +37,7 @@ import type { AdoptFlags } from './lineage-flags.ts';
 export interface UndoFlags extends DataFlags, ConfirmFlags, IdentityFlags, AdoptFlags {
   readonly collection?: string;
   readonly prefix?: string;
+  readonly all?: boolean;
   readonly since?: number;
   readonly until?: number;
   readonly revisions?: readonly [first: number, last: number];
@@ -160,10 +161,10 @@ async function checkWrites(plan: UndoPlan, subject: UndoSubject): Promise<void> 
   }
 }
 
-function subjectOf({ client, call }: CliContext, { collection, prefix }: UndoFlags): UndoSubject {
+function subjectOf({ client, call }: CliContext, { collection, prefix, all }: UndoFlags): UndoSubject {
   if (collection !== undefined) return new DocumentSubject(client, call, collection);
-  if (prefix !== undefined) return keySubject(client.kv, call, prefix);
-  throw badUsage('name what to undo: --collection NAME or --prefix PREFIX');
+  if (prefix !== undefined || all === true) return keySubject(client.kv, call, prefix ?? '');
+  throw badUsage('name what to undo: --collection NAME, --prefix PREFIX, or --all for all keys');
 }
 
 function windowOf({ since, until, revisions }: UndoFlags): UndoWindow {

@@ -23,6 +23,7 @@ export function addUndoCommand(parent: Command): void {
   ])
     .addOption(new Option('--collection <name>', 'undo the changes of this collection').conflicts('prefix'))
     .option('--prefix <prefix>', 'undo the changes of the keys with this prefix')
+    .addOption(new Option('--all', 'undo the changes of all keys').conflicts(['prefix', 'collection']))
     .option('--since <time>', 'start of the window: 2026-01-31T14:03Z, or 10m for 10 minutes ago', parseStart)
     .option('--until <time>', 'end of the window, including that second', parseEnd)
     .addOption(

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import type { KeyValue } from '../../../../src/client/kv/key-value.ts';
 import { type Operation, op, type RangeResult } from '../../../../src/client/txn/operations.ts';
 import type { Txn } from '../../../../src/client/txn/txn.ts';
@@ -5,7 +6,7 @@ import type { TxnDone } from '../../../../src/core/machine/root/txn/txn-requests
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { parseTime, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
-import { toJsonBytes, toLine, toWord, printWarning } from '../../../output/output.ts';
+import { toJsonBytes, toLine, toWord } from '../../../output/output.ts';
 import { type TextRange, withoutInternalKeys } from '../../../shared/internal-keys.ts';
 import { parseLeaseId } from '../lease/lease-id.ts';
 
@@ -116,7 +117,7 @@ function readStep(line: string): Step {
       return readPut(flags);
     case 'delete':
     case 'del': {
-      const keys = readKeys('delete', flags);
+      const keys = readDeletedKeys(flags);
       return { ...deleteStep(keys), deletes: keys };
     }
     default:
@@ -130,15 +131,27 @@ function readStep(line: string): Step {
 function readKeys(verb: string, flags: OperationArguments): string | TextRange {
   if (flags.has('--prefix')) return { prefix: flags.finish(`${verb} --prefix PREFIX`, 1)[0] };
   const [from, to] = flags.finish(`${verb} KEY or ${verb} KEY END`, 1, 2);
-  // As in etcdctl, an empty range end means the single key.
+  if (to === '' && verb === 'delete') throw new Error('the end of the range is empty');
+  // As in etcdctl, an empty range end of a read means the single key.
   return to === undefined || to === '' ? from : { from, to };
+}
+
+/** Like `readKeys`, but "all" must be spelled out, as in the command `delete`. */
+function readDeletedKeys(flags: OperationArguments): string | TextRange {
+  if (flags.isOnly('--all')) return { prefix: '' };
+  const keys = flags.has('--to-end')
+    ? { from: flags.finish('delete KEY --to-end', 1)[0] }
+    : readKeys('delete', flags);
+  if (typeof keys !== 'string' && ('prefix' in keys ? keys.prefix : keys.from) === '')
+    throw new Error('the prefix or start of the range is empty; to delete all keys, write delete --all');
+  return keys;
 }
 
 function readGet(flags: OperationArguments): Step {
   const limit = flags.take('--limit', parseWhole);
   const keys = readKeys('get', flags);
   if (typeof keys === 'string' && limit !== undefined)
-    printWarning('--limit has no effect on the get of one key');
+    throw new Error('--limit has no effect on the get of one key');
   if (typeof keys === 'string')
     return step(
       op.get(keys),
@@ -167,12 +180,27 @@ Read the rest starting from the last key, or all with: npx kvorum get --prefix`;
 function readPut(flags: OperationArguments): Step {
   const ttlMs = flags.take('--ttl', parseTime);
   const lease = flags.take('--lease', parseLeaseId);
-  const [key, value = ''] = flags.finish('put KEY VALUE', 2);
+  const [key, text = ''] = flags.finish('put KEY VALUE', 2);
+  const value = flags.endsWithQuote ? text : resolveValue(text);
   return step(
     op.put(key, value, { ...(ttlMs !== undefined && { ttlMs }), ...(lease !== undefined && { lease }) }),
     ({ revision }) => `revision ${revision}`,
     ({ revision, createRevision, version }) => ({ revision, createRevision, version }),
   );
+}
+
+/** Resolves a value without quotes, as the command `put` does. */
+function resolveValue(word: string): string | Uint8Array {
+  if (word === '-')
+    throw new Error('a transaction cannot read a value from standard input; write @FILE, or "-" for a dash');
+  if (!word.startsWith('@')) return word;
+  try {
+    return readFileSync(word.slice(1));
+  } catch (cause) {
+    throw new Error(`${errorMessage(cause)}; to store the text itself, write ${JSON.stringify(word)}`, {
+      cause,
+    });
+  }
 }
 
 function deleteStep(keys: string | TextRange): Step {
@@ -236,6 +264,14 @@ class OperationArguments {
 
   constructor(args: readonly string[]) {
     this.#args = [...args];
+  }
+
+  get endsWithQuote(): boolean {
+    return /^["']/.test(this.#args.at(-1) ?? '');
+  }
+
+  isOnly(flag: string): boolean {
+    return this.#args.length === 1 && this.#args[0] === flag;
   }
 
   has(flag: string): boolean {

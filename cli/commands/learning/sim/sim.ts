@@ -37,6 +37,9 @@ interface SimFlags {
   readonly json?: boolean;
 }
 
+/** The flags that describe an ordinary run. The fixed scenarios use none of them. */
+const RUN_FLAGS = ['nodes', 'seconds', 'steps', 'faults', 'jobs', 'test', 'canary'];
+
 const HELP = `The seed determines everything in a run: the faults and their timing, what clients do, and how fast disks
 and links are. Raft's safety properties are checked after every turn. Then the faults stop, and the
 cluster must recover. Finally, the run checks linearizability, exactly-once writes, watches, the
@@ -83,14 +86,19 @@ export function addSimCommand(program: Command): void {
         '--test <file>',
         'simulate a custom state machine: a module that exports `simulation` (see src/docs/guides/testing.md)',
       )
-      .option(
-        '--shapes',
-        'instead, simulate every shape of network partition of five nodes, each with --seeds seeds',
+      .addOption(
+        new Option(
+          '--shapes',
+          'instead, simulate every shape of network partition of five nodes, each with --seeds seeds',
+        ).conflicts(RUN_FLAGS),
       )
-      .option(
-        '--shoppers <count>',
-        'instead, simulate a sale of 100 units to this many shoppers, while 20 leaders are killed',
-        wholeParser(100, 1e6),
+      .addOption(
+        new Option(
+          '--shoppers <count>',
+          'instead, simulate a sale of 100 units to this many shoppers, while 20 leaders are killed',
+        )
+          .argParser(wholeParser(100, 1e6))
+          .conflicts([...RUN_FLAGS, 'seeds', 'shapes']),
       )
       .addOption(
         new Option(

@@ -1,6 +1,7 @@
 import type { NodeReport } from '../../../../src/client/client.ts';
 import { isCatchingUp } from '../../../../src/client/cluster/cluster-state.ts';
 import { classifyAlarms } from '../../../../src/lib/base/classify-alarms.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
 import { formatTime } from '../../../output/output.ts';
@@ -33,7 +34,7 @@ export function upgradeChecks(
 ): readonly UpgradeCheck[] {
   const statuses = reports.flatMap((report) => ('status' in report ? [report.status] : []));
   return [
-    checkMembers(statuses, members),
+    checkMembers(reports, members),
     checkReleases(statuses),
     checkVoters(members),
     checkAlarms(statuses),
@@ -42,15 +43,26 @@ export function upgradeChecks(
   ];
 }
 
-function checkMembers(statuses: readonly NodeStatus[], members: readonly MemberReport[]): UpgradeCheck {
+function checkMembers(reports: readonly NodeReport[], members: readonly MemberReport[]): UpgradeCheck {
   const check = 'members';
   const problems = members.flatMap(({ id, progress }) => {
-    if (!statuses.some(({ nodeId }) => nodeId === id)) return [`node ${id} does not respond`];
+    if (!reports.some((report) => 'status' in report && report.status.nodeId === id))
+      return [describeMissing(id, reports)];
     if (progress?.recentlyActive === false) return [`the leader does not hear from node ${id}`];
     return isCatchingUp({ progress }) ? [`node ${id} is catching up`] : [];
   });
   if (problems.length > 0) return { check, state: 'wait', detail: problems.join('; ') };
   return { check, state: 'ready', detail: `all ${members.length} respond and have caught up` };
+}
+
+/** Says why a member has no status. One that responds may still be refused, as a node of too old a release is. */
+function describeMissing(id: number, reports: readonly NodeReport[]): string {
+  const error = reports.flatMap((report) =>
+    'error' in report && report.nodeId === id ? [report.error] : [],
+  )[0];
+  const hasResponded =
+    error instanceof StoreError && error.code !== 'UNREACHABLE' && error.code !== 'TIMEOUT';
+  return hasResponded ? `node ${id}: ${error.message}` : `node ${id} does not respond`;
 }
 
 function checkReleases(statuses: readonly NodeStatus[]): UpgradeCheck {

@@ -98,7 +98,7 @@ test('a script writes with --if-locked only while its lock is held', async () =>
     const alone = await run([...words, '--if-locked'], { endpoints });
     expect([alone.status, alone.stderr]).toEqual([2, expect.stringContaining('kvorum lock NAME -- COMMAND')]);
   }
-  const wide = await run(['delete', '--prefix', '', '--if-locked'], { endpoints, env });
+  const wide = await run(['delete', '--all', '--if-locked'], { endpoints, env });
   expect([wide.status, wide.stderr]).toEqual([2, expect.stringContaining('work with a single key')]);
 });
 

@@ -51,9 +51,9 @@ interface Project {
   readonly cluster: () => LocalCluster;
 }
 
-async function createProject(): Promise<Project> {
+async function createProject(sharedPort?: number): Promise<Project> {
   const cwd = temporaryDirectory();
-  const port = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
+  const port = sharedPort ?? present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   const cluster = (): LocalCluster => LocalCluster.open({ path: join(cwd, '.kvorum') });
   onTestFinished(async () => {
     await new SupervisorProcess(cluster()).endRun();
@@ -252,7 +252,8 @@ const countIn = async ({ dev }: Project): Promise<string> =>
   (await dev('--', process.execPath, ...COUNT).ended).stdout;
 
 test('a copy of a stopped cluster becomes a cluster of its own, with the same data', async () => {
-  const [original, copied] = [await createProject(), await createProject()];
+  const original = await createProject();
+  const copied = await createProject(original.port);
   const startIn = async ({ cwd }: Project): Promise<{ clusterId: string }> => {
     const flags = ['--port', String(original.port), '--no-consul', '--detach', '--json'];
     const started = await run(['cluster', 'start', ...flags], { cwd });
@@ -339,11 +340,11 @@ test.each(['dev', 'up'])('`%s` exits gracefully when its terminal closes', async
   expect(await until('the exit', () => readText(join(cwd, 'status')) || undefined)).toBe('0\n');
 });
 
-test('`run` warns if PORT overrides its port', async () => {
+test('`run` refuses a PORT that would override its port', async () => {
   const { port, dev } = await createProject();
   const words = ['run', '--service', 'app', '--port', String(port + 1), '--', 'true'];
   const withPort = async (value: number): Promise<string> =>
     (await dev('--', 'env', `PORT=${value}`, process.execPath, PROGRAM, ...words).ended).stderr;
-  expect(await withPort(port + 2)).toContain(`warning: PORT=${port + 2}`);
-  expect(await withPort(port + 1)).not.toContain('warning');
+  expect(await withPort(port + 2)).toContain(`error: PORT=${port + 2}`);
+  expect(await withPort(port + 1)).not.toContain('PORT=');
 });

@@ -40,7 +40,7 @@ test("deleting a prefix skips Kvorum's internal keys, unless the prefix names th
   const left = async (): Promise<readonly string[]> =>
     (await client.kv.range({ prefix: '' })).entries.map(({ key }) => key);
   await fill();
-  const all = await run(['delete', '--prefix', ''], { endpoints });
+  const all = await run(['delete', '--all'], { endpoints });
   expect(all).toMatchObject({ status: 0, stdout: 'deleted 5\n' });
   expect(all.stderr).toBe("Kvorum's internal records under kvorum/ were kept: 1\n");
   expect(await left()).toEqual(['kvorum/gateway/keys']);
@@ -49,7 +49,7 @@ test("deleting a prefix skips Kvorum's internal keys, unless the prefix names th
   const some = await run(['delete', '--prefix', 'kvorum', '--json'], { endpoints });
   expect(some).toMatchObject({ status: 0, stdout: '{"deleted":2,"left":1}\n', stderr: '' });
   expect(await left()).toEqual(['a', 'kv', 'kvorum/gateway/keys', 'z']);
-  const txn = await run(['txn', '-'], { endpoints, input: '\ndelete "" --prefix\n' });
+  const txn = await run(['txn', '-'], { endpoints, input: '\ndelete --all\n' });
   expect(txn).toMatchObject({ status: 0, stdout: 'success\ndeleted 3\n' });
   expect(await left()).toEqual(['kvorum/gateway/keys']);
   const named = await run(['delete', '--prefix', 'kvorum/'], { endpoints });
@@ -66,10 +66,10 @@ test('delete asks for confirmation in a terminal, and changes nothing unless the
     expect(refused).toMatchObject({ status: 1, stdout: '' });
     expect(refused.stderr).toMatch(/^ {2}a = first\n.*Delete this key\? \[y\/N\].*nothing was changed/s);
   }
-  const shown = await run(['delete', '--prefix', '', '--dry-run'], { endpoints });
+  const shown = await run(['delete', '--all', '--dry-run'], { endpoints });
   expect(shown).toMatchObject({ status: 0, stdout: 'a\nb\n' });
   expect(await client.kv.count({ prefix: '' })).toBe(2);
-  const both = await runAtTerminal(['delete', '--prefix', ''], 'y\n', { endpoints });
+  const both = await runAtTerminal(['delete', '--all'], 'y\n', { endpoints });
   expect(both).toMatchObject({ status: 0, stdout: 'deleted 2\n' });
   expect(both.stderr).toMatch(/^ {2}a\n {2}b\n.*Delete these 2 keys\? \[y\/N\]/s);
   expect((await runAtTerminal(['delete', 'a'], 'y\n', { endpoints })).stderr).toContain(

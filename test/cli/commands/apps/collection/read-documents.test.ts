@@ -17,6 +17,7 @@ async function batchesOf(content: string | Uint8Array): Promise<readonly Documen
     defined: undefined,
     shape: ANY,
     warn: expect.unreachable,
+    refuse: expect.unreachable,
     unseen: new Set<string>(),
   };
   const batches: DocumentBatch[] = [];

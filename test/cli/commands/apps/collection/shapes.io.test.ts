@@ -68,8 +68,9 @@ test('a write of a wrong kind or enum value is refused unless it is forced, and 
     ended(0, 'warning: status must'),
   );
   expect(await kvorum('put users {"id":1,"status":"opne","logns":1}')).toMatchObject(
-    ended(0, 'no field logns\nwarning: the schema requires logins'),
+    ended(2, 'no field logns; the schema requires logins'),
   );
+  expect(await kvorum('update users 1 {"staus":"done"}')).toMatchObject(ended(2, 'no field staus'));
   expect(await kvorum(`import users ${csv}`)).toMatchObject({ status: 0 });
   expect((await all())[0]).toEqual({ id: 1, status: 'opne', logins: 3 });
   expect((await kvorum('show users')).stdout).toMatch(/status +yes +"open" or "done"/);
@@ -199,7 +200,9 @@ test('an import converts before the schema runs, and names what it would lose', 
   const load = (name: string, text: string, flags = '') =>
     kvorum(`import people ${file(name, text)} --schema ${schema}${flags}`);
   const csv = 'id,is_admin,credits,data,old\n1,f,500,"{""a"":1}",x\n';
-  const { stderr } = await load('a.csv', csv, ' --dry-run --ignore odl');
+  expect(await load('a.csv', csv)).toMatchObject(ended(2, '--ignore is_admin'));
+  expect(await load('a.csv', csv, ' --ignore is_admin,old,odl')).toMatchObject(ended(2, 'names odl'));
+  const { stderr } = await load('a.csv', csv, ' --dry-run --ignore odl --force');
   for (const text of ['drops is_admin', 'drops old', 'data has JSON that stays text', 'names odl'])
     expect(stderr).toContain(text);
   const flags = ' --rename is_admin=admin --ignore old --type data=json';
@@ -305,7 +308,7 @@ test('an import accepts the enum values of an older shape with a warning, and no
   expect(await load('2,pasued,1')).toMatchObject(ended(2, 'not "pasued"'));
   expect(await all('things')).toEqual([{ id: 1, status: 'paused', level: 2 }]);
   const rows = file('a.jsonl', '{"id":3,"level":1}\n{"id":4,"status":"paused","level":1}\n');
-  expect((await kvorum(`import things ${rows} --yes`)).stderr).toMatch(
-    /requires status.*newest schema, status/s,
+  expect((await kvorum(`import things ${rows} --yes --force`)).stderr).toMatch(
+    /newest schema, status.*requires status/s,
   );
 });

@@ -251,7 +251,7 @@ test.each([
   [['--older-than', '1d', '--cron', '0 4 * *'], 'has 4 fields'],
   [['--older-than', '1d', '--to', 'missing'], 'there is no directory missing'],
 ])('the flags %j are rejected', async (flags, message) => {
-  const ended = await run([...ARCHIVE, '--to', '.', ...flags], {
+  const ended = await run([...ARCHIVE, ...(flags.includes('--to') ? [] : ['--to', '.']), ...flags], {
     endpoints: ['127.0.0.1:1'],
     cwd: temporaryDirectory(),
   });

@@ -42,8 +42,12 @@ test('a product list can be previewed and imported, and a second import changes 
     join(directory, 'list.csv'),
     'Artikelnummer;Bezeichnung;Preis;Bestand;Farbe\nm-1;Blue mug;12,50;45;blau\nC-1;Old cup;3;1;\nK-7;Kanne;1.234,50 €;7;rot\n',
   );
-  const shown = await product('import', 'list.csv', '--dry-run');
-  expect(shown).toMatchObject({ status: 0, stderr: 'not imported: the columns "Farbe"\n' });
+  expect(await product('import', 'list.csv', '--yes')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('add --ignore Farbe'),
+  });
+  const shown = await product('import', 'list.csv', '--ignore', 'Farbe', '--dry-run');
+  expect(shown).toMatchObject({ status: 0, stderr: '' });
   expect(Buffer.from(shown.stdout, 'latin1').toString()).toBe(`LINE  SKU  NAME      IMPORT
 4     K-7  Kanne     new: price 1234.50, stock 7
 2     M-1  Blue mug  stock 40 → 45
@@ -54,7 +58,7 @@ test('a product list can be previewed and imported, and a second import changes 
   const refused = await product('import', 'list.csv');
   expect(refused).toMatchObject({ status: 2, stdout: '' });
   expect(refused.stderr).toContain('add --yes to import the list, or --dry-run');
-  const imported = await product('import', 'list.csv', '--yes', '--json');
+  const imported = await product('import', 'list.csv', '--ignore', 'Farbe', '--yes', '--json');
   expect(JSON.parse(imported.stdout)).toEqual({
     imported: true,
     added: 1,

@@ -163,23 +163,22 @@ const shows = (name: string, stderr: RegExp) => ({
   stderr: expect.stringMatching(stderr),
 });
 
-test('a number that names two records causes a warning unless a flag decides, and money is shown in its currency', async () => {
+test('a number that names two records is refused unless a flag decides, and money is shown in its currency', async () => {
   const { cluster, client } = await setUp(1);
   const shop = (line: string) => run(['shop', ...line.split(' ')], { endpoints: cluster.endpoints });
   const json = async (line: string) => JSON.parse((await shop(`${line} --json`)).stdout);
   await client.shop.users.register({ name: 'ada', email: 'ada@example.org', password: 'correct horse' });
   const { productId: word } = await json('product add Lamp --price 4900 --stock 9');
   await json(`product add Pen --price 200 --stock 9 --sku ${word}`);
-  for (const [command, usual] of [
-    ['product show', 'Lamp'],
-    ['order add ada', 'Lamp'],
-    ['order place ada', 'Pen'],
-  ] as const) {
-    expect(await shop(`${command} ${word}`)).toMatchObject(shows(usual, /Lamp.*Pen.*--product-by/));
+  for (const command of ['product show', 'order add ada', 'order place ada']) {
+    expect(await shop(`${command} ${word}`)).toMatchObject({
+      status: 2,
+      ...shows('', /Lamp.*Pen.*--product-by/),
+    });
     expect(await shop(`${command} ${word} --product-by id`)).toMatchObject(shows('Lamp', /^$/));
     expect(await shop(`${command} ${word} --product-by sku`)).toMatchObject(shows('Pen', /^$/));
   }
-  const { orderId } = await json(`order place ada ${word}`);
+  const { orderId } = await json(`order place ada ${word} --product-by sku`);
   expect((await shop(`order pay ${orderId}`)).stderr).toContain('payment of 2.00 EUR');
   expect((await shop(`order refund ${orderId} 20`)).stderr).toContain('refund of 0.20 EUR');
   const { stdout, stderr } = await shop(`order show ${orderId}`);

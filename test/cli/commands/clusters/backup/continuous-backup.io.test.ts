@@ -78,7 +78,7 @@ test('a restore to the middle of a backfill completes the index, and no command 
     ]),
     run(['backup', 'verify', file]),
     run(['backup', 'drill', file, '--check', '--json']),
-    run(['backup', 'restore', file, '--prefix', ''], options),
+    run(['backup', 'restore', file, '--all'], options),
     run(['export'], options),
   ]);
   expect([point, verified]).toMatchObject([{ status: 0 }, { status: 0 }]);

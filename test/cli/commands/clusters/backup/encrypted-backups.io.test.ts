@@ -62,7 +62,10 @@ test('every backup command works with encrypted backups, and explains a missing 
   expect(await client.kv.count({ prefix: 'user/' })).toBe(1);
   expect(existsSync(join(cwd, 'half', 'state'))).toBe(false);
 
-  await expectAll([[backup('save a.backup.age'), 2, 'add --force']]);
+  await expectAll([
+    [backup('save a.backup.age'), 2, 'would not be encrypted'],
+    [backup('save piped'), 2, 'add --force'],
+  ]);
   await expectAll([[backup('save a.backup.age --recipients-file public'), 0, 'saved and encrypted']]);
 });
 

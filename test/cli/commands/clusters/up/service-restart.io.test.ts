@@ -34,7 +34,10 @@ async function startHost(fields: string, count: number, script = `exec ${COMMAND
   const ids = async () => (await client.registry.lookup('search', { passingOnly: true })).map(({ id }) => id);
   await until('the instances', async () => (await ids()).length === count);
   const restart = (...words: string[]) =>
-    run(['service', 'restart', '--min-healthy', '0s', ...words], { endpoints });
+    run(
+      ['service', 'restart', ...(words.includes('--min-healthy') ? [] : ['--min-healthy', '0s']), ...words],
+      { endpoints },
+    );
   return { client, cwd, host, ids, release, restart };
 }
 

@@ -1,13 +1,15 @@
 import { expect, test } from 'vitest';
 import { checkClients } from '../../../../../cli/commands/monitoring/upgrade/check-clients.ts';
+import { upgradeChecks } from '../../../../../cli/commands/monitoring/upgrade/upgrade-checks.ts';
 import { connect } from '../../../../../src/client/client.ts';
 import { defineWorkflow } from '../../../../../src/client/workflows/define-workflow.ts';
 import { QUEUE_LIST_MAX } from '../../../../../src/core/machine/features/queue/queue-limits.ts';
+import { StoreError } from '../../../../../src/lib/base/errors.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
 import { storeJobWithSteps } from '../../../../support/job-with-steps.ts';
 import { until } from '../../../../support/until.ts';
-import { run } from '../../../run-cli.ts';
+import { start, run } from '../../../run-cli.ts';
 
 interface Check {
   readonly check: string;
@@ -151,4 +153,24 @@ test('clients that are older than their node are a reason to wait only if this r
     state: 'wait',
     detail: expect.stringMatching(/^2 connections are .* among the clients of n1: "billing" \(anonymous at /),
   });
+});
+
+test('`queue work` says why it dead-letters a job with steps', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  const endpoints = [cluster.address(1)];
+  const id = await storeJobWithSteps(client, 'order');
+  await run(['queue', 'signal', 'order', String(id), 'paid'], { endpoints });
+  const worker = start(['queue', 'work', 'order', '--', process.execPath, '--version'], { endpoints });
+  await until('the reason', () => worker.stderr().includes(`order ${id} failed: it is a job with steps`));
+});
+
+test.each([
+  ['CONFIG_INVALID', 'node 2: the node is older than release 0.22'],
+  ['UNREACHABLE', 'node 2 does not respond'],
+] as const)('the upgrade check describes a member whose status fails with %s', (code, detail) => {
+  const error = new StoreError(code, 'the node is older than release 0.22');
+  const member = { id: 2, address: 'b:1', incarnation: 'i', role: 'voter', progress: undefined } as const;
+  const [members] = upgradeChecks([{ endpoint: 'b:1', nodeId: 2, error }], [member]);
+  expect(members).toEqual({ check: 'members', state: 'wait', detail });
 });
