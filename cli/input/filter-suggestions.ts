@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { editDistance } from '../../src/lib/config/nearest-word.ts';
+import { editDistance } from '../../src/lib/base/nearest-word.ts';
 
 /** What destroys or interrupts something, besides the commands that ask for confirmation. */
 const DESTRUCTIVE: ReadonlySet<string> = new Set([

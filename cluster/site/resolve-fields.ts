@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../src/lib/base/is-object.ts';
-import { nearestWord } from '../../src/lib/config/nearest-word.ts';
+import { nearestWord } from '../../src/lib/base/nearest-word.ts';
 import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { readYesNo } from '../../src/lib/text/read-yes-no.ts';
 import { isS3Address } from '../../src/lib/text/s3-address.ts';

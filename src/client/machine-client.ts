@@ -10,20 +10,12 @@ import type { OfKind, Requests, WithKind } from '../core/machine/framework/reque
 import type { CompleteAnswer } from '../core/machine/framework/steps.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
+import type { Rules } from '../lib/base/read-fields.ts';
+import { readOptions, readUntypedOptions } from '../lib/base/read-options.ts';
 import { requireArgument, wrongArgument } from '../lib/base/require-argument.ts';
-import { withoutUndefined } from '../lib/base/without-undefined.ts';
 import { binaryText, type Bytes, toBinary } from './bytes.ts';
 import type { Reply } from './calls/call.ts';
-import { isOptions } from './calls/is-options.ts';
-import {
-  checkArguments,
-  checkIgnoredFields,
-  type OptionSpec,
-  pickOptions,
-  rejectArguments,
-  type Signature,
-  WATCH_OPTIONS,
-} from './calls/option-names.ts';
+import { READ_OPTIONS, WATCH_OPTIONS, WRITE_OPTIONS } from './calls/option-rules.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { copyRequest } from './copy-request.ts';
@@ -36,9 +28,13 @@ export type WatchKeys =
   | { readonly prefix: Bytes }
   | { readonly from: Bytes; readonly to?: Bytes };
 
-export const WATCH_KEYS_OPTIONS: OptionSpec<
-  WatchOptions & Record<'key' | 'prefix' | 'from' | 'to', Bytes>
->['known'] = { ...WATCH_OPTIONS, key: true, prefix: true, from: true, to: true };
+export const WATCH_KEYS_OPTIONS: Rules<WatchOptions & Record<'key' | 'prefix' | 'from' | 'to', Bytes>> = {
+  ...WATCH_OPTIONS,
+  key: true,
+  prefix: true,
+  from: true,
+  to: true,
+};
 
 /** A change reported by a state machine. */
 export interface MachineWatchEvent extends StoreEvent {
@@ -114,15 +110,15 @@ export class MachineClient {
   }
 
   /** Sends a command. It takes effect at most once across all retries. */
-  command(body: unknown, options: WriteOptions = {}): Promise<Reply> {
-    const refusal = rejectArguments(arguments, { call: 'command()', effect: 'write', optionsAt: 1 });
-    return refusal ?? this.#channel.command(this.name, () => this.#copy(body), options, plainReply);
+  async command(body: unknown, options: WriteOptions = {}): Promise<Reply> {
+    options = readOptions(arguments, { call: 'command()', at: 1, known: WRITE_OPTIONS });
+    return this.#channel.command(this.name, () => this.#copy(body), options, plainReply);
   }
 
   /** Sends a query. */
-  query(body: unknown, options: ReadOptions = {}): Promise<Reply> {
-    const refusal = rejectArguments(arguments, { call: 'query()', effect: 'read', optionsAt: 1 });
-    return refusal ?? this.#channel.query(this.name, () => this.#copy(body), options, plainReply);
+  async query(body: unknown, options: ReadOptions = {}): Promise<Reply> {
+    options = readOptions(arguments, { call: 'query()', at: 1, known: READ_OPTIONS });
+    return this.#channel.query(this.name, () => this.#copy(body), options, plainReply);
   }
 
   /** Watches one key. */
@@ -131,7 +127,7 @@ export class MachineClient {
   watch(options: WatchKeys & WatchOptions): Watch<MachineWatchEvent>;
   watch(...args: readonly unknown[]): Watch<MachineWatchEvent> {
     const options = readWatchArguments<WatchOptions>(args, WATCH_KEYS_OPTIONS);
-    return this.#channel.watch(watchTarget(this.name, options), pickOptions(options, WATCH_OPTIONS), asEvent);
+    return this.#channel.watch(watchTarget(this.name, options), options, asEvent);
   }
 }
 
@@ -143,36 +139,30 @@ export class MachineClient {
  */
 export function readWatchArguments<Options>(
   args: readonly unknown[],
-  known: typeof WATCH_KEYS_OPTIONS & OptionSpec<Options>['known'],
+  known: typeof WATCH_KEYS_OPTIONS & Rules<Options>,
 ): WatchKeys & Options {
-  const [first, second] = args;
+  const [first] = args;
   const hasKey = typeof first === 'string' || first instanceof Uint8Array;
   const advice = 'Read the events in a loop: for await (const event of watch(…)).';
-  const signature: Signature = {
-    call: 'watch()',
-    effect: 'read',
-    optionsAt: hasKey ? 1 : 0,
-    known,
-    unknown: 'warn',
-    advice,
-  };
-  checkArguments(args, signature);
-  if (!hasKey) {
+  if (!hasKey)
     requireArgument(
       first,
       'an object',
       'the keys of watch()',
       "watch({ key: 'greeting' }) or watch({ prefix: 'user/' })",
     );
-    return first as WatchKeys & Options;
-  }
-  const options = isOptions(second) ? withoutUndefined(second) : {};
-  const other = ['key', 'prefix', 'from', 'to'].find((name) => name in options);
-  if (other === undefined) return { ...options, key: first } as WatchKeys & Options;
-  throw new StoreError('BAD_REQUEST', `watch() takes either a key or the option ${JSON.stringify(other)}`, {
-    outcome: 'not-applied',
-    advice: "For several keys, pass one object, as in watch({ prefix: 'user/' }).",
-  });
+  const options = readUntypedOptions(args, { call: 'watch()', at: hasKey ? 1 : 0, known, advice });
+  const names = [
+    ...(hasKey ? ['key'] : []),
+    ...['key', 'prefix', 'from', 'to'].filter((name) => name in options),
+  ];
+  if (names.length > 1 && names.join() !== 'from,to')
+    throw new StoreError('BAD_REQUEST', `watch() takes either a ${names[0]} or the option "${names[1]}"`, {
+      outcome: 'not-applied',
+      advice:
+        "Select the keys in one way, as in watch({ prefix: 'user/' }) or watch({ from: 'a', to: 'n' }).",
+    });
+  return (hasKey ? { ...options, key: first } : options) as WatchKeys & Options;
 }
 
 /**
@@ -188,19 +178,6 @@ export function machineName(machine: string | { readonly name: string }): string
 
 /** Returns the target of a watch in the form that a node expects. */
 export function watchTarget(machine: string, keys: WatchKeys): WatchTarget {
-  const {
-    key,
-    prefix,
-    from: start,
-    to: end,
-  } = keys as Partial<Record<'key' | 'prefix' | 'from' | 'to', Bytes>>;
-  const known =
-    'prefix' in keys ? { prefix: true } : 'key' in keys ? { key: true } : { from: true, to: true };
-  checkIgnoredFields({ key, prefix, from: start, to: end }, 'its keys', {
-    call: 'watch()',
-    effect: 'read',
-    known,
-  });
   if ('prefix' in keys) return { machine, key: toBinary(keys.prefix), prefix: true };
   if ('key' in keys) return { machine, key: toBinary(keys.key), prefix: false };
   const { from, to } = keys;

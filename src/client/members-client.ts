@@ -5,6 +5,8 @@ import {
 } from '../core/machine/features/maintenance/maintenance-requests.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
+import { readFields } from '../lib/base/read-fields.ts';
+import { readOptions } from '../lib/base/read-options.ts';
 import { requireArgument } from '../lib/base/require-argument.ts';
 import type {
   JoinFrame,
@@ -15,11 +17,11 @@ import type {
   PlacedFrame,
 } from '../wire/admin-frames.ts';
 import type { Reply } from './calls/call.ts';
-import { checkArguments, CALL_OPTIONS, spreadable } from './calls/option-names.ts';
+import { ADMIN_READ_OPTIONS, CALL_OPTIONS, READ_OPTIONS, WRITE_OPTIONS } from './calls/option-rules.ts';
 import { timeLeft } from './calls/time-left.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
-import type { CallOptions, ReadOptions } from './options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from './options.ts';
 
 /** Members of the cluster, as one node reports them. */
 export type MemberList = Omit<MembersFrame, 'kind' | 'request'>;
@@ -36,7 +38,7 @@ export interface MaintenanceMode {
   readonly until: Date;
 }
 
-export interface MaintenanceOptions extends CallOptions {
+export interface MaintenanceOptions extends WriteOptions {
   readonly forMs?: number;
   /** Reason shown to other operators, at most 256 characters. */
   readonly reason?: string;
@@ -84,8 +86,8 @@ export class MembersClient {
   }
 
   /** Lists the members as the leader sees them or, with `consistency: 'stale'`, as any node sees them. */
-  async list(options: ReadOptions = {}): Promise<MemberList> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+  async list(options: Pick<ReadOptions, keyof CallOptions | 'consistency'> = {}): Promise<MemberList> {
+    options = readOptions(arguments, { call: 'list()', at: 0, known: ADMIN_READ_OPTIONS });
     return this.#channel.adminQuery({ kind: 'member-list' }, options, memberList);
   }
 
@@ -94,8 +96,12 @@ export class MembersClient {
    * Fails with CHANGE_INVALID unless every member confirms that it has never applied the entry.
    */
   async skipEntry(index: number, options: SkipEntryOptions = {}): Promise<SkippedEntry> {
-    checkArguments(arguments, { call: 'skipEntry()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
-    const { force = false, ...rest } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'skipEntry()',
+      at: 1,
+      known: { ...CALL_OPTIONS, force: 'boolean' },
+    });
+    const { force = false, ...rest } = options;
     const request = { kind: 'skip-entry', index, force } as const;
     if (!Number.isSafeInteger(index) || index < 1)
       return Promise.reject(
@@ -106,45 +112,44 @@ export class MembersClient {
 
   /** Reserves a learner slot for a node that will join from this address. */
   async add(address: string, options: CallOptions = {}): Promise<MemberSlot> {
-    checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
+    options = readOptions(arguments, { call: 'add()', at: 1, known: CALL_OPTIONS });
     return this.join({ address, incarnation: '' }, options);
   }
 
   /** Admits a node as a learner. Idempotent: a retry with the same `incarnation` gets the same member slot. */
   async join(candidate: Candidate, options: CallOptions = {}): Promise<MemberSlot> {
-    checkArguments(arguments, { call: 'join()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
+    options = readOptions(arguments, { call: 'join()', at: 1, known: CALL_OPTIONS });
     requireArgument(candidate, 'an object', 'the candidate', 'members.join({ address, incarnation })');
-    const { address, incarnation, replaces } = candidate;
+    const { address, incarnation, replaces } = readFields(candidate, {
+      call: 'join()',
+      argument: 'candidate',
+      known: { address: true, incarnation: true, replaces: true },
+    });
     const request = { kind: 'join', address, incarnation, replaces } as const;
     return this.#channel.adminChange(request, options, placementOf);
   }
 
   /** Promotes a learner to a voter. The learner must have caught up with the leader. */
   async promote(id: NodeId, options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'promote()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
+    options = readOptions(arguments, { call: 'promote()', at: 1, known: CALL_OPTIONS });
     return this.#change([{ kind: 'promote', id }], (found) => found(id) === 'voter', options);
   }
 
   /** Demotes a voter to a learner. */
   async demote(id: NodeId, options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'demote()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
+    options = readOptions(arguments, { call: 'demote()', at: 1, known: CALL_OPTIONS });
     return this.#change([{ kind: 'demote', id }], (found) => found(id) === 'learner', options);
   }
 
   /** Removes a member permanently. Its id is never reused. */
   async remove(id: NodeId, options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'remove()', effect: 'destructive', optionsAt: 1, known: CALL_OPTIONS });
+    options = readOptions(arguments, { call: 'remove()', at: 1, known: CALL_OPTIONS });
     return this.#change([{ kind: 'remove', id }], (found) => found(id) === undefined, options);
   }
 
   /** Atomically replaces a member with a learner that has caught up. */
   async replace(former: NodeId, learner: NodeId, options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, {
-      call: 'replace()',
-      effect: 'destructive',
-      optionsAt: 2,
-      known: CALL_OPTIONS,
-    });
+    options = readOptions(arguments, { call: 'replace()', at: 2, known: CALL_OPTIONS });
     return this.#change(
       [
         { kind: 'promote', id: learner },
@@ -162,8 +167,12 @@ export class MembersClient {
    * @param options - `forMs`: 1 s to 30 days, by default an hour
    */
   async hold(id: NodeId, options: MaintenanceOptions = {}): Promise<MaintenanceMode> {
-    checkArguments(arguments, { call: 'hold()', effect: 'write', optionsAt: 1 });
-    const { forMs = MAINTENANCE_DEFAULT_MS, reason = '', ...call } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'hold()',
+      at: 1,
+      known: { ...WRITE_OPTIONS, forMs: 'number', reason: 'string' },
+    });
+    const { forMs = MAINTENANCE_DEFAULT_MS, reason = '', ...call } = options;
     const { result } = await this.#maintenance.command({ kind: 'hold', member: id, forMs, reason }, call);
     if (result.kind === 'refused')
       throw new StoreError('TOO_BUSY', 'too many members are already in maintenance mode', {
@@ -173,15 +182,15 @@ export class MembersClient {
   }
 
   /** Takes a member out of maintenance mode. Resolves to false if it was not in maintenance mode. */
-  async release(id: NodeId, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'release()', effect: 'write', optionsAt: 1 });
+  async release(id: NodeId, options: WriteOptions = {}): Promise<boolean> {
+    options = readOptions(arguments, { call: 'release()', at: 1, known: WRITE_OPTIONS });
     const { result } = await this.#maintenance.command({ kind: 'release', member: id }, options);
     return expectKind(result, 'released').existed;
   }
 
   /** Lists the members that are currently in maintenance mode. */
   async holds(options: ReadOptions = {}): Promise<readonly MaintenanceMode[]> {
-    checkArguments(arguments, { call: 'holds()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'holds()', at: 0, known: READ_OPTIONS });
     const { result } = await this.#maintenance.query({ kind: 'list' }, options);
     return result.holds.map(holdOf);
   }
@@ -222,16 +231,20 @@ export class LeaderClient {
    */
   async prefer(
     members: readonly NodeId[],
-    options: CallOptions & { readonly afterMs?: number } = {},
+    options: WriteOptions & { readonly afterMs?: number } = {},
   ): Promise<void> {
-    checkArguments(arguments, { call: 'prefer()', effect: 'write', optionsAt: 1 });
-    const { afterMs = PREFER_AFTER_DEFAULT_MS, ...call } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'prefer()',
+      at: 1,
+      known: { ...WRITE_OPTIONS, afterMs: 'number' },
+    });
+    const { afterMs = PREFER_AFTER_DEFAULT_MS, ...call } = options;
     await this.#preference.command({ kind: 'prefer', members, afterMs }, call);
   }
 
   /** Returns the preferred leaders. */
   async preference(options: ReadOptions = {}): Promise<LeaderPreference> {
-    checkArguments(arguments, { call: 'preference()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'preference()', at: 0, known: READ_OPTIONS });
     const { members, afterMs } = (await this.#preference.query({ kind: 'read' }, options)).result;
     return { members, afterMs };
   }
@@ -243,7 +256,7 @@ export class LeaderClient {
    * @throws StoreError TRANSFER_FAILED, MEMBER_UNKNOWN, CHANGE_INVALID
    */
   async transfer(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
-    checkArguments(arguments, { call: 'transfer()', effect: 'write', optionsAt: 1, known: CALL_OPTIONS });
+    options = readOptions(arguments, { call: 'transfer()', at: 1, known: CALL_OPTIONS });
     return this.#channel.adminChange({ kind: 'leader-transfer', to }, options, ({ result }) => {
       if (typeof result === 'number') return result;
       throw new StoreError('PROTOCOL_VIOLATION', 'the node did not report the new leader');

@@ -1,10 +1,11 @@
 import { SPARE_REQUESTS, type SpareState } from '../core/machine/features/spare/spare-requests.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
-import { checkArguments, WRITE_OPTIONS, spreadable } from './calls/option-names.ts';
+import { readOptions } from '../lib/base/read-options.ts';
+import { READ_OPTIONS, WRITE_OPTIONS } from './calls/option-rules.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
-import type { CallOptions, ReadOptions } from './options.ts';
+import type { ReadOptions, WriteOptions } from './options.ts';
 
 /** Conditions under which a spare replaces a voter. */
 export interface SpareTerms {
@@ -38,14 +39,13 @@ export class SparesClient {
   }
 
   /** Makes a learner a spare, or changes its `SpareTerms`. A spare that stops being a learner also stops being a spare. */
-  async offer(id: NodeId, options: SpareTerms & CallOptions = {}): Promise<void> {
-    checkArguments(arguments, {
+  async offer(id: NodeId, options: SpareTerms & WriteOptions = {}): Promise<void> {
+    options = readOptions(arguments, {
       call: 'offer()',
-      effect: 'write',
-      optionsAt: 1,
-      known: { ...WRITE_OPTIONS, dryRun: true },
+      at: 1,
+      known: { ...WRITE_OPTIONS, afterMs: 'number', dryRun: 'boolean' },
     });
-    const { afterMs = AFTER_MS, dryRun = false, ...call } = spreadable(options);
+    const { afterMs = AFTER_MS, dryRun = false, ...call } = options;
     const command = { kind: 'offer', member: id, afterMs, dryRun } as const;
     const { result } = await this.#machine.command(command, call);
     if (result.kind === 'refused')
@@ -53,14 +53,14 @@ export class SparesClient {
   }
 
   /** Stops a learner from acting as a spare. Resolves to false if it was not a spare. */
-  async withdraw(id: NodeId, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'withdraw()', effect: 'write', optionsAt: 1 });
+  async withdraw(id: NodeId, options: WriteOptions = {}): Promise<boolean> {
+    options = readOptions(arguments, { call: 'withdraw()', at: 1, known: WRITE_OPTIONS });
     const { result } = await this.#machine.command({ kind: 'withdraw', member: id }, options);
     return expectKind(result, 'withdrawn').existed;
   }
 
   async list(options: ReadOptions = {}): Promise<SpareReport> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'list()', at: 0, known: READ_OPTIONS });
     return reportOf((await this.#machine.query({ kind: 'list' }, options)).result);
   }
 }

@@ -3,7 +3,7 @@
 import { types } from 'node:util';
 import { type FieldMap, readFields } from '../core/machine/framework/field.ts';
 import { Fields, parse } from '../core/machine/framework/parse.ts';
-import type { SchemaIssue } from '../lib/base/errors.ts';
+import { type SchemaIssue, StoreError } from '../lib/base/errors.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { attempt, type StandardSchema } from '../lib/codec/standard-schema.ts';
 import { warnOnce } from '../lib/process/warn-once.ts';
@@ -72,13 +72,28 @@ export function warnIfChanged(
   value: unknown,
   { hasSchema }: { readonly hasSchema: boolean },
 ): void {
-  const change = changeIn(value, hasSchema);
-  if (change === undefined) return;
-  const { path, kind } = change;
-  const location = path.length === 0 ? 'is' : `has at ${path.join('.')}`;
-  const message = `${what} ${location} ${kind}, which is not read back as it was written: convert it to plain data or a Uint8Array`;
+  const message = describeChange(what, value, hasSchema);
+  if (message === undefined) return;
   // The steps and list items of a loop differ only in their numbers.
   warnOnce(message, { code: 'KVORUM_VALUE_CHANGED', subject: message.replaceAll(/\d+/g, '') });
+}
+
+/**
+ * Refuses a payload that would not be read back as it is. A `Buffer` passes, since its bytes are. Results only get a
+ * warning, because their work is already done.
+ *
+ * @throws StoreError BAD_REQUEST
+ */
+export function refuseIfChanged(what: string, value: unknown): void {
+  const message = describeChange(what, value, true);
+  if (message !== undefined) throw new StoreError('BAD_REQUEST', message, { outcome: 'not-applied' });
+}
+
+function describeChange(what: string, value: unknown, hasSchema: boolean): string | undefined {
+  const change = changeIn(value, hasSchema);
+  if (change === undefined) return undefined;
+  const location = change.path.length === 0 ? 'is' : `has at ${change.path.join('.')}`;
+  return `${what} ${location} ${change.kind}, which is not read back as it was written: convert it to plain data or a Uint8Array`;
 }
 
 /** Returns a value that was read, with its bytes as `Buffer`s if the schema has fewer issues with those. */

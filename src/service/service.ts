@@ -3,6 +3,7 @@ import { bindListener } from '../client/bind-context.ts';
 import type { Client } from '../client/client.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { getOrInsert } from '../lib/base/get-or-insert.ts';
+import { checkArguments } from '../lib/base/read-options.ts';
 import type { DurationSample } from '../lib/metrics/metrics-text.ts';
 import { sleep, waitAtMost } from '../lib/process/retry.ts';
 import { RemoteService } from './calls/remote-service.ts';
@@ -11,6 +12,7 @@ import { confirmationOf } from './registry/confirmation.ts';
 import type { HostPort } from './registry/reachable-address.ts';
 import { type LocalInstanceDescription, Registrations } from './registry/registrations.ts';
 import type { ServiceTls } from './service-tls.ts';
+import { wrongOption } from './wrong-option.ts';
 
 /** Interval between readiness checks, and between registration attempts. */
 const CHECK_INTERVAL_MS = 1_000;
@@ -123,6 +125,7 @@ export class Service implements AsyncDisposable {
 
   /** Returns a client for another service, by its name in the registry. */
   call(name: string): RemoteService {
+    checkArguments(arguments, { call: 'call()', count: 1, fail: wrongOption });
     return getOrInsert(
       this.#remoteServices,
       name,
@@ -150,6 +153,7 @@ export class Service implements AsyncDisposable {
 
   /** Runs `action` when the service starts draining, for example to close WebSockets gracefully. */
   onDrain(action: () => unknown): void {
+    checkArguments(arguments, { call: 'onDrain()', count: 1, fail: wrongOption });
     this.#drainActions.push(bindListener(action));
   }
 
@@ -197,6 +201,7 @@ export class Service implements AsyncDisposable {
    * stopping. In-flight requests then get 30 s to finish, after which the instance deregisters and its server closes.
    */
   close(): Promise<void> {
+    checkArguments(arguments, { call: 'close()', count: 0, fail: wrongOption });
     this.#stopping ??= this.#stop();
     return this.#stopping;
   }

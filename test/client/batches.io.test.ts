@@ -222,10 +222,9 @@ test('an invalid timeout or signal fails only its own call, with an error that n
     invalid.map((options) => ({
       code: 'BAD_REQUEST',
       outcome: 'not-applied',
-      message: expect.stringContaining(`${Object.keys(options).join()} must be`),
+      message: expect.stringContaining(`${Object.keys(options).join()} of put() must be`),
     })),
   );
   expect(requestsIn(cluster)).toEqual(['put b']);
-  const watch = client.watch({ key: 'a', signal: {} as AbortSignal });
-  await expect(watch.next()).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+  expect(() => client.watch({ key: 'a', signal: {} as AbortSignal })).toThrow('must be an AbortSignal');
 });

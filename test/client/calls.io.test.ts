@@ -410,7 +410,7 @@ test('a scan paginates in both directions', async () => {
   await Promise.all([...keys, 'o', 'q'].map((key) => client.kv.put(key, key)));
   const scan = async (options: { readonly reverse?: boolean }): Promise<string[]> => {
     const found: string[] = [];
-    for await (const entry of client.kv.scan({ prefix: 'p/' }, { limit: 4, ...options }))
+    for await (const entry of client.kv.scan({ prefix: 'p/' }, { pageSize: 4, ...options }))
       found.push(entry.key);
     return found;
   };

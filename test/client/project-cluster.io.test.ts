@@ -8,7 +8,6 @@ import { EndpointTable } from '../../src/client/connections/endpoint-table.ts';
 import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import { socketSettings } from '../../src/client/options.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
-import { captureWarnings } from '../support/capture-output.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 interface LocalFiles {
@@ -59,11 +58,10 @@ test('a client expects the cluster of the nearest `dev`, or else the nearest clu
   );
 });
 
-test('a client refuses another cluster at the endpoints of `dev`, and warns of one at the default endpoints', async () => {
+test('a client refuses another cluster at the endpoints of `dev`, and at the default endpoints', async () => {
   const cluster = await InProcessCluster.start(1);
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   const address = cluster.address(1);
-  const warnings = captureWarnings();
   const connectIn = (files: LocalFiles): Client => {
     const settings = inProject(files, undefined, () => socketSettings({ onConnection }));
     // The test's node stands in for one at a default port.
@@ -82,13 +80,10 @@ test('a client refuses another cluster at the endpoints of `dev`, and warns of o
   const { clusterId } = await named.status(address);
   await using own = connectIn({ clusterId, endpoints: undefined });
   expect(await own.kv.get('a')).toBeUndefined();
-  expect(warnings).toEqual([]);
 
   await using other = connectIn({ clusterId: 'own', endpoints: undefined });
-  await other.kv.put('a', '1');
-  expect(warnings).toMatchObject([
-    { code: 'KVORUM_OTHER_CLUSTER', message: expect.stringContaining(address) },
-  ]);
+  await expect(other.kv.put('a', '1')).rejects.toMatchObject({ code: 'CLUSTER_MISMATCH' });
+  expect(await own.kv.get('a')).toBeUndefined();
 });
 
 test("a client accepts the project's cluster after a recovery, and one that has replaced it before the first call", async () => {

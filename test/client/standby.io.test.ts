@@ -224,6 +224,6 @@ test('unref() closes a pending standby dial, which could keep the process alive,
 
 test('the option must be a boolean', () => {
   expect(() => connect('127.0.0.1:1', { standby: 'false' as never })).toThrow(
-    'standby must be true or false',
+    'standby of connect() must be true or false',
   );
 });

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../src/client/jobs/define-job.ts';
 import { serialize } from '../../src/client/jobs/job-shape.ts';
-import type { Stored } from '../../src/client/stored-values.ts';
+import { type Stored, warnIfChanged } from '../../src/client/stored-values.ts';
 import type { WorkflowRun } from '../../src/client/workflows/workflow-run.ts';
 import { field } from '../../src/core/machine/framework/field.ts';
 import type { StoreError } from '../../src/lib/base/errors.ts';
@@ -31,9 +31,13 @@ test.each([
   [Buffer.from('a'), 'is an instance of Buffer'],
 ])('a value that is not read back as it is causes one warning with its path (%#)', async (value, text) => {
   const warnings = captureWarnings();
-  serialize('the value', { at: new Date(), bytes: new Uint8Array(1), set: new Set([1n]), none: undefined });
-  serialize('the results of calls that return nothing', [undefined, undefined]);
-  for (const step of [1, 2]) serialize(`the step ${step}`, value);
+  serialize(
+    'the value',
+    { at: new Date(), bytes: new Uint8Array(1), set: new Set([1n]), none: undefined },
+    warnIfChanged,
+  );
+  serialize('the results of calls that return nothing', [undefined, undefined], warnIfChanged);
+  for (const step of [1, 2]) serialize(`the step ${step}`, value, warnIfChanged);
   await expect
     .poll(() => warnings)
     .toMatchObject([{ code: 'KVORUM_VALUE_CHANGED', message: expect.stringContaining(text) }]);

@@ -89,7 +89,7 @@ test('events can be read in whole revisions, until an error ends the watch', asy
   await using store = memoryStore();
   const watch = store.watch({ prefix: '', fromRevision: 2 });
   for (const key of ['a', 'b', 'c']) await store.kv.put(key, '');
-  await store.kv.deleteRange({ prefix: '' });
+  await store.kv.deleteRange({ all: true });
   const seen: string[] = [];
   let revision = 0;
   while (revision < 5) {

@@ -14,26 +14,15 @@ import { captureWarnings } from '../support/capture-output.ts';
 import { until } from '../support/until.ts';
 import { ticket, tickets } from './collection/fixture.ts';
 import { clientOf, refusingEndpoint } from './fixture.ts';
+import { INTERNAL_METHODS } from './invalid/public-methods.ts';
 
-const LOCK = { fence: 'a lock' };
-const RECEIVE = { fence: 'receive()', timeoutMs: 'receive()' };
-/** The options that a write ignores, each with the name that its warning gives the call. It honours all others. */
-const REPORTED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'locks.mutex().run': LOCK,
-  'locks.election().lead': LOCK,
-  'locks.mutex().lock': LOCK,
-  'locks.mutex().tryLock': LOCK,
-  'locks.readWrite().read': LOCK,
-  'locks.readWrite().write': LOCK,
-  'locks.semaphore().acquire': LOCK,
-  'locks.semaphore().tryAcquire': LOCK,
-  'locks.election().campaign': LOCK,
-  'locks.barrier().hold': LOCK,
-  'locks.barrier().wait': LOCK,
-  'queue().receive': RECEIVE,
-  'queue().messages': RECEIVE,
-  'job().work': { fence: 'work()', timeoutMs: 'work()', signal: 'work()' },
-};
+/** The options that a write refuses. It honours all others. */
+const REFUSED: readonly (readonly [methods: RegExp, options: readonly string[]])[] = [
+  [/^locks\.(mutex|election|readWrite|semaphore|barrier)\(\)/, ['fence']],
+  [/^queue\(\)\.(receive|messages)$/, ['fence', 'timeoutMs']],
+  [/\.(timeToLive|keys)$/, ['fence']],
+  [/\.work$/, ['fence', 'timeoutMs', 'signal']],
+];
 
 /** The writes that no transaction can hold, and `ready`, which changes no data. They refuse a fence. */
 const UNFENCED = /^(past\.|members\.(?!hold|release)|leader\.transfer|collection\(\)\.ready)/;
@@ -109,36 +98,27 @@ async function isWrite(name: string): Promise<boolean> {
   return isSending;
 }
 
-const NAMES = Object.entries(CALLS).flatMap(([name, call]) => (typeof call === 'string' ? [] : name));
-const EXPECTED_WARNINGS = Object.values(REPORTED).flatMap((each) =>
-  Object.entries(each).map(([option, call]) => `${call} has no option "${option}"`),
+const NAMES = Object.entries(CALLS).flatMap(([name, call]) =>
+  typeof call === 'string' || INTERNAL_METHODS.includes(name) ? [] : name,
 );
-/** The warnings of each test so far. A process gives each warning only once, and methods may share one. */
-const CAPTURED: (readonly Error[])[] = [];
-const hasWarning = (text: string): boolean => CAPTURED.flat().some(({ message }) => message.includes(text));
 
 test('the methods that send a command are the writes', async () => {
   const found: boolean[] = [];
   for (const name of ['kv.put', 'collection().update', 'members.add', 'kv.get'])
     found.push(await isWrite(name));
-  expect([found, NAMES]).toEqual([[true, true, true, false], expect.arrayContaining(Object.keys(REPORTED))]);
+  expect(found).toEqual([true, true, true, false]);
 });
 
-test.each(NAMES)('%s, if it writes, honours or reports each option', async (name) => {
+test.each(NAMES)('%s, if it writes, honours or refuses each option', async (name) => {
   const warnings = captureWarnings();
-  CAPTURED.push(warnings);
   if (await isWrite(name)) await checkOptions(name);
-  const others = warnings.filter(
-    ({ message }) => !EXPECTED_WARNINGS.some((each) => message.startsWith(each)),
-  );
-  expect(others.filter(({ message }) => !/"unknown|waiting for the store/.test(message))).toEqual([]);
+  expect(warnings.filter(({ message }) => !message.includes('waiting for the store'))).toEqual([]);
 });
 
 async function checkOptions(name: string): Promise<void> {
   // Without a node, a call ends only by its own options, since the client's timeout is longer than the test's.
   const endpoint = await refusingEndpoint();
   const unreachable = (): Client => clientOf([endpoint], { timeoutMs: 3_600_000 });
-  const at = NAMES.indexOf(name);
   const fenced = async (isHeld: boolean | undefined): Promise<string> => {
     const store = await storeFor(name);
     const held = await store.locks.mutex('fence').lock();
@@ -169,19 +149,9 @@ async function checkOptions(name: string): Promise<void> {
   };
   const values = { fence: { lock: 'x', token: 1 }, timeoutMs: 5, signal: new AbortController().signal };
   for (const option of ['fence', 'timeoutMs', 'signal'] as const) {
-    const call = REPORTED[name]?.[option];
-    if (name === 'workflow().work')
+    if (REFUSED.some(([methods, options]) => methods.test(name) && options.includes(option)))
       expect(await outcomeOf(unreachable(), name, { [option]: values[option] })).toBe('BAD_REQUEST');
-    else if (call === undefined) await honours[option]();
-    else {
-      void outcomeOf(unreachable(), name, { [option]: values[option] });
-      await until(`${name} reports ${option}`, () => hasWarning(`${call} has no option "${option}"`));
-    }
+    else await honours[option]();
   }
-  let outcome: string | undefined;
-  void outcomeOf(unreachable(), name, { [`unknown${at}`]: 1 }).then((code) => (outcome = code));
-  await until(
-    `${name} reports an unknown option`,
-    () => outcome === 'BAD_REQUEST' || hasWarning(`"unknown${at}"`),
-  );
+  expect(await outcomeOf(unreachable(), name, { unknown: 1 })).toBe('BAD_REQUEST');
 }

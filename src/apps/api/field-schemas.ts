@@ -57,13 +57,18 @@ export function optionalInteger(
   return Type.Optional(Type.Unsafe<number>({ type: 'integer', minimum, maximum, description }));
 }
 
+/** A missing ETag must not make a write unconditional. */
+const CONDITION_FIELDS: readonly string[] = ['ifMatch', 'ifNoneMatch'];
+
 /**
  * Returns a function that validates an object with these fields, and converts its tagged values in place. Null counts
- * as absent, except in a `payload`. The function throws the Problem `invalid`.
+ * as absent, except in a `payload` and in a condition. The function throws the Problem `invalid`.
  */
 export function fieldReader(fields: TProperties): (given: unknown) => PlainObject {
   const validator = new InputValidator({ body: strictObject(fields) });
-  const options = Object.entries(fields).filter(([, schema]) => !(PAYLOAD_KEYWORD in schema));
+  const options = Object.entries(fields).filter(
+    ([name, schema]) => !(PAYLOAD_KEYWORD in schema) && !CONDITION_FIELDS.includes(name),
+  );
   return (body) => {
     if (isRecord(body))
       for (const [name] of options) if (ownValue(body, name) === null) Reflect.deleteProperty(body, name);

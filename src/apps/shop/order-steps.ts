@@ -1,10 +1,11 @@
 /** Steps shared by several order routes. */
 
-import { CALL_OPTIONS, pickOptions } from '../../client/calls/option-names.ts';
+import { CALL_OPTIONS } from '../../client/calls/option-rules.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { ShopCallOptions, ShopReply } from '../../client/shop/shop-channel.ts';
 import { archivedMessage, isInRange } from '../../core/machine/features/shop/archive/archive-requests.ts';
 import type { Order } from '../../core/machine/features/shop/shop-types.ts';
+import { pickFields } from '../../lib/base/read-fields.ts';
 import type { ProblemCode } from '../shared/problem-codes.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
@@ -80,7 +81,7 @@ export async function isGone(
   call: CallOptions,
 ): Promise<boolean> {
   const query = { kind: 'read-order', orderId, carts: true };
-  const { result, index } = await client.machine('shop').query(query, pickOptions(call, CALL_OPTIONS));
+  const { result, index } = await client.machine('shop').query(query, pickFields(call, CALL_OPTIONS));
   const { order, idOffset = 0 } = result as { readonly order?: Order; readonly idOffset?: number };
   return order === undefined && orderId <= index + idOffset;
 }

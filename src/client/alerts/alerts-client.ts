@@ -12,13 +12,14 @@ import {
   type Silence as StoredSilence,
 } from '../../core/machine/features/alerts/alerts-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { wrongArgument } from '../../lib/base/require-argument.ts';
-import { checkArguments, spreadable } from '../calls/option-names.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
+import { READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 
 export type { Alert, AlertEvent, Condition, PendingAlert };
 
@@ -43,13 +44,13 @@ export interface AlertList {
   readonly silences: readonly Silence[];
 }
 
-export interface ReportOptions extends CallOptions {
+export interface ReportOptions extends WriteOptions {
   /** TTL of the report, by default one minute. Repeat the report while the problem persists. */
   readonly ttlMs?: number;
 }
 
 /** Options that select the alerts to silence. Without `name` and `subject`, all alerts are silenced. */
-export interface SilenceOptions extends CallOptions {
+export interface SilenceOptions extends WriteOptions {
   readonly name?: string;
   readonly subject?: string;
   /** Duration of the silence: one second to one year, by default one hour. */
@@ -80,14 +81,18 @@ export class AlertsClient {
    * @param source - unique name of the reporting process
    */
   async report(source: string, conditions: readonly Condition[], options: ReportOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'report()', effect: 'write', optionsAt: 2 });
-    const { ttlMs = REPORT_MS, ...rest } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'report()',
+      at: 2,
+      known: { ...WRITE_OPTIONS, ttlMs: 'number' },
+    });
+    const { ttlMs = REPORT_MS, ...rest } = options;
     await this.#command({ kind: 'report', source, ttlMs, conditions: copyRequest(conditions) }, rest);
   }
 
   /** Lists the open alerts and the most recently resolved alerts. */
   async list(options: ReadOptions = {}): Promise<AlertList> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'list()', at: 0, known: READ_OPTIONS });
     const { result } = await this.#machine.query({ kind: 'list' }, options);
     const { alerts, pending = [], silences } = result as StoredList;
     return { alerts, pending, silences: silences.map(silenceOf) };
@@ -95,29 +100,26 @@ export class AlertsClient {
 
   /** Suppresses notifications for matching alerts for a period of time. The alerts are still listed. */
   async silence(silenceOptions: SilenceOptions = {}): Promise<Silence> {
-    checkArguments(arguments, { call: 'silence()', effect: 'destructive', optionsAt: 0 });
-    // Other methods treat null as no options. Here that would silence all alerts, so null is refused.
-    if (silenceOptions === null)
-      throw wrongArgument(
-        silenceOptions,
+    if (arguments.length > 0)
+      requireArgument(
+        arguments[0],
         'an object',
         'the options of silence()',
         "alerts.silence({ name: 'node-down' })",
       );
-    const {
-      name = '',
-      subject = '',
-      forMs = SILENCE_MS,
-      reason = '',
-      ...options
-    } = spreadable(silenceOptions);
+    silenceOptions = readOptions(arguments, {
+      call: 'silence()',
+      at: 0,
+      known: { ...WRITE_OPTIONS, name: 'selector', subject: 'selector', forMs: 'number', reason: 'string' },
+    });
+    const { name = '', subject = '', forMs = SILENCE_MS, reason = '', ...options } = silenceOptions;
     const result = await this.#command({ kind: 'silence', name, subject, forMs, reason }, options);
     return silenceOf(expectKind(result, 'silenced').silence);
   }
 
   /** Removes a silence. Resolves to whether it existed. */
-  async unsilence(id: number, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'unsilence()', effect: 'write', optionsAt: 1 });
+  async unsilence(id: number, options: WriteOptions = {}): Promise<boolean> {
+    options = readOptions(arguments, { call: 'unsilence()', at: 1, known: WRITE_OPTIONS });
     const result = await this.#command({ kind: 'unsilence', id }, options);
     return result.kind === 'done' && result.existed;
   }
@@ -129,22 +131,26 @@ export class AlertsClient {
   async told(
     state: NonNullable<Alert['told']>,
     ids: readonly number[],
-    options: CallOptions = {},
+    options: WriteOptions = {},
   ): Promise<void> {
-    checkArguments(arguments, { call: 'told()', effect: 'write', optionsAt: 2 });
+    options = readOptions(arguments, { call: 'told()', at: 2, known: WRITE_OPTIONS });
     await this.#command({ kind: 'told', state, ids }, options);
   }
 
   /** Records an action that a process took automatically, and the reason. */
-  async note(action: RecordedAction, options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'note()', effect: 'write', optionsAt: 1 });
+  async note(action: RecordedAction, options: WriteOptions = {}): Promise<void> {
+    options = readOptions(arguments, { call: 'note()', at: 1, known: WRITE_OPTIONS });
     await this.#command(withOwnFields({ kind: 'note' }, action), options);
   }
 
   /** Lists past events, oldest first: alerts, silences and automatic actions. */
   async events(options: EventOptions = {}): Promise<readonly AlertEvent[]> {
-    checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 0 });
-    const { after = 0, limit = 1_000, ...rest } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'events()',
+      at: 0,
+      known: { ...READ_OPTIONS, after: 'number', limit: 'number' },
+    });
+    const { after = 0, limit = 1_000, ...rest } = options;
     const { result } = await this.#machine.query({ kind: 'events', after, limit }, rest);
     return (result as EventList).events;
   }

@@ -13,6 +13,8 @@ import type {
 } from '../../core/machine/store/auth/auth-types.ts';
 import { formatPermission } from '../../core/machine/store/auth/permission-names.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { readFields, readSettings } from '../../lib/base/read-fields.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { SECOND_MS } from '../../lib/base/time-units.ts';
 import { unlessCode } from '../../lib/base/unless-code.ts';
@@ -25,18 +27,11 @@ import { identityOf } from '../../lib/tls/identity.ts';
 import { createJoinToken } from '../../lib/tls/join-token.ts';
 import { readCertificates } from '../../lib/tls/read-pem.ts';
 import { expectOk } from '../access/request-node.ts';
-import { isOptions } from '../calls/is-options.ts';
-import {
-  checkArguments,
-  checkOptionNames,
-  checkSettings,
-  refuseConditionsIn,
-  spreadable,
-} from '../calls/option-names.ts';
+import { READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
 import { parsePermissionText } from './permission-text.ts';
 
@@ -68,7 +63,7 @@ export interface ListedRole extends Required<RolePermissions> {
   readonly name: string;
 }
 
-export interface TokenOptions extends CallOptions {
+export interface TokenOptions extends WriteOptions {
   /** Where the token is used. Informational only. */
   readonly label?: string;
   /** TTL of the token, in ms. By default it is valid until revoked. */
@@ -94,6 +89,7 @@ const INVITATION_MS = 3_600_000;
 /** Placeholder user name for join tokens created by `invite`. No such user needs to exist. */
 const NEW_NODE = 'new-node';
 const WHOAMI_TIMEOUT_MS = 2_000;
+const TOKEN_OPTIONS = { ...WRITE_OPTIONS, label: 'string', ttlMs: 'number' } as const;
 const VERBS: readonly Verb[] = ['read', 'write', 'own'];
 
 /** Authentication and RBAC: manages users, roles and tokens. Passwords and tokens are sent only as hashes. */
@@ -128,25 +124,25 @@ export class AuthClient {
 
   /** Returns whether permissions are enforced: `off`, `observe` or `on`. */
   async mode(options: ReadOptions = {}): Promise<AuthMode> {
-    checkArguments(arguments, { call: 'mode()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'mode()', at: 0, known: READ_OPTIONS });
     return expectKind((await this.#machine.query({ kind: 'mode' }, options)).result, 'mode').mode;
   }
 
   /** Sets the enforcement mode. The cluster rejects the change if it would leave no user able to change permissions. */
-  async setMode(mode: AuthMode, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'setMode()', effect: 'write', optionsAt: 1 });
+  async setMode(mode: AuthMode, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'setMode()', at: 1, known: WRITE_OPTIONS });
     return this.#command('done', { kind: 'set-mode', mode, secret: randomBytes(SECRET_BYTES) }, options);
   }
 
   /** Replaces the cluster's secret. All logins and the operator token end; passwords and API tokens stay valid. */
-  async rotateSecret(options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'rotateSecret()', effect: 'write', optionsAt: 0 });
+  async rotateSecret(options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'rotateSecret()', at: 0, known: WRITE_OPTIONS });
     return this.#command('done', { kind: 'rotate-secret', secret: randomBytes(SECRET_BYTES) }, options);
   }
 
   /** Lists all users, sorted by name. */
   async users(options: ReadOptions = {}): Promise<readonly AuthUser[]> {
-    checkArguments(arguments, { call: 'users()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'users()', at: 0, known: READ_OPTIONS });
     const call = timeLeft(options);
     return allItems('users', async (last?: AuthUser) => {
       const query = { kind: 'users', after: last?.name ?? '', limit: PAGE_MAX } as const;
@@ -155,43 +151,43 @@ export class AuthClient {
   }
 
   async user(name: string, options: ReadOptions = {}): Promise<AuthUser | undefined> {
-    checkArguments(arguments, { call: 'user()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'user()', at: 1, known: READ_OPTIONS });
     return expectKind((await this.#machine.query({ kind: 'read-user', name }, options)).result, 'user').user;
   }
 
   /** Adds a user. Without a password, the user can authenticate only with a token or a certificate. */
-  async addUser(name: string, user: UserChange = {}, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'addUser()', effect: 'write', optionsAt: 2 });
+  async addUser(name: string, user: UserChange = {}, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'addUser()', at: 2, known: WRITE_OPTIONS });
     return this.#putUser(name, user, { isNew: true }, options);
   }
 
   /** Updates a user. A new password invalidates all of the user's logins. */
-  async updateUser(name: string, change: UserChange, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'updateUser()', effect: 'write', optionsAt: 2 });
+  async updateUser(name: string, change: UserChange, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'updateUser()', at: 2, known: WRITE_OPTIONS });
     return this.#putUser(name, change, { isNew: false }, options);
   }
 
   /** Deletes a user and all of the user's tokens, and revokes the user's certificates. */
-  async deleteUser(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'deleteUser()', effect: 'destructive', selects: 'one', optionsAt: 1 });
+  async deleteUser(name: string, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'deleteUser()', at: 1, known: WRITE_OPTIONS });
     return this.#command('done', { kind: 'delete-user', name }, options);
   }
 
   /** Grants a role to a user. */
-  async grant(user: string, role: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'grant()', effect: 'write', optionsAt: 2 });
+  async grant(user: string, role: string, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'grant()', at: 2, known: WRITE_OPTIONS });
     return this.#command('done', { kind: 'grant', user, role }, options);
   }
 
   /** Revokes a role from a user. */
-  async revoke(user: string, role: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'revoke()', effect: 'destructive', selects: 'one', optionsAt: 2 });
+  async revoke(user: string, role: string, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'revoke()', at: 2, known: WRITE_OPTIONS });
     return this.#command('done', { kind: 'revoke', user, role }, options);
   }
 
   /** Lists all roles, built-in roles first. */
   async roles(options: ReadOptions = {}): Promise<readonly ListedRole[]> {
-    checkArguments(arguments, { call: 'roles()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'roles()', at: 0, known: READ_OPTIONS });
     const call = timeLeft(options);
     const roles = await allItems('roles', async (last?: AuthRole) => {
       const query = { kind: 'roles', after: last?.name ?? '', limit: PAGE_MAX } as const;
@@ -204,9 +200,9 @@ export class AuthClient {
   async addRole(
     name: string,
     permissions: RolePermissions,
-    options: CallOptions = {},
+    options: WriteOptions = {},
   ): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'addRole()', effect: 'write', optionsAt: 2 });
+    options = readOptions(arguments, { call: 'addRole()', at: 2, known: WRITE_OPTIONS });
     return this.#command('done', toCommand(name, permissions, { isNew: true }), options);
   }
 
@@ -214,21 +210,25 @@ export class AuthClient {
   async setRole(
     name: string,
     permissions: RolePermissions,
-    options: CallOptions = {},
+    options: WriteOptions = {},
   ): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'setRole()', effect: 'write', optionsAt: 2 });
+    options = readOptions(arguments, { call: 'setRole()', at: 2, known: WRITE_OPTIONS });
     return this.#command('done', toCommand(name, permissions, { isNew: false }), options);
   }
 
-  async deleteRole(name: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'deleteRole()', effect: 'destructive', selects: 'one', optionsAt: 1 });
+  async deleteRole(name: string, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'deleteRole()', at: 1, known: WRITE_OPTIONS });
     return this.#command('done', { kind: 'delete-role', name }, options);
   }
 
   /** Lists the tokens of one user, or of all users. */
   async tokens(options: ReadOptions & { readonly user?: string } = {}): Promise<readonly AuthToken[]> {
-    checkArguments(arguments, { call: 'tokens()', effect: 'read', optionsAt: 0 });
-    const { user, ...rest } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'tokens()',
+      at: 0,
+      known: { ...READ_OPTIONS, user: 'selector' },
+    });
+    const { user, ...rest } = options;
     const of = user === undefined ? {} : { user };
     const call = timeLeft(rest);
     return allItems('tokens', async (last?: AuthToken) => {
@@ -239,8 +239,8 @@ export class AuthClient {
 
   /** Creates a token for a user. The token is returned only once, since the cluster stores only its hash. */
   async createToken(user: string, options: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
-    checkArguments(arguments, { call: 'createToken()', effect: 'write', optionsAt: 1 });
-    const { label, ttlMs, ...rest } = spreadable(options);
+    options = readOptions(arguments, { call: 'createToken()', at: 1, known: TOKEN_OPTIONS });
+    const { label, ttlMs, ...rest } = options;
     const token = `kvt_${randomBytes(TOKEN_BYTES).toString('base64url')}`;
     return this.#addToken(token, { user, label, ttlMs }, rest);
   }
@@ -251,8 +251,8 @@ export class AuthClient {
    * @param authority - certificate of the cluster's CA, in PEM format. The new node uses it to authenticate the cluster
    */
   async invite(authority: string, options: TokenOptions = {}): Promise<AuthReply<'refused'> | NewToken> {
-    checkArguments(arguments, { call: 'invite()', effect: 'write', optionsAt: 1 });
-    const { label, ttlMs = INVITATION_MS, ...rest } = spreadable(options);
+    options = readOptions(arguments, { call: 'invite()', at: 1, known: TOKEN_OPTIONS });
+    const { label, ttlMs = INVITATION_MS, ...rest } = options;
     const token = createJoinToken(readAuthority(authority));
     return this.#addToken(token, { user: NEW_NODE, label, ttlMs, joins: true }, rest);
   }
@@ -268,8 +268,8 @@ export class AuthClient {
     certificate: string | Uint8Array,
     options: TokenOptions = {},
   ): Promise<AuthReply<'token'>> {
-    checkArguments(arguments, { call: 'addCertificate()', effect: 'write', optionsAt: 2 });
-    const { label, ttlMs, ...rest } = spreadable(options);
+    options = readOptions(arguments, { call: 'addCertificate()', at: 2, known: TOKEN_OPTIONS });
+    const { label, ttlMs, ...rest } = options;
     const [leaf] = readCertificates(certificate, 'The certificate');
     if (leaf === undefined) throw new StoreError('CONFIG_INVALID', 'there is no certificate');
     const identity = identityOf(leaf);
@@ -310,19 +310,19 @@ export class AuthClient {
    * A certificate states its issue time in whole seconds, so the call revokes at once, and again a second later.
    * `timeoutMs` applies to each of the two. A caller whom the first locks out skips the second.
    */
-  async revokeCertificates(user: string, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'revokeCertificates()', effect: 'destructive', optionsAt: 1 });
+  async revokeCertificates(user: string, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'revokeCertificates()', at: 1, known: WRITE_OPTIONS });
     const revoke = (): Promise<AuthReply<'done'>> =>
       this.#command('done', { kind: 'end-certificates', user }, options);
     const first = await revoke();
     if (first.kind === 'refused') return first;
-    await sleep(SECOND_MS, { signal: options?.signal });
+    await sleep(SECOND_MS, { signal: options.signal });
     return (await unlessCode(revoke(), 'DENIED')) ?? first;
   }
 
   /** Revokes a token. Connections that use it are closed soon afterwards. */
-  async revokeToken(id: number, options: CallOptions = {}): Promise<AuthReply<'done'>> {
-    checkArguments(arguments, { call: 'revokeToken()', effect: 'destructive', selects: 'one', optionsAt: 1 });
+  async revokeToken(id: number, options: WriteOptions = {}): Promise<AuthReply<'done'>> {
+    options = readOptions(arguments, { call: 'revokeToken()', at: 1, known: WRITE_OPTIONS });
     return this.#command('done', { kind: 'end-token', id }, options);
   }
 
@@ -347,14 +347,12 @@ export class AuthClient {
     { isNew }: { readonly isNew: boolean },
     options: CallOptions,
   ): Promise<AuthReply<'done'>> {
-    const spec = { call: 'a user', known: { password: true, roles: true, active: true } };
-    // A new user without any known field is still created.
-    if (isNew && isOptions(change)) {
-      refuseConditionsIn(change, spec.call);
-      checkOptionNames<object>(change, spec);
-    } else {
-      checkSettings(change, spec);
-    }
+    const call = isNew ? 'addUser()' : 'updateUser()';
+    change = readFields(change, {
+      call,
+      argument: 'user',
+      known: { password: true, roles: true, active: 'boolean' },
+    });
     const { roles, active }: UserChange = change;
     // `false` means no change, as in `isReset && password`.
     const password = (change.password as unknown) === false ? undefined : change.password;
@@ -362,6 +360,11 @@ export class AuthClient {
       throw new StoreError('BAD_REQUEST', 'a password must be a string, or null to remove it', {
         outcome: 'not-applied',
         advice: "Decode bytes first, as in readFileSync(path, 'utf8').",
+      });
+    if (!isNew && roles === undefined && active === undefined && password === undefined)
+      throw new StoreError('BAD_REQUEST', 'updateUser() changes nothing', {
+        outcome: 'not-applied',
+        advice: 'Pass password, roles or active.',
       });
     const command: AuthCommand = {
       kind: 'put-user',
@@ -389,8 +392,12 @@ function toCommand(
   permissions: RolePermissions,
   { isNew }: { readonly isNew: boolean },
 ): AuthCommand {
-  checkSettings(permissions, { call: 'a role', known: { read: true, write: true, own: true, roles: true } });
-  const { roles, ...byVerb } = permissions;
+  const known = { read: true, write: true, own: true, roles: true } as const;
+  const { roles, ...byVerb } = readSettings(permissions, {
+    call: isNew ? 'addRole()' : 'setRole()',
+    argument: 'role',
+    known,
+  });
   const all = VERBS.flatMap((may) => toPermissions(may, byVerb[may] ?? []));
   return { kind: 'put-role', name, isNew, rights: all, ...(roles !== undefined && { roles }) };
 }

@@ -1,20 +1,12 @@
 import { TXN, type TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
-import { MVCC_REQUESTS } from '../../core/machine/store/history/mvcc-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { pickFields } from '../../lib/base/read-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { refusal } from '../kv/key-results.ts';
 import type { WriteOptions } from '../options.ts';
 import { LazyBody, type Reply } from './call.ts';
-import { CALL_OPTIONS, WRITE_OPTIONS, pickOptions, checkRequestOptions } from './option-names.ts';
+import { CALL_OPTIONS } from './option-rules.ts';
 import { withOwnFields } from './with-own-fields.ts';
-
-/** Whether a command needs `sendFenced`. It also warns about the options that the command ignores. */
-export function isFenced(machine: string, body: () => unknown, options: WriteOptions): boolean {
-  // A transaction cannot hold the commands that compact or erase the history.
-  const mayFence = machine !== MVCC_REQUESTS.name;
-  checkRequestOptions(options, mayFence ? WRITE_OPTIONS : CALL_OPTIONS, machine, body);
-  return mayFence && options.fence !== undefined;
-}
 
 /**
  * Sends any command under a fencing token: as the one operation of a transaction that compares the token. `shape` gets
@@ -40,7 +32,7 @@ export function sendFenced<T>(
       success: [operation],
     };
   };
-  return channel.command(TXN, request, pickOptions(options, CALL_OPTIONS), (reply) =>
+  return channel.command(TXN, request, pickFields(options, CALL_OPTIONS), (reply) =>
     shape({ ...reply, result: resultOf(machine, reply.result as TxnResult) }),
   );
 }

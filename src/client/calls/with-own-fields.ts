@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
-import { isOptions } from './is-options.ts';
+import { isRecord } from '../../lib/base/is-object.ts';
+import { describeType } from '../../lib/base/require-argument.ts';
 
 /**
  * Builds a request from a caller's fields and those that the method sets, such as the kind and the ID. The caller's
@@ -13,7 +14,7 @@ export function withOwnFields<const Own extends object, Given extends object>(
   callerFields: Given,
 ): Own & Given {
   // A spread would silently drop a value that is no object, so `orders.find(userId)` would list all users' orders.
-  if (callerFields && !isOptions(callerFields))
+  if (callerFields && (!isRecord(callerFields) || describeType(callerFields) !== 'an object'))
     throw new StoreError(
       'BAD_REQUEST',
       `the fields of ${Object.values(methodFields).join(' ')} must be an object`,

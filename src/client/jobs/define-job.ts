@@ -4,11 +4,12 @@ import type { HistoryDetail } from '../../core/machine/features/queue/run-types.
 import { field, type FieldMap } from '../../core/machine/framework/field.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { readUntypedOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { tryOr } from '../../lib/base/try-or.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { makeSchedule, type Schedule, type ScheduleOptions } from '../../lib/calendar/schedule.ts';
-import { checkOptionNames } from '../calls/option-names.ts';
+import { warnIfChanged } from '../stored-values.ts';
 import type { JobLimit } from './job-limit.ts';
 import { type JobSchema, type JobValueOf, type Shape, shapeOf } from './job-shape.ts';
 
@@ -91,8 +92,8 @@ export function defineJob<
       'the name of a job',
       "defineJob('welcome', { fields: { to: field.text() } })",
     );
-  checkOptionNames(options, { call: 'defineJob()', known: KNOWN_OPTIONS });
-  return makeDefinition(`the job ${JSON.stringify(name)}`, name, options ?? {}) as ReturnType<
+  options = readUntypedOptions(arguments, { call: 'defineJob()', at: 1, known: KNOWN_OPTIONS });
+  return makeDefinition(`the job ${JSON.stringify(name)}`, name, options) as ReturnType<
     typeof defineJob<Input, Result>
   >;
 }
@@ -132,11 +133,11 @@ export function makeDefinition(
     timeoutMs,
     hasResult: result !== undefined,
     input,
-    output: shapeOf(`the result of ${JSON.stringify(name)}`, result),
+    output: shapeOf(`the result of ${JSON.stringify(name)}`, result, warnIfChanged),
   };
 }
 
-const KNOWN_OPTIONS = {
+const KNOWN_OPTIONS: Readonly<Record<keyof JobOptions<never, never>, true>> = {
   fields: true,
   result: true,
   rate: true,
@@ -147,7 +148,7 @@ const KNOWN_OPTIONS = {
   cron: true,
   timeZone: true,
   everyMs: true,
-} as const;
+};
 
 const VALUES = { attempts: count, timeoutMs: field.integer({ min: 1 }), rate, history };
 

@@ -4,7 +4,7 @@ import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec/standard-schema.ts';
 import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
-import { issuesOfFields, mayHaveBytes, warnIfChanged, withBuffers } from '../stored-values.ts';
+import { issuesOfFields, mayHaveBytes, refuseIfChanged, withBuffers } from '../stored-values.ts';
 
 /** Serializes values to text and parses them back. */
 export interface Shape<Value, Written = Value> {
@@ -31,6 +31,8 @@ export type JobValueOf<
     ? BodyOf<Schema>
     : never;
 
+type ChangeCheck = (what: string, value: unknown, reader: { readonly hasSchema: boolean }) => void;
+
 const NO_FIELDS_ADVICE =
   'Its definition declares no fields. Declare the input with `fields` in defineJob(), or with `input` in defineWorkflow().';
 
@@ -38,9 +40,14 @@ const NO_FIELDS_ADVICE =
  * Returns the serialization of the values that a schema describes. A missing schema is an empty set of fields.
  *
  * @param what - names the value in error messages
+ * @param onChange - reports a value that would not be read back as it is
  */
-export function shapeOf(what: string, schema: JobSchema = {}): Shape<unknown> {
-  if (isStandardSchema(schema)) return shapeOfSchema(what, schema);
+export function shapeOf(
+  what: string,
+  schema: JobSchema = {},
+  onChange: ChangeCheck = refuseIfChanged,
+): Shape<unknown> {
+  if (isStandardSchema(schema)) return shapeOfSchema(what, schema, onChange);
   const [name] = Object.entries(schema ?? {}).find(([, each]) => isStandardSchema(each)) ?? [];
   if (name === undefined) return shapeOfFields(what, schema);
   throw new StoreError('BAD_REQUEST', `${what} has a schema for the single field ${JSON.stringify(name)}`, {
@@ -49,13 +56,14 @@ export function shapeOf(what: string, schema: JobSchema = {}): Shape<unknown> {
 }
 
 /**
- * Serializes a value of any type. See `toTypedJson`. It warns if the value will not be read back as it is.
+ * Serializes a value of any type. See `toTypedJson`.
  *
+ * @param onChange - reports a value that would not be read back as it is
  * @throws StoreError BAD_REQUEST if the value contains itself
  */
-export function serialize(what: string, value: unknown): string {
+export function serialize(what: string, value: unknown, onChange: ChangeCheck): string {
   const text = toText(what, value);
-  warnIfChanged(what, value, { hasSchema: false });
+  onChange(what, value, { hasSchema: false });
   return text;
 }
 
@@ -68,7 +76,7 @@ function toText(what: string, value: unknown): string {
 }
 
 /** Stores the schema's input, so that each reader applies its transformations exactly once. */
-function shapeOfSchema(what: string, schema: StandardSchema): Shape<unknown> {
+function shapeOfSchema(what: string, schema: StandardSchema, onChange: ChangeCheck): Shape<unknown> {
   const read = (text: string): unknown => {
     const value = readJson(what, text, fromTypedJson);
     return validate(what, schema, mayHaveBytes(text) ? withBuffers(schema, value) : value);
@@ -81,7 +89,7 @@ function shapeOfSchema(what: string, schema: StandardSchema): Shape<unknown> {
       const text = toText(what, value);
       // Validates what the reader will see, so that a value that JSON cannot hold fails in the writer.
       read(text);
-      warnIfChanged(what, value, { hasSchema: true });
+      onChange(what, value, { hasSchema: true });
       return text;
     },
   };

@@ -17,12 +17,13 @@ import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
 import { toNote } from '../queue/queue-message.ts';
 import { addressOf, type JobId } from '../queue/run-record.ts';
+import { refuseIfChanged } from '../stored-values.ts';
 import { serialize } from './job-shape.ts';
 
 /** Returns the command that sends a signal without a schema. Its data is `true` by default, to tell it from a timeout. */
 export function signalCommand(job: string, id: JobId, name: string, data: unknown = true): SendSignal {
   requireArgument(name, 'a string', 'the name of a signal', "workflow.signal(id, 'paid')");
-  const value = toValue(serialize(`the signal ${JSON.stringify(name)}`, data));
+  const value = toValue(serialize(`the signal ${JSON.stringify(name)}`, data, refuseIfChanged));
   return { kind: 'signal', ...addressOf(toBinary(job), id), name, value };
 }
 

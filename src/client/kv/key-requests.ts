@@ -10,8 +10,8 @@ import type {
   KvRangeDetails,
 } from '../../core/machine/store/keys/kv-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
-import { isObject } from '../../lib/base/is-object.ts';
-import { requireArgument, wrongArgument } from '../../lib/base/require-argument.ts';
+import { readFields } from '../../lib/base/read-fields.ts';
+import { requireArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toKey, toValue } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
@@ -19,12 +19,12 @@ import { toLeaseId } from '../lease/lease-id.ts';
 import type {
   DeleteOptions,
   Expectation,
-  KeyRange,
   ListOptions,
   PutOptions,
   RangeOptions,
   RevisionOptions,
 } from './key-types.ts';
+import type { Bounds } from './read-range.ts';
 
 /**
  * Creates a put command. Text that is too long for a batch is encoded only when the command is sent, since thousands
@@ -39,8 +39,8 @@ export function putCommand(
   expect?: KvExpectation,
 ): KvCommand | LazyBody {
   const name = toKey(key);
-  const { previous } = options ?? {};
-  const expiry = expiryOptions(options ?? {});
+  const { previous } = options;
+  const expiry = expiryOptions(options);
   const make = (): KvCommand => {
     const command = { kind: 'put', key: name, value: toValue(value) } as const;
     const put = previous === true ? { ...command, previous } : command;
@@ -68,27 +68,21 @@ function expiryOptions({
 }
 
 export function deleteCommand(key: Bytes, options: DeleteOptions): KvCommand & { kind: 'delete' } {
-  const { previous, fence } = options ?? {};
+  const { previous, fence } = options;
   const command = { kind: 'delete', key: toKey(key), ...(fence !== undefined && { fence }) } as const;
   return previous === true ? { ...command, previous } : command;
 }
 
-export function deleteRangeCommand(range: KeyRange): KvCommand & { kind: 'delete-prefix' | 'delete-range' } {
-  const bounds = toBounds(range);
-  return 'prefix' in bounds ? { kind: 'delete-prefix', ...bounds } : { kind: 'delete-range', ...bounds };
-}
-
-export function getQuery(key: Bytes, options?: RevisionOptions): KvQueryRequest {
-  const revision = options?.revision;
+export function getQuery(key: Bytes, { revision }: RevisionOptions): KvQueryRequest {
   const get = { kind: 'get', key: toKey(key) } as const;
   return revision === undefined ? get : { ...get, revision };
 }
 
-export function rangeQuery(range: KeyRange, options: RangeOptions): KvQueryRequest {
-  const { limit, reverse, keysOnly } = options ?? {};
+export function rangeQuery(bounds: Bounds, options: RangeOptions): KvQueryRequest {
+  const { limit, reverse, keysOnly } = options;
   return {
     kind: 'range',
-    ...toBounds(range),
+    ...bounds,
     ...(limit === undefined ? {} : { limit }),
     ...(reverse === true ? { reverse } : {}),
     ...(keysOnly === true ? { keysOnly } : {}),
@@ -96,8 +90,8 @@ export function rangeQuery(range: KeyRange, options: RangeOptions): KvQueryReque
   };
 }
 
-export function countQuery(range: KeyRange, options: KvRangeDetails): KvQueryRequest {
-  return { kind: 'range', ...toBounds(range), countOnly: true, ...detailsOf(options) };
+export function countQuery(bounds: Bounds, options: KvRangeDetails): KvQueryRequest {
+  return { kind: 'range', ...bounds, countOnly: true, ...detailsOf(options) };
 }
 
 /**
@@ -106,7 +100,7 @@ export function countQuery(range: KeyRange, options: KvRangeDetails): KvQueryReq
  */
 export function listQuery(
   prefix: Bytes,
-  { delimiter = '/', limit, keysOnly }: ListOptions,
+  { delimiter = '/', pageSize: limit, keysOnly }: ListOptions,
   revision: Revision | undefined,
   after: string | undefined,
 ): KvQueryRequest {
@@ -119,8 +113,7 @@ export function listQuery(
 }
 
 function detailsOf(options: KvRangeDetails): KvRangeDetails {
-  const { revision, sortBy, createRevisionMin, createRevisionMax, modRevisionMin, modRevisionMax } =
-    options ?? {};
+  const { revision, sortBy, createRevisionMin, createRevisionMax, modRevisionMin, modRevisionMax } = options;
   return withoutUndefined({
     revision,
     sortBy,
@@ -131,23 +124,13 @@ function detailsOf(options: KvRangeDetails): KvRangeDetails {
   });
 }
 
-type Bounds = { readonly prefix: string } | { readonly from: string; readonly to?: string };
-
-export function toBounds(range: KeyRange): Bounds {
-  if (!isObject(range) || ArrayBuffer.isView(range))
-    throw wrongArgument(
-      range,
-      'an object',
-      'a range of keys',
-      "{ prefix: 'user/' } or { from: 'a', to: 'n' }",
-    );
-  if ('prefix' in range) return { prefix: toBinary(range.prefix) };
-  const from = toBinary(range.from);
-  return range.to === undefined ? { from } : { from, to: toBinary(range.to) };
-}
-
 export function toExpectation(expect: Expectation): KvExpectation {
   requireArgument(expect, 'an object', 'the condition', "kv.compareAndSet(key, { value: 'old' }, 'new')");
-  const { value, ...numbers } = expect;
+  const known = { value: true, modRevision: true, version: true } as const;
+  const { value, ...numbers } = readFields(expect, {
+    call: 'a compare-and-swap',
+    argument: 'condition',
+    known,
+  });
   return value === undefined ? numbers : { ...numbers, value: toValue(value) };
 }

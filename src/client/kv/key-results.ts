@@ -1,5 +1,4 @@
-/** Converts the nodes' replies to the results of key-value calls. */
-
+import type { TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import type { KvQueryResult, KvRecord, KvRefusal, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { unreachable } from '../../lib/base/assert.ts';
@@ -9,7 +8,6 @@ import type { Reply } from '../calls/call.ts';
 import { fromLeaseId } from '../lease/lease-id.ts';
 import { expectKind, unexpectedKind } from '../machine-client.ts';
 import { revisionRefused } from '../revision-refused.ts';
-import { toBounds } from './key-requests.ts';
 import type {
   ConditionFailed,
   DeleteResult,
@@ -20,6 +18,8 @@ import type {
   RangeOptions,
 } from './key-types.ts';
 import { KeyValue } from './key-value.ts';
+import type { Bounds } from './read-range.ts';
+/** Converts the nodes' replies to the results of key-value calls. */
 
 export function asPut(key: Bytes, { result, index }: Reply): PutResult {
   const put = result as KvResult;
@@ -102,21 +102,52 @@ export function asQueryResult<Kind extends KvQueryResult['kind']>(
   throw queryResult.kind === 'refused' ? revisionRefused(queryResult) : unexpectedKind(queryResult.kind);
 }
 
-export function asPage(range: KeyRange, { reverse, sortBy }: RangeOptions, reply: Reply): Page {
+export function asPage(bounds: Bounds, { reverse, sortBy }: RangeOptions, reply: Reply): Page {
   const { entries, more } = asQueryResult(reply, 'range');
   const { revision, index, staleMs } = reply;
   const last = more && sortBy === undefined ? entries.at(-1)?.key : undefined;
-  const next = last === undefined ? undefined : restOf(range, last, reverse === true);
+  const next = last === undefined ? undefined : restOf(bounds, last, reverse === true);
   return { entries: entries.map(KeyValue.of), revision, index, staleMs, more, next };
 }
 
 /** Returns the part of a range after the last key that was read. */
-function restOf(range: KeyRange, last: string, reverse: boolean): KeyRange {
-  const bounds = toBounds(range);
+function restOf(bounds: Bounds, last: string, reverse: boolean): KeyRange {
   const [from, to] =
     'prefix' in bounds ? [bounds.prefix, prefixEnd(bounds.prefix)] : [bounds.from, bounds.to];
   if (reverse) return { from: fromBinary(from), to: fromBinary(last) };
   // The immediate successor of a key is that key followed by a zero byte.
   const next = fromBinary(`${last}\0`);
   return to === undefined ? { from: next } : { from: next, to: fromBinary(to) };
+}
+
+/**
+ * @param outcome - of the request, which may be a transaction with writes
+ * @throws StoreError BAD_REQUEST if the node has stopped counting
+ */
+export function asCount(
+  { count, more }: { readonly count: number; readonly more: boolean },
+  outcome: 'applied' | 'not-applied',
+): number {
+  if (!more) return count;
+  throw new StoreError(
+    'BAD_REQUEST',
+    `the range has more than ${count} keys, which is the most that a node counts`,
+    {
+      outcome,
+      advice: 'Count parts of the range at one `revision`, and add the results.',
+    },
+  );
+}
+
+/**
+ * Returns how many keys a deletion of a range has deleted, or a transaction of such deletions.
+ *
+ * @throws StoreError BAD_REQUEST if they are too many for a transaction
+ */
+export function countDeleted(result: unknown): number {
+  const outcome = result as TxnResult | (KvResult & { readonly kind: 'delete-range' });
+  if (outcome.kind === 'refused') throw refusal('too-many-keys');
+  return outcome.kind === 'txn'
+    ? outcome.results.reduce((sum: number, each) => sum + countDeleted(each), 0)
+    : outcome.deleted;
 }

@@ -81,6 +81,12 @@ export interface ConditionFailed extends Placed {
 /** All keys with a prefix, or a key range with an exclusive end. The empty prefix matches all keys. */
 export type KeyRange = { readonly prefix: Bytes } | { readonly from: Bytes; readonly to?: Bytes };
 
+/**
+ * The keys to delete. Each bound may be omitted, but not unset or empty. `all` selects every key except Kvorum's own,
+ * below `kvorum/`.
+ */
+export type DeletedRange = KeyRange | { readonly to: Bytes } | { readonly all: true };
+
 export interface RevisionOptions extends ReadOptions {
   /** Reads the keys as they were at this store revision; see `client.past`. */
   readonly revision?: Revision;
@@ -96,7 +102,9 @@ export interface RangeOptions extends ReadOptions, KvRangeDetails {
   readonly keysOnly?: boolean;
 }
 
-export interface ScanOptions extends Omit<RangeOptions, 'sortBy'> {
+export interface ScanOptions extends Omit<RangeOptions, 'sortBy' | 'limit'> {
+  /** Maximum number of entries that each read fetches: 1 to 10,000, which is the default. */
+  readonly pageSize?: number;
   /** Whether all pages are read at the same revision: that of the first page, unless `revision` is given. */
   readonly snapshot?: boolean;
 }

@@ -6,6 +6,7 @@ import type {
   KvPutEvent,
   KvRecord,
 } from '../../core/machine/store/keys/kv-types.ts';
+import { checkArguments } from '../../lib/base/read-options.ts';
 import { binaryText, bytesJson, bytesText, fromBinary } from '../bytes.ts';
 import { fromLeaseId, type LeaseId } from '../lease/lease-id.ts';
 import { makeReadable } from './make-readable.ts';
@@ -61,6 +62,7 @@ export class KeyValue implements KvRecord {
 
   /** The value as UTF-8 text. */
   text(): string {
+    checkArguments(arguments, { call: 'text()', count: 0 });
     return bytesText(this.value);
   }
 
@@ -70,6 +72,7 @@ export class KeyValue implements KvRecord {
    * @throws StoreError BAD_REQUEST if the value is not JSON
    */
   json<Value = unknown>(): Value {
+    checkArguments(arguments, { call: 'json()', count: 0 });
     return bytesJson(this.value, () => `the value of ${JSON.stringify(this.key)}`) as Value;
   }
 }
@@ -120,11 +123,13 @@ export class KvEvent {
 
   /** The new value as UTF-8 text; undefined if the key was deleted. */
   text(): string | undefined {
+    checkArguments(arguments, { call: 'text()', count: 0 });
     return this.entry?.text();
   }
 
   /** The new value, parsed as by `KeyValue.json`; undefined if the key was deleted. */
   json<Value = unknown>(): Value | undefined {
+    checkArguments(arguments, { call: 'json()', count: 0 });
     return this.entry?.json<Value>();
   }
 }

@@ -1,8 +1,9 @@
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import { clearTimeout, performance, setTimeout } from '../../lib/process/node-globals.ts';
-import { checkArguments } from '../calls/option-names.ts';
-import type { CallOptions } from '../options.ts';
+import { WAIT_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
+import type { CallOptions, WriteOptions } from '../options.ts';
 import type { LeaseId } from './lease-id.ts';
 
 /** Allowed clock drift between client and leader, as a fraction of the TTL. Matches the nodes' `clockDriftMax`. */
@@ -65,19 +66,19 @@ export class Lease implements AsyncDisposable {
 
   /** Fetches the remaining TTL from the cluster; undefined if the lease no longer exists. */
   async timeToLive(options: CallOptions = {}): Promise<LeaseTime | undefined> {
-    checkArguments(arguments, { call: 'timeToLive()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'timeToLive()', at: 0, known: WAIT_OPTIONS });
     return this.#host.timeToLive(this.id, options);
   }
 
   /** Lists the keys attached to the lease, as text. */
   async keys(options: CallOptions = {}): Promise<readonly string[]> {
-    checkArguments(arguments, { call: 'keys()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'keys()', at: 0, known: WAIT_OPTIONS });
     return this.#host.keys(this.id, options);
   }
 
   /** Revokes the lease and deletes its keys. Does nothing if the lease is already lost. If this fails, call it again. */
-  async revoke(options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'revoke()', effect: 'write', optionsAt: 0, isListener: true });
+  async revoke(options: WriteOptions = {}): Promise<void> {
+    options = readOptions(arguments, { call: 'revoke()', at: 0, known: WRITE_OPTIONS });
     this.#host.letGo(this.id);
     if (this.signal.aborted && !this.#isRevoking) return;
     this.#isRevoking = true;

@@ -7,23 +7,24 @@ import {
   LIST_MAX,
 } from '../../core/machine/store/keys/lease-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { performance, setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
-import { checkArguments, spreadable } from '../calls/option-names.ts';
+import { READ_OPTIONS, WAIT_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
 import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
 import { fromLeaseId, type LeaseId, toLeaseId } from './lease-id.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import { Lease, type LeaseTime } from './lease.ts';
 import { type ObtainedLease, obtainLease } from './obtain-lease.ts';
 
-export interface GrantOptions extends CallOptions {
+export interface GrantOptions extends WriteOptions {
   /** Lease TTL in ms: the lease expires this long after its last renewal. From 1 ms to 285 years. */
   readonly ttlMs: number;
   /** Id of the lease. By default the cluster generates one. */
@@ -72,7 +73,11 @@ export class LeasesClient {
    */
   async grant(options: GrantOptions): Promise<Lease> {
     requireArgument(options, 'an object', 'the options of grant()', 'leases.grant({ ttlMs: 10_000 })');
-    checkArguments(arguments, { call: 'grant()', effect: 'write', optionsAt: 0 });
+    options = readOptions(arguments, {
+      call: 'grant()',
+      at: 0,
+      known: { ...WRITE_OPTIONS, ttlMs: true, id: true },
+    });
     const lease = await this.open(options);
     // Keeps the process alive until the application revokes the lease, even if the lease is lost during an outage.
     this.#releaseProcess(lease.id);
@@ -86,7 +91,7 @@ export class LeasesClient {
    * @internal
    */
   async open(grantOptions: GrantOptions): Promise<Lease> {
-    const { ttlMs, id, ...options } = spreadable(grantOptions);
+    const { ttlMs, id, ...options } = grantOptions;
     const left = timeLeft(options, this.#channel.timeoutMs);
     const wanted = id === undefined ? {} : { id: toLeaseId(id) };
     const obtained = await obtainLease(ttlMs, {
@@ -107,8 +112,8 @@ export class LeasesClient {
   }
 
   /** Renews a lease once. Resolves to its TTL in ms; undefined if it is gone. This client's leases renew automatically. */
-  async keepAlive(id: LeaseId, options: CallOptions = {}): Promise<number | undefined> {
-    checkArguments(arguments, { call: 'keepAlive()', effect: 'write', optionsAt: 1 });
+  async keepAlive(id: LeaseId, options: WriteOptions = {}): Promise<number | undefined> {
+    options = readOptions(arguments, { call: 'keepAlive()', at: 1, known: WRITE_OPTIONS });
     const [ttlMs = 0] = await this.#renewOnce(id, options);
     return ttlMs === 0 ? undefined : ttlMs;
   }
@@ -116,9 +121,9 @@ export class LeasesClient {
   /** Revokes a lease and deletes its keys. `existed` is false if the lease was already gone. */
   async revoke(
     id: LeaseId,
-    options: CallOptions = {},
+    options: WriteOptions = {},
   ): Promise<{ readonly existed: boolean; readonly keys: number }> {
-    checkArguments(arguments, { call: 'revoke()', effect: 'destructive', selects: 'one', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'revoke()', at: 1, known: WRITE_OPTIONS });
     return this.#revoke(id, options);
   }
 
@@ -136,7 +141,7 @@ export class LeasesClient {
 
   /** Reads a lease's remaining TTL; undefined if the lease no longer exists. */
   async timeToLive(id: LeaseId, options: CallOptions = {}): Promise<LeaseTime | undefined> {
-    checkArguments(arguments, { call: 'timeToLive()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'timeToLive()', at: 1, known: WAIT_OPTIONS });
     const command = { kind: 'time-to-live', id: toLeaseId(id) } as const;
     const result = expectKind((await this.#machine.command(command, options)).result, 'time-to-live');
     return result.exists ? { ttlMs: result.ttlMs, leftMs: result.leftMs } : undefined;
@@ -144,7 +149,7 @@ export class LeasesClient {
 
   /** Lists the keys attached to a lease, as text. The list is empty if the lease no longer exists. */
   async keys(id: LeaseId, options: CallOptions = {}): Promise<readonly string[]> {
-    checkArguments(arguments, { call: 'keys()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'keys()', at: 1, known: WAIT_OPTIONS });
     const command = { kind: 'time-to-live', id: toLeaseId(id), keys: true } as const;
     const result = expectKind((await this.#machine.command(command, options)).result, 'time-to-live');
     return result.exists ? (result.keys ?? []).map(binaryText) : [];
@@ -152,7 +157,7 @@ export class LeasesClient {
 
   /** Lists all leases in the cluster, sorted by id, with negative ids last. */
   async list(options: ReadOptions = {}): Promise<readonly ListedLease[]> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'list()', at: 0, known: READ_OPTIONS });
     const call = timeLeft(options);
     const found = await allItems('leases', async (last?: LeaseSummary) => {
       const query = { kind: 'list', after: last?.id ?? '', limit: LIST_MAX } as const;
@@ -193,7 +198,7 @@ export class LeasesClient {
       const command = keepInOrder({ kind: 'keep-alive', ids: [encoded] } as const);
       return expectKind(await this.#sendTracked(encoded, command, options), 'kept-alive').ttlsMs;
     }
-    const isUsual = Object.values(spreadable(options)).every((value) => value === undefined);
+    const isUsual = Object.keys(options).length === 0;
     return isUsual ? [await this.#renewals.add(id)] : this.#keepAlive([id], options);
   }
 

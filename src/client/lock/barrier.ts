@@ -1,7 +1,7 @@
 import { HOLDERS_MAX } from '../../core/machine/store/lock/lock-requests.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import type { HeldLock } from './held-lock.ts';
-import type { LockOptions, LockSource } from './lock-acquirer.ts';
+import { LOCK_OPTIONS, type LockOptions, type LockSource } from './lock-acquirer.ts';
 
 /** A distributed barrier at which processes wait until its holder releases it. It also opens if the holder dies. */
 export class Barrier {
@@ -15,13 +15,13 @@ export class Barrier {
 
   /** Closes the barrier until the returned lock is released. */
   async hold(options: LockOptions = {}): Promise<HeldLock> {
-    checkArguments(arguments, { call: 'hold()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'hold()', at: 0, known: LOCK_OPTIONS });
     return this.#source.lock({ name: this.name, holders: 1 }, options);
   }
 
   /** Waits until the barrier is open. */
   async wait(options: LockOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'wait()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'wait()', at: 0, known: LOCK_OPTIONS });
     const passed = await this.#source.lock({ name: this.name, holders: HOLDERS_MAX }, options);
     await passed.release();
   }

@@ -1,9 +1,10 @@
 import { TTL_MAX_MS, TTL_MIN_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvQueryResult, KvCommand, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { bytesText, toKey } from '../bytes.ts';
-import { checkArguments, spreadable } from '../calls/option-names.ts';
+import { READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { refusal } from '../kv/key-results.ts';
 import type { ReadOptions, WriteOptions } from '../options.ts';
@@ -37,8 +38,12 @@ export class Counter {
     by: number = 1,
     options: AddOptions = {},
   ): Promise<{ readonly value: number; readonly changed: boolean }> {
-    checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1 });
-    const { min, max, ttlMs, ...rest } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'add()',
+      at: 1,
+      known: { ...WRITE_OPTIONS, min: 'number', max: 'number', ttlMs: 'number' },
+    });
+    const { min, max, ttlMs, ...rest } = options;
     // Validates here, since the cluster's error would name the field `endsAfterMs` instead.
     if (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS))
       throw new StoreError('BAD_REQUEST', `ttlMs must be an integer from ${TTL_MIN_MS} to ${TTL_MAX_MS}`);
@@ -57,7 +62,7 @@ export class Counter {
    * @throws StoreError BAD_REQUEST if the key's value is not an integer
    */
   async value(options: ReadOptions = {}): Promise<number> {
-    checkArguments(arguments, { call: 'value()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'value()', at: 0, known: READ_OPTIONS });
     const query = () => ({ kind: 'get', key: toKey(this.key) }) as const;
     return this.#channel.query('kv', query, options, ({ result }) => {
       const queryResult = result as KvQueryResult;

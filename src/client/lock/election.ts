@@ -1,13 +1,13 @@
 import { LOCK_REQUESTS, type LockHolder, LOCKS } from '../../core/machine/store/lock/lock-requests.ts';
-import { StoreError } from '../../lib/base/errors.ts';
+import { checkArguments, readOptions } from '../../lib/base/read-options.ts';
 import { bytesText, toBinary, type Bytes } from '../bytes.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { READ_OPTIONS, WAIT_OPTIONS } from '../calls/option-rules.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import { nextEvent } from '../next-event.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import type { HeldLock } from './held-lock.ts';
-import type { LockOptions, LockSource } from './lock-acquirer.ts';
+import { LOCK_OPTIONS, type LockOptions, type LockSource } from './lock-acquirer.ts';
 import { checkWork, type LockedWork, runWithLock } from './run-with-lock.ts';
 
 const CALLBACK_ADVICE = 'To run a function while leading, call election.lead(value, work).';
@@ -27,8 +27,8 @@ export class Election {
   readonly name: string;
   readonly #source: LockSource;
   readonly #channel: ClusterChannel;
-  /** Gives up the leadership that this object has won last. */
-  #stepDown: (() => Promise<void>) | undefined;
+  /** The leadership that this object has won last. */
+  #led: HeldLock | undefined;
 
   constructor(source: LockSource, channel: ClusterChannel, name: string) {
     this.name = name;
@@ -46,17 +46,9 @@ export class Election {
    */
   async lead<Result>(value: Bytes, work: LockedWork<Result>, options: LockOptions = {}): Promise<Result> {
     checkWork(work, "election.lead('10.0.0.7:80', async ({ fence, signal }) => …)");
-    checkArguments(arguments, { call: 'lead()', effect: 'read', optionsAt: 2 });
+    options = readOptions(arguments, { call: 'lead()', at: 2, known: LOCK_OPTIONS });
     for (;;) {
-      const led = await this.#source.lock({ name: this.name, holders: 1, value }, options);
-      const resigned = new AbortController();
-      this.#stepDown = () => {
-        resigned.abort(
-          new StoreError('LOCK_GONE', `this process has resigned from ${JSON.stringify(this.name)}`),
-        );
-        return led.release();
-      };
-      const outcome = await runWithLock(led, work, options?.signal, resigned.signal);
+      const outcome = await runWithLock(await this.campaign(value, options), work, options.signal);
       if (outcome.kind === 'done') return outcome.result;
     }
   }
@@ -68,32 +60,38 @@ export class Election {
    * @param value - text that other processes can read, such as an address
    */
   async campaign(value: Bytes = '', options: LockOptions = {}): Promise<HeldLock> {
-    checkArguments(arguments, { call: 'campaign()', effect: 'read', optionsAt: 1, advice: CALLBACK_ADVICE });
-    const led = await this.#source.lock({ name: this.name, holders: 1, value }, options);
-    this.#stepDown = () => led.release();
-    return led;
+    options = readOptions(arguments, {
+      call: 'campaign()',
+      at: 1,
+      known: LOCK_OPTIONS,
+      advice: CALLBACK_ADVICE,
+    });
+    this.#led = await this.#source.lock({ name: this.name, holders: 1, value }, options);
+    return this.#led;
   }
 
   /**
-   * Gives up leadership. Does nothing if this object has not won the election. It does not abort the signal of the lock
-   * that `campaign` has returned. For `lead`, it counts as a lost leadership.
+   * Gives up leadership, and first aborts its signal. Does nothing if this object has not won the election. For `lead`,
+   * it counts as a lost leadership.
    */
   async resign(): Promise<void> {
-    const stepDown = this.#stepDown;
-    this.#stepDown = undefined;
-    await stepDown?.();
+    checkArguments(arguments, { call: 'resign()', count: 0 });
+    const led = this.#led;
+    this.#led = undefined;
+    led?.lose();
+    await led?.release();
   }
 
   /** Reads the current leader; undefined if there is none. */
   async leader(options: ReadOptions = {}): Promise<Leader | undefined> {
-    checkArguments(arguments, { call: 'leader()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'leader()', at: 0, known: READ_OPTIONS });
     return (await this.#read(options)).leader;
   }
 
   /** Yields the current leader, and then each change. Yields undefined while there is no leader. */
   async *observe(options: CallOptions = {}): AsyncGenerator<Leader | undefined, void, undefined> {
-    checkArguments(arguments, { call: 'observe()', effect: 'read', optionsAt: 0 });
-    const { signal } = options ?? {};
+    options = readOptions(arguments, { call: 'observe()', at: 0, known: WAIT_OPTIONS });
+    const { signal } = options;
     let reportedToken: number | undefined = -1;
     for (;;) {
       const { leader, revision } = await this.#read({ timeoutMs: Infinity, ...options });

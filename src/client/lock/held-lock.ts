@@ -1,5 +1,6 @@
 import type { Fence } from '../../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { checkArguments } from '../../lib/base/read-options.ts';
 import type { Lease } from '../lease/lease.ts';
 
 /** Called when the cluster grants a lock request (`isHeld` is true), or when the request or its lock is lost (false). */
@@ -47,18 +48,18 @@ export class HeldLock implements AsyncDisposable {
     this.#session = session;
     this.#releaseProcess = session.hold?.();
     session.listen(token, (isHeld) => {
-      if (!isHeld) this.#lose();
+      if (!isHeld) this.lose();
     });
   }
 
   /**
    * Aborted before the cluster can give the lock to another client, according to this client's clock. Also aborted if
-   * an operator breaks the lock or revokes its lease, but not by `release`.
+   * an operator breaks the lock or revokes its lease, and by `Election.resign`, but not by `release`.
    *
    * A paused process cannot notice this in time, so protect data with a `fence`.
    */
   get signal(): AbortSignal {
-    if (this.#released === undefined && this.#session.lease.signal.aborted) this.#lose();
+    if (this.#released === undefined && this.#session.lease.signal.aborted) this.lose();
     return this.#lost.signal;
   }
 
@@ -68,7 +69,8 @@ export class HeldLock implements AsyncDisposable {
   }
 
   /** Releases the lock. Resolves once the next waiter can acquire it, or once the lease has ended. */
-  release(): Promise<void> {
+  async release(): Promise<void> {
+    checkArguments(arguments, { call: 'release()', count: 0 });
     this.#released ??= this.#session
       .release(this.fence.lock, this.token, () => (this.#wasGone = true))
       .finally(this.#releaseProcess);
@@ -79,7 +81,8 @@ export class HeldLock implements AsyncDisposable {
     return this.release();
   }
 
-  #lose(): void {
+  /** @internal Aborts the signal. */
+  lose(): void {
     if (!this.#lost.signal.aborted)
       this.#lost.abort(
         new StoreError('LOCK_GONE', `the lock ${JSON.stringify(this.name)} is no longer held`),

@@ -1,11 +1,12 @@
 import type { LockRefusal, LockResult } from '../../core/machine/store/lock/lock-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import type { Rules } from '../../lib/base/read-fields.ts';
 import { performance } from '../../lib/process/node-globals.ts';
 import { Backoff, sleep, waitAtMost } from '../../lib/process/retry.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 import { toBinary, toValue, type Bytes } from '../bytes.ts';
 import { closedError } from '../calls/call-outcome.ts';
-import { checkOptionNames, checkSignal } from '../calls/option-names.ts';
+import { CALL_OPTIONS } from '../calls/option-rules.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { Lease } from '../lease/lease.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
@@ -13,13 +14,11 @@ import { unexpectedKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
 import { HeldLock } from './held-lock.ts';
 import { LockSession } from './lock-session.ts';
+import { WITHDRAW_MS } from './run-with-lock.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
 /** Default lease TTL in ms. If a lock's holder dies, the next waiter gets the lock after this time. */
 const TTL_MS = 10_000;
-
-/** Maximum time in ms that a cancelled call waits for the cluster to withdraw its lock request. */
-export const WITHDRAW_MS = 1_000;
 
 /** Minimum and maximum backoff before requesting a lease again, in ms. */
 const BACKOFF_MIN_MS = 20;
@@ -31,7 +30,7 @@ const GRANT_FAILURE_MS = 100;
 /** Number of leases in a row that expire without any renewal, after which the client warns that their TTL is too short. */
 const UNRENEWED_LEASES_MAX = 3;
 
-const LOCK_OPTIONS = { signal: true, timeoutMs: true, ttlMs: true, program: true } as const;
+export const LOCK_OPTIONS: Rules<LockOptions> = { ...CALL_OPTIONS, ttlMs: 'number', program: 'string' };
 
 /** Options of every call that acquires a lock. */
 export interface LockOptions extends CallOptions {
@@ -86,10 +85,7 @@ export class LockAcquirer implements LockSource {
     }
   }
 
-  async acquire(request: LockAcquireRequest, callerOptions: LockOptions): Promise<HeldLock | undefined> {
-    const options = callerOptions ?? {};
-    checkSignal(options.signal);
-    checkOptionNames(options, { call: 'a lock', known: LOCK_OPTIONS });
+  async acquire(request: LockAcquireRequest, options: LockOptions): Promise<HeldLock | undefined> {
     const { signal, timeoutMs = request.wait ? Infinity : this.#tryTimeoutMs } = options;
     const deadline = new WaitDeadline(request, signal, timeoutMs);
     if (this.#isClosed) deadline.giveUp(closedError());

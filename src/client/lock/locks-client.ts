@@ -3,13 +3,14 @@ import {
   LOCK_REQUESTS,
   type LockSummary,
 } from '../../core/machine/store/lock/lock-requests.ts';
+import { checkArguments, readOptions } from '../../lib/base/read-options.ts';
 import { binaryText, toBinary, type Bytes } from '../bytes.ts';
-import { CALL_OPTIONS, checkArguments, pickOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
+import { READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
-import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
+import type { ReadOptions, WriteOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
 import { Barrier } from './barrier.ts';
 import { Counter } from './counter.ts';
@@ -47,49 +48,49 @@ export class LocksClient {
 
   /** A lock with one holder at a time. */
   mutex(name: string): Mutex {
-    checkArguments(arguments, { call: 'mutex()', effect: 'read', count: 1 });
+    checkArguments(arguments, { call: 'mutex()', count: 1 });
     return new Mutex(this.#acquirer, name);
   }
 
   /** A lock for many readers or one writer. */
   readWrite(name: string): ReadWriteLock {
-    checkArguments(arguments, { call: 'readWrite()', effect: 'read', count: 1 });
+    checkArguments(arguments, { call: 'readWrite()', count: 1 });
     return new ReadWriteLock(this.#acquirer, name);
   }
 
   /** A lock with at most `permits` holders at a time. */
   semaphore(name: string, permits: number): Semaphore {
-    checkArguments(arguments, { call: 'semaphore()', effect: 'read', count: 2 });
+    checkArguments(arguments, { call: 'semaphore()', count: 2 });
     return new Semaphore(this.#acquirer, name, permits);
   }
 
   /** A leader election among several processes. */
   election(name: string): Election {
-    checkArguments(arguments, { call: 'election()', effect: 'read', count: 1 });
+    checkArguments(arguments, { call: 'election()', count: 1 });
     return new Election(this.#acquirer, this.#channel, name);
   }
 
   /** A barrier at which processes wait until its holder releases it. */
   barrier(name: string): Barrier {
-    checkArguments(arguments, { call: 'barrier()', effect: 'read', count: 1 });
+    checkArguments(arguments, { call: 'barrier()', count: 1 });
     return new Barrier(this.#acquirer, name);
   }
 
   /** An atomic counter, stored as the value of a key. */
   counter(key: string): Counter {
-    checkArguments(arguments, { call: 'counter()', effect: 'read', count: 1 });
+    checkArguments(arguments, { call: 'counter()', count: 1 });
     return new Counter(this.#channel, key);
   }
 
   /** Lists all held locks, sorted by name. */
   async list(options: ReadOptions = {}): Promise<readonly ListedLock[]> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'list()', at: 0, known: READ_OPTIONS });
     return (await this.#all(options)).map(toListed);
   }
 
   /** Lists all elections that have a leader, sorted by name. The leader is the first holder. */
   async elections(options: ReadOptions = {}): Promise<readonly ListedLock[]> {
-    checkArguments(arguments, { call: 'elections()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'elections()', at: 0, known: READ_OPTIONS });
     const found = await this.#all(options);
     // Tells elections from plain locks by `value`, which only an election's leader has, even if it is empty.
     return found.filter(({ holders: [leader] }) => leader?.value !== undefined).map(toListed);
@@ -97,7 +98,7 @@ export class LocksClient {
 
   /** Reads one lock or election; undefined if it has no holder. */
   async get(name: Bytes, options: ReadOptions = {}): Promise<ListedLock | undefined> {
-    checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'get()', at: 1, known: READ_OPTIONS });
     const { result } = await this.#machine.query({ kind: 'read', name: toBinary(name) }, options);
     const { lock } = expectKind(result, 'read');
     return lock && toListed(lock);
@@ -112,23 +113,15 @@ export class LocksClient {
   }
 
   /** Forcibly releases a lock from all of its holders, whose signals are then aborted. Resolves to the number of holders. */
-  async break(name: Bytes, options: CallOptions = {}): Promise<number> {
-    checkArguments(arguments, { call: 'break()', effect: 'destructive', selects: 'several', optionsAt: 1 });
+  async break(name: Bytes, options: WriteOptions = {}): Promise<number> {
+    options = readOptions(arguments, { call: 'break()', at: 1, known: WRITE_OPTIONS });
     const key = toBinary(name);
-    const call = timeLeft(
-      pickOptions<WriteOptions, keyof WriteOptions>(options, WRITE_OPTIONS, {
-        call: 'break()',
-        known: WRITE_OPTIONS,
-      }),
-    );
+    const call = timeLeft(options);
     let broken = 0;
     // Loops because each response lists only some holders. Stops after the original number of holders, so that clients
     // that acquire the lock meanwhile keep it.
     for (let held = Infinity; broken < held;) {
-      const { result } = await this.#machine.query(
-        { kind: 'read', name: key },
-        pickOptions(call(), CALL_OPTIONS),
-      );
+      const { result } = await this.#machine.query({ kind: 'read', name: key }, call());
       const { lock } = expectKind(result, 'read');
       if (lock === undefined) break;
       if (held === Infinity) ({ held } = lock);

@@ -1,7 +1,7 @@
-import { checkArguments } from '../calls/option-names.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import type { HeldLock } from './held-lock.ts';
-import type { LockOptions, LockSource } from './lock-acquirer.ts';
-import { checkWork, type LockedWork, runWithLock } from './run-with-lock.ts';
+import { LOCK_OPTIONS, type LockOptions, type LockSource } from './lock-acquirer.ts';
+import { checkWork, type LockedWork, runOnce } from './run-with-lock.ts';
 
 const CALLBACK_ADVICE = 'To run a function while holding the lock, call mutex.run(work).';
 
@@ -22,22 +22,25 @@ export class Mutex {
    */
   async run<Result>(work: LockedWork<Result>, options: LockOptions = {}): Promise<Result> {
     checkWork(work, 'mutex.run(async ({ fence, signal }) => …)');
-    checkArguments(arguments, { call: 'run()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'run()', at: 1, known: LOCK_OPTIONS });
     const held = await this.#source.lock({ name: this.name, holders: 1 }, options);
-    const outcome = await runWithLock(held, work, options?.signal);
-    if (outcome.kind === 'lost') throw outcome.error;
-    return outcome.result;
+    return runOnce(held, work, options.signal);
   }
 
   /** Waits until the client holds the lock. */
   async lock(options: LockOptions = {}): Promise<HeldLock> {
-    checkArguments(arguments, { call: 'lock()', effect: 'read', optionsAt: 0, advice: CALLBACK_ADVICE });
+    options = readOptions(arguments, { call: 'lock()', at: 0, known: LOCK_OPTIONS, advice: CALLBACK_ADVICE });
     return this.#source.lock({ name: this.name, holders: 1 }, options);
   }
 
   /** Acquires the lock if it is free; otherwise resolves to undefined. */
   async tryLock(options: LockOptions = {}): Promise<HeldLock | undefined> {
-    checkArguments(arguments, { call: 'tryLock()', effect: 'read', optionsAt: 0, advice: CALLBACK_ADVICE });
+    options = readOptions(arguments, {
+      call: 'tryLock()',
+      at: 0,
+      known: LOCK_OPTIONS,
+      advice: CALLBACK_ADVICE,
+    });
     return this.#source.acquire({ name: this.name, holders: 1, wait: false }, options);
   }
 }

@@ -1,7 +1,7 @@
 import { HOLDERS_MAX } from '../../core/machine/store/lock/lock-requests.ts';
-import { checkArguments } from '../calls/option-names.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import type { HeldLock } from './held-lock.ts';
-import type { LockOptions, LockSource } from './lock-acquirer.ts';
+import { LOCK_OPTIONS, type LockOptions, type LockSource } from './lock-acquirer.ts';
 
 /** A distributed lock for many readers or one writer. Requests are granted in order, so readers cannot starve a writer. */
 export class ReadWriteLock {
@@ -15,13 +15,13 @@ export class ReadWriteLock {
 
   /** Waits until the client holds the lock in shared mode. */
   async read(options: LockOptions = {}): Promise<HeldLock> {
-    checkArguments(arguments, { call: 'read()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'read()', at: 0, known: LOCK_OPTIONS });
     return this.#source.lock({ name: this.name, holders: HOLDERS_MAX }, options);
   }
 
   /** Waits until the client holds the lock exclusively. */
   async write(options: LockOptions = {}): Promise<HeldLock> {
-    checkArguments(arguments, { call: 'write()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'write()', at: 0, known: LOCK_OPTIONS });
     return this.#source.lock({ name: this.name, holders: 1 }, options);
   }
 }

@@ -1,7 +1,11 @@
 import type { Fence } from '../../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { onAbort } from '../../lib/process/on-abort.ts';
+import { waitAtMost } from '../../lib/process/retry.ts';
 import type { HeldLock } from './held-lock.ts';
+
+/** Maximum time in ms that a cancelled call waits for the cluster to withdraw its request, or to release its lock. */
+export const WITHDRAW_MS = 1_000;
 
 /** What a function gets while it holds a lock. Pass it as the options of a write to fence that write. */
 export interface LockScope {
@@ -25,18 +29,16 @@ type Outcome<Result> =
  * Runs `work`, and then releases the lock. An error of `work` is thrown, unless the lock was lost before.
  *
  * @param signal - the caller's signal, which asks `work` to stop
- * @param lost - the caller aborts it to give up the lock before `work` has ended
  */
 export async function runWithLock<Result>(
   lock: HeldLock,
   work: LockedWork<Result>,
   signal: AbortSignal | undefined,
-  lost: AbortSignal = lock.signal,
 ): Promise<Outcome<Result>> {
   const stop = new AbortController();
-  const sources = [...new Set([lock.signal, lost, ...(signal === undefined ? [] : [signal])])];
+  const sources = signal === undefined ? [lock.signal] : [lock.signal, signal];
   const unlisteners = sources.map((source) => onAbort(source, () => stop.abort(source.reason)));
-  const isLost = (): boolean => lock.signal.aborted || lost.aborted;
+  const isLost = (): boolean => lock.signal.aborted;
   const run = async (): Promise<Result> => {
     // The lock may have been lost, or the caller may have aborted, since the grant.
     if (isLost() || signal?.aborted === true) throw abortedError(lock.name, signal);
@@ -46,12 +48,40 @@ export async function runWithLock<Result>(
   const wasLost = isLost();
   for (const unlisten of unlisteners) unlisten();
   stop.abort(new StoreError('LOCK_GONE', `the lock ${JSON.stringify(lock.name)} was released`));
-  await lock.release();
+  await release(lock, signal);
   // A fenced write can fail before the notification of the loss arrives.
   if (wasLost || lock.wasGone)
     return lostOutcome(lock, settled.status === 'rejected' ? settled.reason : undefined);
   if (settled.status === 'rejected') throw settled.reason;
   return { kind: 'done', result: settled.value };
+}
+
+/**
+ * Like `runWithLock`, for a caller that does not try again.
+ *
+ * @throws StoreError LOCK_GONE once `work` has ended, if the lock was lost before
+ */
+export async function runOnce<Result>(
+  lock: HeldLock,
+  work: LockedWork<Result>,
+  signal: AbortSignal | undefined,
+): Promise<Result> {
+  const outcome = await runWithLock(lock, work, signal);
+  if (outcome.kind === 'lost') throw outcome.error;
+  return outcome.result;
+}
+
+/** During an outage, a release lasts until the lease ends. After the caller's abort, it continues in the background. */
+async function release(lock: HeldLock, signal: AbortSignal | undefined): Promise<void> {
+  const released = lock.release();
+  if (signal === undefined) return released;
+  let unlisten: (() => void) | undefined;
+  const aborted = new Promise<void>((resolve) => {
+    if (signal.aborted) resolve();
+    else unlisten = onAbort(signal, resolve);
+  });
+  await Promise.race([released, aborted]).finally(unlisten);
+  await waitAtMost(released, WITHDRAW_MS);
 }
 
 /** @throws StoreError BAD_REQUEST */

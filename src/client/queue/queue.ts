@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { QUEUE_LIST_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
 import type {
@@ -14,21 +15,14 @@ import type {
 import type { RunOutcome } from '../../core/machine/features/queue/run-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { isPlainObject, readFields, requireSelector, type Rules } from '../../lib/base/read-fields.ts';
+import { checkArguments, readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
+import { tryOr } from '../../lib/base/try-or.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
-import {
-  checkArguments,
-  checkSignal,
-  type OptionSpec,
-  pickOptions,
-  refuseConditionsIn,
-  refuseUnknownOptions,
-  type Signature,
-  WRITE_OPTIONS,
-  spreadable,
-} from '../calls/option-names.ts';
+import { READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { sendSignal, signalCommand } from '../jobs/job-signal.ts';
@@ -37,7 +31,7 @@ import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems, eachItem } from '../paged-items.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { QueueMessage } from './queue-message.ts';
-import { readId, readLookupId } from './read-id.ts';
+import { readId } from './read-id.ts';
 import { receiveMessages } from './receive-messages.ts';
 import {
   addressOf,
@@ -79,29 +73,25 @@ export interface SendOptions extends WriteOptions {
 const MESSAGE_OPTIONS = {
   id: true,
   group: true,
-  delayMs: true,
+  delayMs: 'number',
   at: true,
   attempts: true,
   unique: true,
-  replace: true,
+  replace: 'boolean',
   priority: true,
   limit: true,
 } as const;
-const SEND: OptionSpec<SendOptions> & Signature = {
-  call: 'send()',
-  effect: 'write',
-  optionsAt: 1,
-  unknown: 'warn',
-  known: { ...WRITE_OPTIONS, ...MESSAGE_OPTIONS },
-};
+const SEND = { call: 'send()', at: 1, known: { ...WRITE_OPTIONS, ...MESSAGE_OPTIONS } } as const;
+const MESSAGES_OPTIONS = { signal: 'signal', finishMs: 'number', rate: true } as const;
 
-const CONFIGURE_OPTIONS = {
-  bytesMax: true,
-  failedTtlMs: true,
-  historyTtlMs: true,
-  idTtlMs: true,
-  ...WRITE_OPTIONS,
-} as const;
+/** The options of `history`, of a queue and of a workflow. */
+export const RUN_HISTORY_OPTIONS: Rules<ReadOptions & { state: RunOutcome; before: number; limit: number }> =
+  {
+    ...READ_OPTIONS,
+    state: true,
+    before: 'number',
+    limit: 'number',
+  };
 
 /** Factories for the operations of a transaction on one queue. */
 export interface QueueOperations {
@@ -165,42 +155,32 @@ export class Queue {
   get op(): QueueOperations {
     return {
       send: (...args) => {
-        checkArguments<(typeof args)[1]>(args, {
-          call: 'op.send()',
-          effect: 'write',
-          optionsAt: 1,
-          known: MESSAGE_OPTIONS,
-          unknown: 'refuse',
-        });
-        const [body, options = {}] = args;
+        let [body, options = {}] = args;
+        options = readOptions(args, { call: 'op.send()', at: 1, known: MESSAGE_OPTIONS });
         return queueOperation(this.#sendCommand(body, options), (result) => expectKind(result, 'sent').id);
       },
       acknowledge: (...args) => {
-        checkArguments(args, { call: 'op.acknowledge()', effect: 'write', count: 1 });
+        checkArguments(args, { call: 'op.acknowledge()', count: 1 });
         return queueOperation(this.#acknowledgeCommand(args[0]), (result) => result);
       },
     };
   }
 
   /** Sends a message. Resolves to its id. Ids increase monotonically. */
-  async send(body: Bytes, sendOptions: SendOptions = {}): Promise<number> {
-    checkArguments(arguments, SEND);
-    const options = pickOptions(sendOptions, WRITE_OPTIONS);
-    const command = this.#sendCommand(body, sendOptions);
+  async send(body: Bytes, options: SendOptions = {}): Promise<number> {
+    options = readOptions(arguments, SEND);
+    const command = this.#sendCommand(body, options);
     return expectKind((await this.#machine.command(command, options)).result, 'sent').id;
   }
 
   /** Receives messages. Blocks until there is a message, without polling. */
   async receive(options: ReceiveOptions = {}): Promise<readonly QueueMessage[]> {
-    checkArguments<typeof options>(arguments, {
+    options = readOptions(arguments, {
       call: 'receive()',
-      effect: 'read',
-      optionsAt: 0,
-      known: { max: true, finishMs: true, waitMs: true, signal: true, rate: true },
-      unknown: 'warn',
+      at: 0,
+      known: { ...MESSAGES_OPTIONS, max: 'number', waitMs: 'number' },
     });
-    const { max = 1, finishMs = VISIBILITY_TIMEOUT_MS, waitMs = Infinity, signal, rate } = options ?? {};
-    checkSignal(signal);
+    const { max = 1, finishMs = VISIBILITY_TIMEOUT_MS, waitMs = Infinity, signal, rate } = options;
     const request = { queue: this.#key, max, finishMs, ...(rate !== undefined && { rate }) };
     return receiveMessages(this.#channel, request, { waitMs, signal });
   }
@@ -211,11 +191,10 @@ export class Queue {
    */
   async acknowledge(
     message: { readonly id: number; readonly receipt: number },
-    options: CallOptions = {},
+    options: WriteOptions = {},
   ): Promise<boolean> {
-    checkArguments(arguments, { call: 'acknowledge()', effect: 'write', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'acknowledge()', at: 1, known: WRITE_OPTIONS });
     const command = this.#acknowledgeCommand(message);
-    refuseConditionsIn(message, 'acknowledge()');
     return this.#isDone(command, options);
   }
 
@@ -226,8 +205,8 @@ export class Queue {
   async *messages(
     options: Omit<ReceiveOptions, 'max' | 'waitMs'> = {},
   ): AsyncGenerator<QueueMessage, void, undefined> {
-    checkArguments(arguments, { call: 'messages()', effect: 'read', optionsAt: 0 });
-    const { finishMs = VISIBILITY_TIMEOUT_MS } = options ?? {};
+    options = readOptions(arguments, { call: 'messages()', at: 0, known: MESSAGES_OPTIONS });
+    const { finishMs = VISIBILITY_TIMEOUT_MS } = options;
     for (;;) {
       const [message] = await this.receive(options);
       if (message === undefined) return;
@@ -251,8 +230,12 @@ export class Queue {
       readonly omitBodies?: boolean;
     } = {},
   ): AsyncGenerator<ListedMessage, void, undefined> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
-    const { state, omitBodies, limit = Infinity, ...read } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'list()',
+      at: 0,
+      known: { ...READ_OPTIONS, state: true, limit: 'number', omitBodies: 'boolean' },
+    });
+    const { state, omitBodies, limit = Infinity, ...read } = options;
     const chosen = withoutUndefined({ state, omitBodies });
     let left = limit;
     if (left > 0)
@@ -265,14 +248,14 @@ export class Queue {
           left -= messages.length;
           return { messages: messages.map(decodeListed), more: more && left > 0 };
         },
-        options?.signal,
+        options.signal,
       );
   }
 
   /** Reads a message without receiving it; undefined if there is none with this id. */
   async get(id: number, options: ReadOptions = {}): Promise<ListedMessage | undefined> {
-    checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
-    const number = readLookupId(id);
+    options = readOptions(arguments, { call: 'get()', at: 1, known: READ_OPTIONS });
+    const number = readId(id);
     const query = { kind: 'messages', queue: this.#key, after: Math.max(0, number - 1), limit: 1 } as const;
     const { messages } = expectKind((await this.#machine.query(query, options)).result, 'messages');
     return messages.map(decodeListed).find((message) => message.id === number);
@@ -280,7 +263,7 @@ export class Queue {
 
   /** Reads a job with its steps, whether it is in the queue or in the history; undefined if it is in neither. */
   async getRun(id: JobId, options: ReadOptions = {}): Promise<RunRecord | undefined> {
-    checkArguments(arguments, { call: 'getRun()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'getRun()', at: 1, known: READ_OPTIONS });
     const { run } = await findRun(this.#channel, addressOf(this.#key, id), options);
     return run && toRunRecord(run);
   }
@@ -293,8 +276,8 @@ export class Queue {
       readonly limit?: number;
     } = {},
   ): AsyncGenerator<RunRecord, void, undefined> {
-    checkArguments(arguments, { call: 'history()', effect: 'read', optionsAt: 0 });
-    const { state, before, limit = Infinity, ...read } = spreadable(options);
+    options = readOptions(arguments, { call: 'history()', at: 0, known: RUN_HISTORY_OPTIONS });
+    const { state, before, limit = Infinity, ...read } = options;
     let left = limit;
     const readPage = async (last?: StoredRun) => {
       const page = {
@@ -306,20 +289,32 @@ export class Queue {
       left -= runs.length;
       return { runs, more: more && left > 0 };
     };
-    if (left > 0) for await (const run of eachItem('runs', readPage, options?.signal)) yield toRunRecord(run);
+    if (left > 0) for await (const run of eachItem('runs', readPage, options.signal)) yield toRunRecord(run);
   }
 
   /** Deletes a finished run from the history, and frees the `id` that its sender has chosen. Resolves to false if there is none. */
   async forgetRun(id: JobId, options: WriteOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'forgetRun()', effect: 'destructive', selects: 'one', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'forgetRun()', at: 1, known: WRITE_OPTIONS });
     return this.#isDone({ kind: 'forget', ...addressOf(this.#key, id) }, options);
   }
 
-  /** Requeues dead-lettered messages: the message with this id, or each of them once. Resolves to the number requeued. */
-  async returnFailed(id?: number, options: CallOptions = {}): Promise<number> {
-    checkArguments(arguments, { call: 'returnFailed()', effect: 'destructive', optionsAt: 1 });
+  /** Requeues each dead letter once. Resolves to their number. */
+  returnFailed(options?: WriteOptions): Promise<number>;
+  /** Requeues one dead letter. Resolves to 0 if there is none with this id. */
+  returnFailed(id: number, options?: WriteOptions): Promise<number>;
+  async returnFailed(...args: readonly unknown[]): Promise<number> {
+    const [first] = args;
+    const isAll = args.length === 0 || isPlainObject(first);
+    if (!isAll)
+      requireSelector(first, 'the id of returnFailed()', 'To return all dead letters, omit the id.');
+    const options: WriteOptions = readOptions(args, {
+      call: 'returnFailed()',
+      at: isAll ? 0 : 1,
+      known: WRITE_OPTIONS,
+    });
+    const id = isAll ? undefined : readId(first);
     const call = timeLeft(options);
-    const one = id === undefined ? {} : { id: readId(id) };
+    const one = id === undefined ? {} : { id };
     let count = 0;
     let range: DeadLetterRange | undefined;
     for (let more = true; more;) {
@@ -337,7 +332,7 @@ export class Queue {
    * Resolves to false if there is nothing of that kind. It never ends a wait or a sleep.
    */
   async promote(id: JobId, options: WriteOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'promote()', effect: 'write', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'promote()', at: 1, known: WRITE_OPTIONS });
     const { result } = await this.#machine.command({ kind: 'promote', ...addressOf(this.#key, id) }, options);
     return expectKind(result, 'promoted').isAccepted;
   }
@@ -349,13 +344,13 @@ export class Queue {
    * @internal
    */
   async signal(id: JobId, name: string, data: unknown, options: WriteOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'signal()', effect: 'write', optionsAt: 3 });
+    options = readOptions(arguments, { call: 'signal()', at: 3, known: WRITE_OPTIONS });
     return sendSignal(this.#channel, signalCommand(this.name, id, name, data), options);
   }
 
   /** Deletes all dead-lettered messages. Resolves to their number. */
-  async purgeFailed(options: CallOptions = {}): Promise<number> {
-    checkArguments(arguments, { call: 'purgeFailed()', effect: 'destructive', optionsAt: 0 });
+  async purgeFailed(options: WriteOptions = {}): Promise<number> {
+    options = readOptions(arguments, { call: 'purgeFailed()', at: 0, known: WRITE_OPTIONS });
     const call = timeLeft(options);
     let count = 0;
     let range: DeadLetterRange | undefined;
@@ -369,8 +364,7 @@ export class Queue {
   }
 
   /** Sets the queue's budget, or the retention of its dead letters, finished runs and IDs. */
-  async configure(configuration: QueueConfiguration & CallOptions): Promise<void> {
-    checkArguments(arguments, { call: 'configure()', effect: 'write', optionsAt: 0 });
+  async configure(configuration: QueueConfiguration & WriteOptions): Promise<void> {
     if ((configuration as unknown) !== false)
       requireArgument(
         configuration,
@@ -378,37 +372,50 @@ export class Queue {
         'the configuration',
         'queue.configure({ bytesMax: 1_000_000 })',
       );
-    const { bytesMax, failedTtlMs, historyTtlMs, idTtlMs, ...options } = spreadable(configuration);
+    configuration = readOptions(arguments, {
+      call: 'configure()',
+      at: 0,
+      known: {
+        ...WRITE_OPTIONS,
+        bytesMax: 'number',
+        failedTtlMs: 'number',
+        historyTtlMs: 'number',
+        idTtlMs: 'number',
+      },
+    });
+    const { bytesMax, failedTtlMs, historyTtlMs, idTtlMs, ...options } = configuration;
     const fields = withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs });
-    if (Object.keys(fields).length === 0)
-      refuseUnknownOptions<object>(options, { call: 'configure()', known: CONFIGURE_OPTIONS });
     await this.#machine.command({ kind: 'configure', queue: this.#key, ...fields }, options);
   }
 
   /** Deletes a message manually. Resolves to false if there is none with this id. */
-  async remove(id: number, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'remove()', effect: 'destructive', selects: 'one', optionsAt: 1 });
+  async remove(id: number, options: WriteOptions = {}): Promise<boolean> {
+    options = readOptions(arguments, { call: 'remove()', at: 1, known: WRITE_OPTIONS });
     return this.#isDone({ kind: 'remove', queue: this.#key, id: readId(id) }, options);
   }
 
   /** Stops delivery until `resume()`, or for `forMs`. Consumers finish the messages that they already have. */
-  async pause(options: CallOptions & { readonly forMs?: number } = {}): Promise<void> {
-    checkArguments(arguments, { call: 'pause()', effect: 'write', optionsAt: 0 });
-    const { forMs, ...rest } = spreadable(options);
+  async pause(options: WriteOptions & { readonly forMs?: number } = {}): Promise<void> {
+    options = readOptions(arguments, {
+      call: 'pause()',
+      at: 0,
+      known: { ...WRITE_OPTIONS, forMs: 'number' },
+    });
+    const { forMs, ...rest } = options;
     await this.#machine.command(
       { kind: 'pause', queue: this.#key, ...(forMs !== undefined && { forMs }) },
       rest,
     );
   }
 
-  async resume(options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'resume()', effect: 'write', optionsAt: 0 });
+  async resume(options: WriteOptions = {}): Promise<void> {
+    options = readOptions(arguments, { call: 'resume()', at: 0, known: WRITE_OPTIONS });
     await this.#machine.command({ kind: 'resume', queue: this.#key }, options);
   }
 
   /** Removes the schedule of a job that no longer has any worker, so that `kvorum queue list` stops showing it. */
-  async forgetSchedule(options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'forgetSchedule()', effect: 'destructive', optionsAt: 0 });
+  async forgetSchedule(options: WriteOptions = {}): Promise<void> {
+    options = readOptions(arguments, { call: 'forgetSchedule()', at: 0, known: WRITE_OPTIONS });
     await this.#machine.command({ kind: 'unschedule', queue: this.#key }, options);
   }
 
@@ -418,13 +425,13 @@ export class Queue {
 
   /** Counts the messages in each state. */
   async counts(options: ReadOptions = {}): Promise<Readonly<Record<MessageState, number>>> {
-    checkArguments(arguments, { call: 'counts()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'counts()', at: 0, known: READ_OPTIONS });
     return (await this.summary(options)).counts;
   }
 
   /** Reads the queue's summary: its counts, its schedule, and whether it is paused. */
   async summary(options: ReadOptions = {}): Promise<QueueSummary> {
-    checkArguments(arguments, { call: 'summary()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'summary()', at: 0, known: READ_OPTIONS });
     const query = { kind: 'queues', queue: this.#key, after: '', limit: 1 } as const;
     const { result } = await this.#machine.query(query, options);
     const [summary] = expectKind(result, 'queues').queues;
@@ -440,11 +447,13 @@ export class Queue {
       'the message of acknowledge()',
       'queue.acknowledge({ id, receipt })',
     );
+    if (isPlainObject(message))
+      readFields(message, { call: 'acknowledge()', argument: 'message', known: { id: true, receipt: true } });
     return { kind: 'acknowledge', queue: this.#key, id: readId(message.id), receipt: message.receipt };
   }
 
   #sendCommand(body: Bytes, options: SendOptions): QueueSend {
-    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = options ?? {};
+    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = options;
     return {
       kind: 'send',
       queue: this.#key,
@@ -502,9 +511,9 @@ export function dueAt(
   at: Date,
 ): { readonly dueWallMs: number; readonly delayMs: number } {
   // Untyped callers may also pass a string or a number.
-  const dueWallMs = new Date(at).getTime();
+  const dueWallMs = tryOr(() => new Date(at).getTime(), NaN);
   if (Number.isNaN(dueWallMs))
-    throw new StoreError('BAD_REQUEST', `\`at\` must be a point in time, not ${String(at)}`);
+    throw new StoreError('BAD_REQUEST', `\`at\` must be a point in time, not ${inspect(at)}`);
   const nowMs = channel.clock?.nowMs() ?? wallMs();
   return { dueWallMs, delayMs: Math.max(0, dueWallMs - nowMs) };
 }

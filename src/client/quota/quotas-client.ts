@@ -8,12 +8,14 @@ import {
   type RequestsOf,
 } from '../../core/machine/store/quota/quota-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { readSettings, readUntypedFields } from '../../lib/base/read-fields.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { type Bytes, binaryText, toBinary } from '../bytes.ts';
-import { checkArguments, checkIgnoredFields, checkSettings } from '../calls/option-names.ts';
+import { READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient } from '../machine-client.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 
 /** Who a request rate limit applies to: one user, or all users with a role together. */
 export type RequestSource = { readonly user: string } | { readonly role: string };
@@ -24,9 +26,6 @@ export interface QuotaList {
   readonly keys: readonly KeyQuota[];
   readonly requests: readonly RequestQuota[];
 }
-
-/** The further fields of a listed quota, which may be passed to `set`. */
-const USAGE_FIELDS: readonly (keyof KeyQuota)[] = ['prefix', 'keys', 'bytes', 'counting'];
 
 /** Manages storage quotas for keys and rate limits for users. */
 export class QuotasClient {
@@ -40,39 +39,36 @@ export class QuotasClient {
    * Sets a combined quota for all keys with a prefix, replacing any earlier quota for that prefix. A put that exceeds
    * it is rejected with NO_SPACE. If many keys already exist, the quota takes effect once they have been counted.
    */
-  async set(prefix: Bytes, quota: KeyLimits, options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'set()', effect: 'write', optionsAt: 2 });
-    checkSettings(quota, { call: 'a quota', known: { keysMax: true, bytesMax: true } }, USAGE_FIELDS);
-    const { keysMax, bytesMax } = quota;
-    const limits = { ...(keysMax !== undefined && { keysMax }), ...(bytesMax !== undefined && { bytesMax }) };
+  async set(prefix: Bytes, quota: KeyLimits, options: WriteOptions = {}): Promise<void> {
+    options = readOptions(arguments, { call: 'set()', at: 2, known: WRITE_OPTIONS });
+    const limits = readSettings(quota, {
+      call: 'set()',
+      argument: 'quota',
+      known: { keysMax: true, bytesMax: true },
+    });
     await this.#command({ kind: 'limit-keys', prefix: toBinary(prefix), ...limits }, options);
   }
 
   /** Removes the quota of a prefix. Resolves to whether there was one. */
-  async delete(prefix: Bytes, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, { call: 'delete()', effect: 'destructive', selects: 'one', optionsAt: 1 });
+  async delete(prefix: Bytes, options: WriteOptions = {}): Promise<boolean> {
+    options = readOptions(arguments, { call: 'delete()', at: 1, known: WRITE_OPTIONS });
     return this.#command({ kind: 'free-keys', prefix: toBinary(prefix) }, options);
   }
 
   /** Sets a rate limit: the requests per second that each node accepts from `source`. Excess requests get TOO_BUSY. */
-  async setRequests(source: RequestSource, perSecond: number, options: CallOptions = {}): Promise<void> {
-    checkArguments(arguments, { call: 'setRequests()', effect: 'write', optionsAt: 2 });
+  async setRequests(source: RequestSource, perSecond: number, options: WriteOptions = {}): Promise<void> {
+    options = readOptions(arguments, { call: 'setRequests()', at: 2, known: WRITE_OPTIONS });
     await this.#command({ kind: 'limit-requests', ...toRequestsOf(source), perSecond }, options);
   }
 
   /** Removes a rate limit. Resolves to whether there was one. */
-  async deleteRequests(source: RequestSource, options: CallOptions = {}): Promise<boolean> {
-    checkArguments(arguments, {
-      call: 'deleteRequests()',
-      effect: 'destructive',
-      selects: 'one',
-      optionsAt: 1,
-    });
+  async deleteRequests(source: RequestSource, options: WriteOptions = {}): Promise<boolean> {
+    options = readOptions(arguments, { call: 'deleteRequests()', at: 1, known: WRITE_OPTIONS });
     return this.#command({ kind: 'free-requests', ...toRequestsOf(source) }, options);
   }
 
   async list(options: ReadOptions = {}): Promise<QuotaList> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'list()', at: 0, known: READ_OPTIONS });
     const { keys, requests } = (await this.#machine.query({ kind: 'list' }, options)).result;
     return { keys: keys.map((quota) => ({ ...quota, prefix: binaryText(quota.prefix) })), requests };
   }
@@ -87,8 +83,8 @@ export class QuotasClient {
 
 function toRequestsOf(source: RequestSource): RequestsOf {
   requireArgument(source, 'an object', 'the source of requests', "quotas.setRequests({ user: 'ann' }, 100)");
-  const known = 'user' in source ? { user: true } : { role: true };
-  checkIgnoredFields(source, 'its source', { call: 'a rate limit', effect: 'write', known });
+  const known = 'user' in source && source.user !== undefined ? { user: true } : { role: true };
+  source = readUntypedFields(source, { call: 'a rate limit', argument: 'source', known }) as RequestSource;
   return 'user' in source ? { of: 'user', name: source.user } : { of: 'role', name: source.role };
 }
 

@@ -1,7 +1,6 @@
 import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
 import type { ShopEvent, ShopQuery } from '../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { spreadable } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
@@ -38,7 +37,7 @@ export async function readShopChanges(
   cursor: string | undefined,
   callerOptions: ShopChangesOptions,
 ): Promise<ShopChanges> {
-  const { limit, ...options } = spreadable(callerOptions);
+  const { limit, ...options } = callerOptions;
   const [, digits, clusterId] = CURSOR.exec(typeof cursor === 'string' ? cursor : '') ?? [];
   const after = Number(digits ?? 0);
   if (cursor !== undefined && (digits === undefined || !Number.isSafeInteger(after))) {

@@ -14,8 +14,9 @@ import type {
 } from '../../core/machine/features/shop/shop-types.ts';
 import type { OfKind } from '../../core/machine/framework/requests.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import type { Rules } from '../../lib/base/read-fields.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
-import { pickOptions, WRITE_OPTIONS, type OptionSpec, spreadable } from '../calls/option-names.ts';
+import { WRITE_OPTIONS } from '../calls/option-rules.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -34,7 +35,7 @@ export type ShopReply<Kind extends ShopResult['kind']> = Extract<ShopResult, { k
  */
 export interface ShopCallOptions extends WriteOptions, Repeatable, Conditional, OnBehalf {}
 
-export const SHOP_OPTIONS: OptionSpec<ShopCallOptions>['known'] = {
+export const SHOP_OPTIONS: Rules<ShopCallOptions> = {
   ...WRITE_OPTIONS,
   idempotencyKey: true,
   caller: true,
@@ -53,13 +54,9 @@ export class ShopChannel {
   async command<Kind extends ShopResult['kind']>(
     kind: Kind,
     command: ShopCommandRequest,
-    callerOptions: ShopCallOptions,
+    options: ShopCallOptions,
   ): Promise<ShopReply<Kind>> {
-    const options = pickOptions(callerOptions, WRITE_OPTIONS, {
-      call: `shop ${command.kind}`,
-      known: SHOP_OPTIONS,
-    });
-    const { idempotencyKey, caller, ifRevisions, actor } = callerOptions ?? {};
+    const { idempotencyKey, caller, ifRevisions, actor } = options;
     const body = {
       ...copyRequest(command),
       ...(idempotencyKey !== undefined && { idempotencyKey }),
@@ -78,11 +75,8 @@ export class ShopChannel {
   async query<Kind extends ShopQueryResult['kind']>(
     kind: Kind,
     query: ShopQueryRequest,
-    callerOptions: ReadOptions & OnBehalf,
+    options: ReadOptions,
   ): Promise<OfKind<ShopQueryResult, Kind>> {
-    // `actor` is ignored: a server passes the same options to all calls of a request, but a read has no change to
-    // attribute to an actor.
-    const { actor: _, ...options } = spreadable(callerOptions);
     const { result } = await this.#machine.query(query as ShopQuery, options);
     return expectKind(withDerivedFields(result), kind);
   }

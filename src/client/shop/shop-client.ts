@@ -1,6 +1,7 @@
 import type { ShopEvent, ShopSettings } from '../../core/machine/features/shop/shop-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
-import { checkArguments, spreadable } from '../calls/option-names.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
+import { READ_OPTIONS, WAIT_OPTIONS } from '../calls/option-rules.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { readShopChanges, type ShopChanges, type ShopChangesOptions } from './shop-changes.ts';
@@ -34,14 +35,14 @@ export class ShopClient {
   }
 
   async settings(options: ReadOptions = {}): Promise<ShopSettings> {
-    checkArguments(arguments, { call: 'settings()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'settings()', at: 0, known: READ_OPTIONS });
     const { settings } = await this.#shop.query('settings', { kind: 'read-settings' }, options);
     return settings;
   }
 
   /** Sets the currency of all amounts, such as `EUR`. Rejected once the shop has an order. */
   async setCurrency(currency: string, options: ShopCallOptions = {}): Promise<ShopReply<'settings'>> {
-    checkArguments(arguments, { call: 'setCurrency()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+    options = readOptions(arguments, { call: 'setCurrency()', at: 1, known: SHOP_OPTIONS });
     return this.#shop.command('settings', { kind: 'set-currency', currency }, options);
   }
 
@@ -52,7 +53,11 @@ export class ShopClient {
    * @param cursor - the `cursor` of the previous page; undefined at the first start
    */
   async changes(cursor: string | undefined, options: ShopChangesOptions = {}): Promise<ShopChanges> {
-    checkArguments(arguments, { call: 'changes()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, {
+      call: 'changes()',
+      at: 1,
+      known: { ...WAIT_OPTIONS, limit: 'number' },
+    });
     return readShopChanges(this.#channel, cursor, options);
   }
 
@@ -61,8 +66,12 @@ export class ShopClient {
     after: Revision,
     options: ReadOptions & { readonly limit?: number } = {},
   ): Promise<ShopEventPage> {
-    checkArguments(arguments, { call: 'events()', effect: 'read', optionsAt: 1 });
-    const { limit, ...rest } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'events()',
+      at: 1,
+      known: { ...READ_OPTIONS, limit: 'number' },
+    });
+    const { limit, ...rest } = options;
     const query = { kind: 'list-events', after, ...(limit !== undefined && { limit }) } as const;
     return this.#shop.query('events', query, rest);
   }

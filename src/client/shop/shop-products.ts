@@ -4,8 +4,10 @@ import type {
   ProductChange,
   ProductFilter,
 } from '../../core/machine/features/shop/shop-types.ts';
+import type { Rules } from '../../lib/base/read-fields.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
-import { checkArguments, spreadable } from '../calls/option-names.ts';
+import { READ_OPTIONS } from '../calls/option-rules.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
@@ -21,6 +23,9 @@ export interface PageOptions extends ReadOptions {
   readonly limit?: number;
 }
 
+export const PAGE_OPTIONS: Rules<PageOptions> = { ...READ_OPTIONS, after: 'number', limit: 'number' };
+const FILTER_OPTIONS = { namePrefix: 'string', active: 'boolean' } as const;
+
 /** Products of the shop and their stock. */
 export class ShopProducts {
   readonly #shop: ShopChannel;
@@ -30,7 +35,7 @@ export class ShopProducts {
   }
 
   async add(product: NewProduct, options: ShopCallOptions = {}): Promise<ShopReply<'product'>> {
-    checkArguments(arguments, { call: 'add()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+    options = readOptions(arguments, { call: 'add()', at: 1, known: SHOP_OPTIONS });
     return this.#shop.command('product', withOwnFields({ kind: 'add-product' }, product), options);
   }
 
@@ -39,7 +44,7 @@ export class ShopProducts {
     change: ProductChange,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'product'>> {
-    checkArguments(arguments, { call: 'update()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
+    options = readOptions(arguments, { call: 'update()', at: 2, known: SHOP_OPTIONS });
     return this.#shop.command(
       'product',
       withOwnFields({ kind: 'update-product', productId }, change),
@@ -49,25 +54,19 @@ export class ShopProducts {
 
   /** Deletes a product. Rejected while a created or paid order has reserved stock of it. */
   async delete(productId: number, options: ShopCallOptions = {}): Promise<ShopReply<'deleted'>> {
-    checkArguments(arguments, {
-      call: 'delete()',
-      effect: 'destructive',
-      selects: 'one',
-      optionsAt: 1,
-      known: SHOP_OPTIONS,
-    });
+    options = readOptions(arguments, { call: 'delete()', at: 1, known: SHOP_OPTIONS });
     return this.#shop.command('deleted', { kind: 'delete-product', productId }, options);
   }
 
   async get(productId: number, options: ReadOptions = {}): Promise<Product | undefined> {
-    checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'get()', at: 1, known: READ_OPTIONS });
     const { product } = await this.#shop.query('product', { kind: 'read-product', productId }, options);
     return product;
   }
 
   /** Finds a product by its SKU, ignoring case. */
   async find(sku: string, options: ReadOptions = {}): Promise<Product | undefined> {
-    checkArguments(arguments, { call: 'find()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'find()', at: 1, known: READ_OPTIONS });
     const { product } = await this.#shop.query('product', { kind: 'find-product', sku }, options);
     return product;
   }
@@ -77,8 +76,12 @@ export class ShopProducts {
     readonly products: readonly Product[];
     readonly more: boolean;
   }> {
-    checkArguments(arguments, { call: 'page()', effect: 'read', optionsAt: 0 });
-    const { namePrefix, active, after, limit, ...rest } = spreadable(options);
+    options = readOptions(arguments, {
+      call: 'page()',
+      at: 0,
+      known: { ...PAGE_OPTIONS, ...FILTER_OPTIONS },
+    });
+    const { namePrefix, active, after, limit, ...rest } = options;
     const query = {
       kind: 'list-products',
       ...withoutUndefined({ after, limit, namePrefix, active }),
@@ -88,11 +91,15 @@ export class ShopProducts {
 
   /** Yields the matching products, sorted by id, page by page. */
   list(options: ProductListOptions = {}): AsyncGenerator<Product, void, undefined> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, {
+      call: 'list()',
+      at: 0,
+      known: { ...READ_OPTIONS, ...FILTER_OPTIONS },
+    });
     return eachItem(
       'products',
       (last?: Product) => this.page({ ...options, after: last?.productId ?? 0 }),
-      options?.signal,
+      options.signal,
     );
   }
 }

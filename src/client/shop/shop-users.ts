@@ -1,8 +1,10 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { Role, ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
+import { readFields } from '../../lib/base/read-fields.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
-import { CALL_OPTIONS, checkArguments, pickOptions, spreadable } from '../calls/option-names.ts';
+import { READ_OPTIONS, WAIT_OPTIONS } from '../calls/option-rules.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -44,7 +46,7 @@ export class ShopUsers {
   }
 
   async register(newUser: NewUser, options: ShopCallOptions = {}): Promise<ShopReply<'user'>> {
-    checkArguments(arguments, { call: 'register()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+    options = readOptions(arguments, { call: 'register()', at: 1, known: SHOP_OPTIONS });
     requireArgument(newUser, 'an object', 'the user', 'users.register({ name, email, password })');
     const { password, ...user } = newUser;
     const command = withOwnFields({ kind: 'register-user' }, user);
@@ -57,7 +59,7 @@ export class ShopUsers {
     userChange: UserChange,
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'user'>> {
-    checkArguments(arguments, { call: 'update()', effect: 'write', optionsAt: 2, known: SHOP_OPTIONS });
+    options = readOptions(arguments, { call: 'update()', at: 2, known: SHOP_OPTIONS });
     if ((userChange as unknown) !== false)
       requireArgument(userChange, 'an object', 'the change', 'users.update(id, { displayName })');
     const { password, ...change } = userChange;
@@ -68,13 +70,7 @@ export class ShopUsers {
 
   /** Removes the user's personal data and ends the user's sessions. The orders remain, without their addresses. */
   async delete(userId: number, options: ShopCallOptions = {}): Promise<ShopReply<'user-deleted'>> {
-    checkArguments(arguments, {
-      call: 'delete()',
-      effect: 'destructive',
-      selects: 'one',
-      optionsAt: 1,
-      known: SHOP_OPTIONS,
-    });
+    options = readOptions(arguments, { call: 'delete()', at: 1, known: SHOP_OPTIONS });
     return this.#shop.command('user-deleted', { kind: 'delete-user', userId }, options);
   }
 
@@ -85,7 +81,7 @@ export class ShopUsers {
    * @param name - name or email address, ignoring case
    */
   async login(name: string, password: string, options: CallOptions = {}): Promise<User | undefined> {
-    checkArguments(arguments, { call: 'login()', effect: 'read', optionsAt: 2 });
+    options = readOptions(arguments, { call: 'login()', at: 2, known: WAIT_OPTIONS });
     const call = timeLeft(options);
     const checked = await this.#check(name, password, call());
     return checked === undefined ? undefined : this.get(checked.userId, call());
@@ -96,13 +92,12 @@ export class ShopUsers {
     login: { readonly name: string; readonly password: string; readonly label?: string },
     options: ShopCallOptions = {},
   ): Promise<StartedSession | undefined> {
-    checkArguments(arguments, { call: 'startSession()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+    options = readOptions(arguments, { call: 'startSession()', at: 1, known: SHOP_OPTIONS });
     requireArgument(login, 'an object', 'the login', 'users.startSession({ name, password })');
-    const { name, password, label } = login;
-    const call = timeLeft(
-      pickOptions(options, SHOP_OPTIONS, { call: 'startSession()', known: SHOP_OPTIONS }),
-    );
-    const checked = await this.#check(name, password, pickOptions(options, CALL_OPTIONS));
+    const known = { name: true, password: true, label: true } as const;
+    const { name, password, label } = readFields(login, { call: 'startSession()', argument: 'login', known });
+    const call = timeLeft(options);
+    const checked = await this.#check(name, password, options);
     if (checked === undefined) return undefined;
     const token = newToken();
     const body = { ...checked, tokenHash: hashOf(token), ...(label !== undefined && { label }) };
@@ -115,20 +110,20 @@ export class ShopUsers {
     token: string,
     options: ReadOptions = {},
   ): Promise<Omit<StartedSession, 'token'> | undefined> {
-    checkArguments(arguments, { call: 'session()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'session()', at: 1, known: READ_OPTIONS });
     const query = { kind: 'read-session', tokenHash: hashOf(token) } as const;
     const { session, user } = await this.#shop.query('session', query, options);
     return session === undefined || user === undefined ? undefined : { session, user };
   }
 
   /** Extends a session to its full lifetime. */
-  async renewSession(token: string, options: CallOptions = {}): Promise<ShopReply<'session'>> {
-    checkArguments(arguments, { call: 'renewSession()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+  async renewSession(token: string, options: ShopCallOptions = {}): Promise<ShopReply<'session'>> {
+    options = readOptions(arguments, { call: 'renewSession()', at: 1, known: SHOP_OPTIONS });
     return this.#shop.command('session', { kind: 'renew-session', tokenHash: hashOf(token) }, options);
   }
 
   async sessions(userId: number, options: ReadOptions = {}): Promise<readonly ShopSession[]> {
-    checkArguments(arguments, { call: 'sessions()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'sessions()', at: 1, known: READ_OPTIONS });
     const { sessions } = await this.#shop.query('sessions', { kind: 'list-sessions', userId }, options);
     return sessions;
   }
@@ -136,30 +131,23 @@ export class ShopUsers {
   async endSession(
     userId: number,
     sessionId: number,
-    options: CallOptions = {},
+    options: ShopCallOptions = {},
   ): Promise<ShopReply<'sessions-ended'>> {
-    checkArguments(arguments, {
-      call: 'endSession()',
-      effect: 'destructive',
-      selects: 'one',
-      optionsAt: 2,
-      known: SHOP_OPTIONS,
-    });
+    options = readOptions(arguments, { call: 'endSession()', at: 2, known: SHOP_OPTIONS });
     return this.#shop.command('sessions-ended', { kind: 'end-session', userId, sessionId }, options);
   }
 
   /** Ends all sessions of a user, except for `keepSessionId`. */
   async endSessions(
     userId: number,
-    options: CallOptions & { readonly keepSessionId?: number } = {},
+    options: ShopCallOptions & { readonly keepSessionId?: number } = {},
   ): Promise<ShopReply<'sessions-ended'>> {
-    checkArguments(arguments, {
+    options = readOptions(arguments, {
       call: 'endSessions()',
-      effect: 'destructive',
-      optionsAt: 1,
-      known: SHOP_OPTIONS,
+      at: 1,
+      known: { ...SHOP_OPTIONS, keepSessionId: 'number' },
     });
-    const { keepSessionId, ...rest } = spreadable(options);
+    const { keepSessionId, ...rest } = options;
     const keep = keepSessionId === undefined ? {} : { keepSessionId };
     return this.#shop.command('sessions-ended', { kind: 'end-sessions', userId, ...keep }, rest);
   }
@@ -170,9 +158,9 @@ export class ShopUsers {
    */
   async issueReset(
     userId: number,
-    options: CallOptions = {},
+    options: ShopCallOptions = {},
   ): Promise<ShopReply<'reset-issued'> & { readonly token: string }> {
-    checkArguments(arguments, { call: 'issueReset()', effect: 'write', optionsAt: 1, known: SHOP_OPTIONS });
+    options = readOptions(arguments, { call: 'issueReset()', at: 1, known: SHOP_OPTIONS });
     const token = newToken();
     const command = { kind: 'issue-reset', userId, tokenHash: hashOf(token) } as const;
     return { ...(await this.#shop.command('reset-issued', command, options)), token };
@@ -182,39 +170,34 @@ export class ShopUsers {
   async resetPassword(
     token: string,
     password: string,
-    options: CallOptions = {},
+    options: ShopCallOptions = {},
   ): Promise<ShopReply<'user'>> {
-    checkArguments(arguments, {
-      call: 'resetPassword()',
-      effect: 'write',
-      optionsAt: 2,
-      known: SHOP_OPTIONS,
-    });
+    options = readOptions(arguments, { call: 'resetPassword()', at: 2, known: SHOP_OPTIONS });
     const passwordHash = await hashPassword(password);
     const command = { kind: 'reset-password', tokenHash: hashOf(token), passwordHash } as const;
     return this.#shop.command('user', command, options);
   }
 
   async get(userId: number, options: ReadOptions = {}): Promise<User | undefined> {
-    checkArguments(arguments, { call: 'get()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'get()', at: 1, known: READ_OPTIONS });
     const { user } = await this.#shop.query('user', { kind: 'read-user', userId }, options);
     return user;
   }
 
   /** Finds a user by name, ignoring case. */
   async find(name: string, options: ReadOptions = {}): Promise<User | undefined> {
-    checkArguments(arguments, { call: 'find()', effect: 'read', optionsAt: 1 });
+    options = readOptions(arguments, { call: 'find()', at: 1, known: READ_OPTIONS });
     const { user } = await this.#shop.query('user', { kind: 'find-user', name }, options);
     return user;
   }
 
   /** Lists all users, in the order of their registration. */
   list(options: ReadOptions = {}): AsyncGenerator<User, void, undefined> {
-    checkArguments(arguments, { call: 'list()', effect: 'read', optionsAt: 0 });
+    options = readOptions(arguments, { call: 'list()', at: 0, known: READ_OPTIONS });
     return eachItem(
       'users',
       (last?: User) => this.#shop.query('users', { kind: 'list-users', after: last?.userId ?? 0 }, options),
-      options?.signal,
+      options.signal,
     );
   }
 

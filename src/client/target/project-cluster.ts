@@ -4,7 +4,6 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { tryOr } from '../../lib/base/try-or.ts';
 import { type DirectoryIdentity, isCopyOf } from '../../lib/files/directory-identity.ts';
 import { isKnownDead, type ProcessIdentity, stateOf } from '../../lib/platform/process-identity.ts';
-import { warnOnce } from '../../lib/process/warn-once.ts';
 import { DEFAULT_DIRECTORY } from '../default-endpoints.ts';
 import { compareClusters } from './compare-clusters.ts';
 
@@ -115,14 +114,12 @@ export function refuseCopiedCluster(directory: string): void {
 }
 
 /**
- * Returns the error for a node of another cluster at the endpoints from a project's files. At the default
- * endpoints it only warns, since the user may have meant that cluster.
+ * Returns the error for a node of another cluster at the endpoints from a project's files, or at the default ones.
  */
 export function checkProjectNode(
   project: ProjectCluster,
   endpoint: string,
   clusterId: string,
-  { isDefault }: { readonly isDefault: boolean },
 ): StoreError | undefined {
   const { directory } = project;
   // A recovered or restored cluster keeps its name.
@@ -136,16 +133,10 @@ export function checkProjectNode(
   )
     return undefined;
   const message = `the node at ${endpoint} does not belong to this project's cluster in ${directory}`;
-  if (!isDefault)
-    return new StoreError('CLUSTER_MISMATCH', message, {
-      advice: OTHER_PROJECT_ADVICE,
-      reason: 'other-project',
-    });
-  warnOnce(`${message}, but is used. ${OTHER_PROJECT_ADVICE}`, {
-    code: 'KVORUM_OTHER_CLUSTER',
-    subject: clusterId,
+  return new StoreError('CLUSTER_MISMATCH', message, {
+    advice: OTHER_PROJECT_ADVICE,
+    reason: 'other-project',
   });
-  return undefined;
 }
 
 function readIdentity(directory: string): ClusterIdentity {

@@ -1,25 +1,17 @@
 import type { ShopCommandRequest, ShopResult } from '../../core/machine/features/shop/shop-types.ts';
 import type { CommandsOf, DefinedMachine, ResultOf } from '../../core/machine/framework/define-machine.ts';
-import type { TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
-import type { Fence, KvQueryResult, KvResult } from '../../core/machine/store/keys/kv-types.ts';
+import type { Fence, KvQueryResult } from '../../core/machine/store/keys/kv-types.ts';
+import { NO_FIELDS } from '../../lib/base/read-fields.ts';
+import { checkArguments, readOptions } from '../../lib/base/read-options.ts';
 import type { Bytes } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
-import { isIterationCallback } from '../calls/count-own-arguments.ts';
-import { isOptions } from '../calls/is-options.ts';
-import { checkArguments, checkOptionNames, pickOptions } from '../calls/option-names.ts';
+import { FENCE_OPTION } from '../calls/option-rules.ts';
 import { copyRequest } from '../copy-request.ts';
-import { checkRange } from '../kv/check-range.ts';
-import { PUT_OPERATION, RANGE_OPERATION } from '../kv/key-options.ts';
-import {
-  deleteCommand,
-  deleteRangeCommand,
-  getQuery,
-  putCommand,
-  rangeQuery,
-  toBounds,
-} from '../kv/key-requests.ts';
-import { asDeleted, asPut } from '../kv/key-results.ts';
+import { FILTER_OPTIONS, PUT_FIELDS } from '../kv/key-options.ts';
+import { deleteCommand, getQuery, putCommand, rangeQuery } from '../kv/key-requests.ts';
+import { countDeleted, asCount, asDeleted, asPut } from '../kv/key-results.ts';
 import type {
+  DeletedRange,
   DeleteOptions,
   DeleteResult,
   KeyRange,
@@ -29,8 +21,9 @@ import type {
   RangeOptions,
 } from '../kv/key-types.ts';
 import { KeyValue } from '../kv/key-value.ts';
+import { deletionOf, type RangeDeletion, readDeletedRange, readRange } from '../kv/read-range.ts';
 import { machineName } from '../machine-client.ts';
-import type { CallOptions, WriteOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { fencedRequest } from './fenced-request.ts';
 
 /** One operation of a transaction, with a typed result. Created with `op`. */
@@ -59,13 +52,23 @@ export interface RangeResult {
 
 type OfKey<Options> = Omit<Options, keyof CallOptions>;
 
+const PUT = { call: 'op.put()', at: 2, known: { ...PUT_FIELDS, previous: 'boolean' } } as const;
+const RANGE_OPTIONS = {
+  ...FILTER_OPTIONS,
+  revision: true,
+  limit: 'number',
+  keysOnly: 'boolean',
+  reverse: 'boolean',
+  sortBy: true,
+} as const;
+
 /** Factories for the operations of a transaction. */
 export const op = {
   /** Reads a key; undefined if it does not exist. */
   get(key: Bytes): Operation<KeyValue | undefined> {
-    checkArguments(arguments, { call: 'op.get()', effect: 'read', count: 1 });
+    checkArguments(arguments, { call: 'op.get()', count: 1 });
     return {
-      request: getQuery(key),
+      request: getQuery(key, NO_FIELDS),
       shape: (result) => {
         const { entry } = result as KvQueryResult & { readonly kind: 'get' };
         return entry === undefined ? undefined : KeyValue.of(entry);
@@ -74,22 +77,19 @@ export const op = {
   },
 
   put(key: Bytes, value: Bytes, options: OfKey<PutOptions> = {}): Operation<PutResult> {
-    checkArguments(arguments, PUT_OPERATION);
+    options = readOptions(arguments, PUT);
     const command = putCommand(key, value, options);
     return {
       request: command instanceof LazyBody ? (command.make() as object) : command,
-      shape: options?.previous === true ? shapeOfPut(key) : SHAPE_OF_PLAIN_PUT,
+      shape: options.previous === true ? shapeOfPut(key) : SHAPE_OF_PLAIN_PUT,
     };
   },
 
   delete(key: Bytes, options: OfKey<DeleteOptions> = {}): Operation<DeleteResult> {
-    checkArguments<typeof options>(arguments, {
+    options = readOptions(arguments, {
       call: 'op.delete()',
-      effect: 'destructive',
-      selects: 'one',
-      optionsAt: 1,
-      known: { previous: true, fence: true },
-      unknown: 'warn',
+      at: 1,
+      known: { previous: 'boolean', fence: true },
     });
     return {
       request: deleteCommand(key, options),
@@ -98,14 +98,10 @@ export const op = {
   },
 
   /** Reads the keys of a range in order. */
-  range(
-    range: KeyRange,
-    options: Pick<RangeOptions, 'limit' | 'reverse' | 'keysOnly'> = {},
-  ): Operation<RangeResult> {
-    checkArguments(arguments, RANGE_OPERATION);
-    checkRange(range, RANGE_OPERATION);
+  range(range: KeyRange, options: Omit<RangeOptions, keyof ReadOptions> = {}): Operation<RangeResult> {
+    options = readOptions(arguments, { call: 'op.range()', at: 1, known: RANGE_OPTIONS });
     return {
-      request: rangeQuery(range, pickOptions(options, RANGE_OPERATION.known)),
+      request: rangeQuery(readRange(range, 'op.range()'), options),
       shape: (result) => {
         const { entries, more } = result as KvQueryResult & { readonly kind: 'range' };
         return { entries: entries.map(KeyValue.of), more };
@@ -113,14 +109,12 @@ export const op = {
     };
   },
 
-  /** Counts the keys of a range, up to a million. */
+  /** Counts the keys of a range. Above a million, `commit` fails with BAD_REQUEST, after the transaction was applied. */
   count(range: KeyRange): Operation<number> {
-    const signature = { call: 'op.count()', effect: 'read', count: 1 } as const;
-    checkArguments(arguments, signature);
-    checkRange(range, signature);
+    checkArguments(arguments, { call: 'op.count()', count: 1 });
     return {
-      request: { kind: 'range', ...toBounds(range), countOnly: true },
-      shape: (result) => (result as KvQueryResult & { readonly kind: 'range' }).count,
+      request: { kind: 'range', ...readRange(range, 'op.count()'), countOnly: true },
+      shape: (result) => asCount(result as KvQueryResult & { readonly kind: 'range' }, 'applied'),
     };
   },
 
@@ -128,10 +122,10 @@ export const op = {
   deleteRange: deleteRange as {
     // The two overloads let `ranges.map(op.deleteRange)` compile, although `map` passes an index as second argument.
     (
-      range: KeyRange,
+      range: DeletedRange,
       options: Pick<WriteOptions, 'fence'> | undefined,
     ): Operation<{ readonly deleted: number }>;
-    (range: KeyRange): Operation<{ readonly deleted: number }>;
+    (range: DeletedRange): Operation<{ readonly deleted: number }>;
   },
 
   /**
@@ -157,42 +151,33 @@ interface CommandMaker {
   (machine: string, command: object): Operation<unknown>;
 }
 
-function deleteRange(range: KeyRange, options?: Pick<WriteOptions, 'fence'>): Operation<unknown> {
-  const signature = {
-    call: 'op.deleteRange()',
-    effect: 'destructive',
-    selects: 'several',
-    optionsAt: 1,
-  } as const;
-  checkArguments(arguments, signature);
-  checkRange(range, signature, options);
-  const fence = fenceIn(options, signature.call, arguments);
-  const request = deleteRangeCommand(range);
-  if (fence === undefined) return { request, shape: asDeletedCount };
+function deleteRange(range: DeletedRange, options: Pick<WriteOptions, 'fence'> = {}): Operation<unknown> {
+  options = readOptions(arguments, { call: 'op.deleteRange()', at: 1, known: FENCE_OPTION });
+  return deletionOperation(readDeletedRange(range, 'op.deleteRange()'), options.fence);
+}
+
+/** Like `op.deleteRange`, for the API of another store, whose protocol selects all keys by an empty bound. */
+export function deleteAnyRange(range: KeyRange): Operation<{ readonly deleted: number }> {
+  return deletionOperation([deletionOf(readRange(range, 'a deletion'))]);
+}
+
+/** Returns one operation that runs these deletions of ranges. */
+function deletionOperation(
+  commands: readonly RangeDeletion[],
+  fence?: Fence,
+): Operation<{ readonly deleted: number }> {
+  const requests = commands.map((each) =>
+    fence === undefined ? each : fencedRequest(each, [fence], 'prefix' in each ? each.prefix : each.from),
+  );
   return {
-    request: fencedRequest(request, [fence], 'prefix' in request ? request.prefix : request.from),
-    shape: (result) => asDeletedCount((result as TxnResult & { readonly kind: 'txn' }).results[0]),
+    request:
+      requests.length === 1 ? (requests[0] as object) : { kind: 'txn', compare: [], success: requests },
+    shape: (result) => ({ deleted: countDeleted(result) }),
   };
 }
 
-function asDeletedCount(result: unknown): { readonly deleted: number } {
-  return { deleted: (result as KvResult & { readonly kind: 'delete-range' }).deleted };
-}
-
-/** Returns the fence of a deletion that has no other option. */
-export function fenceIn(
-  options: Pick<WriteOptions, 'fence'> | undefined,
-  call: string,
-  args: IArguments,
-): Fence | undefined {
-  if (!isOptions(options) || (isIterationCallback(args) && options === args[args.length - 1]))
-    return undefined;
-  checkOptionNames<object>(options, { call, known: { fence: true } });
-  return options.fence;
-}
-
 function command(machine: string | { readonly name: string }, body: object): Operation<unknown> {
-  checkArguments(arguments, { call: 'op.command()', effect: 'write', count: 2 });
+  checkArguments(arguments, { call: 'op.command()', count: 2 });
   const name = machineName(machine);
   return { request: { kind: 'command', machine: name, body: copyRequest(body) }, shape: (result) => result };
 }

@@ -7,6 +7,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { clearTimeout, setTimeout, performance } from '../../lib/process/node-globals.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { serialize } from '../jobs/job-shape.ts';
+import { warnIfChanged } from '../stored-values.ts';
 import type { Transaction } from '../txn/transact.ts';
 import { warnOfConflicts } from '../txn/warn-of-conflicts.ts';
 import { Contention } from './contention.ts';
@@ -159,7 +160,7 @@ export class Attempt {
       await this.#tx?.completeWrites();
       const text = this.begun.isUndo
         ? ''
-        : serialize(`the result of the step ${JSON.stringify(name)}`, result);
+        : serialize(`the result of the step ${JSON.stringify(name)}`, result, warnIfChanged);
       return { kind: 'done', value: resultBytes(text) };
     } catch (error) {
       return { kind: 'refused', error };

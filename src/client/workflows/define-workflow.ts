@@ -7,14 +7,15 @@ import type { RunStart } from '../../core/machine/features/queue/workflow/workfl
 import { field, type FieldMap } from '../../core/machine/framework/field.ts';
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { readUntypedOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import type { ScheduleOptions } from '../../lib/calendar/schedule.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';
-import { refuseUnknownOptions } from '../calls/option-names.ts';
 import { type DefinedJob, makeDefinition, type ResultOf } from '../jobs/define-job.ts';
 import type { JobLimit } from '../jobs/job-limit.ts';
 import { type JobSchema, type JobValueOf, serialize, type Shape, shapeOf } from '../jobs/job-shape.ts';
+import { refuseIfChanged, warnIfChanged } from '../stored-values.ts';
 
 /** The signals of a workflow by name: the fields or the schema of each one's data, or `true` if it has none. */
 export type SignalSchemas = Readonly<Record<string, JobSchema | true>>;
@@ -146,7 +147,7 @@ export function defineWorkflow<
       'the name of a workflow',
       "defineWorkflow('order', { input: z.object({ … }) })",
     );
-  refuseUnknownOptions(options, { call: 'defineWorkflow()', known: KNOWN_OPTIONS });
+  options = readUntypedOptions(arguments, { call: 'defineWorkflow()', at: 1, known: KNOWN_OPTIONS });
   const {
     input: fields,
     signals = {},
@@ -155,7 +156,7 @@ export function defineWorkflow<
     addFields = false,
     overlap = false,
     ...shared
-  } = options ?? {};
+  } = options;
   const what = `the workflow ${JSON.stringify(name)}`;
   const deadlineMs = typeof givenMs === 'number' ? Math.ceil(givenMs) : givenMs;
   shapeOf(what, VALUES).write(withoutUndefined({ version, deadlineMs, addFields, overlap }));
@@ -189,7 +190,7 @@ export function findNameError(name: unknown): string | undefined {
 }
 
 function anyValue(what: string): Shape<unknown> {
-  return { write: (value) => serialize(what, value), read: fromTypedJson };
+  return { write: (value) => serialize(what, value, warnIfChanged), read: fromTypedJson };
 }
 
 /** Returns the codec of a signal's data. It rejects undefined, because a wait returns that after a timeout. */
@@ -209,7 +210,7 @@ function signalShape(name: string, schema: JobSchema | true): Shape<unknown> {
     });
   };
   const write = (data: unknown): string => {
-    const text = shape === undefined ? serialize(what, data ?? true) : shape.write(data);
+    const text = shape === undefined ? serialize(what, data ?? true, refuseIfChanged) : shape.write(data);
     read(text);
     return text;
   };

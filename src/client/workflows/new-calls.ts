@@ -7,16 +7,30 @@ import {
 } from '../../core/machine/features/queue/queue-limits.ts';
 import type { NewCall } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
+import type { Rules } from '../../lib/base/read-fields.ts';
+import { checkArguments, type Signature } from '../../lib/base/read-options.ts';
 import { toValue } from '../bytes.ts';
-import { refuseUnknownOptions } from '../calls/option-names.ts';
 import { JOB_ATTEMPTS_DEFAULT } from '../jobs/define-job.ts';
 import { toStepName } from '../jobs/job-signal.ts';
 import type { ChildOptions, WorkflowStepOptions } from './workflow-run.ts';
 
-const STEP_OPTIONS = { undo: true, attempts: true, retryMs: true, timeoutMs: true, pivot: true } as const;
+export const CHILD: Signature<Rules<ChildOptions<never>>> = {
+  call: 'run.child()',
+  at: 3,
+  known: { undo: true, pivot: 'boolean' },
+};
+export const STEP: Signature<Rules<WorkflowStepOptions<never>>> = {
+  call: 'run.step()',
+  at: 2,
+  known: { ...CHILD.known, attempts: true, retryMs: true, timeoutMs: true },
+};
+export const WAIT: Signature<{ timeoutMs: true }> = {
+  call: 'run.waitFor()',
+  at: 1,
+  known: { timeoutMs: true },
+};
 
 export function newStep(name: string, action: unknown, options: WorkflowStepOptions<never>): NewCall {
-  refuseUnknownOptions(options, { call: 'run.step()', known: STEP_OPTIONS });
   const { attempts = JOB_ATTEMPTS_DEFAULT, retryMs, timeoutMs = 1 } = options;
   demand(typeof action === 'function', 'a function as its action');
   demand(
@@ -35,7 +49,6 @@ export function newStep(name: string, action: unknown, options: WorkflowStepOpti
 }
 
 export function newChild(name: string, options: ChildOptions<never>): NewCall {
-  refuseUnknownOptions(options, { call: 'run.child()', known: { undo: true, pivot: true } });
   return {
     kind: 'child',
     name,
@@ -50,7 +63,6 @@ export function newWait(
   options: { readonly timeoutMs?: number | undefined },
   declared: ReadonlyMap<string, unknown>,
 ): NewCall {
-  refuseUnknownOptions(options, { call: 'run.waitFor()', known: { timeoutMs: true } });
   const { timeoutMs = Infinity } = options;
   demand(signals.length >= 1 && signals.length <= WAIT_SIGNALS_MAX, `1 to ${WAIT_SIGNALS_MAX} signals`);
   for (const name of signals)
@@ -60,10 +72,12 @@ export function newWait(
 }
 
 export function newSleep(name: string, durationMs: number): NewCall {
+  checkArguments(arguments, { call: 'run.sleep()', count: 2 });
   return { kind: 'wait', name, delayMs: wholeMs(durationMs) };
 }
 
 export function newSleepUntil(name: string, time: Date): NewCall {
+  checkArguments(arguments, { call: 'run.sleepUntil()', count: 2 });
   // Untyped callers may also pass a string or a number.
   const wallMs = new Date(time ?? Number.NaN).getTime();
   demand(!Number.isNaN(wallMs), `a valid date, not ${String(time)}`);

@@ -1,6 +1,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { StoreError } from '../base/errors.ts';
 import type { PasswordHash } from '../base/password-hash.ts';
+import { checkArguments } from '../base/read-options.ts';
 import { requireArgument } from '../base/require-argument.ts';
 import { HashThreads } from './hash-threads.ts';
 
@@ -25,6 +26,7 @@ const threads = new HashThreads();
  *   passwords are waiting to be hashed
  */
 export async function hashPassword(password: string): Promise<PasswordHash> {
+  checkArguments(arguments, { call: 'hashPassword()', count: 1 });
   requireArgument(password, 'a string', 'a password', PASSWORD_EXAMPLE);
   if (password.length === 0 || password.length > PASSWORD_LENGTH_MAX) {
     throw new StoreError('BAD_REQUEST', `a password must have 1 to ${PASSWORD_LENGTH_MAX} characters`);
@@ -41,6 +43,7 @@ export async function hashPassword(password: string): Promise<PasswordHash> {
  * @throws StoreError TOO_BUSY if thousands of passwords are waiting to be hashed
  */
 export async function verifyPassword(password: string, stored: PasswordHash | undefined): Promise<boolean> {
+  checkArguments(arguments, { call: 'verifyPassword()', count: 2 });
   requireArgument(password, 'a string', 'a password', PASSWORD_EXAMPLE);
   const wanted = stored ?? DUMMY_HASH;
   if (password.length > PASSWORD_LENGTH_MAX || wanted.cost * wanted.blockSize > MEMORY_BLOCKS_MAX)

@@ -2,17 +2,8 @@ import { setImmediate } from 'node:timers/promises';
 import { closedError } from '../../client/calls/call-outcome.ts';
 import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
-import {
-  ADMIN_QUERY_OPTIONS,
-  CALL_OPTIONS,
-  checkCallOptions,
-  checkChoice,
-  checkOptionNames,
-  checkRequestOptions,
-  READ_OPTIONS,
-} from '../../client/calls/option-names.ts';
 import { ProcessKeepAlive, NO_KEEP_ALIVE } from '../../client/calls/process-keep-alive.ts';
-import { isFenced, sendFenced } from '../../client/calls/send-fenced.ts';
+import { sendFenced } from '../../client/calls/send-fenced.ts';
 import { traceStoreCall } from '../../client/calls/trace-store-call.ts';
 import { Watches, type WatchOptions } from '../../client/calls/watches.ts';
 import type { ClusterChannel, ScheduleClock } from '../../client/cluster-channel.ts';
@@ -36,7 +27,6 @@ import { StoreError } from '../../lib/base/errors.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import { rejectLater } from '../../lib/process/retry.ts';
 import type { MembersFrame } from '../../wire/admin-frames.ts';
-import { CONSISTENCIES } from '../../wire/client-codec.ts';
 import type { RequestId } from '../../wire/client-frames.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
 import type { MemoryTime } from './memory-clock.ts';
@@ -70,7 +60,6 @@ export class MemoryChannel implements ClusterChannel {
     machineTimeMs: number = REPLICA_LIMITS.machineTimeMs,
     { checksDeterminism = false }: { readonly checksDeterminism?: boolean | undefined } = {},
   ) {
-    checkChoice('time', time, ['real', 'virtual']);
     let requests = 0;
     this.#time = time;
     this.cluster = new MemoryCluster({
@@ -99,11 +88,10 @@ export class MemoryChannel implements ClusterChannel {
   async command<T>(
     machine: string,
     make: () => unknown,
-    rawOptions: WriteOptions,
+    options: WriteOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
-    const options = rawOptions ?? {};
-    if (isFenced(machine, make, options)) return sendFenced(this, machine, make, options, shape);
+    if (options.fence !== undefined) return sendFenced(this, machine, make, options, shape);
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
       const made = tracedMake();
@@ -116,13 +104,10 @@ export class MemoryChannel implements ClusterChannel {
   async query<T>(
     machine: string,
     make: () => unknown,
-    rawOptions: ReadOptions,
+    options: ReadOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
-    const options = rawOptions ?? {};
     if (this.#isInterrupted(options)) return this.#interrupt(options);
-    checkRequestOptions(options, READ_OPTIONS, machine, make);
-    checkChoice('consistency', options.consistency, CONSISTENCIES);
     const { consistency, maxStaleMs } = resolveReadOptions(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
       const body = wellFormed(this.cluster.root.parseQuery(machine, asSent(tracedMake())));
@@ -139,21 +124,13 @@ export class MemoryChannel implements ClusterChannel {
     });
   }
 
-  adminChange<T>(request: AdminRequest, options: CallOptions): Promise<T> {
-    checkRequestOptions(options, CALL_OPTIONS, 'cluster', () => request);
+  adminChange<T>(request: AdminRequest): Promise<T> {
     const message = `an in-memory store has one member, and does not support ${request.kind}`;
     return Promise.reject(new StoreError('CHANGE_INVALID', message, { outcome: 'not-applied' }));
   }
 
-  async adminQuery<T>(
-    request: AdminRequest,
-    rawOptions: ReadOptions,
-    shape: (reply: Reply) => T,
-  ): Promise<T> {
-    const options = rawOptions ?? {};
-    checkRequestOptions(options, ADMIN_QUERY_OPTIONS, 'cluster', () => request);
+  async adminQuery<T>(_: AdminRequest, options: ReadOptions, shape: (reply: Reply) => T): Promise<T> {
     if (this.#isInterrupted(options)) return this.#interrupt(options);
-    checkChoice('consistency', options.consistency, CONSISTENCIES);
     const member = { id: 1, address: MEMORY_ADDRESS, incarnation: 'memory', role: 'voter' } as const;
     const result: MembersFrame = {
       kind: 'members',
@@ -182,12 +159,10 @@ export class MemoryChannel implements ClusterChannel {
   }
 
   async ready(options: CallOptions): Promise<void> {
-    checkOptionNames(options, { call: 'ready()', known: CALL_OPTIONS });
     if (this.#isInterrupted(options)) return this.#interrupt(options);
   }
 
   async probe(_: string, options: CallOptions): Promise<StatusProbe> {
-    checkOptionNames(options, { call: 'status()', known: CALL_OPTIONS });
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     const { id, timerFailures, ...status } = this.cluster.status;
     const alarms = timerFailures.map(
@@ -228,10 +203,7 @@ export class MemoryChannel implements ClusterChannel {
     this.cluster.stop();
   }
 
-  /** @throws StoreError BAD_REQUEST */
   #isInterrupted(options: CallOptions): boolean {
-    const invalid = checkCallOptions(options);
-    if (invalid !== undefined) throw invalid;
     return this.#isClosed || options.signal?.aborted === true;
   }
 

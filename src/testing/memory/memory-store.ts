@@ -3,6 +3,7 @@ import { Client } from '../../client/client.ts';
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument, wrongArgument } from '../../lib/base/require-argument.ts';
 import { MemoryChannel } from './memory-channel.ts';
 import type { MemoryTime } from './memory-clock.ts';
@@ -69,7 +70,14 @@ const IDLE_MS_MAX = 86_400_000;
  * ```
  */
 export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
-  const { machines = [], time = 'real', machineTimeMs, checkDeterminism } = options ?? {};
+  const known = {
+    machines: true,
+    time: { real: true, virtual: true },
+    machineTimeMs: true,
+    checkDeterminism: 'boolean',
+  } as const;
+  options = readOptions(arguments, { call: 'memoryStore()', at: 0, known });
+  const { machines = [], time = 'real', machineTimeMs, checkDeterminism } = options;
   const example = 'memoryStore({ machines: [counter] })';
   if (!isObject(machines) || !(Symbol.iterator in machines))
     throw wrongArgument(machines, 'a list', 'the option machines', example);

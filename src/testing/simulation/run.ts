@@ -10,6 +10,7 @@ import { DEFAULT_HISTORY_LIMITS } from '../../core/machine/store/history/history
 import { MVCC } from '../../core/machine/store/history/mvcc-requests.ts';
 import { errorMessage } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import { readFields, type Rules } from '../../lib/base/read-fields.ts';
 import { SeededRandom } from '../../lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { builtInMachines } from '../../node/built-in-machines.ts';
@@ -170,11 +171,22 @@ export function builtInSubject(swarm: Swarm, seed = 0): Subject {
   return features.chance(WORKFLOWS_SHARE) ? withDefinedWorkflows(extended) : extended;
 }
 
+export const RUN_OPTIONS: Rules<RunOptions> = {
+  seed: 'number',
+  nodes: 'number',
+  seconds: 'number',
+  steps: 'number',
+  faults: true,
+  timeline: 'boolean',
+  canary: 'boolean',
+};
+
 /** Runs one seed deterministically: a phase with faults and clients, a fault-free recovery phase, then final checks. */
 export function runSeed(
   options: RunOptions,
   subjectOf: (swarm: Swarm, seed: number) => Subject = builtInSubject,
 ): RunResult {
+  options = readFields(options, { call: 'runSeed()', known: RUN_OPTIONS });
   const random = new SeededRandom(options.seed);
   const conditions = new SeededRandom(options.seed + 2 ** 41);
   const isBuiltInRun = subjectOf === builtInSubject;

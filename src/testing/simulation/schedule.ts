@@ -1,3 +1,4 @@
+import { readOptions } from '../../lib/base/read-options.ts';
 import type { SimulatedCall } from './calls.ts';
 import type { FaultAction } from './faults/actions.ts';
 import { execute, builtInSubject, type RunResult } from './run.ts';
@@ -31,6 +32,15 @@ const CLIENTS = 3;
  * as data, so that a property test can generate and shrink them. The same options give the same result.
  */
 export function runSchedule(options: ScheduleOptions): RunResult {
+  const known = {
+    seed: 'number',
+    nodes: 'number',
+    steps: true,
+    dropChance: 'number',
+    duplicateChance: 'number',
+    lateChance: 'number',
+  } as const;
+  options = readOptions(arguments, { call: 'runSchedule()', at: 0, known });
   const swarm = quietSwarm(options);
   return execute({ seed: options.seed }, swarm, { ...builtInSubject(swarm), workloads: [] }, (world) => {
     // Lets the cluster elect its first leader, so that the steps start on a working cluster.

@@ -1,4 +1,6 @@
-import { runSeed, type RunOptions, type RunResult } from './run.ts';
+import { pickFields } from '../../lib/base/read-fields.ts';
+import { readOptions } from '../../lib/base/read-options.ts';
+import { RUN_OPTIONS, runSeed, type RunOptions, type RunResult } from './run.ts';
 import { type Simulation, subjectOf } from './simulation.ts';
 
 export type { Random } from '../../lib/base/random.ts';
@@ -61,6 +63,14 @@ export interface SimulateOptions extends RunOptions, Simulation {}
  * ```
  */
 export function simulate(options: SimulateOptions): RunResult {
+  const known = {
+    ...RUN_OPTIONS,
+    machines: true,
+    upgradeFrom: true,
+    workload: true,
+    invariants: true,
+  } as const;
+  options = readOptions(arguments, { call: 'simulate()', at: 0, known });
   const subject = subjectOf(options);
-  return runSeed(options, () => subject);
+  return runSeed(pickFields(options, RUN_OPTIONS), () => subject);
 }

@@ -143,6 +143,6 @@ test('increments that create one document are all counted, concurrently and with
     tx.do(operation);
     await tx.collection(plain).update(2, {});
   });
-  await expect(overwriting).rejects.toThrow('would overwrite an earlier op.increment');
+  await expect(overwriting).rejects.toThrow('tx.do() has written this document');
   await expect(counters.increment(3, 'hits', 1, { create: { id: 4 } })).rejects.toThrow('with the key 4');
 });

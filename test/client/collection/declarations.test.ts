@@ -190,17 +190,6 @@ test('tx.do takes several operations of keys, jobs and queues', async () => {
   await expect(store.transact(async (tx) => tx.do(op.put as never))).rejects.toThrow('takes operations');
 });
 
-test('committing an empty transaction from which others were derived causes a warning', async () => {
-  const [warnings, store] = [captureWarnings(), open()];
-  const base = store.txn();
-  await base.commit();
-  await base.do(op.put('a', '')).commit();
-  await new Promise(setImmediate);
-  expect(warnings).toEqual([]);
-  await base.commit();
-  await expect.poll(() => warnings).toMatchObject([{ code: 'KVORUM_EMPTY_TRANSACTION' }]);
-});
-
 test('a query accepts with a warning the kinds that the schema coerces or that derive may store', async () => {
   const [warnings, store] = [captureWarnings(), open()];
   const count = async (name: string, value: z.ZodType, more?: object) => {

@@ -20,7 +20,12 @@ test('pages of an index return documents of every size and alphabet, in both dir
   for (const reverse of [false, true]) {
     for (const limit of [1, 4, all.length - 2, 100]) {
       const found = [];
-      for await (const note of collection.scan('byRank', { gt: 0, lt: all.length - 1, limit, reverse }))
+      for await (const note of collection.scan('byRank', {
+        gt: 0,
+        lt: all.length - 1,
+        pageSize: limit,
+        reverse,
+      }))
         found.push(note);
       expect(found).toEqual(reverse ? all.slice(1, -1).toReversed() : all.slice(1, -1));
     }

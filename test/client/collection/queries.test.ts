@@ -88,7 +88,7 @@ test('what a combination cannot do is refused with the reason', async () => {
     ],
     [() => t.query('byMember', { equal: ['7' as never] }), refusal('needs a number')],
     [() => t.count('byTag', { equal: ['acme', anyOf('a', 'b')] }), refusal('once for each')],
-    [() => t.count('id', { filter: () => true } as never), refusal('cannot run a filter')],
+    [() => t.count('id', { filter: () => true } as never), refusal('has no option "filter"')],
     [() => t.query('id', { filter: () => Promise.resolve(false) }), refusal('synchronous')],
     [() => t.getBy('byViews', 1), refusal('needs a unique index')],
     [() => t.getBy('byEmail', null as never), refusal('none may be null')],
@@ -98,7 +98,7 @@ test('what a combination cannot do is refused with the reason', async () => {
       () => store.transact((tx) => tx.collection(tickets).updateMany('byDue', { startsWith: 'a' }, {})),
       refusal('ACME/'),
     ],
-    [() => t.deleteMany('byViews', { lt: undefined }), refusal('has undefined for lt')],
+    [() => t.deleteMany('byViews', { lt: undefined }), refusal('"lt" in deleteMany() is undefined')],
     [() => t.deleteMany('id', null as never), refusal('must be an object')],
     [() => t.deleteMany(undefined as never), refusal('needs the name of an index')],
     [() => t.watch('id', { limit: 1, afterRevision: 1 }), refusal('cannot resume')],
@@ -151,7 +151,8 @@ test('a filter fills its page up to the scan limit, and a cursor survives a movi
     cursor: expect.any(String),
   });
   const scanned = [];
-  for await (const { id } of t.scan('id', { ...rare, scanLimit: 10 })) scanned.push(id);
+  for await (const { id } of t.scan('id', { filter: rare.filter, pageSize: 2, scanLimit: 10 }))
+    scanned.push(id);
   expect(scanned).toEqual([24, 49]);
   const { cursor } = await t.query('byViews', { lt: 10, limit: 5 });
   expect(idsOf(await t.query('byViews', { lt: 11, limit: 2, cursor }))).toEqual([5, 6]);
@@ -241,10 +242,10 @@ test('a live query with a limit refills, groups a transaction, and another resum
 test('a write of many documents refuses a range that is no object literal, such as a promise', async () => {
   const { store, t } = await openWith(2);
   for (const range of [Promise.resolve({ lt: 1 }), new Map([['lt', 1]]), new Date(0)] as never[]) {
-    await expect(t.deleteMany('byViews', range)).rejects.toMatchObject(refusal('object literal'));
+    await expect(t.deleteMany('byViews', range)).rejects.toMatchObject(refusal('plain object'));
     await expect(
       store.transact((tx) => tx.collection(tickets).updateMany('byViews', range, { views: 9 })),
-    ).rejects.toMatchObject(refusal('object literal'));
+    ).rejects.toMatchObject(refusal('plain object'));
   }
   expect(await t.count('byViews', { lt: 2 })).toBe(2);
 });
@@ -256,7 +257,7 @@ test('an update does not overwrite an earlier increment of its transaction', asy
       tx.do(t.op.increment(0, 'views', 5));
       return tx.collection(tickets).update(key, { status: 'done' });
     });
-  await expect(incrementAndUpdate(0)).rejects.toMatchObject(refusal('would overwrite'));
+  await expect(incrementAndUpdate(0)).rejects.toMatchObject(refusal('tx.do() has written this document'));
   await incrementAndUpdate(1);
   await store.transact(async (tx) => {
     await tx.collection(tickets).update(0, { status: 'pending' });

@@ -30,7 +30,8 @@ test.each([false, true])(
     const ids = ['a', 'b', 'c', 'd', 'e'];
     for (const id of ids) await t.insert({ id, at: new Date(1) });
     const seen: string[] = [];
-    for await (const { id } of t.scan('byTime', { limit: 2, reverse })) if (await t.delete(id)) seen.push(id);
+    for await (const { id } of t.scan('byTime', { pageSize: 2, reverse }))
+      if (await t.delete(id)) seen.push(id);
     expect(seen).toEqual(reverse ? ids.toReversed() : ids);
   },
 );
@@ -125,7 +126,7 @@ test('a date becomes null and is paged, and a number is no date (Drizzle 5044, 2
   for (const id of ['a', 'b', 'c']) await t.insert({ id, at: new Date(1) });
   await t.update('b', { at: null });
   const seen: string[] = [];
-  for await (const { id } of t.scan('byTime', { limit: 1 })) seen.push(id);
+  for await (const { id } of t.scan('byTime', { pageSize: 1 })) seen.push(id);
   expect(seen).toEqual(['b', 'a', 'c']);
   await expect(t.query('byTime', { gte: 1 as never })).rejects.toThrow('needs a Date for at, not a number');
 });

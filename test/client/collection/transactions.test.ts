@@ -4,7 +4,7 @@ import { defineCollection } from '../../../src/client/collection/define-collecti
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import type { Transaction } from '../../../src/client/txn/transact.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { fill, idsOf, open, ticket, tickets } from './fixture.ts';
 
 const notes = defineCollection('notes', {
@@ -164,14 +164,6 @@ test('a callback that throws a StoreError after inconsistent reads runs again', 
       .insert({ ...(await tx.collection(tickets).get(id)), id: 'copy', email: 'copy' } as never);
   });
   expect(attempts).toBe(2);
-});
-
-test('a second do() replaces the first, with a warning', async () => {
-  const store = open();
-  const warnings = captureWarnings();
-  await store.txn().do(op.put('a', '')).do(op.put('b', '')).commit();
-  expect(await store.kv.count({ prefix: '' })).toBe(1);
-  await expect.poll(() => warnings).toMatchObject([{ code: 'KVORUM_OPERATIONS_REPLACED' }]);
 });
 
 test.each(['TIMEOUT', 'ABORTED'])(

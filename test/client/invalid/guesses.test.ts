@@ -1,6 +1,5 @@
 /** A natural guess works if it has one meaning. Any other fails with an error that shows the right call. */
 
-import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import {
   defineCollection,
@@ -12,7 +11,6 @@ import {
   StoreError,
 } from '../../../src/index.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
 
 // oxlint-disable-next-line typescript/no-explicit-any -- these calls are wrong
 type Call = (client: any) => unknown;
@@ -133,12 +131,9 @@ test('the decimal text of an id names the same message as its number', async () 
   expect(await workflow.result(run)).toBe(true);
 });
 
-test('a text that is a number but no id, as from a URL, finds no message', async () => {
-  captureWarnings();
+test.each(['', '0', '-1', '01'])('the text %j is no id of a message', async (text) => {
   await using client = memoryStore({ time: 'virtual' });
-  const id = await client.queue('q').send('x');
-  for (const text of ['', '0', '-1', `0${id}`])
-    expect(await client.queue('q').get(text as never)).toBeUndefined();
+  await expect(client.queue('q').get(text as never)).rejects.toMatchObject({ code: 'BAD_REQUEST' });
 });
 
 test('null counts as no options', async () => {
@@ -165,20 +160,17 @@ test.each<[string, Call]>([
   ['leases.grant({ ttlMs: 10_000 })', ({ leases }) => leases.grant(10)],
   ["alerts.silence({ name: 'node-down' })", ({ alerts }) => alerts.silence(null)],
   ['must be a number, not a string', (client) => client.queue('q').remove('order-42')],
-  ['must be a number, not null', (client) => client.queue('q').returnFailed(null)],
+  ['To return all dead letters, omit the id', (client) => client.queue('q').returnFailed(null)],
   ["client.job(defineJob('welcome'))", (client) => client.job('welcome')],
   ['field.text()', () => defineJob('a', { fields: { to: String as never } })],
-  [
-    'field.optional(field.text())',
-    (client) =>
-      client.job(defineJob('a', { fields: { to: field.optional(field.text as never) } })).send({ to: 'Ann' }),
-  ],
+  ['the argument of field.optional()', () => field.optional(field.text as never)],
   [
     'at least 3 characters',
     (client) => client.job(defineJob('a', { fields: { to: field.text({ min: 3 }) } })).send({ to: 'A' }),
   ],
   ['did you mean "input"?', () => defineWorkflow('a', { fields } as never)],
   ['did you mean "input"?', () => defineWorkflow('a', { schema: fields } as never)],
+  ['did you mean "fields"?', () => defineJob('a', { schema: fields } as never)],
   ['did you mean "schema"?', () => defineCollection('a', { fields, key: 'to' } as never)],
 ])('the error of a wrong guess says %s', async (text, call) => {
   await using client = memoryStore({ time: 'virtual' });
@@ -187,15 +179,4 @@ test.each<[string, Call]>([
   const { code, message, advice } = error as StoreError;
   expect(`${code} ${message} ${advice}`).toMatch(/^BAD_REQUEST/);
   expect(`${message} ${advice}`).toContain(text);
-});
-
-test('a job with `schema` names the option `fields`, when it is defined and when it is sent', async () => {
-  const warnings = captureWarnings();
-  await using client = memoryStore({ time: 'virtual' });
-  const job = client.job(defineJob('a', { schema: fields } as {}));
-  await expect(job.send({ to: 'Ann' })).rejects.toMatchObject({
-    advice: expect.stringContaining('`fields`'),
-  });
-  await setImmediate();
-  expect(warnings).toMatchObject([{ message: expect.stringContaining('did you mean "fields"?') }]);
 });

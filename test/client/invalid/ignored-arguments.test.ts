@@ -2,84 +2,40 @@
 
 import { constants } from 'node:os';
 import { parse } from 'node:querystring';
-import { setImmediate } from 'node:timers/promises';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { defineJob } from '../../../src/client/jobs/define-job.ts';
-import { op, type Operation } from '../../../src/client/txn/operations.ts';
-import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
-import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
+import { TXN_DEPTH_MAX, TXN_PARTS_MAX } from '../../../src/core/machine/root/txn/txn-requests.ts';
+import {
+  command,
+  connect,
+  defineJob,
+  defineMachine,
+  defineWorkflow,
+  field,
+  hashPassword,
+  nodeConfig,
+  op,
+  type Operation,
+} from '../../../src/index.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
-import { tickets } from '../collection/fixture.ts';
+import { ticket, tickets } from '../collection/fixture.ts';
 import { recordRequests } from './record-requests.ts';
 
 // oxlint-disable-next-line typescript/no-explicit-any -- most of these calls are wrong
 type Call = (client: any) => unknown;
 
 const wide = { prefix: 'log/', to: 'log/2' };
+const anything = {
+  '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
+} as const;
 
-test.each<[string, Call]>([
-  ['would ignore "to" in its range', ({ kv }) => kv.deleteRange(wide)],
-  ['would ignore "from" in its range', ({ kv }) => kv.deleteRange({ prefix: 'log/', from: 'log/2' })],
-  ['would ignore "end" in its range', ({ kv }) => kv.deleteRange({ from: 'log/', end: 'log/2' })],
-  [
-    'would ignore "fence" in its range',
-    ({ kv }) => kv.deleteRange({ from: 'a', fence: { lock: 'a', token: 1 } }),
-  ],
-  ['op.deleteRange() would ignore "to"', () => op.deleteRange(wide)],
-  ['if() would ignore "to"', (client) => client.txn().if(wide, 'missing')],
-  ["if() takes no further argument after 'exists'", (client) => client.txn().if('a', 'exists', false)],
-  ['would ignore the option "modRevision"', ({ kv }) => kv.put('a', '', { modRevision: 0 })],
-  ['would ignore the option "from"', ({ kv }) => kv.deletePrefix('log/', { from: 'log/2' })],
-  ['would ignore argument 1, which is a number', (client) => client.queue('q').purgeFailed(7)],
-  ['would ignore argument 3, which is a number', ({ kv }) => kv.put('a', '', 60_000)],
-  [
-    'would ignore argument 3, which is a function',
-    (client) => client.collection(tickets).deleteMany('id', {}, () => false),
-  ],
-  ['the fields of find-orders must be an object', ({ shop }) => shop.orders.find(7)],
-  ['would ignore "dryRun" in its change', ({ gateway }) => gateway.apply({}, { base: 0, dryRun: true })],
-  [
-    'would ignore the field "ifMatch"',
-    (client) => client.queue('q').acknowledge({ id: 1, receipt: 1, ifMatch: 1 }),
-  ],
-  ['would ignore the field "dryRun"', ({ auth }) => auth.addUser('a', { roles: ['admin'], dryRun: true })],
-  ['would ignore argument 2, which is a RegExp', ({ kv }) => kv.deletePrefix('log/', /old$/)],
-  ['would ignore "too" in its range, which has no end', ({ kv }) => kv.deleteRange({ from: 'a', too: 'b' })],
-  ['touch() needs a TTL', ({ kv }) => kv.touch('a', { ttlMs: undefined })],
-  ['a quota has no field "keyMax": did you mean "keysMax"?', ({ quotas }) => quotas.set('a', { keyMax: 1 })],
-  ['a quota must be an object, not a number', ({ quotas }) => quotas.set('a', 100)],
-  ['a quota must be an object, not a number', ({ collections }) => collections.limit('a', 100)],
-  ['a role has no field "reads"', ({ auth }) => auth.setRole('a', { reads: ['kv'] })],
-  ['a role must be an object, not a list', ({ auth }) => auth.addRole('a', ['kv'])],
-  ['a user must be an object, not a string', ({ auth }) => auth.addUser('a', 'a password')],
-  ['a password must be a string', ({ auth }) => auth.updateUser('a', { password: Buffer.from('secret') })],
-  ['the retention has no field "age"', ({ past }) => past.keep({ age: 1 })],
-  ['configure() has no option "maxBytes"', (client) => client.queue('q').configure({ maxBytes: 1 })],
-  ['would ignore the option "limit"', ({ kv }) => kv.delete('a', { limit: 0 })],
-  ['would ignore the option "limit"', ({ kv }) => kv.deletePrefix('a', { limit: 10 })],
-  ['would ignore the option "from"', (client) => client.queue('q').purgeFailed({ from: 7 })],
-  ['would ignore the option "id"', (client) => client.queue('q').purgeFailed({ id: 7 })],
-  ['would ignore the option "keys"', ({ kv }) => kv.deletePrefix('a', { keys: ['a1'] })],
-  ['would ignore the option "ifValue"', ({ kv }) => kv.delete('a', { ifValue: '' })],
-  ['would ignore argument 2, which is a string', ({ kv }) => kv.delete('a', 'SIGTERM')],
-  ['would ignore the option "limit"', ({ locks }) => locks.break('a', { limit: 1 })],
-  [
-    'drop() would ignore argument 2',
-    ({ collections }) => ['age'].map(collections.drop.bind(collections, 'users'))[0],
-  ],
-  ['would ignore the option "ifAbsent"', ({ kv }) => [{ ifAbsent: true }].map(kv.put.bind(kv, 'a', ''))[0]],
-  ['deletePrefix() would ignore argument 2', ({ kv }) => kv.deletePrefix('a', 'b', 'first', { first: 'b' })],
-  ['but the call is for productId', ({ shop }) => shop.products.update('5', { productId: 6 })],
-  [
-    'would ignore the option "dryRun"',
-    ({ kv }) => Promise.all([1].map(kv.delete.bind(kv, 'a', { dryRun: true }))),
-  ],
-  [
-    'would ignore the option "ifMatch"',
-    ({ kv }) => kv.delete('a', { ifMatch: 1 }, 'SIGTERM', constants.signals.SIGTERM),
-  ],
-])('refused before anything is sent: %s', async (message, call) => {
+class Policy {
+  get ttlMs(): number {
+    return 60_000;
+  }
+}
+
+async function expectRefusal(message: string, call: Call): Promise<void> {
   await using client = memoryStore({ time: 'virtual' });
   const requests = recordRequests(client.channel);
   await expect(async () => call(client)).rejects.toMatchObject({
@@ -87,159 +43,199 @@ test.each<[string, Call]>([
     message: expect.stringContaining(message),
   });
   expect(requests).toEqual([]);
-});
+}
 
 test.each<[string, Call]>([
-  ['range() ignores "to" in its range', ({ kv }) => kv.range(wide)],
-  ['count() ignores "to" in its range', ({ kv }) => kv.count(wide)],
-  ['watch() ignores "to" in its keys', (client) => client.watch({ key: 'a', to: 'b' })],
+  ['put() has no option "ttl": did you mean "ttlMs"?', ({ kv }) => kv.put('a', '', { ttl: 1 })],
+  ['has no option "fense": did you mean "fence"?', ({ kv }) => kv.put('a', '', { fense: {} })],
+  ['has no option "toString"', ({ kv }) => kv.get('a', { toString: 'a' })],
+  ['createToken() has no option "ttl"', ({ auth }) => auth.createToken('a', { ttl: 1 })],
   [
-    'watch() ignores "fromRevision" in argument 2',
-    (client) => client.watch({ key: 'a' }, { fromRevision: 1 }),
+    'has no option "passing": did you mean "passingOnly"?',
+    ({ registry }) => registry.lookup('a', { passing: true }),
   ],
-  ['deleteRange() ignores "label" in its range', ({ kv }) => kv.deleteRange({ prefix: 'a', label: 'old' })],
-  ['has no option "from"', ({ kv }) => kv.deletePrefix('a', { from: 'leader' })],
-  ['has no option "prefix"', ({ kv }) => kv.deletePrefix('a', { prefix: 'a' })],
-  ['has no option "ifExists"', ({ collections }) => collections.drop('a', { ifExists: true })],
+  ['scan() has no option "limit"', ({ kv }) => kv.scan({ prefix: '' }, { limit: 1 })],
+  ['scan() has no option "limit"', (client) => client.collection(tickets).scan('id', { limit: 1 })],
+  ['list() has no option "limit"', ({ kv }) => kv.list('', { limit: 1 }).next()],
+  ['history() has no option "limit"', ({ past }) => past.history('a', { limit: 1 }).next()],
   ['has no option "dryRun"', ({ kv }) => kv.delete('a', { dryRun: false })],
-  ['ignores argument 2, which is a number', ({ kv }) => Promise.all(Array.from(['a', 'b'], kv.delete, kv))],
-  ['unless the id is a positive integer', (client) => client.queue('q').get(null)],
-  ['the option keepTtl has no value 1', ({ kv }) => kv.put('a', '', { keepTtl: 1 })],
-  ['the permission kv: has an empty name', ({ auth }) => auth.addRole('a', { read: ['kv:'] })],
-])('only a warning: %s', async (message, call) => {
-  expect(await warningsOf(call)).toEqual([expect.stringContaining(message)]);
-});
+  ['has no option "dryRun"', ({ kv }) => kv.delete('a', parse('dryRun=1'))],
+  ['get() has no option "fence"', ({ kv }) => kv.get('a', { fence: { lock: 'a', token: 1 } })],
+  ['keepTtl of put() must be true or false', ({ kv }) => kv.put('a', '', { keepTtl: 'true' })],
+  ['must be one of put, delete', (client) => client.watch('a', { only: 'puts' })],
+  ['timeoutMs of lock() must be a number, not NaN', ({ locks }) => locks.mutex('a').lock({ timeoutMs: NaN })],
+  ['must be a plain object, not an instance of a class', ({ kv }) => kv.put('a', '', new Policy())],
+  [
+    'must be a plain object, not a AbortSignal',
+    ({ locks }) => locks.mutex('a').run(() => 1, AbortSignal.abort()),
+  ],
+  ['must be a plain object, not a number', ({ kv }) => kv.put('a', '', 60_000)],
+  ['must be a plain object, not a string', ({ auth }) => auth.tokens('bob')],
+  ['must be a plain object, not a string', ({ kv }) => kv.delete('a', 'SIGTERM')],
+  ['must be a plain object, not a string', ({ kv }) => kv.delete('a', 'first', { first: 'a' })],
+  ['watch() has no argument 2', (client) => client.watch({ key: 'a' }, { fromRevision: 1 })],
+  ['close() has no option "timeoutMs"', (client) => client.close({ timeoutMs: 1 })],
+  ['has both "prefix" and "to"', ({ kv }) => kv.deleteRange(wide)],
+  ['has both "prefix" and "to"', ({ kv }) => kv.range(wide)],
+  ['has both "prefix" and "to"', (client) => client.txn().if(wide, 'missing')],
+  ['watch() takes either a key or the option "to"', (client) => client.watch({ key: 'a', to: 'b' })],
+  ['has no field "too": did you mean "to"?', ({ kv }) => kv.deleteRange({ from: 'a', too: 'b' })],
+  ['has no field "limit"', ({ kv }) => kv.count({ from: 'a', limit: 1 })],
+  ['has no field "modRev"', ({ kv }) => kv.compareAndSet('a', { modRev: 1, version: 1 }, '')],
+  ["if() takes no further argument after 'exists'", (client) => client.txn().if('a', 'exists', false)],
+  ['the fields of find-orders must be an object', ({ shop }) => shop.orders.find(7)],
+  ['but the call is for productId', ({ shop }) => shop.products.update('5', { productId: 6 })],
+  ['has no field "dryRun"', ({ gateway }) => gateway.apply({}, { base: 0, dryRun: true })],
+  ['has no field "ifMatch"', (client) => client.queue('q').acknowledge({ id: 1, receipt: 1, ifMatch: 1 })],
+  ['has no field "disabled"', ({ auth }) => auth.updateUser('a', { roles: [], disabled: true })],
+  ['updateUser() changes nothing', ({ auth }) => auth.updateUser('a', { password: undefined })],
+  ['a password must be a string', ({ auth }) => auth.updateUser('a', { password: Buffer.from('secret') })],
+  ['has no field "reads"', ({ auth }) => auth.setRole('a', { reads: ['kv'] })],
+  ['must be a plain object, not a list', ({ auth }) => auth.addRole('a', ['kv'])],
+  ['has no field "keyMax": did you mean "keysMax"?', ({ quotas }) => quotas.set('a', { keyMax: 1 })],
+  ['must be a plain object, not undefined', ({ quotas }) => quotas.set('a', undefined)],
+  ['must be a plain object, not a number', ({ collections }) => collections.limit('a', 100)],
+  ['has no field "age": did you mean "ageMs"?', ({ past }) => past.keep({ age: 1 })],
+  ['touch() needs a TTL', ({ kv }) => kv.touch('a', { ttlMs: undefined })],
+  ['configure() has no option "maxBytes"', (client) => client.queue('q').configure({ maxBytes: 1 })],
+  [
+    'is no host name or IP address',
+    ({ registry }) => registry.register({ service: 'a', address: 'h:80', port: 80 }),
+  ],
+  ['has no option "ifAbsent"', ({ kv }) => [{ ifAbsent: true }].map(kv.put.bind(kv, 'a', ''))[0]],
+  ['has no option "dryRun"', ({ kv }) => Promise.all([1].map(kv.delete.bind(kv, 'a', { dryRun: true })))],
+  [
+    'has no option "ifMatch"',
+    ({ kv }) => kv.delete('a', { ifMatch: 1 }, 'SIGTERM', constants.signals.SIGTERM),
+  ],
+  // The position would be the amount.
+  [
+    'not a list',
+    (client) => ['views'].map(client.collection(tickets).increment.bind(client.collection(tickets), 't1'))[0],
+  ],
+  ['has no option "maxLength": did you mean "max"?', () => field.text({ maxLength: 3 } as never)],
+  ['field.integer() has no argument 2', () => Reflect.apply(field.integer, field, [0, 10])],
+  [
+    'has no option "mayGrows"',
+    () => command({ fields: {}, apply: () => ({ result: 1 }), mayGrows: true } as never),
+  ],
+  ['has no option "migration"', () => defineMachine({ name: 'a', commands: {}, queries: {}, migration: [] })],
+  ['takes no further argument', () => Reflect.apply(hashPassword, undefined, ['secret', 10])],
+  ['has no option "times"', () => memoryStore({ times: 'virtual' } as never)],
+  [
+    'has at cause an instance of Error',
+    (client) => client.job(defineJob('a', { fields: anything })).send({ cause: new Error('a') }),
+  ],
+  [
+    'is an instance of ArrayBuffer',
+    (client) => client.workflow(defineWorkflow('a', { input: anything })).start(new ArrayBuffer(1)),
+  ],
+  ['is an instance of Error', (client) => client.queue('q').signal(1, 'a', new Error('a'))],
+])('a stray argument is refused before anything is sent: %s', expectRefusal);
 
 test.each<[string, Call]>([
-  ['open and undefined bounds', ({ kv }) => kv.deleteRange({ prefix: 'a', to: undefined })],
+  ['"prefix" in deletePrefix() is empty', ({ kv }) => kv.deletePrefix('')],
+  ['"prefix" in deletePrefix() is empty', ({ kv }) => kv.deletePrefix(new Uint8Array())],
+  ['"prefix" in op.deleteRange() is undefined', () => op.deleteRange({ prefix: undefined as never })],
+  ['"to" in deleteRange() is undefined', ({ kv }) => kv.deleteRange({ from: 'a', to: undefined })],
+  ['"from" in deleteRange() is empty', ({ kv }) => kv.deleteRange({ from: '', to: 'b' })],
+  ['or { all: true }', ({ kv }) => kv.deleteRange({})],
+  ['or { all: true }', ({ kv }) => kv.deleteRange({ all: 'false' })],
+  ['or { all: true }', ({ kv }) => kv.deleteRange({ all: true, prefix: 'a' })],
+  ['must be an object, not undefined', (client) => client.collection(tickets).deleteMany('id', undefined)],
+  ['"gt" in updateMany() is empty', (client) => client.collection(tickets).updateMany('id', { gt: '' }, {})],
+  [
+    '"filter" in deleteMany() is null',
+    (client) => client.collection(tickets).deleteMany('id', { filter: null }),
+  ],
+  ['the id of returnFailed() is undefined', (client) => client.queue('q').returnFailed(undefined)],
+  ['name of silence() is empty', ({ alerts }) => alerts.silence({ name: '' })],
+  ['subject of silence() is undefined', ({ alerts }) => alerts.silence({ name: 'a', subject: undefined })],
+  ['must be an object, not undefined', ({ alerts }) => alerts.silence(undefined)],
+  ['user of tokens() is undefined', ({ auth }) => auth.tokens({ user: undefined })],
+  ['the userId of find() is undefined', ({ shop }) => shop.orders.find({ userId: undefined })],
+  ['the permission kv: has an empty name', ({ auth }) => auth.addRole('a', { read: ['kv:'] })],
+])('an unset value never means all: %s', expectRefusal);
+
+test.each<[string, Call]>([
   ['absent options', ({ kv }) => kv.put('a', '', false)],
-  ['a method as the callback of map', ({ kv }) => Promise.all(['a', 'b'].map(kv.delete, kv))],
+  ['an unknown option that is undefined', ({ kv }) => kv.put('a', '', { ttl: undefined })],
+  ['options of another realm', ({ kv }) => kv.put('a', '', runInNewContext('({ ttlMs: 9000 })'))],
+  ['a null signal', ({ kv }) => kv.get('a', { signal: null })],
+  ['an undefined bound of a read', ({ kv }) => kv.range({ prefix: '', to: undefined })],
+  ['an omitted bound', ({ kv }) => Promise.all([kv.deleteRange({ from: 'a' }), kv.deleteRange({ to: 'a' })])],
+  ['an omitted range', (client) => client.collection(tickets).deleteMany('id')],
+  ['an empty value in equal', (client) => client.collection(tickets).deleteMany('byEmail', { equal: [''] })],
+  ['the callback of map', ({ kv }) => Promise.all(['a', 'b'].map(kv.delete, kv))],
   ['an operation as the callback of map', () => [{ prefix: 'a' }, { prefix: 'b' }].map(op.deleteRange)],
+  [
+    'a bound callback',
+    ({ registry }) => Promise.all(['a', 'b'].map(registry.deregister.bind(registry, 'service'))),
+  ],
   [
     "a set's forEach",
     (client) =>
       client.transact((tx: { delete(key: string): void }) => new Set(['a', 'b']).forEach(tx.delete, tx)),
   ],
-  ['empty settings', ({ quotas }) => quotas.set('a', {})],
-  ['a listed quota', ({ quotas }) => quotas.set('a', { prefix: 'a', keys: 0, bytes: 0, counting: false })],
-  [
-    'the state of a watch',
-    (client) => client.watch({ from: 'a', withState: true, previous: true, fromRevision: 0 }).return(),
-  ],
-])('neither refused nor reported: %s', async (_, call) => {
-  expect(await warningsOf(call)).toEqual([]);
-});
-
-class Policy {
-  get ttlMs(): number {
-    return 60_000;
-  }
-
-  get signal(): null {
-    return null;
-  }
-}
-
-test.each<[string, Call]>([
-  ['a TTL that is a getter', ({ kv }) => kv.touch('a', new Policy())],
-  ['options that name the node of a read', ({ kv }) => kv.deletePrefix('a', { from: 1 })],
-  ['a limit for the deletion of one key', ({ kv }) => kv.delete('a', { limit: 10 })],
-  ['no limit', ({ kv }) => kv.deletePrefix('a', { limit: Infinity })],
-  ['an empty bound', ({ kv }) => kv.deleteRange({ prefix: 'a', to: '' })],
-  ['conditions that are switched off', ({ kv }) => kv.put('a', '', { dryRun: 0, nx: '', ifMatch: '' })],
-  ['a password that is switched off', ({ auth }) => auth.addUser('a', { password: false })],
-  [
-    'a listed quota as a range',
-    ({ kv }) => kv.deleteRange({ prefix: 'a', keys: 2, bytes: 6, counting: false }),
-  ],
-  [
-    'a lease as options',
-    async ({ kv, leases }) => kv.deletePrefix('a', await leases.grant({ ttlMs: 9_000 })),
-  ],
-  [
-    "a job's run as options",
-    async (client) => {
-      const job = client.job(defineJob('cleanup', { attempts: 1 }));
-      const clean = (run: object) =>
-        Promise.all([client.kv.delete('a', run), client.registry.deregister('a', 'b', run)]);
-      job.work((_: unknown, run: object) => clean(run).then(() => undefined), { signals: false });
-      await job.send({});
-      await client.runAllJobs();
-      expect(await client.queue('cleanup').counts()).toMatchObject({ ready: 0, failed: 0 });
-    },
-  ],
-  [
-    "a workflow's run as options",
-    async (client) => {
-      const workflow = client.workflow(defineWorkflow('cleanup', {}));
-      workflow.work(
-        (_: unknown, run: { step(name: string, action: () => unknown): unknown }) =>
-          run.step('a', async () => void (await client.kv.delete('a', run))),
-        { signals: false },
-      );
-      const id = await workflow.start({});
-      await client.runAllJobs();
-      await workflow.result(id);
-    },
-  ],
-  [
-    'an entry as the argument of a listener',
-    async ({ kv, leases }) => {
-      const lease = await leases.grant({ ttlMs: 9_000 });
-      await kv.put('a', '');
-      await kv.get('a').then(lease.revoke.bind(lease));
-    },
-  ],
-  [
-    'a bound method as the callback of map',
-    ({ registry }) => Promise.all(['a', 'b'].map(registry.deregister.bind(registry, 'service'))),
-  ],
   ['the callback of a typed array', (client) => client.queue('q').remove(1, 0, Float64Array.of(1))],
   ['the callback of search parameters', ({ kv }) => kv.delete('a', 'key', new URLSearchParams('key=a'))],
-  ["the callback for an object's fields", ({ kv }) => kv.delete('a', 'first', { first: 'a' })],
   ['a listener of a signal', ({ kv }) => kv.delete('a', 'SIGTERM', constants.signals.SIGTERM)],
-  ['a handler of an error', ({ kv }) => kv.put('a', '', Object.assign(new Error(), { expected: 1 }))],
+  ['a handler of an error', ({ kv }) => kv.deletePrefix('a', Object.assign(new Error(), { key: 'b' }))],
+  ['empty settings', ({ quotas }) => quotas.set('a', {})],
+  ['a password that is switched off', ({ auth }) => auth.addUser('a', { password: false })],
+  ['a held lock for a read', async ({ kv, locks }) => kv.get('a', await locks.mutex('a').lock())],
   [
-    'a deletion as the handler of an error',
-    ({ kv }) => kv.deletePrefix('a', Object.assign(new Error(), { key: 'b' })),
+    "a lock's scope, spread",
+    ({ kv, locks }) =>
+      locks.semaphore('a', 2).run((scope: object) => kv.put('a', '', { ...scope, ttlMs: 9_000 })),
   ],
   [
-    'a getter without a signal',
-    ({ kv }) =>
-      Promise.all([
-        kv.put('a', '', new Policy()),
-        kv.get('a', new Policy()),
-        kv.deletePrefix('a', new Policy()),
-      ]),
+    'a Buffer as a payload',
+    (client) => client.job(defineJob('a', { fields: anything })).send(Buffer.from('a')),
   ],
+])('a call works with %s', async (_, call) => {
+  await using client = memoryStore({ time: 'virtual' });
+  await expect((async () => void (await call(client)))()).resolves.toBeUndefined();
+});
+
+test('inherited options take effect', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  await client.kv.touch('a', Object.create({ ttlMs: 9_000 }));
+  await client.kv.put('a', '', Object.create({ ttlMs: 9_000 }));
+  expect(await client.kv.timeToLive('a')).toMatchObject({ leftMs: 9_000 });
+});
+
+test('a client and a node refuse an unknown setting as invalid configuration', () => {
+  const invalid = (name: string) =>
+    expect.objectContaining({
+      code: 'CONFIG_INVALID',
+      message: expect.stringContaining(`did you mean "${name}"?`),
+    });
+  expect(() => connect('127.0.0.1:1', { timeout: 1 } as never)).toThrow(invalid('timeoutMs'));
+  expect(() => nodeConfig({ id: 1, clusterId: 'a', directory: 'a', machine: [] } as never)).toThrow(
+    invalid('machines'),
+  );
+});
+
+test.each<[string, (client: ReturnType<typeof memoryStore>) => Promise<unknown>]>([
+  ['at once', ({ kv }) => kv.deleteRange({ all: true })],
+  ['in parts', ({ kv }) => kv.deleteRange({ all: true }, { inParts: true })],
+  ['under a fence', async ({ kv, locks }) => kv.deleteRange({ all: true }, await locks.mutex('a').lock())],
   [
-    'a listener as the callback of map',
-    async ({ leases }) => {
-      const lease = await leases.grant({ ttlMs: 9_000 });
-      await Promise.all(['a'].map(lease.revoke.bind(lease)));
-    },
+    'in a transaction',
+    async (client) =>
+      Object(
+        await client
+          .txn()
+          .do(op.deleteRange({ all: true }))
+          .commit(),
+      ).results[0],
   ],
-  [
-    'a lease as the options of a break',
-    async ({ leases, locks }) => locks.break('a', await leases.grant({ ttlMs: 9_000 })),
-  ],
-  ['the options of a read for a break', ({ locks }) => locks.break('a', { from: 1 })],
-  [
-    'a hook of a framework',
-    async ({ leases }) => (await leases.grant({ ttlMs: 9_000 })).revoke({ name: 'server' }, () => undefined),
-  ],
-  [
-    'an ID from a URL that a field repeats',
-    async ({ shop }) => {
-      const { product } = await shop.products.add({ name: 'a', priceMinor: 1, stock: 1 });
-      const { productId } = product;
-      expect(await shop.products.update(String(productId), { productId, name: 'b' })).toMatchObject({
-        product: { name: 'b' },
-      });
-    },
-  ],
-])('a call with a harmless extra argument works: %s', async (_, call) => {
-  await expect(warningsOf(call)).resolves.toBeInstanceOf(Array);
+])("{ all: true } deletes every key but Kvorum's own, %s", async (_, deleteAll) => {
+  await using client = memoryStore({ time: 'virtual' });
+  for (const key of ['a', 'kvorum', 'kvorum/own', 'kvorum0', 'z']) await client.kv.put(key, '');
+  expect(await deleteAll(client)).toEqual({ deleted: 4 });
+  expect((await client.kv.range({ prefix: '' })).entries.map(({ key }) => key)).toEqual(['kvorum/own']);
 });
 
 /** Like `method.bind(...args)`, as JavaScript allows it without types. */
@@ -252,40 +248,51 @@ test('a bound callback keeps its bound operations and their fence', async () => 
     [op.put('b', '')].forEach(bound(Reflect.get(tx, 'do'), tx, op.put('a', ''))),
   );
   await held.release();
-  const deletions: Operation<unknown>[] = [1].map(
-    bound(op.deleteRange, op, { prefix: '' }, { fence: held.fence }),
-  );
-  expect(
-    await client
-      .txn()
-      .do(...deletions)
-      .commit(),
-  ).toMatchObject({ kind: 'refused' });
+  const deletions: Operation<unknown>[] = [held].map(bound(op.deleteRange, op, { all: true }));
+  expect(await client.txn().do(deletions).commit()).toMatchObject({ kind: 'refused' });
   expect(await client.kv.count({ prefix: '' })).toBe(2);
 });
 
-test('a listener refuses a condition in options without a prototype', async () => {
+test('a transaction discards nothing', async () => {
   await using client = memoryStore({ time: 'virtual' });
-  const lease = await client.leases.grant({ ttlMs: 9_000 });
-  await expect(lease.revoke(parse('dryRun=1'))).rejects.toThrow('would ignore the option "dryRun"');
+  const debit = client.txn().do(op.put('debit', ''));
+  expect(() => debit.do(op.put('credit', ''))).toThrow('a second do() would discard');
+  expect(() => client.txn().else([]).else([])).toThrow('a second else() would discard');
+  const [failing, holding] = [debit.if('a', 'exists'), debit.if('a', 'missing')];
+  await expect(debit.commit()).rejects.toThrow('lacks what its if() has added');
+  await expect(client.txn().do(debit).commit()).rejects.toThrow('lacks what its if() has added');
+  expect(await failing.commit()).toMatchObject({ kind: 'failure' });
+  expect(await holding.commit()).toMatchObject({ kind: 'success' });
 });
 
-async function warningsOf(call: Call): Promise<readonly string[]> {
+test('a transaction is refused by the call that takes it past a limit', async () => {
   await using client = memoryStore({ time: 'virtual' });
-  const warnings = captureWarnings();
-  forgetWarnings();
-  await call(client);
-  await setImmediate();
-  return warnings.map(({ message }) => message);
-}
+  let long = client.txn();
+  for (let count = 0; count < TXN_PARTS_MAX; count++) long = long.if('a', 'missing');
+  expect(() => long.if('a', 'missing')).toThrow('at most 10000 comparisons');
+  expect(() => long.do(op.get('a'))).toThrow('at most 10000 comparisons');
+  expect(await long.commit()).toMatchObject({ kind: 'success' });
+  let deep = client.txn().do([] as Operation<unknown>[]);
+  for (let depth = 1; depth < TXN_DEPTH_MAX; depth++) deep = client.txn().do([deep] as Operation<unknown>[]);
+  expect(() => client.txn().do(deep)).toThrow('transactions are nested');
+  expect(await deep.commit()).toMatchObject({ kind: 'success' });
+});
 
-test.each([['SIGTERM', 15], [1, null], [{ kind: 'put', revision: 7 }]])(
-  'a lease is revoked by a listener that gets %o',
-  async (...given) => {
-    await using client = memoryStore({ time: 'virtual' });
-    captureWarnings();
-    const lease = await client.leases.grant({ ttlMs: 10_000 });
-    await Reflect.apply(Reflect.get(lease, 'revoke'), lease, given);
-    expect(await client.leases.list()).toEqual([]);
-  },
-);
+test('a read in transact is refused if it would miss a write of tx.do, and only then', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  await client.transact(async (tx) => {
+    const own = tx.collection(tickets);
+    await own.get('t1');
+    tx.do(op.deleteRange({ prefix: 'cart/' }), client.collection(tickets).op.insert(ticket(1)));
+    for (const read of [
+      tx.get('cart/1'),
+      tx.range({ prefix: 'c' }),
+      own.get('t1'),
+      own.getMany(['t1']),
+      own.count(),
+      own.query('id'),
+    ].map((each) => each.catch(String)))
+      expect(await read).toContain('a read would miss that write');
+    expect([await tx.get('other'), await own.get('t2')]).toEqual([undefined, undefined]);
+  });
+});

@@ -1,16 +1,15 @@
 /**
  * A child process on the virtual platform. It calls each method of the client with one wrong argument or option at a time.
- * The value must change the request, cause a warning, or be refused with a `StoreError`, and must not disturb other calls.
+ * The value must change the request, or be refused with a `StoreError`, and must not disturb other calls.
  */
 
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
 import fc from 'fast-check';
-import { READ_OPTIONS, WATCH_OPTIONS, WRITE_OPTIONS } from '../../../src/client/calls/option-names.ts';
+import { READ_OPTIONS, WATCH_OPTIONS, WRITE_OPTIONS } from '../../../src/client/calls/option-rules.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { isObject } from '../../../src/lib/base/is-object.ts';
-import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
 import { CLIENT_ENTRY_POINTS, PARTS } from '../../stress/permissions/entry-points/client-entry-points.ts';
 import { VirtualCluster } from '../../support/virtual/virtual-cluster.ts';
 import { completesWithin } from '../../support/virtual/virtual-process.ts';
@@ -61,8 +60,6 @@ const EXCEPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'collection().upsert': '*',
     'job().send': '0',
     'gateway.apply': '*',
-    'members.join': '*',
-    'queue().acknowledge': '*',
   },
 };
 /** Generated values that are also defaults, or arguments of the examples. */
@@ -87,8 +84,7 @@ const wrongValues: fc.Arbitrary<unknown> = fc.oneof(
 );
 
 const { seed, values } = JSON.parse(process.argv[2]!) as { readonly seed: number; readonly values: number };
-const warnings: string[] = [];
-process.emitWarning = (message) => void warnings.push(String(message));
+process.emitWarning = () => undefined;
 const report = { calls: 0, failures: [] as string[] };
 for (const entry of Object.keys(CLIENT_ENTRY_POINTS).filter((name) => !OMITTED.has(name))) {
   await checkMethod(entry, entry);
@@ -111,10 +107,8 @@ async function checkMethod(entry: string, method: string): Promise<void> {
     await client.kv.put('other', '');
     const requests = recordRequests(client.channel);
     const observe = async (run: () => Promise<string | undefined>): Promise<string> => {
-      forgetWarnings();
       requests.length = 0;
-      warnings.length = 0;
-      return JSON.stringify([await run(), requests, warnings]);
+      return JSON.stringify([await run(), requests]);
     };
     for (const slot of await findSlots(client, entry, method)) {
       for (const value of fc.sample(wrongValues, { seed: seed + report.calls, numRuns: values })) {
@@ -177,8 +171,6 @@ function isExcepted(entry: string, method: string, { position, field }: Slot, va
   const isBuilder = typeof CLIENT_ENTRY_POINTS[entry] !== 'function';
   const slots = Object.values(EXCEPTIONS).flatMap((each) => each[method]?.split(' ') ?? []);
   const isNamed = slots.includes('*') || slots.includes(field ?? `${position}`);
-  // A server passes the same options to the shop's reads and writes.
-  if (field === 'actor') return true;
   return (
     isAbsent || USUAL_VALUES.has(inspect(value)) || isBuilder || isNamed || EXCEPTED_METHODS.includes(method)
   );

@@ -17,7 +17,7 @@ const RANGE = { prefix: 'x' };
 const transactionOf = (client: Client): Transaction => new Transaction(client.channel, () => ({}));
 
 async function messageOf(client: Client) {
-  await client.queue('received').send('x');
+  await client.queue('received').send('1');
   return (await client.queue('received').receive())[0]!;
 }
 
@@ -33,7 +33,7 @@ const RETURNED: Readonly<Record<string, (client: Client) => object | Promise<obj
   message: messageOf,
   'message.op': async (client) => (await messageOf(client)).op,
   lease: ({ leases }) => leases.grant({ ttlMs: 10_000 }),
-  held: ({ locks }) => locks.mutex('held').lock(),
+  held: ({ locks }) => locks.semaphore('held', 1_000).acquire(),
   registration: ({ registry }) => registry.register({ service: 'x', address: 'h', port: 1 }),
 };
 
@@ -101,6 +101,10 @@ const ARGUMENTS: Readonly<Record<string, readonly unknown[]>> = {
   'message.giveBack': [],
   'message.extend': [1_000],
   'message.op.acknowledge': [],
+  'message.text': [],
+  'message.json': [],
+  'held.release': [],
+  'locks.election().resign': [],
   'lease.timeToLive': [],
   'lease.keys': [],
   'lease.revoke': [],
@@ -108,13 +112,12 @@ const ARGUMENTS: Readonly<Record<string, readonly unknown[]>> = {
   'registration.close': [],
 };
 
-/** The methods that do not report odd arguments, by their reason. */
+/** The methods that are not tried with odd arguments, by their reason. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
-  'it takes no argument, and often serves as a listener':
-    'close held.release locks.election().resign message.text message.json',
+  'no call can follow it': 'close',
   'each of its arguments is an operation': 'txn().do txn().else tx.do',
   'it is internal': `uniqueClusterId metricsHistory requestNode unref leases.open locks.withdrawAll auth.enforcedPermissions
-    collections.shapeOf collections.shapesOf collections.readSnapshot lease.renewed lease.end registration.recover
+    collections.shapeOf collections.shapesOf collections.readSnapshot held.lose lease.renewed lease.end registration.recover
     tx.add tx.completeWrites tx.commit tx.seal tx.commitWith tx.holds
     tx.collection().noteRead tx.collection().ignoreIncrements tx.collection().textOf tx.collection().replaceChecked
     message.acknowledgementWith message.fail message.giveBackUnseen message.giveBackAndPause message.renew`,

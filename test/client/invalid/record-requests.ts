@@ -1,9 +1,13 @@
 import { inspect } from 'node:util';
 import { LazyBody } from '../../../src/client/calls/call.ts';
-import { spreadable } from '../../../src/client/calls/option-names.ts';
+import { READ_OPTIONS, WRITE_OPTIONS } from '../../../src/client/calls/option-rules.ts';
 import type { ClusterChannel } from '../../../src/client/cluster-channel.ts';
+import { pickFields } from '../../../src/lib/base/read-fields.ts';
 
 const SENDING = ['command', 'query', 'adminChange', 'adminQuery', 'watch', 'probe', 'ready'] as const;
+
+/** A method may pass on further options, which a channel does not read. */
+const CHANNEL_OPTIONS = { command: WRITE_OPTIONS, query: READ_OPTIONS };
 
 /** A call that a client has passed to its channel. */
 export interface RecordedRequest {
@@ -24,7 +28,11 @@ export function recordRequests(
     const record = (...given: unknown[]): unknown => {
       const hasBody = method === 'command' || method === 'query';
       const shown = hasBody
-        ? [given[0], bodyOf(given[1] as () => unknown), { ...spreadable(given[2] as object) }]
+        ? [
+            given[0],
+            bodyOf(given[1] as () => unknown),
+            pickFields(given[2] as object, CHANNEL_OPTIONS[method]),
+          ]
         : given.slice(0, 2);
       const isAborted = given.some((each) => Object(each).signal?.aborted === true);
       const request = { method, text: inspect(shown, { depth: 8 }), isAborted };

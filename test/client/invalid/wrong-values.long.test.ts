@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { cases } from '../../support/cases.ts';
 import { runVirtually } from '../../support/virtual/run-virtually.ts';
 
-test('a wrong value for any method or option has an effect, a warning or a StoreError, and disturbs no other call', async () => {
+test('a wrong value for any method or option has an effect or a StoreError, and disturbs no other call', async () => {
   const request = { seed: Number(process.env['SEED']), values: cases(3) };
   const report = await runVirtually<{ calls: number; failures: string[] }>(
     'client/invalid/pass-wrong-values.js',

@@ -13,5 +13,5 @@ test('a synchronous loop is one burst, even if it runs for longer than queueTime
 });
 
 test.each(['queueTimeoutMs', 'queueBytesMax'])('%s must be a number', (name) => {
-  expect(() => connect('127.0.0.1:1', { [name]: '1s' })).toThrow(`${name} must be a positive number`);
+  expect(() => connect('127.0.0.1:1', { [name]: '1s' })).toThrow(`${name} of connect() must be a number`);
 });

@@ -121,3 +121,24 @@ test("revoking a lock's lease aborts the holder's signal before its next renewal
   expect(released.signal.aborted).toBe(false);
   await (await client.locks.mutex('m').lock()).release();
 });
+
+test('`resign` aborts the signal of a campaign before a successor can lead', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const election = client.locks.election('e');
+  const { signal } = await election.campaign('first');
+  const resigned = election.resign();
+  expect(signal.reason).toMatchObject({ code: 'LOCK_GONE' });
+  await resigned;
+  expect(await election.leader()).toBeUndefined();
+});
+
+test("a semaphore's `run` holds one permit while its work runs", async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const semaphore = client.locks.semaphore('s', 2);
+  const { work, run } = pendingWork();
+  const ran = [semaphore.run(work), semaphore.run(work)];
+  const runs = [await run(0), await run(1)];
+  expect(await semaphore.tryAcquire()).toBeUndefined();
+  for (const { end } of runs) end('done');
+  expect([await Promise.all(ran), await client.locks.list()]).toEqual([['done', 'done'], []]);
+});

@@ -5,7 +5,7 @@ import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 test('a snapshot scan reads all pages at one revision, or fails', async () => {
   await using store = memoryStore();
   for (const key of ['a', 'b', 'c', 'd', 'e']) await store.kv.put(key, 'old');
-  const scan = store.kv.scan({ prefix: '' }, { snapshot: true, limit: 2 });
+  const scan = store.kv.scan({ prefix: '' }, { snapshot: true, pageSize: 2 });
   const seen: KeyValue[] = [];
   for await (const entry of scan) {
     seen.push(entry);
@@ -21,7 +21,7 @@ test('a snapshot scan reads all pages at one revision, or fails', async () => {
     'd old',
     'e old',
   ]);
-  const forgotten = store.kv.scan({ prefix: '' }, { snapshot: true, limit: 2 });
+  const forgotten = store.kv.scan({ prefix: '' }, { snapshot: true, pageSize: 2 });
   await forgotten.next();
   await forgotten.next();
   const { revision } = await store.kv.put('g', '');
@@ -37,7 +37,7 @@ test('a client can list levels in pages, count keys, and read sorted pages', asy
   for (const key of ['a/x', 'a/y/1', 'a/y/2', 'a/z', 'b']) await store.kv.put(key, key);
   const { revision } = await store.kv.delete('a/x');
   const items: (readonly [string, string | undefined])[] = [];
-  for await (const { key, entry } of store.kv.list('a/', { limit: 1, revision: revision - 1 }))
+  for await (const { key, entry } of store.kv.list('a/', { pageSize: 1, revision: revision - 1 }))
     items.push([key, entry?.text()]);
   expect(items).toEqual([
     ['a/x', 'a/x'],

@@ -88,7 +88,7 @@ test('messages that fail too often are dead-lettered, and can be requeued', asyn
   expect(await queue.counts()).toMatchObject({ ready: 0, failed: 2 });
   const failed = await take(queue.list({ state: 'failed' }), 9);
   expect(failed.map(({ body }) => new TextDecoder().decode(body))).toEqual(['a', 'b']);
-  expect(await queue.returnFailed(failed[1]?.id)).toBe(1);
+  expect(await queue.returnFailed(failed[1]!.id)).toBe(1);
   expect(await queue.remove(failed[1]?.id ?? 0)).toBe(true);
   expect(await queue.returnFailed()).toBe(1);
   expect(await queue.counts()).toMatchObject({ ready: 1, failed: 0 });

@@ -1,6 +1,5 @@
 /** The writes of keys in `transact` have the effect of the same calls in sequence. */
 
-import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Client } from '../../../src/client/client.ts';
@@ -9,9 +8,7 @@ import { op } from '../../../src/client/txn/operations.ts';
 import type { Transaction } from '../../../src/client/txn/transact.ts';
 import type { Fence } from '../../../src/core/machine/store/keys/kv-types.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
-import { forgetWarnings } from '../../../src/lib/process/warn-once.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
 
 const KEYS = ['a/1', 'a/2', 'b'];
@@ -156,7 +153,7 @@ test('many writes of one key are one operation', async () => {
 test('a fenced deletion of a range is refused in `txn` too, and otherwise returns its count', async () => {
   await using client = memoryStore({ time: 'virtual' });
   const held = await client.locks.mutex('m').lock();
-  const deletion = client.txn().do(op.deleteRange({ prefix: '' }, held));
+  const deletion = client.txn().do(op.deleteRange({ all: true }, held));
   await client.kv.put('a', '1');
   expect(await deletion.commit()).toMatchObject({ results: [{ deleted: 1 }] });
   await client.kv.put('\0', '1');
@@ -172,14 +169,16 @@ test.each<[string, boolean, (tx: Transaction) => unknown]>([
   ['a part of a deleted range', true, (tx) => tx.range({ prefix: 'r/1/' })],
   ['another key', false, (tx) => tx.get('r')],
   ['another range', false, (tx) => tx.range({ from: 'b', to: 'r/' })],
-])('after tx.do(), a read of %s warns: %s', async (_, warns, read) => {
+])('after tx.do(), a read of %s is refused: %s', async (_, isRefused, read) => {
   await using client = memoryStore({ time: 'virtual' });
-  const warnings = captureWarnings();
-  forgetWarnings();
-  await client.transact(async (tx) => {
+  const done = client.transact(async (tx) => {
     tx.do(op.put('a', '1'), op.deleteRange({ prefix: 'r/' }), op.get('r'));
     await read(tx);
   });
-  await setImmediate();
-  expect(warnings).toMatchObject(warns ? [{ code: 'KVORUM_UNSEEN_WRITE' }] : []);
+  expect(
+    await done.then(
+      () => false,
+      ({ code }: StoreError) => code,
+    ),
+  ).toBe(isRefused && 'BAD_REQUEST');
 });

@@ -5,7 +5,7 @@ import type { SettingsSource } from '../../../../src/apps/gateway/settings-sourc
 import { isDenied } from '../../../../src/client/connections/refused-client.ts';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { errorMessage, errorStack } from '../../../../src/lib/base/errors.ts';
-import { nearestWord } from '../../../../src/lib/config/nearest-word.ts';
+import { nearestWord } from '../../../../src/lib/base/nearest-word.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
 import { parseListenHost } from '../../../../src/lib/process/wildcard-address.ts';
 import { dashboardOptions } from '../../../connection/dashboard-options.ts';

@@ -84,7 +84,9 @@ function addReturnCommand(parent: Command): void {
     const requeue = async ({ client, signal }: CliContext): Promise<number> =>
       isByStep && id !== undefined
         ? Number(await client.workflow(defineWorkflow(name)).retry(id, { ...retry, signal }))
-        : client.queue(name).returnFailed(id, { signal });
+        : id === undefined
+          ? client.queue(name).returnFailed({ signal })
+          : client.queue(name).returnFailed(id, { signal });
     await checkDryRun(cli, flags, requeue);
     // Requeueing a single message by id has little impact, so it needs no confirmation.
     const needsConfirmation = id === undefined || flags.dryRun === true;

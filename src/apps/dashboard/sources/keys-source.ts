@@ -71,7 +71,11 @@ async function readChanges(
   signal: AbortSignal,
 ): Promise<readonly KeyChange[]> {
   const changes: KeyChange[] = [];
-  for await (const event of client.past.history(key, { limit: CHANGES_MAX, consistency: 'stale', signal })) {
+  for await (const event of client.past.history(key, {
+    pageSize: CHANGES_MAX,
+    consistency: 'stale',
+    signal,
+  })) {
     changes.push(changeOf(event));
     if (changes.length === CHANGES_MAX) break;
   }

@@ -1,6 +1,8 @@
 import { countQuery, getQuery, rangeQuery } from '../../../client/kv/key-requests.ts';
+import { asCount } from '../../../client/kv/key-results.ts';
 import { KeyValue } from '../../../client/kv/key-value.ts';
-import { op, type Operation } from '../../../client/txn/operations.ts';
+import { readRange } from '../../../client/kv/read-range.ts';
+import { deleteAnyRange, op, type Operation } from '../../../client/txn/operations.ts';
 import { RANGE_LIMIT_MAX } from '../../../core/machine/store/keys/kv-limits.ts';
 import type { KvQueryResult, KvQueryRequest } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Message } from '../messages/messages.ts';
@@ -20,7 +22,8 @@ export function readStep(request: Request, { readsLater }: StepOptions): EtcdTxn
   if (readsLater) return { operations: [], respond: readAgain };
   const keys = rangeOf(request);
   if (keys === undefined) return readKeyStep(request);
-  const counting = query(countQuery(keys, revisionOf(request)));
+  const bounds = readRange(keys, 'Range');
+  const counting = query(countQuery(bounds, revisionOf(request)));
   if (request.count_only)
     return {
       operations: [counting],
@@ -28,7 +31,7 @@ export function readStep(request: Request, { readsLater }: StepOptions): EtcdTxn
     };
   const filter = filterOf(request);
   const reading = query(
-    rangeQuery(keys, {
+    rangeQuery(bounds, {
       limit: request.limit > 0 ? Math.min(request.limit, RANGE_LIMIT_MAX) : RANGE_LIMIT_MAX,
       keysOnly: request.keys_only,
       ...orderOf(request),
@@ -81,7 +84,7 @@ export function deleteStep(request: Message<'DeleteRangeRequest'>, { readsLater 
         return { response_delete_range: { header: seen.header, deleted: existed ? 1 : 0, prev_kvs } };
       },
     };
-  const deleting = op.deleteRange(keys);
+  const deleting = deleteAnyRange(keys);
   const { key, range_end, prev_kv } = request;
   return {
     operations: prev_kv && !readsLater ? [op.range(keys), deleting] : [deleting],
@@ -103,7 +106,7 @@ function query(request: KvQueryRequest): Operation<unknown> {
 }
 
 function countIn(result: unknown): number {
-  return (result as KvQueryResult & { readonly kind: 'range' }).count;
+  return asCount(result as KvQueryResult & { readonly kind: 'range' }, 'applied');
 }
 
 function revisionOf({ revision }: Request): { readonly revision?: number } {

@@ -3,7 +3,6 @@ import type { JsonObject } from '../../../core/machine/features/collection/docum
 import { present } from '../../../lib/base/assert.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { fromTypedJson } from '../../../lib/codec/typed-json.ts';
-import { checkChoice, checkSignal, refuseUnknownOptions } from '../../calls/option-names.ts';
 import type { ClusterChannel } from '../../cluster-channel.ts';
 import type { CallOptions } from '../../options.ts';
 import { sendQuery } from '../collection-channel.ts';
@@ -58,12 +57,6 @@ export function changeFeed(
   collections: readonly string[],
   options: ChangeFeedOptions,
 ): ChangeFeed {
-  refuseUnknownOptions(options, {
-    call: 'changes()',
-    known: { afterRevision: true, clusterId: true, progress: true, signal: true },
-  });
-  checkSignal(options.signal);
-  checkChoice('progress', options.progress, [true, false]);
   const names = checkedNames(collections);
   const { afterRevision, clusterId: expectedId } = options;
   checkAfterRevision(afterRevision);

@@ -1,6 +1,7 @@
+import { pickFields, readUntypedFields } from '../../../lib/base/read-fields.ts';
 import { eitherSignal } from '../../../lib/process/either-signal.ts';
 import { bindContext } from '../../bind-context.ts';
-import { CALL_OPTIONS, pickOptions, refuseUnknownOptions } from '../../calls/option-names.ts';
+import { CALL_OPTIONS } from '../../calls/option-rules.ts';
 import type { CallOptions } from '../../options.ts';
 import { PagedItems } from '../../paged-items.ts';
 import type { CollectionChannel } from '../collection-channel.ts';
@@ -27,12 +28,12 @@ export function scanSnapshot(
   return new PagedItems(async () => {
     if (isRead) return undefined;
     isRead = true;
-    refuseUnknownOptions<object>(options, { call: 'scan() of a snapshot', known: KNOWN });
+    readUntypedFields(options, { call: 'scan() of a snapshot', known: KNOWN });
     const span = { ...spanOf(channel.defined, index, options), reverse: options.reverse ?? false };
     const stop = new AbortController();
     const signal = options.signal === undefined ? stop.signal : eitherSignal([stop.signal, options.signal]);
     const source = new LiveSource(channel, span, filter, {
-      ...pickOptions(options, CALL_OPTIONS),
+      ...pickFields(options, CALL_OPTIONS),
       signal,
     });
     try {

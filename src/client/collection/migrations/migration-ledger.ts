@@ -6,8 +6,9 @@
 import { COLLECTION_NAME_LENGTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
 import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
+import { pickFields } from '../../../lib/base/read-fields.ts';
 import { requireArgument } from '../../../lib/base/require-argument.ts';
-import { CALL_OPTIONS, pickOptions, WRITE_OPTIONS } from '../../calls/option-names.ts';
+import { CALL_OPTIONS } from '../../calls/option-rules.ts';
 import { timeLeft } from '../../calls/time-left.ts';
 import type { ClusterChannel } from '../../cluster-channel.ts';
 import { ifAllowed } from '../../if-allowed.ts';
@@ -67,13 +68,13 @@ export async function dropWithLedger(
   name: string,
   options: WriteOptions,
 ): Promise<boolean> {
-  const call = timeLeft(pickOptions(options, WRITE_OPTIONS, { call: 'drop()', known: WRITE_OPTIONS }));
+  const call = timeLeft(options);
   const ledger = ledgerOf(name)?.name ?? name;
   const describe = { kind: 'describe', collection: ledger } as const;
-  const found = await ifAllowed(sendQuery(cluster, describe, pickOptions(call(), CALL_OPTIONS)));
+  const found = await ifAllowed(sendQuery(cluster, describe, pickFields(call(), CALL_OPTIONS)));
   if (found?.status?.key !== LEDGER_KEY)
     return (await sendCommand<'done'>(cluster, { kind: 'drop', collection: name }, call())).existed;
   const drops = [name, ledger].map((collection) => op.command(COLLECTIONS, { kind: 'drop', collection }));
-  const { results } = await commitOperation(cluster, new Txn(cluster, [], drops, []), call());
+  const { results } = await commitOperation(cluster, new Txn(cluster).do(drops), call());
   return ownValue(results[0], 'existed') === true;
 }

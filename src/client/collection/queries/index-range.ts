@@ -93,18 +93,7 @@ export const RANGE_OPTIONS = {
   startsWith: true,
 } as const;
 
-/** Drops the types that the caller's compiler has checked. */
-export function untyped<Options = object>(options: unknown): AnyIndexRange & Options {
-  if (options === undefined || options === null) return {} as AnyIndexRange & Options;
-  if (isRecord(options)) return options as AnyIndexRange & Options;
-  throw new StoreError('BAD_REQUEST', 'the options of a query must be an object, such as { equal: [value] }');
-}
-
-/** Like `untyped`, for a write, where null must not select all documents. */
-export function untypedWritten<Options = object>(range: unknown): AnyIndexRange & Options {
-  return untyped(range === null ? false : range);
-}
-
+export const COUNT_ADVICE = 'To apply a filter, count the documents of `scan`.';
 const LIST_ADVICE = 'An index on a list is queried by equality. Name the item, or several with anyOf().';
 const ANY_OF_ADVICE = 'Select several values with anyOf(...values).';
 const TYPE_ADVICE =
@@ -154,15 +143,12 @@ export function countedSpan(
   indexName: string | undefined,
   range: AnyIndexRange,
 ): IndexSpan {
-  const advice = 'Count the documents of `scan` instead.';
-  if (ownValue(range, 'filter') !== undefined)
-    throw new StoreError('BAD_REQUEST', 'count() reads no documents, so it cannot run a filter', { advice });
   const span = spanOf(collection, indexName, range);
   const { name, on, each } = span.index;
   const items = each === undefined ? [] : alternativesOf(range.equal?.[on.indexOf(each)]);
   if (items.length < 2 || span.prefixes === undefined) return span;
   const message = `count() of ${name} would count a document once for each of its ${each} in anyOf`;
-  throw new StoreError('BAD_REQUEST', message, { advice, indexName: name });
+  throw new StoreError('BAD_REQUEST', message, { advice: COUNT_ADVICE, indexName: name });
 }
 
 /**
@@ -191,21 +177,10 @@ export function checkWrittenRange(
 ): void {
   const invalid = (problem: string, advice: string): StoreError =>
     new StoreError('BAD_REQUEST', `a write of many documents ${problem}`, { advice, indexName });
-  const unset = [...Object.keys(RANGE_OPTIONS), 'filter'].find(
-    (name) => name in range && Reflect.get(range, name) === undefined,
-  );
-  if (unset !== undefined)
-    throw invalid(`has undefined for ${unset}`, 'Omit the option if the range is to be that wide.');
   if (range.startsWith !== undefined && collation !== 'binary')
     throw invalid(
       `cannot use startsWith on ${indexName}, which ignores case and accents, so that acme/ also matches ACME/`,
       "Use `equal`, a filter, or an index with `collation: 'binary'`.",
-    );
-  // A promise, a map or a date has none of a range's fields, so it would select all documents.
-  if (!isPlain(range))
-    throw invalid(
-      'needs an object literal as its range',
-      'Pass { equal: [value] }, and await a promise first.',
     );
 }
 

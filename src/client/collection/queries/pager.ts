@@ -60,15 +60,6 @@ export interface DocumentPage<Document> {
 /** The options of any query, without the types of its index. */
 export type QueryOptions = AnyIndexRange & FilteredPageOptions<never>;
 
-export const PAGE_OPTIONS = {
-  limit: true,
-  offset: true,
-  reverse: true,
-  cursor: true,
-  filter: true,
-  scanLimit: true,
-} as const;
-
 /** One page of a span, as a query asks for it. */
 export interface PageSpan extends IndexSpan {
   readonly limit: number;

@@ -53,7 +53,7 @@ export async function occurs(
   range: AnyIndexRange,
   { collection, index, read }: Omit<IndexField, 'equal'>,
 ): Promise<boolean> {
-  return (await collection.scan(index, { ...read, ...range, limit: 1 }).next()).done !== true;
+  return (await collection.scan(index, { ...read, ...range, pageSize: 1 }).next()).done !== true;
 }
 
 /**

@@ -1,4 +1,3 @@
-import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionResult,
   DocumentKey,
@@ -7,14 +6,15 @@ import type {
 import { hasParent, type JsonObject } from '../../../core/machine/features/collection/document-json.ts';
 import type { TxnDone } from '../../../core/machine/root/txn/txn-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
-import { CALL_OPTIONS, pickOptions } from '../../calls/option-names.ts';
+import { pickFields, type Rules } from '../../../lib/base/read-fields.ts';
+import { CALL_OPTIONS } from '../../calls/option-rules.ts';
 import type { WriteOptions } from '../../options.ts';
 import type { Operation } from '../../txn/operations.ts';
 import { commitOperation } from '../../txn/txn.ts';
 import { type CollectionChannel, type PreparedWrite, sendCommand } from '../collection-channel.ts';
 import { forKey, isCollectionRefusal, refusalWithKey } from '../collection-errors.ts';
 import type { FieldAtPath, IndexPath } from '../define-collection.ts';
-import { type PlainObject, isPlain, ownValue, valueIn } from '../plain-objects.ts';
+import { type PlainObject, isPlain, ownValue } from '../plain-objects.ts';
 import { keySpan } from '../queries/index-range.ts';
 import type { UpdateChain } from './write-order.ts';
 
@@ -37,24 +37,17 @@ export interface DocumentIncrementOptions<Input = never> {
   readonly create?: Input | undefined;
 }
 
-export const INCREMENT_OPTIONS = { min: true, max: true, initial: true, create: true } as const;
+export const INCREMENT_OPTIONS: Rules<DocumentIncrementOptions<object>> = {
+  min: true,
+  max: true,
+  initial: true,
+  create: true,
+};
 
 /** @throws StoreError BAD_REQUEST */
 export function checkIncrementArguments(field: string, by: number): void {
   if (typeof field !== 'string' || !Number.isFinite(by))
     throw new StoreError('BAD_REQUEST', 'increment() needs a key, the name of a field, and a finite number');
-}
-
-/** Returns the command of a transaction's operation, if it is an increment. */
-export function incrementIn(operation: object): IncrementField | undefined {
-  // An increment with `create` is a nested transaction, and the only operation that compares documents. Its failure
-  // branch holds the plain increment.
-  if (valueIn(operation, ['compare', 0, 'target']) === 'documents')
-    return incrementIn(valueIn(operation, ['failure', 0]) as object);
-  const body = ownValue(operation, 'body');
-  const isIncrement =
-    ownValue(operation, 'machine') === COLLECTIONS && ownValue(body, 'kind') === 'increment';
-  return isIncrement ? (body as IncrementField) : undefined;
 }
 
 /** @throws StoreError BAD_REQUEST, KEY_INVALID */
@@ -139,7 +132,7 @@ export async function sendIncrement(
     const chain = startReading();
     const { document = creation?.write.document } = await channel.read(
       { kind: 'get', ...channel.address(key) },
-      pickOptions(call(), CALL_OPTIONS),
+      pickFields(call(), CALL_OPTIONS),
     );
     if (document === undefined) return undefined;
     const resend = (next: IncrementSteps): Promise<number | undefined> => {

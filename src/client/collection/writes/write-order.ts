@@ -4,7 +4,6 @@ import { clearTimeout, setTimeout } from '../../../lib/process/node-globals.ts';
 import { onAbort } from '../../../lib/process/on-abort.ts';
 import { rejectLater } from '../../../lib/process/retry.ts';
 import { bindContext } from '../../bind-context.ts';
-import { checkCallOptions } from '../../calls/option-names.ts';
 import type { ClusterChannel } from '../../cluster-channel.ts';
 import type { CallOptions } from '../../options.ts';
 
@@ -64,8 +63,6 @@ export class WriteOrder {
     if (queue.waiting.size === 0 && mayStart(queue, write)) return this.#run(document, queue, write);
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs = Infinity } = write.options();
-      const invalid = checkCallOptions({ signal, timeoutMs });
-      if (invalid !== undefined) throw invalid;
       if (signal?.aborted === true) return resolve(rejectLater(interrupted('ABORTED', signal.reason)));
       const leave = (): void => {
         queue.waiting.delete(waiter);

@@ -1,3 +1,4 @@
+import { readUntypedOptions } from '../../../lib/base/read-options.ts';
 import { requireArgument } from '../../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
@@ -87,6 +88,18 @@ export interface MachineDefinition<Commands extends Bodies, Queries extends Bodi
   readonly events?: Readonly<Record<string, EventDefinition<unknown>>>;
 }
 
+const MACHINE_FIELDS: Readonly<Record<keyof MachineDefinition<Bodies, Bodies>, true>> = {
+  name: true,
+  version: true,
+  previous: true,
+  migrations: true,
+  nextDeadlineMs: true,
+  expire: true,
+  commands: true,
+  queries: true,
+  events: true,
+};
+
 /** A kind of event whose value has this type. */
 export interface EventDefinition<Value> {
   /** Type-level marker only; this property does not exist at runtime. */
@@ -137,6 +150,8 @@ export function command<const Map extends FieldMap, Result>(definition: {
     'the definition of command()',
     'command({ fields: { name: field.text() }, apply })',
   );
+  const known = { fields: true, apply: true, mayGrow: 'boolean', usesReserve: 'boolean' };
+  readUntypedOptions(arguments, { call: 'command()', at: 0, known });
   const { fields: map, apply, mayGrow = true, usesReserve = false } = definition;
   return { parse: parserOf(map), isPlain: true, fields: map, apply, mayGrow, usesReserve };
 }
@@ -152,6 +167,7 @@ export function query<const Map extends FieldMap, Answer>(definition: {
     'the definition of query()',
     'query({ fields: { name: field.text() }, answer })',
   );
+  readUntypedOptions(arguments, { call: 'query()', at: 0, known: { fields: true, answer: true } });
   const { fields: map, answer } = definition;
   return { parse: parserOf(map), isPlain: true, fields: map, answer };
 }
@@ -171,6 +187,7 @@ export function defineMachine<
     'the definition of defineMachine()',
     "defineMachine({ name: 'counter', commands, queries })",
   );
+  readUntypedOptions(arguments, { call: 'defineMachine()', at: 0, known: MACHINE_FIELDS });
   const { name, version, previous, migrations, expire, nextDeadlineMs } = definition;
   // The casts are safe: each body is passed only to the functions of the kind that parsed it.
   const commands = definition.commands as unknown as Readonly<Record<string, CommandDefinition<object>>>;

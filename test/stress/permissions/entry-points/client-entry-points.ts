@@ -120,6 +120,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'locks.mutex().tryLock': ({ locks }) => locks.mutex('x').tryLock(),
   'locks.readWrite().read': ({ locks }) => locks.readWrite('x').read(),
   'locks.readWrite().write': ({ locks }) => locks.readWrite('x').write(),
+  'locks.semaphore().run': ({ locks }) => locks.semaphore('x', 2).run(() => undefined),
   'locks.semaphore().acquire': ({ locks }) => locks.semaphore('x', 2).acquire(),
   'locks.semaphore().tryAcquire': ({ locks }) => locks.semaphore('x', 2).tryAcquire(),
   'locks.election().lead': ({ locks }) => locks.election('x').lead('me', () => undefined),

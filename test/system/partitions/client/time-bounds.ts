@@ -4,7 +4,7 @@ import { SESSION_CLOSE_MS } from '../../../../src/client/calls/calls.ts';
 import { CLOSE_TIMEOUT_MS } from '../../../../src/client/connections/link.ts';
 import { JOB_VISIBILITY_TIMEOUT_MS } from '../../../../src/client/jobs/job-run.ts';
 import { SETTLE_MS } from '../../../../src/client/jobs/queue-worker.ts';
-import { WITHDRAW_MS } from '../../../../src/client/lock/lock-acquirer.ts';
+import { WITHDRAW_MS } from '../../../../src/client/lock/run-with-lock.ts';
 import { clientSettings } from '../../../../src/client/options.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../../../src/node/config.ts';
 

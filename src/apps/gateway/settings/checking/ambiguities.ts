@@ -1,4 +1,4 @@
-import { nearestWord } from '../../../../lib/config/nearest-word.ts';
+import { nearestWord } from '../../../../lib/base/nearest-word.ts';
 import type { SettingsIssue } from '../../../../lib/config/settings-error.ts';
 import type { RouteSettings } from '../../gateway-settings.ts';
 import { listOf } from '../../units.ts';

@@ -1,4 +1,4 @@
-import { nearestWord } from '../../../../lib/config/nearest-word.ts';
+import { nearestWord } from '../../../../lib/base/nearest-word.ts';
 import type { FieldPath, SettingsIssue } from '../../../../lib/config/settings-error.ts';
 import type { GatewaySettings, RouteSettings } from '../../gateway-settings.ts';
 import { SHOP_ROUTES } from '../../routes/shop-route-settings.ts';

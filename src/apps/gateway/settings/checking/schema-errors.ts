@@ -1,4 +1,4 @@
-import { nearestWord } from '../../../../lib/config/nearest-word.ts';
+import { nearestWord } from '../../../../lib/base/nearest-word.ts';
 import type { FieldPath, SettingsIssue } from '../../../../lib/config/settings-error.ts';
 import { pointerSegments } from '../../../shared/json-pointer.ts';
 import { type SchemaFinding, schemaFindings, groupOf } from './settings-schema.ts';

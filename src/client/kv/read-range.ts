@@ -1,0 +1,75 @@
+import { INTERNAL_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts';
+import type { KvCommand } from '../../core/machine/store/keys/kv-types.ts';
+import { prefixEnd } from '../../core/records/records.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { isObject } from '../../lib/base/is-object.ts';
+import { readUntypedFields, requireSelector } from '../../lib/base/read-fields.ts';
+import { wrongArgument } from '../../lib/base/require-argument.ts';
+import { type Bytes, toBinary } from '../bytes.ts';
+import type { DeletedRange, KeyRange } from './key-types.ts';
+
+/** A range in the form that a node expects. */
+export type Bounds = { readonly prefix: string } | { readonly from: string; readonly to?: string };
+
+export type RangeDeletion = KvCommand & { readonly kind: 'delete-prefix' | 'delete-range' };
+
+const FIELDS = { prefix: true, from: true, to: true } as const;
+const ADVICE = 'A range is either { prefix } or { from, to }, and options are a separate argument.';
+const ALL_ADVICE = 'To delete all keys, write deleteRange({ all: true }). For an open end, omit the bound.';
+
+/** @throws StoreError BAD_REQUEST if the range has a field that its form does not use, such as `to` beside `prefix` */
+export function readRange(range: KeyRange, call: string): Bounds {
+  const { prefix, from, to } = fieldsOf(range, call, FIELDS);
+  if (prefix === undefined)
+    return { from: toBinary(from as Bytes), ...(to !== undefined && { to: toBinary(to) }) };
+  if (from === undefined && to === undefined) return { prefix: toBinary(prefix) };
+  throw invalid(`the range of ${call} has both "prefix" and "${from === undefined ? 'to' : 'from'}"`, ADVICE);
+}
+
+/**
+ * Returns the commands that delete a range. All keys are those on both sides of Kvorum's own.
+ *
+ * @throws StoreError BAD_REQUEST if a bound is unset or empty
+ */
+export function readDeletedRange(range: DeletedRange, call: string): readonly RangeDeletion[] {
+  const { all, ...bounds } = fieldsOf(range, call, { ...FIELDS, all: true });
+  for (const name in FIELDS)
+    if (name in range) requireSelector(Reflect.get(range, name), `"${name}" in ${call}`, ALL_ADVICE);
+  const hasBounds = Object.keys(bounds).length > 0;
+  if (all === undefined ? !hasBounds : all !== true || hasBounds)
+    throw invalid(`the range of ${call} must be { prefix }, { from, to } or { all: true }`, ALL_ADVICE);
+  if (all === undefined)
+    return [
+      deletionOf(
+        readRange((bounds.prefix === undefined ? { from: '', ...bounds } : bounds) as KeyRange, call),
+      ),
+    ];
+  return [
+    deletionOf({ from: '', to: INTERNAL_KEY_PREFIX }),
+    deletionOf({ from: prefixEnd(INTERNAL_KEY_PREFIX) as string }),
+  ];
+}
+
+/** Returns the command that deletes the keys within these bounds, which may be all. */
+export function deletionOf(bounds: Bounds): RangeDeletion {
+  return 'prefix' in bounds ? { kind: 'delete-prefix', ...bounds } : { kind: 'delete-range', ...bounds };
+}
+
+function fieldsOf(
+  range: unknown,
+  call: string,
+  known: object,
+): Partial<Record<keyof typeof FIELDS, Bytes>> & { readonly all?: unknown } {
+  if (!isObject(range) || ArrayBuffer.isView(range))
+    throw wrongArgument(
+      range,
+      'an object',
+      'a range of keys',
+      "{ prefix: 'user/' } or { from: 'a', to: 'n' }",
+    );
+  return readUntypedFields(range, { call, argument: 'range', known, advice: ADVICE });
+}
+
+function invalid(message: string, advice: string): StoreError {
+  return new StoreError('BAD_REQUEST', message, { outcome: 'not-applied', advice });
+}
