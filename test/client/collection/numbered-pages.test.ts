@@ -50,8 +50,8 @@ test('an offset selects a slice of the query, as of the commit and with the writ
       all.slice(0, offset),
       all.slice(offset + limit),
     ]);
-    const { limit, ...others } = page;
-    const pageOfScan = { ...others, pageSize: limit };
+    const { limit: pageSize, ...others } = page;
+    const pageOfScan = { ...others, pageSize };
     const scanned = [];
     for await (const { id } of collection.scan('byTag', { ...range, ...pageOfScan })) scanned.push(id);
     expect(scanned).toEqual(all.slice(offset));

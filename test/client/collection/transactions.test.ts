@@ -4,7 +4,6 @@ import { defineCollection } from '../../../src/client/collection/define-collecti
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import type { Transaction } from '../../../src/client/txn/transact.ts';
-import { StoreError } from '../../../src/lib/base/errors.ts';
 import { fill, idsOf, open, ticket, tickets } from './fixture.ts';
 
 const notes = defineCollection('notes', {

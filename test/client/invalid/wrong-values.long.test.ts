@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { StoreError } from '../../../src/lib/base/errors.ts';
 import { cases } from '../../support/cases.ts';
 import { runVirtually } from '../../support/virtual/run-virtually.ts';
 

@@ -1,6 +1,13 @@
 /** Finds the parts of a configuration that cannot do what they say. They are no errors, so a stored one keeps loading. */
 
-import { canonicalName, headerVariablesIn, type VariableName } from '../../filters/header-rules.ts';
+import { nearestWord } from '../../../../lib/base/nearest-word.ts';
+import {
+  canonicalName,
+  headerVariablesIn,
+  VARIABLE,
+  VARIABLE_NAMES,
+  type VariableName,
+} from '../../filters/header-rules.ts';
 import { headerSource } from '../../filters/header-variables.ts';
 import type { GatewayRoute, GatewayService, HeaderRules, RouteTable } from '../../gateway-route.ts';
 import type {

@@ -4,10 +4,30 @@ import { METHODS } from 'node:http';
 import { isIP } from 'node:net';
 import { type TString, Type } from 'typebox';
 import { nearestWord } from '../../../../lib/base/nearest-word.ts';
+import { type DurationRule, describeDurations, durationWithin } from '../../../../lib/text/duration.ts';
 import { readSize, SIZES } from '../../../../lib/text/size.ts';
 import { parseTimestamp } from '../../../../lib/text/timestamp.ts';
-import { CACHE_DURATION_RANGE, TIMEOUT_RANGE } from '../../units.ts';
-import { asciiHost, hasParameter, isAddress, isHost, isPath } from './string-formats.ts';
+import { isChangeable } from '../../filters/header-rules.ts';
+import { parseTokenLocation } from '../../token-locations.ts';
+import { CACHE_DURATION_RANGE, readRateLimit, TIMEOUT_RANGE } from '../../units.ts';
+import {
+  asciiHost,
+  hasParameter,
+  isAddress,
+  isHost,
+  isHostHeader,
+  isKeyReference,
+  isNetwork,
+  isOrigin,
+  isPage,
+  isPageFile,
+  isPath,
+  isPathPattern,
+  isPathTemplate,
+  isRedirect,
+  isSampleRequest,
+  isServiceUrl,
+} from './string-formats.ts';
 
 /** Pattern of the names of policies, services and other configuration entries. */
 export const NAME = '^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$';
