@@ -13,7 +13,7 @@ import { HttpCaller } from '../measure/http-caller.ts';
 import { exactCpuSeconds, mainThreadCpuSeconds } from '../measure/usage.ts';
 import { type BuiltCommit, OWN_LIBRARY } from '../targets/built-commit.ts';
 import { freePorts } from '../targets/free-ports.ts';
-import { KvorumTickets } from '../targets/kvorum-tickets.ts';
+import { KvorumTickets, type TicketSchema } from '../targets/kvorum-tickets.ts';
 import { type KvorumOptions, KvorumTarget } from '../targets/kvorum.ts';
 import { ProxyTarget } from '../targets/proxy.ts';
 import { SecuredKvorum } from '../targets/secured-kvorum.ts';
@@ -204,6 +204,25 @@ const LOADS: readonly Load[] = [
       startTickets(bench, build, (store, next) => () => store.insert(ticketAt(next++))),
   },
   {
+    name: 'inserts-defaults',
+    asks: 'CPU time of three nodes per insert of a document to which its schema adds defaults, 256 in flight',
+    inFlight: 256,
+    count: 3_000,
+    warmUpTurns: 10,
+    start: (bench, build) =>
+      startTickets(bench, build, (store, next) => () => store.insert(ticketAt(next++)), {
+        hasDefaults: true,
+      }),
+  },
+  {
+    name: 'pages-defaults',
+    asks: 'CPU time of three nodes per page of an index whose schema has defaults, 64 in flight',
+    inFlight: 64,
+    count: 1_000,
+    warmUpTurns: 10,
+    start: (bench, build) => startTickets(bench, build, pagesOf, { hasDefaults: true }),
+  },
+  {
     name: 'pages',
     asks: 'CPU time of three nodes per page of an index, 64 in flight',
     inFlight: 64,
@@ -387,9 +406,10 @@ async function startTickets(
   bench: Bench,
   build: Build,
   operationOn: (store: KvorumTickets, count: number) => Loaded['operation'],
+  schema: TicketSchema = {},
 ): Promise<Loaded> {
   const target = await startCluster(bench, build);
-  const store = new KvorumTickets(target, build.exported.defineCollection);
+  const store = new KvorumTickets(target, build.exported.defineCollection, schema);
   const count = TICKETS.first / (bench.isQuick ? QUICK_DIVISOR : 1);
   await store.load(count);
   return { target, operation: operationOn(store, count) };

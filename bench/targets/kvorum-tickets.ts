@@ -8,6 +8,11 @@ import { usageOf } from '../measure/usage.ts';
 import type { KvorumTarget } from './kvorum.ts';
 import { PAGE_TICKETS, type Ticket, ticketsBetween, type TicketStore } from './tickets.ts';
 
+export interface TicketSchema {
+  /** Whether the schema adds defaults, so that each insert parses its output again. */
+  readonly hasDefaults?: boolean;
+}
+
 const MIB = 1024 * 1024;
 const TICKETS_PER_TXN = 250;
 const TICKETS_PER_CALL = 5_000;
@@ -24,6 +29,11 @@ const indexes = {
   byStatus: { on: ['status', 'createdAt'] },
 } as const;
 const OPTIONS = { schema, key: 'id', indexes } as const;
+/** The same tickets, to which the schema adds two defaults. */
+const WITH_DEFAULTS = {
+  ...OPTIONS,
+  schema: schema.extend({ priority: z.number().default(3), tags: z.array(z.string()).default([]) }),
+} as unknown as typeof OPTIONS;
 const TICKETS = defineCollection('tickets', OPTIONS);
 
 /** Tickets in a collection of a Kvorum cluster, with a zod schema. Pages are linearizable. */
@@ -33,10 +43,14 @@ export class KvorumTickets implements TicketStore {
   readonly #tickets: Collection<NonNullable<typeof TICKETS.types>>;
 
   /** @param define - that of the build to which the client belongs */
-  constructor(servers: KvorumTarget, define: typeof defineCollection = defineCollection) {
+  constructor(
+    servers: KvorumTarget,
+    define: typeof defineCollection = defineCollection,
+    { hasDefaults = false }: TicketSchema = {},
+  ) {
     this.servers = servers;
     this.#client = servers.client;
-    this.#tickets = this.#client.collection(define(TICKETS.name, OPTIONS));
+    this.#tickets = this.#client.collection(define(TICKETS.name, hasDefaults ? WITH_DEFAULTS : OPTIONS));
   }
 
   get endpoints(): readonly string[] {

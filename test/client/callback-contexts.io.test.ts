@@ -45,7 +45,7 @@ afterAll(async () => {
 });
 
 const observed = ({ spy }: Request) =>
-  client.collection(defineThings(z.any().refine(spy(yes)), { derive: spy(() => ({})) }));
+  client.collection(defineThings(z.any().refine(spy(yes)), { derive: spy(() => ({})), derived: [] }));
 
 async function readElsewhere(items: AsyncIterator<unknown>): Promise<void> {
   await elsewhere(() => items.next());

@@ -18,10 +18,6 @@ export interface ApiLimits extends ServerLimits, CallerPoolLimits {
   readonly waitMsMax: number;
   /** Time in ms after which a watch whose client has stopped reading is disconnected. */
   readonly slowReaderMs: number;
-  /** Maximum number of fields that the `Kvorum-Warning` of a response names. */
-  readonly warningsMax: number;
-  /** Maximum number of distinct warnings about requests that a process logs. */
-  readonly loggedWarningsMax: number;
   /** Time in ms for which the response to an `Idempotency-Key` is replayed. `--idempotency-ttl` sets it. */
   readonly idempotencyMs: number;
 }
@@ -37,7 +33,5 @@ export const API_LIMITS: ApiLimits = {
   readBytesMax: 16 * 1_024 * 1_024,
   waitMsMax: 60_000,
   slowReaderMs: DRAIN_TIMEOUT_MS,
-  warningsMax: 10,
-  loggedWarningsMax: 1_000,
   idempotencyMs: 86_400_000,
 };

@@ -7,7 +7,6 @@ import type { ApiLimits } from './api-limits.ts';
 import type { Definitions } from './definitions.ts';
 import type { InsertChannels } from './operations/insert-channels.ts';
 import type { TracedClient } from './traced-client.ts';
-import type { RequestWarning } from './warnings/request-warnings.ts';
 
 /** An authenticated request. */
 export interface ApiCall<Query extends TProperties = TProperties> {
@@ -33,8 +32,6 @@ export interface ApiCall<Query extends TProperties = TProperties> {
   readonly inserts: InsertChannels;
   /** Notes a write of a collection, or a query that lacks its index. See `CollectionSetup.use`. */
   readonly setUp: (collection: DefinedCollection) => Promise<void> | undefined;
-  /** Names these fields in the response's header, and in the log. */
-  readonly report: (warnings: readonly RequestWarning[]) => void;
 }
 
 /** A route for all definitions of a kind, which `{collection}`, `{job}` or `{workflow}` in its path selects. */

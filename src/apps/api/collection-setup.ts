@@ -50,7 +50,9 @@ export class CollectionSetup {
       if (error instanceof StoreError && error.code === 'INDEX_FAILED') {
         const { advice } = toApiProblem(error, { changes: false }).details;
         process.emitWarning(`${error.message}. ${advice}`, { code: 'KVORUM_INDEX_FAILED' });
-      } else this.#isStarted = false;
+      } else if (error instanceof StoreError && error.code === 'BAD_REQUEST')
+        process.emitWarning(`${error.message}. ${error.advice}`, { code: 'KVORUM_INDEX_FAILED' });
+      else this.#isStarted = false;
     }
   }
 }

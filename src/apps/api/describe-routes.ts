@@ -10,7 +10,6 @@ import type { RouteDescription } from '../shared/route.ts';
 import type { ApiRoute } from './api-route.ts';
 import type { Definitions } from './definitions.ts';
 import { type Payload, PAYLOAD_KEYWORD, tagged } from './field-schemas.ts';
-import { WARNING_HEADER } from './warnings/request-warnings.ts';
 
 /** What a route is documented for: a definition, or a signal of a workflow. */
 interface Subject {
@@ -90,9 +89,6 @@ function describe(route: ApiRoute, subject: Subject, all: readonly Subject[]): R
     ...(body && { body: fill(withRequiredPayloads(body, subject)) }),
     responseHeaders: {
       ...route.responseHeaders,
-      ...(route.headers?.['prefer'] && {
-        [WARNING_HEADER]: 'Names unknown fields, and values of the wrong kind',
-      }),
       ...(route.headers?.['idempotency-key'] && {
         'idempotent-replayed': 'true if an earlier request was applied instead',
       }),

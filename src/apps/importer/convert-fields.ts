@@ -1,7 +1,6 @@
 /** Turns an imported row into a document: it renames the fields, converts them by `--type` and by the shape, and runs the schema. */
 
 import type { DefinedCollection } from '../../client/collection/define-collection.ts';
-import { pairItems } from '../../client/collection/frozen/pair-items.ts';
 import {
   type PlainObject,
   isPlain,
@@ -13,7 +12,6 @@ import {
 } from '../../client/collection/plain-objects.ts';
 import {
   accepts,
-  ANY,
   checkShape,
   fieldShape,
   has,
@@ -155,9 +153,14 @@ function validated(
     throw new Error(`${misfit.message}; ${advice}`);
   }
   try {
-    const output = defined.shape.created(document);
-    warnOfDropped(document, pairItems(document, output, ANY).aligned, shape, refuse);
-    return output;
+    const dropped = defined.shape.unknownPaths(document);
+    warnOfDropped(dropped, refuse);
+    return defined.shape.created(
+      withValues(
+        document,
+        dropped.map((path) => [path, undefined]),
+      ),
+    );
   } catch (error) {
     // Name unknown columns even on failure, because a misspelled column may be why a field is missing.
     for (const name of Object.keys(document).filter((each) => fieldShape(shape, each).length === 0))
@@ -203,7 +206,7 @@ function readingsOf(value: unknown): readonly unknown[] {
 /** Returns the paths at which the schema has issues, by their names. It sees each numeral as a number. */
 function rejectedPaths({ shape }: DefinedCollection, document: unknown): ReadonlyMap<string, DocumentPath> {
   try {
-    shape.created(withNumbers(document, [], Number));
+    shape.parsed(withNumbers(document, [], Number));
     return new Map();
   } catch (error) {
     // The definition may come from another copy of this package, whose errors have another class.

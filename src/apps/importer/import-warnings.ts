@@ -7,38 +7,21 @@ import {
   type DocumentPath,
   valueIn,
 } from '../../client/collection/plain-objects.ts';
-import { declaredNames, fieldShape, itemShape } from '../../client/collection/shape/check-shape.ts';
-import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
 import { isWrapper } from './extended-json.ts';
 import { type FieldType, LOCAL_TYPES, toType } from './field-types.ts';
 
 /** Reports a problem that does not stop the import, once for each subject. */
 export type Warn = (subject: string, message: string) => void;
 
-/** Warns of the fields that a schema's output lacks, unless the schema declares them, as it does to rename one itself. */
-export function warnOfDropped(
-  input: unknown,
-  output: unknown,
-  shape: Shape,
-  warn: Warn,
-  path: DocumentPath = [],
-): void {
-  if (Array.isArray(input))
-    input.forEach((item, at) =>
-      warnOfDropped(item, ownValue(output, at), itemShape(shape), warn, [...path, at]),
-    );
-  if (input === output || !isPlain(input) || !isPlain(output)) return;
-  for (const [name, value] of Object.entries(input)) {
-    const inner = [...path, name];
-    if (Object.hasOwn(output, name)) {
-      if (typeof value === 'object') warnOfDropped(value, output[name], fieldShape(shape, name), warn, inner);
-    } else if (!declaredNames(shape).includes(name)) {
-      const remedy =
-        path.length === 0
-          ? `add --rename ${name}=FIELD, or --ignore ${name}`
-          : 'add it to the schema to keep it';
-      warn(`dropped ${fieldOf(inner)}`, `the schema drops ${inner.join('.')}; ${remedy}`);
-    }
+/** Reports the fields that a schema strips. */
+export function warnOfDropped(paths: readonly DocumentPath[], warn: Warn): void {
+  for (const path of paths) {
+    const name = path.join('.');
+    const remedy =
+      path.length === 1
+        ? `add --rename ${name}=FIELD, or --ignore ${name}`
+        : 'add it to the schema to keep it';
+    warn(`dropped ${fieldOf(path)}`, `the schema drops ${name}; ${remedy}`);
   }
 }
 

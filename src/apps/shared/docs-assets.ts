@@ -77,7 +77,7 @@ async function send(form, output, signal) {
   const url = new URL(path.slice(1) + (query.size > 0 ? '?' + query : ''), document.baseURI);
   const response = await fetch(url, { method: form.dataset.method, headers, body, signal });
   output.textContent = response.status + ' ' + response.statusText + '\\n';
-  for (const name of ['location', 'etag', 'retry-after', 'kvorum-warning'])
+  for (const name of ['location', 'etag', 'retry-after'])
     if (response.headers.has(name)) output.textContent += name + ': ' + response.headers.get(name) + '\\n';
   output.textContent += '\\n';
   if (response.body === null) return;

@@ -32,10 +32,7 @@ export const APP: Readonly<Record<Name, any>> = {
   numbered: defineCollection('numbered', {
     schema: z.object({
       id: z.int(),
-      cents: z
-        .number()
-        .transform((euros) => euros * 100)
-        .optional(),
+      cents: z.number().transform(Math.round).optional(),
       quota: z.object({ credits: z.number().default(100) }).optional(),
       plan: z.object({ name: z.string(), seats: z.number().default(5) }).optional(),
     }),

@@ -69,7 +69,11 @@ const write: fc.Arbitrary<Write> = fc.oneof(
     direct: (tx) => items(tx).upsert({ id, ...document }, { replace: true }),
   })),
   fc.tuple(key, fields).map(([id, set]) => update(id, { set }, (tx) => items(tx).update(id, set))),
-  key.map((id) => update(id, { unset: ['name'] }, (tx) => items(tx).update(id, { name: undefined }))),
+  key.map((id) =>
+    update(id, { unset: ['name'] }, (tx) =>
+      items(tx).update(id, (item: object) => ({ ...item, name: undefined })),
+    ),
+  ),
   fc
     .tuple(key, amount)
     .map(([id, by]) =>

@@ -122,7 +122,7 @@ test("Python's dates and None are understood, and one update combines its change
   await request(`PUT ${ITEMS}/python`, '{"at":{"$date":"2030-01-31T13:00:00.123999+01:00"},"size":{"x":1}}');
   const patch = {
     set: { extra: null },
-    unset: ['size.x', 'none.x'],
+    unset: ['size.x', 'name'],
     increment: { 'size.y': 2 },
     ttlMs: null,
   };
@@ -173,10 +173,10 @@ test('an idempotency record expires, and holds no content of a document', async 
   expect([record.expires, record.text().includes('secret')]).toEqual([true, false]);
 });
 
-test('a sum is stored as it is, as by the client, although the schema transforms its input', async () => {
+test('a sum is normalized by the schema, as by the client', async () => {
   const path = '/v1/collections/numbered/documents/1';
-  await request(`PUT ${path}`, { cents: 1 });
-  expect((await request(`PATCH ${path}`, { increment: { cents: 1 } })).body.sums).toEqual({ cents: 101 });
+  await request(`PUT ${path}`, { cents: 100 });
+  expect((await request(`PATCH ${path}`, { increment: { cents: 0.9 } })).body.sums).toEqual({ cents: 101 });
   expect(
     (await request('POST /v1/collections/numbered/query', { gte: null, lte: 1 })).body.documents,
   ).toEqual([{ id: 1, cents: 101 }]);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import type { DashboardAction } from '../../../src/apps/dashboard/actions/action.ts';
-import { checkField, type DocumentField } from '../../../src/apps/dashboard/document-field.ts';
+import { type DocumentField } from '../../../src/apps/dashboard/document-field.ts';
 import type { CollectionsData, ShownDocument } from '../../../src/apps/dashboard/sources/collections-data.ts';
 import { followCollections } from '../../../src/apps/dashboard/sources/collections-source.ts';
 import type { CommandResult } from '../../../src/apps/shared/post-command.ts';
@@ -146,15 +146,16 @@ test('an edit refuses a value that the published shape lacks, unless it is force
   await client.collections.drop('things');
 });
 
-test('under derive without derived, the page and the edit accept a kind that is stored in the field', async () => {
+test.each([
+  ['leave a derived field stale', { derive: () => ({ at: 1 }), derived: ['at'] }, {}, 'derives fields'],
+  ['remove a required field', {}, { set: [], unset: ['day'] }, 'the schema requires day'],
+])('an edit that would %s is refused, unless it is forced', async (_, options, changes, message) => {
   const { url } = await serve(cluster);
-  const schema = z.object({ id: z.string(), day: z.date() });
-  await client.collection(defineCollection('things', { schema, key: 'id', derive: () => ({}) })).ready();
+  const schema = z.object({ id: z.string(), day: z.string() });
+  await client.collection(defineCollection('things', { schema, key: 'id', ...options })).ready();
   const document = await storeAndShow('derived', { day: 'monday' });
-  for (const type of ['number', 'text'] as const) {
-    const field = { name: 'day', type, text: '1' };
-    expect(checkField(document.shape, 'day', field, undefined)).toHaveLength(type === 'text' ? 0 : 1);
-    expect(await perform(url, edit(document, [field]))).toMatchObject({ isDone: type === 'text' });
-  }
+  const action = { ...edit(document, [{ name: 'day', type: 'text', text: 'friday' }]), ...changes };
+  expect(await perform(url, action)).toEqual({ isDone: false, text: expect.stringContaining(message) });
+  expect(await perform(url, { ...action, force: true } as DashboardAction)).toMatchObject({ isDone: true });
   await client.collections.drop('things');
 });

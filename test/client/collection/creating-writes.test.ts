@@ -82,7 +82,13 @@ test.each([
 
 const schema = z.object({ id: z.number(), hits: z.number().optional() });
 const plain = defineCollection('counters', { schema, key: 'id', ttlMs: 1_000 });
-const deriving = defineCollection('counters', { schema, key: 'id', ttlMs: 1_000, derive: () => ({}) });
+const deriving = defineCollection('counters', {
+  schema,
+  key: 'id',
+  ttlMs: 1_000,
+  derive: () => ({}),
+  derived: [],
+});
 
 test('on every path, an increment with `create` inserts a missing document and adds, or does neither', async () => {
   const call = fc.record({

@@ -1,49 +1,15 @@
-/** What a definition or a call declares is done exactly, and the rest is refused or causes a warning. */
+/** What a definition or a call declares is done exactly, and the rest is refused. */
 
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import { z as z3 } from 'zod/v3';
 import { op } from '../../../src/client/client.ts';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
 import { anyOf } from '../../../src/client/collection/queries/index-range.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
-import { fill, open, plainTickets, ticket, tickets } from './fixture.ts';
+import { defineThings, fill, open, plainTickets, ticket, tickets } from './fixture.ts';
 
 const id = z.string();
-const warning = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
-
-test('a schema that changes or rejects its own output causes one warning at a read, and one that normalises causes none', async () => {
-  const [warnings, store] = [captureWarnings(), open()];
-  const values = {
-    trimmed: z.string().trim(),
-    hashed: z.string().transform((text) => `#${text}`),
-    parsed: z.string().transform(Number),
-  };
-  for (const [name, value] of Object.entries(values)) {
-    const t = store.collection(
-      defineCollection(name, { schema: z.object({ id, login: z.object({ value }) }), key: 'id' }),
-    );
-    for (const key of 'ab') await t.insert({ id: key, login: { value: ' 1' } });
-    await t.getMany(['a', 'b']);
-  }
-  await expect
-    .poll(() => warnings)
-    .toMatchObject([
-      warning('KVORUM_SCHEMA_NOT_IDEMPOTENT', '"hashed" changes the stored value at login.value'),
-      warning('KVORUM_SCHEMA_NOT_IDEMPOTENT', '"parsed" rejects the stored value at login.value'),
-    ]);
-});
-
-test('the warnings of a collection are bounded, whatever its fields are called', async () => {
-  const warnings = captureWarnings();
-  const names = Array.from({ length: 200 }, (_, at) => `field${at}`);
-  const fields = <Value>(value: Value) => Object.fromEntries(names.map((name) => [name, value]));
-  const schema = z.object({ ...fields(z.string().transform((text) => `#${text}`)), id });
-  const wide = open().collection(defineCollection('wide', { schema, key: 'id' }));
-  await wide.insert({ ...fields('x'), id: 'a' });
-  await wide.get('a');
-  await expect.poll(() => warnings).toHaveLength(50);
-});
 
 test('a schema that only adds and drops fields never sees an invented value', async () => {
   const seen = new Set<unknown>();
@@ -59,19 +25,8 @@ test('a schema that only adds and drops fields never sees an invented value', as
   expect([...seen]).toEqual(['old', 'new']);
 });
 
-test("the schema does not transform an increment's sum, which derive sees as it is stored", async () => {
-  captureWarnings();
-  const schema = z.object({ id, cents: z.number().transform((euros) => euros * 100) });
-  const t = open().collection(
-    defineCollection('sums', { schema, key: 'id', derive: ({ cents }) => ({ copy: cents }) }),
-  );
-  await t.insert({ id: 'a', cents: 0 });
-  expect([await t.increment('a', 'cents', 50), await t.increment('a', 'cents', 50)]).toEqual([50, 100]);
-  expect(await t.get('a')).toEqual({ id: 'a', cents: 100, copy: 100 });
-});
-
-test('derive may return only what is declared, and without a declaration it warns of a lost field', async () => {
-  const [warnings, store] = [captureWarnings(), open()];
+test('derive may return only what is declared, and needs that declaration', async () => {
+  const store = open();
   const options = {
     schema: z.object({ id, meta: z.object({ note: id }) }),
     key: 'id',
@@ -81,27 +36,25 @@ test('derive may return only what is declared, and without a declaration it warn
   const insert = (more: object) =>
     store.collection(defineCollection('notes', { ...options, ...more })).insert(note);
   await expect(insert({ derived: ['meta.on'] })).rejects.toThrow('returns meta.at, which is not listed');
-  for (const more of [{ derived: ['id'] }, { derived: 'meta' }, { derived: [], derive: undefined }])
+  for (const more of [{}, { derived: ['id'] }, { derived: 'meta' }, { derived: [], derive: undefined }])
     expect(() => insert(more)).toThrow('must list the paths');
-  expect(await insert({})).toEqual({ id: 'a', meta: { at: 1 } });
-  await expect.poll(() => warnings).toMatchObject([warning('KVORUM_DERIVE_DROPS_FIELD', 'meta.note')]);
+  expect(await insert({ derived: ['meta.at'] })).toEqual({ id: 'a', meta: { note: 'mine', at: 1 } });
 });
 
-test('an index through a list causes a warning: by its shape, or else by a write', async () => {
-  const warnings = captureWarnings();
-  const define = (name: string, lines: z.ZodType) =>
-    defineCollection(name, {
-      schema: z.object({ id, lines }),
-      key: 'id',
-      indexes: { bySku: { on: [each('lines.sku')] } },
-    });
-  define('shaped', z.array(z.object({ sku: id })));
-  await open()
-    .collection(define('open', z.unknown()))
-    .insert({ id: 'a', lines: [{ sku: 'pen' }] });
-  await expect
-    .poll(() => warnings)
-    .toMatchObject(['"shaped"', '"open"'].map((name) => warning('KVORUM_INDEX_THROUGH_LIST', name)));
+const define = (lines: unknown, index: object = { on: [each('lines.sku')] }) =>
+  defineThings(z.object({ id, lines }), { indexes: { by: index } });
+
+test('an index that can never match is refused: by its shape, or else by a write', async () => {
+  expect(() => define(z.array(z.object({ sku: id })))).toThrow('since lines is a list');
+  expect(() => define(z.object({ skus: id }))).toThrow('has no field "lines.sku"');
+  expect(() => define(z.boolean(), { on: ['id'], where: { lines: 'true' } })).toThrow(
+    'needs boolean for lines',
+  );
+  expect(() => defineThings(z3.object({ id: z3.string() }), { indexes: { by: { on: ['mail'] } } })).toThrow(
+    '"mail"',
+  );
+  const t = open().collection(define(z.unknown()));
+  await expect(t.insert({ id: 'a', lines: [{ sku: 'pen' }] })).rejects.toThrow('since lines is a list');
 });
 
 test('a parsed object does not select several values', async () => {
@@ -190,27 +143,18 @@ test('tx.do takes several operations of keys, jobs and queues', async () => {
   await expect(store.transact(async (tx) => tx.do(op.put as never))).rejects.toThrow('takes operations');
 });
 
-test('a query accepts with a warning the kinds that the schema coerces or that derive may store', async () => {
-  const [warnings, store] = [captureWarnings(), open()];
-  const count = async (name: string, value: z.ZodType, more?: object) => {
-    const options = {
-      schema: z.object({ id, value }),
-      key: 'id',
-      indexes: { by: { on: ['value'] } },
-    } as const;
-    const t = store.collection(defineCollection(name, { ...options, ...more }));
-    await t.ready();
-    await (await store.collections.open(name)).insert({ id: 'a', value: '42' });
-    return t.count('by', { equal: ['42'] }).catch(({ code }) => code);
-  };
-  expect(await count('plain', z.number())).toBe('BAD_REQUEST');
-  expect(await count('listed', z.number(), { derive: () => ({}), derived: ['other'] })).toBe('BAD_REQUEST');
-  expect(await count('coerced', z.coerce.number())).toBe(1);
-  expect(await count('caught', z.number().catch(0))).toBe(1);
-  expect(await count('derived', z.number(), { derive: () => ({}) })).toBe(1);
-  await expect
-    .poll(() => warnings)
-    .toMatchObject(['coerced', 'caught', 'derived'].map((name) => warning('KVORUM_QUERY_TYPE', name)));
+test.each([
+  ['plain', z.object({ id, value: z.number() })],
+  ['coerced', z.object({ id, value: z.coerce.number() })],
+  ['caught', z.object({ id, value: z.number().catch(0) })],
+  ['below a transformation', z.object({ id, value: z.number() }).transform((same) => same)],
+  ['of zod 3', z3.object({ id: z3.string(), value: z3.number() })],
+])('a query refuses a value of a kind that the schema never stores: %s', async (_, schema) => {
+  const t = open().collection(defineThings(schema, { indexes: { by: { on: ['value'] } } }));
+  await t.insert({ id: 'a', value: 42 });
+  for (const value of ['42', 'text', true, 42n, new Date(42)])
+    await expect(t.count('by', { equal: [value] })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+  expect([await t.count('by', { equal: [42] }), await t.count('by', { equal: [null] })]).toEqual([1, 0]);
 });
 
 test('the errors for a changed index and for a list in place of a value give the next step', async () => {

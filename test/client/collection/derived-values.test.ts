@@ -1,17 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { type } from 'arktype';
-import { beforeEach, expect, expectTypeOf, test } from 'vitest';
+import { expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import type { UntypedCollection } from '../../../src/client/collection/collections-client.ts';
 import {
   type DefinedCollection,
   defineCollection,
 } from '../../../src/client/collection/define-collection.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
+import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
 import { open } from './fixture.ts';
-
-// Most of these schemas change their own output.
-beforeEach(() => void captureWarnings());
 
 const base = z.object({ id: z.string(), title: z.string() });
 const define = (schema: unknown): DefinedCollection<UntypedCollection> =>
@@ -34,8 +31,10 @@ test.each([
   ['passed through', base.loose().transform(stamped)],
   ['set by its own transformation', base.extend({ value: z.unknown().transform(() => new Date()) })],
   ['of arktype', type({ id: 'string', title: 'string' }).pipe(stamped)],
-])('a timestamp moves if its field is %s', async (_, schema) => {
-  expect(Number(await afterUpdate(schema, LONG_AGO))).toBeGreaterThan(Number(LONG_AGO));
+])('a schema that reads the clock is refused every time if its field is %s', async (_, schema) => {
+  const t = open().collection(define(schema));
+  for (let attempt = 0; attempt < 3; attempt++)
+    await expect(t.insert({ id: 'n', title: 'New', value: LONG_AGO })).rejects.toThrow('its own output');
 });
 
 test.each([
@@ -53,56 +52,85 @@ test.each([
   ['lower case', z.string().toLowerCase(), 'ABC'],
   ['a later time', z.date().transform((date) => new Date(Number(date) + 1_000)), LONG_AGO],
   ['a fallback', z.enum(['open']).catch('open'), 'archived'],
-])('an omitted field keeps its value under %s', async (_, value, stored) => {
+])('an update that would change an omitted field is refused under %s', async (_, value, stored) => {
   for (const schema of [base, base.loose()])
-    expect(await afterUpdate(schema.extend({ value }), stored)).toEqual(stored);
+    await expect(afterUpdate(schema.extend({ value }), stored)).rejects.toMatchObject({
+      code: 'BAD_REQUEST',
+      issues: [{ path: ['value'] }],
+    });
 });
 
-test('a key or a secret that the schema generates at random stays', async () => {
-  const schema = z
-    .object({ title: z.string() })
-    .transform((note) => ({ ...note, id: randomUUID(), secret: randomUUID() }));
-  const t = open().collection(defineCollection('notes', { schema, key: 'id' }));
-  const note = await t.insert({ title: 'Old' });
-  expect(await t.update(note.id, { title: 'New' })).toEqual({ ...note, title: 'New' });
+test('a migration stores the normal form of a value, after which updates succeed', async () => {
+  const store = open();
+  await store.collection(define(base)).insert({ id: 'n', title: 'OLD' });
+  const collection = define(base.extend({ title: z.string().toLowerCase() }));
+  await expect(store.collection(collection).update('n', {})).rejects.toThrow('title has a stored value');
+  await store.migrate([defineMigration('lower', { collection })]);
+  expect(await store.collection(collection).update('n', {})).toEqual({ id: 'n', title: 'old' });
 });
 
-test('a value is never derived from one that is transformed twice', async () => {
-  const warnings = captureWarnings();
-  const line = base.extend({ cents: z.number().transform((dollars) => dollars * 100), count: z.number() });
-  const t = open().collection(
-    define(line.transform((each) => ({ ...each, total: each.cents * each.count }))),
+test('a secret that a transformation generates is refused, and one that is a default stays', async () => {
+  const store = open();
+  const generating = store.collection(define(base.transform((note) => ({ ...note, secret: randomUUID() }))));
+  await expect(generating.insert({ id: 'n', title: 'Old' })).rejects.toThrow('secret would be changed');
+  const t = store.collection(define(base.extend({ secret: z.string().default(randomUUID) })));
+  const note = await t.insert({ id: 'n', title: 'Old' });
+  expect(await t.update('n', { title: 'New' })).toEqual({ ...note, title: 'New' });
+});
+
+test('a computed total follows an increment, and the write of a deployment that does not compute it', async () => {
+  const store = open();
+  const line = base.extend({ cents: z.number(), count: z.number() });
+  const t = store.collection(define(line.transform((each) => ({ ...each, total: each.cents * each.count }))));
+  await t.insert({ id: 'n', title: 'Old', cents: 100, count: 2 });
+  await t.increment('n', 'count');
+  expect(await t.get('n')).toMatchObject({ total: 300 });
+  await store.collection(define(line)).update('n', { count: 4 });
+  expect(await t.update('n', { title: 'New' })).toMatchObject({ total: 400 });
+});
+
+test('a stored field that the schema drops cannot override a given value', async () => {
+  const store = open();
+  await store.collection(define(z.looseObject({}))).insert({ id: 'n', name: 'Old' });
+  const renamed = z.preprocess(
+    (note: Record<string, unknown>) => ({ ...note, title: note['name'] ?? note['title'] }),
+    base,
   );
-  await t.insert({ id: 'n', title: 'Old', cents: 1, count: 2 });
-  expect(await t.update('n', { title: 'New' })).toMatchObject({ cents: 100, total: 200 });
-  expect(await t.update('n', { cents: 3 })).toMatchObject({ cents: 300, total: 600 });
-  expect(await t.update('n', { count: 5 })).toMatchObject({ cents: 300, total: 600 });
-  await expect
-    .poll(() => warnings.filter((each) => Reflect.get(each, 'code') === 'KVORUM_STALE_VALUE'))
-    .toMatchObject([{ message: expect.stringMatching(/^total .* derive\(\)/) }]);
+  await expect(store.collection(define(renamed)).update('n', { title: 'New' })).rejects.toThrow(
+    'name is a stored field',
+  );
+});
+
+test('a schema may normalize the keys of a record, unless two of them become one', async () => {
+  const t = open().collection(
+    define(base.extend({ counts: z.record(z.string().toLowerCase(), z.number()) })),
+  );
+  expect(await t.insert({ id: 'n', title: '', counts: { A: 1 } })).toMatchObject({ counts: { a: 1 } });
+  await expect(t.insert({ id: 'o', title: '', counts: { A: 1, a: 2 } })).rejects.toThrow('counts.A');
 });
 
 test('derive runs on every write, types its fields, and refuses an operation that cannot read', async () => {
   const lines = defineCollection('lines', {
     schema: z.object({
       id: z.string(),
-      cents: z.number().transform((dollars) => dollars * 100),
+      cents: z.number(),
       count: z.number().optional(),
     }),
     key: 'id',
     derive: ({ cents, count = 1 }) => ({ total: cents * count }),
+    derived: ['total'],
     indexes: { byTotal: { on: ['total'] } },
   });
   const store = open();
   const t = store.collection(lines);
   const inserted = await t.insert({ id: 'a', cents: 1, count: 2 });
   expectTypeOf(inserted.total).toEqualTypeOf<number>();
-  expect([inserted.total, (await t.update('a', { count: 3 }))?.total]).toEqual([200, 300]);
+  expect([inserted.total, (await t.update('a', { count: 3 }))?.total]).toEqual([2, 3]);
   await t.upsert({ id: 'a', cents: 2 });
   await store
     .txn()
     .do(t.op.insert({ id: 'b', cents: 7 }), t.op.upsert({ id: 'c', cents: 8 }, { replace: true }))
     .commit();
-  expect((await t.query('byTotal', { gte: 0 })).documents.map(({ total }) => total)).toEqual([600, 700, 800]);
-  expect(() => t.op.upsert({ id: 'a', cents: 1 })).toThrow('which derive() needs');
+  expect((await t.query('byTotal', { gte: 0 })).documents.map(({ total }) => total)).toEqual([6, 7, 8]);
+  expect(() => t.op.upsert({ id: 'a', cents: 1 })).toThrow('derive()');
 });

@@ -96,7 +96,7 @@ async function send(
       store.transact(async (tx) => {
         const stored = (await tx.collection(things).get('a')) ?? {};
         const patch = buildPatch(things.shape, stored, { increment: { [field]: by } });
-        const updated = nextDocument(things, stored, { kind: 'patch', patch, sums: [field] });
+        const updated = nextDocument(things, stored, { kind: 'update', update: patch });
         tx.collection(things).replaceChecked('a', updated);
         return field.split('.').reduce<unknown>((value, name) => Reflect.get(value ?? {}, name), updated);
       }),

@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
+import { DocumentShape } from '../../../src/client/collection/definition/document-shape.ts';
 import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { defineThings, open } from './fixture.ts';
@@ -55,7 +56,7 @@ test.each<readonly [boolean, unknown]>([
   [false, ark.or({ m: 'number' })],
   [false, z3.object({ n: z3.number() })],
 ])('schema %# judges each field alone: %s', (expected, schema) => {
-  expect(defineThings(schema).shape.judgesFieldsAlone).toBe(expected);
+  expect(new DocumentShape('things', schema as never).judgesFieldsAlone).toBe(expected);
 });
 
 /** A concert that sells a seat whenever the schema runs, and so between each read and its commit. */
@@ -116,6 +117,8 @@ test('a rate limit keeps its retryAfterMs, and is not blamed on increments', asy
   const derive = (): never => {
     throw limited;
   };
-  const t = store.collection(defineThings(zod.extend({ id: z.number() }).refine(yes), { derive }));
+  const t = store.collection(
+    defineThings(zod.extend({ id: z.number() }).refine(yes), { derive, derived: [] }),
+  );
   await expect(t.update(1, { n: 1 })).rejects.toMatchObject({ retryAfterMs: 70, advice: limited.advice });
 });

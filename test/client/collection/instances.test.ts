@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
 import { defineThings, open } from './fixture.ts';
 
@@ -21,24 +20,25 @@ const schema = z.object({
 });
 const STORED = { id: 1, phone: '1', address: { city: 'Bonn', street: 'Markt' } };
 
-test('with mergeInstances, every merging write takes only the defined fields of an instance', async () => {
+test('every merging write refuses undefined, or with ignoreUndefined takes only the defined fields', async () => {
   const value = fc.constantFrom(undefined, 'new');
   const property = fc.asyncProperty(
     value,
     value,
     fc.boolean(),
+    fc.boolean(),
     fc.nat(8),
-    async (phone, city, isLiteral, method) => {
+    async (phone, city, isLiteral, ignoreUndefined, method) => {
       await using store = memoryStore({ time: 'virtual' });
       const defined = defineThings(schema, {
-        mergeInstances: true,
+        ignoreUndefined,
         indexes: { by: { on: ['id'], unique: true } },
       });
       const t = store.collection(defined);
       await t.insert(STORED);
       const fields = { id: 1, phone, address: dto({ city, street: undefined }) };
       const given = isLiteral ? fields : dto(fields);
-      await [
+      const write = [
         () => t.update(1, given),
         () => t.updateMany('id', {}, given),
         () => t.upsert(given),
@@ -48,10 +48,16 @@ test('with mergeInstances, every merging write takes only the defined fields of 
         () => store.transact((tx) => tx.collection(defined).updateMany('id', {}, given)),
         () => store.transact((tx) => tx.collection(defined).upsert(given)),
         () => store.transact((tx) => tx.collection(defined).upsertBy('by', given)),
-      ][method]!();
+      ][method]!;
+      if (!ignoreUndefined) {
+        await expect((async () => write())()).rejects.toThrow('has undefined at');
+        expect(await t.get(1)).toEqual(STORED);
+        return;
+      }
+      await write();
       expect(await t.get(1)).toEqual({
         id: 1,
-        phone: isLiteral ? phone : (phone ?? '1'),
+        phone: phone ?? '1',
         address: { city: city ?? 'Bonn', street: 'Markt' },
       });
     },
@@ -65,9 +71,7 @@ test('dates, the instances that a schema asks for, and variants of a union are l
     z.object({ by: z.literal('cash'), note: text }),
   ]);
   const price = z.string().or(z.instanceof(Dto).transform(String));
-  const t = open().collection(
-    defineThings(schema.extend({ pay, price, at: z.date() }), { mergeInstances: true }),
-  );
+  const t = open().collection(defineThings(schema.extend({ pay, price, at: z.date() })));
   await t.insert({ id: 1, pay: { by: 'card', note: 'visa' }, price: '1', at: new Date(0) });
   expect(await t.update(1, dto({ pay: dto({ by: 'cash' }), price: new Dto(), at: new Date(1) }))).toEqual({
     id: 1,
@@ -79,31 +83,18 @@ test('dates, the instances that a schema asks for, and variants of a union are l
 
 test('a patch and the document of an upsert need no shape to merge', async () => {
   const t = open().collection(
-    defineThings(z3.object({ id: z3.number(), phone: z3.string().optional() }), { mergeInstances: true }),
+    defineThings(z3.object({ id: z3.number(), phone: z3.string().optional() }), { ignoreUndefined: true }),
   );
-  await t.insert(STORED);
+  await t.insert({ id: 1, phone: '1' });
   await t.upsert(dto({ id: 1, phone: undefined }));
   expect(await t.update(1, dto({ phone: undefined }))).toEqual({ id: 1, phone: '1' });
 });
 
-test.each([
-  ['phone', dto({ phone: undefined }), { ...STORED, phone: undefined }],
-  ['address', { address: dto({ city: 'Ulm' }) }, { ...STORED, address: { city: 'Ulm' } }],
-])(
-  'otherwise an instance overwrites %s, with one warning while the option is absent',
-  async (field, patch, expected) => {
-    const warnings = captureWarnings();
-    for (const mergeInstances of [false, undefined, undefined]) {
-      const t = open().collection({
-        ...defineThings(schema, { mergeInstances }),
-        name: `${field}-${mergeInstances}`,
-      });
-      await t.insert(STORED);
-      expect(await t.update(1, patch)).toEqual(expected);
-    }
-    await expect
-      .poll(() => warnings)
-      .toMatchObject([{ message: expect.stringMatching(`undefined".* ${field}.*mergeInstances`) }]);
-    expect(() => defineThings(schema, { mergeInstances: 'yes' })).toThrow('true or false');
-  },
-);
+test('a nested instance merges like a plain object', async () => {
+  const t = open().collection(defineThings(schema));
+  await t.insert(STORED);
+  expect(await t.update(1, { address: dto({ city: 'Ulm' }) })).toEqual({
+    ...STORED,
+    address: { city: 'Ulm', street: 'Markt' },
+  });
+});

@@ -6,7 +6,6 @@ import { defineMigration } from '../../../src/client/collection/migrations/defin
 import type { MigrationReport } from '../../../src/client/collection/migrations/migrate.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { type MemoryStore, memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
 import { open } from './fixture.ts';
 
@@ -84,7 +83,8 @@ test('each migration changes each document once and in order, whichever runners 
       expect(report).toMatchObject({ name: 'a', changed: length - defects.size, refused: defects.size });
       expect(new Set(refusals.map(({ key }) => key))).toEqual(new Set(defects.keys()));
       expect(await stepsOf(store)).toEqual(Array.from({ length }, (_, id) => (defects.has(id) ? '' : 'a')));
-      for (const id of defects.keys()) await store.collection(items).update(id, { flaw: undefined });
+      for (const id of defects.keys())
+        await store.collection(items).update(id, ({ flaw: _, ...item }) => item);
     }
     const reports = await store.migrate(LIST);
     expect(reports).toMatchObject(
@@ -112,7 +112,7 @@ test('more refused documents than a report names are all retried, and a deleted 
   const { refused, refusals } = await failureOf(store.migrate(LIST));
   expect([refused, refusals.length, refusals[0]]).toEqual([230, 100, { key: 0, message: 'flawed' }]);
   await store.collection(items).delete(7);
-  await store.collection(items).updateMany('id', {}, { flaw: undefined });
+  await store.collection(items).updateMany('id', {}, ({ flaw: _, ...item }) => item);
   expect(await store.migrate(LIST)).toMatchObject([{ changed: 249 }, { changed: 249 }]);
   expect(new Set(await stepsOf(store))).toEqual(new Set(['ab']));
 });
@@ -145,7 +145,7 @@ test('a dry run writes nothing, names invalid documents, and without a rewrite c
   ]);
   await failureOf(store.migrate(LIST));
   expect(await failureOf(dryRun())).toMatchObject(failed);
-  await store.collection(items).update(120, { flaw: undefined });
+  await store.collection(items).update(120, ({ flaw: _, ...item }) => item);
   expect(await dryRun()).toMatchObject([{ state: 'checked', changed: 150 }, { state: 'checked' }]);
   const plain = ['c', 'd'].map((name) => defineMigration(name, { collection: items }));
   expect(await store.migrate(plain, { dryRun: true })).toMatchObject([
@@ -214,19 +214,18 @@ const deriving = (index: string) =>
     indexes: { [index]: { on: ['negated'] } },
   });
 
-test('ready() warns of an index on a derived field until a migration has stored that field', async () => {
-  const warnings = captureWarnings();
+test('ready() refuses an index on a derived field until a migration has stored that field', async () => {
   const store = open();
   await fill(store, 3);
   const entries = async () =>
     (await store.collections.describe('items'))?.indexes.map((index) => index.entries);
-  await store.collection(deriving('first')).ready();
+  await expect(store.collection(deriving('first')).ready()).rejects.toMatchObject({
+    code: 'BAD_REQUEST',
+    key: 1,
+    message: expect.stringMatching(/negated, so the index first/),
+  });
   expect(await entries()).toEqual([3, 0]);
   await store.migrate([defineMigration('derive', { collection: deriving('first') })]);
   await store.collection(deriving('second')).ready();
   expect(await entries()).toEqual([3, 2, 2]);
-  await new Promise((resolve) => process.nextTick(resolve));
-  expect(warnings).toMatchObject([
-    { code: 'KVORUM_INDEX_INCOMPLETE', message: expect.stringMatching(/first .* such as 1, .* negated/) },
-  ]);
 });

@@ -43,6 +43,7 @@ export const items = defineCollection('items', {
     place: z.object({ at: z.date().optional(), floor: z.number().optional() }).optional(),
   }),
   key: 'id',
+  ignoreUndefined: true,
   indexes: {
     byCode: { on: FIELDS.byCode, unique: true, collation: 'binary' },
     byGroup: { on: FIELDS.byGroup },
@@ -156,8 +157,8 @@ export class Model {
     if (kind === 'update' && before === undefined) return { result: undefined };
     if (kind === 'insert' && before !== undefined) return { duplicate: 'id' };
     const base = kind === 'replace' ? undefined : before?.item;
-    const nested = given.place && { place: defined({ ...base?.place, ...given.place }) };
-    const after = defined({ ...base, ...given, ...nested });
+    const nested = given.place && { place: defined({ ...base?.place, ...defined(given.place) }) };
+    const after = defined({ ...base, ...defined(given), ...nested });
     const duplicate = (['byCode', 'bySlot'] as const).find((index) => {
       const equal = valuesOf(after, index);
       if (equal.some((value) => value === null || value === undefined)) return false;

@@ -207,6 +207,11 @@ test('a user who may only write upserts without reading, unless the definition n
   await root.collection(notes).insert({ id: 'n', title: 'old', note: 'kept' });
   await writer.collection(notes).upsert({ id: 'n', title: 'new' });
   expect(await root.collection(notes).get('n')).toEqual({ id: 'n', title: 'new', note: 'kept' });
-  const derived = defineCollection('tickets', { schema, key: 'id', derive: () => ({ at: new Date() }) });
+  const derived = defineCollection('tickets', {
+    schema,
+    key: 'id',
+    derive: () => ({ at: new Date() }),
+    derived: ['at'],
+  });
   await expect(writer.collection(derived).upsert({ id: 'n', title: 'newer' })).rejects.toMatchObject(DENIED);
 });

@@ -107,12 +107,15 @@ test('an increment starts from its default, whether or not its optional parent i
   }
 });
 
-test('an increment beside one below a missing parent still does not run the schema', async () => {
+test('an increment beside one below a missing parent keeps the bounds of its own field', async () => {
   const stats = z.object({ views: z.number() }).optional();
   const schema = z.object({ id: z.number(), stats, n: z.number().max(3).optional() });
   const collection = open().collection(defineCollection('counters', { schema, key: 'id' }));
   await collection.insert({ id: 1 });
-  expect(
-    await Promise.all([collection.increment(1, 'stats.views'), collection.increment(1, 'n', 10)]),
-  ).toEqual([1, 10]);
+  const sums = [
+    collection.increment(1, 'stats.views'),
+    collection.increment(1, 'n', 10),
+    collection.increment(1, 'n', 3),
+  ];
+  expect(await Promise.all(sums.map((sum) => sum.catch(({ code }) => code)))).toEqual([1, 'BAD_REQUEST', 3]);
 });

@@ -31,7 +31,7 @@ const schema = z.object({
   points: z.number().max(9).default(0),
   meta: z.object({ note: z.string().optional() }).default({}),
 });
-const indexes = { byOwner: { on: ['owner'] }, byPoints: { on: ['points'] }, open: { on: ['openFor'] } };
+const indexes = { byPoints: { on: ['points'] } };
 const derive = ({ done, owner, points }: Task) => ({
   ...(!done && { openFor: owner }),
   meta: points > 3 ? { size: 'big' } : {},
@@ -134,7 +134,13 @@ test('a program gives the results of the model, inside and outside transact', as
   });
   const property = fc.asyncProperty(fc.boolean(), groups, async (hasDerive, program) => {
     await using store = memoryStore({ time: 'virtual' });
-    const defined = define(hasDerive ? { derive, derived: ['openFor', 'meta.size'] } : {});
+    const byOwner = { ...indexes, byOwner: { on: ['owner'] } };
+    const deriving = {
+      derive,
+      derived: ['openFor', 'meta.size'],
+      indexes: { ...byOwner, open: { on: ['openFor'] } },
+    };
+    const defined = define(hasDerive ? deriving : { indexes: byOwner });
     const tasks = new Map<number, Task>();
     await store.collection(defined).ready();
     for (const [isInside, steps] of program) {
@@ -148,7 +154,7 @@ test('a program gives the results of the model, inside and outside transact', as
       const expected = [...tasks.values()].sort((one, other) => one.id - other.id);
       const raw = await store.collections.open('tasks');
       expect((await raw.query('id')).documents).toEqual(expected);
-      expect(await raw.count('open')).toBe(expected.filter(({ openFor }) => openFor).length);
+      if (hasDerive) expect(await raw.count('open')).toBe(expected.filter(({ openFor }) => openFor).length);
     }
   });
   await fc.assert(property, { numRuns: cases(90) });
@@ -158,7 +164,7 @@ test('patches succeed although every attempt meets an increment, and lose none',
   const patch = fc.record(
     {
       title: fc.string(),
-      stats: fc.record({ note: fc.constantFrom(undefined, 'x') }),
+      stats: fc.record({ note: fc.constantFrom('x', 'y') }),
       tags: fc.array(fc.string()),
     },
     { requiredKeys: [], noNullPrototype: true },

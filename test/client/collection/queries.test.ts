@@ -86,7 +86,7 @@ test('what a combination cannot do is refused with the reason', async () => {
       () => t.query('byTag', { equal: [anyOf('a', 'b'), anyOf(...many.slice(0, 501))] }),
       refusal('more than 1000'),
     ],
-    [() => t.query('byMember', { equal: ['7' as never] }), refusal('needs a number')],
+    [() => t.query('byMember', { equal: ['7' as never] }), refusal('needs number for')],
     [() => t.count('byTag', { equal: ['acme', anyOf('a', 'b')] }), refusal('once for each')],
     [() => t.count('id', { filter: () => true } as never), refusal('has no option "filter"')],
     [() => t.query('id', { filter: () => Promise.resolve(false) }), refusal('synchronous')],
@@ -206,7 +206,12 @@ test("an increment starts from the schema's default, and never conflicts", async
   await Promise.all(Array.from({ length: 20 }, add));
   expect(await t.get(0)).toMatchObject({ views: 40, likes: 6 });
   const derived = store.collection(
-    defineCollection('tickets', { schema, key: 'id', derive: ({ views }) => ({ twice: 2 * views }) }),
+    defineCollection('tickets', {
+      schema,
+      key: 'id',
+      derive: ({ views }) => ({ twice: 2 * views }),
+      derived: ['twice'],
+    }),
   );
   expect(await derived.increment(0, 'views', 1, { max: 41 })).toBe(41);
   expect(await derived.get(0)).toMatchObject({ twice: 82 });

@@ -50,7 +50,7 @@ test('a live query on an index with the key sees puts, and the last removal (Dex
   await live.next();
   await t.upsert({ id: 'a', colour: 'red' });
   await t.upsert({ id: 'a', colour: 'blue' });
-  await t.update('a', { colour: undefined });
+  await t.update('a', ({ id }) => ({ id }));
   const changes = [await live.next(), await live.next(), await live.next()];
   expect(changes).toMatchObject(['enter', 'change', 'leave'].map((kind) => ({ value: { kind } })));
 });
@@ -128,5 +128,7 @@ test('a date becomes null and is paged, and a number is no date (Drizzle 5044, 2
   const seen: string[] = [];
   for await (const { id } of t.scan('byTime', { pageSize: 1 })) seen.push(id);
   expect(seen).toEqual(['b', 'a', 'c']);
-  await expect(t.query('byTime', { gte: 1 as never })).rejects.toThrow('needs a Date for at, not a number');
+  await expect(t.query('byTime', { gte: 1 as never })).rejects.toThrow(
+    'needs date or null for at, not number',
+  );
 });

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import { z as z3 } from 'zod/v3';
 import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
 import { type MemoryStore, memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
 import { defineThings, open } from './fixture.ts';
 
@@ -13,10 +13,10 @@ type Rewrite = (old: Thing) => Thing;
 const id = z.number();
 const raw = (store: MemoryStore) => store.collection(defineThings(z.any()));
 const stored = async (store: MemoryStore) => (await raw(store).query('id', { limit: 1_000 })).documents;
-const listOf = (schema: unknown, rewrites: readonly (Rewrite | undefined)[], options?: object) =>
-  rewrites.map((rewrite, at) =>
-    defineMigration(`m${at}`, { collection: defineThings(schema, options), rewrite }),
-  );
+function listOf(schema: unknown, rewrites: readonly (Rewrite | undefined)[], options?: object) {
+  const collection = defineThings(schema, options);
+  return rewrites.map((rewrite, at) => defineMigration(`m${at}`, { collection, rewrite }));
+}
 const rename =
   (from: string, to: string): Rewrite =>
   ({ [from]: value, ...rest }) => ({ ...rest, [to]: value });
@@ -90,46 +90,50 @@ test('a chain of rewrites stores what its functions return in order, with defaul
   await fc.assert(property, { numRuns: cases(90) });
 });
 
-test('the last result is normalised and derived, but a stored value is not transformed again', async () => {
+test('the last result is normalised and derived', async () => {
   const store = open();
-  await raw(store).insert({ id: 1, hash: '#pw', text: '12', bytes: Uint8Array.of(1) });
+  await raw(store).insert({ id: 1, hash: ' #pw', text: '12', bytes: Uint8Array.of(1) });
   const schema = z.strictObject({
     id,
-    hash: z.string().transform((text) => `#${text}`),
+    hash: z.string().trim(),
     count: z.coerce.number(),
     bytes: z.instanceof(Buffer),
   });
   await store.migrate(
-    listOf(schema, [undefined, rename('text', 'count')], { derive: ({ count }: Thing) => ({ copy: count }) }),
+    listOf(schema, [undefined, rename('text', 'count')], {
+      derive: ({ count }: Thing) => ({ copy: count }),
+      derived: ['copy'],
+    }),
   );
   expect(await stored(store)).toEqual([{ id: 1, hash: '#pw', count: 12, copy: 12, bytes: Uint8Array.of(1) }]);
 });
 
-const addLogin: Rewrite = ({ pw, tags }) => ({ id: 1, login: { password: pw }, counts: tags, other: 1 });
+const addPhone = rename('tel', 'phone');
 
-test.each([{}, { derive: () => ({}) }])(
-  'a field that the schema consumes or renames is not stored beside its result %#',
-  async (options) => {
-    const [warnings, store] = [captureWarnings(), open()];
-    await raw(store).insert({ id: 1, pw: 'secret', tags: { A: 1 } });
-    const schema = z.object({
-      id,
-      login: z.preprocess(
-        ({ password }: Thing) => ({ hash: `#${String(password)}` }),
-        z.object({ hash: z.string() }),
-      ),
-      counts: z.record(z.string().toLowerCase(), z.number()),
-    });
-    const collection = defineThings(schema, options);
-    await store.migrate([
-      defineMigration(`consume-${'derive' in options}`, { collection, rewrite: addLogin }),
-    ]);
-    expect(await stored(store)).toEqual([{ id: 1, login: { hash: '#secret' }, counts: { a: 1 }, other: 1 }]);
-    await expect
-      .poll(() => warnings.map(({ message }) => message).join())
-      .toMatch(/login.password.*counts.A/);
-  },
-);
+test.each([
+  ['zod', z.object({ id })],
+  ['zod 3', z3.object({ id: z3.number() })],
+  ['a preprocessed object', z.preprocess((each) => each, z.object({ id }))],
+])('a returned field that the schema does not declare is stored: %s', async (_, schema) => {
+  const store = open();
+  await raw(store).insert({ id: 1, tel: '555' });
+  await store.migrate(listOf(schema, [addPhone]));
+  expect(await stored(store)).toEqual([{ id: 1, phone: '555' }]);
+});
+
+test.each([
+  ['consumes', z.object({ id, phone: z.string().optional() }).transform((each) => ({ id: each.id }))],
+  ['declares in another variant', z.union([z.object({ id }), z.object({ id, phone: z.string() })])],
+  ['hashes', z.object({ id, phone: z.string().transform((text) => `#${text}`) })],
+])('a document is refused if the schema %s a returned field', async (_, schema) => {
+  const store = open();
+  await raw(store).insert({ id: 1, tel: '555' });
+  await expect(store.migrate(listOf(schema, [addPhone]))).rejects.toMatchObject({
+    code: 'MIGRATION_FAILED',
+    message: expect.stringContaining('phone'),
+  });
+  expect(await stored(store)).toEqual([{ id: 1, tel: '555' }]);
+});
 
 test.each<[string, Rewrite]>([
   ['phones', rename('phone', 'phones')],

@@ -1,6 +1,6 @@
 import { type } from 'arktype';
 import * as v from 'valibot';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import type { Collection } from '../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../src/client/collection/collections-client.ts';
@@ -11,11 +11,7 @@ import {
 } from '../../../src/client/collection/define-collection.ts';
 import type { TransactionCollection } from '../../../src/client/collection/transaction-collection.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
 import { open } from './fixture.ts';
-
-// Some of these schemas change their own output.
-beforeEach(() => void captureWarnings());
 
 interface Line {
   sku: string;
@@ -86,7 +82,6 @@ const CHANGES: Readonly<
     (t) => t.update('o', { address: { city: 'Bern' } }),
     { address: { city: 'Bern', zip: '0150' } },
   ],
-  'a patch that removes a field': [(t) => t.update('o', { note: undefined }), { note: undefined }],
   'a patch of a list': [(t) => t.update('o', { lines: [c, b] }), { lines: [c, newB] }],
   'a function that copies': [(t) => t.update('o', (old) => ({ ...old, title: 'new' })), { title: 'new' }],
   'a function that omits a field': [
@@ -106,7 +101,6 @@ const CHANGES: Readonly<
     { lines: [c, { ...newB, count: 9 }, { ...newA, count: 9 }] },
   ],
   'an upsert': [(t) => t.upsert({ ...KNOWN, title: 'new' }), { title: 'new' }],
-  'an upsert that removes a field': [(t) => t.upsert({ ...KNOWN, note: undefined }), { note: undefined }],
   'an upsert that moves items': [(t) => t.upsert({ ...KNOWN, lines: [b, c, a] }), { lines: [newB, c, newA] }],
   'an upsert of what was read': [
     async (t) => {
@@ -147,15 +141,24 @@ describe.each(Object.entries(OLD_SCHEMAS))('an old deployment with %s', (_, sche
     expect(await raw.get('o')).toEqual({ ...STORED, ...changed });
   });
 
-  test('removes a field with an operation of a txn, and unknown fields only with replace', async () => {
+  test('keeps unknown fields in an operation of a txn, and removes them only with replace', async () => {
     const { store, raw, t } = await deploy(schema, STORED);
     await store
       .txn()
-      .do(t.op.upsert({ ...KNOWN, note: undefined, lines: [] }))
+      .do(t.op.upsert({ ...KNOWN, lines: [] }))
       .commit();
-    expect(await raw.get('o')).toEqual({ ...STORED, note: undefined, lines: [] });
+    expect(await raw.get('o')).toEqual({ ...STORED, lines: [] });
     await t.upsert({ ...KNOWN }, { replace: true });
     expect(await raw.get('o')).toEqual(KNOWN);
+  });
+
+  test('keeps the unknown fields that a replacement passes back, and refuses them for another key', async () => {
+    const { raw, t } = await deploy(schema, STORED);
+    const { due: _due, ...rest } = STORED;
+    await t.upsert({ ...rest, title: 'new' }, { replace: true });
+    expect(await raw.get('o')).toEqual({ ...rest, title: 'new' });
+    const copy = await t.upsert({ ...rest, id: 'p' }, { replace: true }).catch(() => undefined);
+    expect(await raw.get('p')).toEqual(copy && { ...rest, id: 'p' });
   });
 
   test('keeps unknown fields of a document that fits only after the update', async () => {
@@ -202,43 +205,22 @@ const PRICED = {
 };
 
 describe.each(Object.entries(PRICED))('with %s', (_, schema) => {
-  test('a value is transformed once, when it is given', async () => {
-    const { t } = await deploy(schema);
-    await t.insert({ id: 'o', cents: 1, parts: [{ name: 'a', cents: 2 }] });
-    await t.update('o', { title: 'patched' });
-    await t.update('o', (old) => {
-      const parts = (old['parts'] as object[]).map((part) => ({ ...part, name: 'b' }));
-      return { ...old, parts: [{ name: 'c', cents: 3 }, ...parts] };
-    });
-    const parts = [
-      { name: 'c', cents: 300 },
-      { name: 'b', cents: 200 },
-    ];
-    expect(await t.get('o')).toEqual({ id: 'o', title: 'patched', cents: 100, parts });
-    expect(await t.update('o', { cents: 100 })).toMatchObject({ cents: 10_000, parts });
-  });
-
-  test('a default fills a missing field in reads and writes, but an upsert does not reset a stored one', async () => {
+  test('a conversion is refused at the first write, and its stored documents stay readable', async () => {
     const { raw, t } = await deploy(schema, { id: 'o', cents: 100 });
+    const refusal = {
+      code: 'BAD_REQUEST',
+      advice: expect.stringContaining('convert the value before the write'),
+    };
+    for (const write of [
+      () => t.insert({ id: 'p', cents: 1 }),
+      () => t.insert({ id: 'p', cents: 0, parts: [{ name: 'a', cents: 2 }] }),
+      () => t.upsert({ id: 'p', title: 'new', cents: 1 }),
+      () => t.update('o', { title: 'patched' }),
+    ])
+      await expect(write()).rejects.toMatchObject(refusal);
     expect(await t.get('o')).toEqual({ id: 'o', title: 'none', cents: 100 });
-    await t.update('o', { title: 'mine' });
-    expect(await t.upsert({ id: 'o', cents: 2 })).toEqual({ created: false, revision: expect.any(Number) });
-    expect(await t.upsert({ id: 'p', cents: 3 })).toMatchObject({ created: true });
-    expect((await raw.query('id')).documents).toEqual([
-      { id: 'o', title: 'mine', cents: 200 },
-      { id: 'p', title: 'none', cents: 300 },
-    ]);
+    expect((await raw.query('id')).documents).toEqual([{ id: 'o', cents: 100 }]);
   });
-});
-
-test('an update stores a missing default as a read shows it', async () => {
-  const cents = z
-    .number()
-    .transform((dollars) => dollars * 100)
-    .prefault(1);
-  const { raw, t } = await deploy(z.object({ id: z.string(), cents }), { id: 'o' });
-  await t.update('o', {});
-  expect(await raw.get('o')).toEqual({ id: 'o', cents: 100 });
 });
 
 test('a derived field follows an update and an upsert', async () => {
@@ -250,24 +232,22 @@ test('a derived field follows an update and an upsert', async () => {
   expect(await t.get('o')).toMatchObject({ slug: 'three' });
 });
 
-test('a schema that changes a type reads its documents, and updates them with a function that returns its input', async () => {
+test('a schema that changes a type reads its documents, and refuses to write them', async () => {
   const tags = v.pipe(
     v.any(),
     v.transform((list: string) => list.split(',')),
   );
   const { t } = await deploy(v.object({ id: v.string(), tags }), { id: 'o', tags: ['a'], extra: 1 });
   expect(await t.get('o')).toMatchObject({ tags: ['a'] });
-  expect(await t.update('o', () => ({ id: 'o', tags: 'a,b' }))).toEqual({
-    id: 'o',
-    tags: ['a', 'b'],
-    extra: 1,
-  });
+  await expect(t.update('o', () => ({ id: 'o', tags: 'a,b' }))).rejects.toThrow('its own output');
 });
 
-test('an update keeps a new value that the old schema replaces with a fallback', async () => {
+test('an update is refused if a fallback would replace a new value, unless it sets that value', async () => {
   const schema = z.object({ id: z.string(), title: z.string(), status: z.enum(['open']).catch('open') });
   const { t } = await deploy(schema, { id: 'o', title: 'old', status: 'archived' });
-  expect(await t.update('o', { title: 'new' })).toEqual({ id: 'o', title: 'new', status: 'archived' });
+  await expect(t.update('o', { title: 'new' })).rejects.toThrow('status has a stored value');
+  expect(await t.get('o')).toEqual({ id: 'o', title: 'old', status: 'archived' });
+  expect(await t.update('o', { status: 'open' })).toEqual({ id: 'o', title: 'old', status: 'open' });
 });
 
 test('a strict schema reads and upserts a newer document, and says why it cannot update it', async () => {
@@ -300,14 +280,18 @@ test('a list item does not get the unknown fields of a removed item that looks t
   expect(updated).toEqual({ ...KNOWN, lines: [a] });
 });
 
-test('an update or an upsert does not store a field that neither the schema nor the document has', async () => {
+test('an update or an upsert refuses a field that neither the schema nor the document has', async () => {
   const { raw, t } = await deploy(OLD_SCHEMAS['zod'] ?? {}, STORED);
-  await t.update('o', { isAdmin: true, due: 0 });
-  await t.upsert({ ...KNOWN, isAdmin: true, lines: [{ ...a, tax: 0 }, b] });
+  await expect(t.update('o', { isAdmin: true, due: 0 })).rejects.toMatchObject({
+    issues: [{ path: ['due'] }, { path: ['isAdmin'] }],
+  });
+  await expect(t.upsert({ ...KNOWN, lines: [{ ...a, tax: 0 }, b] })).rejects.toThrow(
+    'lines.0.tax is not a field',
+  );
   expect(await raw.get('o')).toEqual(STORED);
   const strict = await deploy(OLD_SCHEMAS['field'] ?? {}, STORED);
   for (const id of ['o', 'p'])
-    await expect(strict.t.upsert({ ...KNOWN, id, isAdmin: true })).rejects.toThrow('has no field "isAdmin"');
+    await expect(strict.t.upsert({ ...KNOWN, id, isAdmin: true })).rejects.toThrow('isAdmin is not a field');
 });
 
 test('a list item that becomes like another keeps its own unknown fields', async () => {

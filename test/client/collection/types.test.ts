@@ -34,9 +34,8 @@ test('documents have the output type of the schema, and writes take its input ty
   expectTypeOf<DocumentOf<typeof users>>().toEqualTypeOf<User>();
   expectTypeOf(await t.insert({ id: 1, seen: null })).toEqualTypeOf<User>();
   expectTypeOf(await t.get(1)).toEqualTypeOf<User | undefined>();
-  expectTypeOf(await t.update(1, { address: { city: 'Oslo' }, nick: undefined })).toEqualTypeOf<
-    User | undefined
-  >();
+  compiles(() => t.update(1, { nick: undefined }));
+  expectTypeOf(await t.update(1, { address: { city: 'Oslo' } })).toEqualTypeOf<User | undefined>();
   expectTypeOf((await t.query('id')).documents).toEqualTypeOf<readonly User[]>();
   expectTypeOf(await store.transact((tx) => tx.collection(users).get(1))).toEqualTypeOf<User | undefined>();
   const outcome = await store
@@ -149,6 +148,7 @@ test('an index can be on a derived field, but not on an unknown one', () => {
     schema,
     key: 'id',
     derive: (user) => ({ lower: user.nick?.toLowerCase() }),
+    derived: ['lower'],
     indexes: { byLower: { on: ['lower'] } },
   });
   expectTypeOf<DocumentOf<typeof derived>['lower']>().toEqualTypeOf<string | undefined>();
@@ -157,6 +157,7 @@ test('an index can be on a derived field, but not on an unknown one', () => {
       schema,
       key: 'id',
       derive: (user) => ({ lower: user.nick?.toLowerCase() }),
+      derived: ['lower'],
       // @ts-expect-error -- derive returns no such field
       indexes: { byUpper: { on: ['upper'] } },
     }),

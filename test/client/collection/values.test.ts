@@ -85,7 +85,7 @@ test('an object with a field named like a type tag is merged and indexed like an
   expect((await t.query('byCity', { equal: ['Oslo'] })).documents).toEqual([
     { id: 'x', address: { $date: 'soon', city: 'Oslo' } },
   ]);
-  await t.upsert({ id: 'x', address: { city: undefined } });
+  await t.update('x', () => ({ id: 'x', address: { $date: 'soon' } }));
   expect(await t.get('x')).toEqual({ id: 'x', address: { $date: 'soon' } });
 });
 

@@ -43,7 +43,7 @@ const sell = (item: { stock: number }) => ({ ...item, stock: item.stock - 3 });
 /** The arguments of a call, and the error that it must end with. `differs` quotes the guide. */
 interface Case {
   readonly given: readonly unknown[];
-  readonly fails?: { readonly code: string; readonly key: string };
+  readonly fails?: { readonly code: string; readonly key: string | undefined };
   readonly differs?: string;
 }
 
@@ -91,8 +91,9 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     { given: ['byEmail', { id: 'a', email: 'd' }], fails: duplicate('a') },
   ],
   update: [
-    { given: ['a', { meta: { note: undefined }, stock: 2 }] },
-    { given: ['b', { stock: undefined }] },
+    { given: ['a', { meta: { note: 'new' }, stock: 2 }] },
+    { given: ['b', { stock: undefined }], fails: { code: 'BAD_REQUEST', key: undefined } },
+    { given: ['a', { stokc: 1 }], fails: invalid('a') },
     { given: ['a', sell] },
     { given: ['x', sell] },
     { given: ['b', sell], fails: invalid('b') },
@@ -109,7 +110,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     { given: ['a', 'lines.0.count'], fails: invalid('a') },
     { given: ['a', 'lines.count', 1, { initial: 0 }], fails: invalid('a') },
     { given: ['a', 'email'], fails: invalid('a') },
-    { given: ['b', 'stock', -2], differs: 'the schema validates the sum' },
+    { given: ['b', 'stock', -2], fails: invalid('b') },
     { given: ['b', 'meta.views'] },
   ],
   deleteMany: [
@@ -171,16 +172,14 @@ test.each(WRITES.flatMap((method) => (CASES[method] ?? []).map((each, at) => [me
   '%s, case %i',
   async (method, _, { given, fails, differs }) => {
     const memory = open();
-    for (const [kind, define] of Object.entries(DEFINITIONS)) {
+    for (const define of Object.values(DEFINITIONS)) {
       const [outside, inside, ...inMemory] = await Promise.all(
         [node, memory].flatMap((client) =>
           [false, true].map((isInside) => outcomeOf(client, define as never, isInside, method, given)),
         ),
       );
       expect(inMemory).toEqual([outside, inside]);
-      // With `derive`, an increment is an update everywhere.
-      if (differs !== undefined && !(kind === 'derived' && method === 'increment'))
-        expect(inside).not.toEqual(outside);
+      if (differs !== undefined) expect(inside).not.toEqual(outside);
       else expect(inside).toEqual(outside);
       if (fails !== undefined) expect(outside).toEqual({ fails, stored: STORED });
       else if (differs === undefined) expect(outside).toHaveProperty('result');

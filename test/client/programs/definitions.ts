@@ -9,14 +9,18 @@ import {
   defineCollection,
 } from '../../../src/client/collection/define-collection.ts';
 import { field, withDefault } from '../../../src/core/machine/framework/field.ts';
-import { cents, escaped, isWithinLimit, loginOf } from './model.ts';
+import { isWithinLimit, loginOf } from './model.ts';
 import type { Account, Deployment } from './program.ts';
 
 const withLogin = (account: Account): Account => ({ ...account, ...loginOf(account) });
 
 export function definitionOf(name: string, deployment: Deployment): DefinedCollection<UntypedCollection> {
   const schema = SCHEMAS[deployment.library](deployment);
-  const options = { schema, key: 'id', ...(deployment.login === 'derive' && { derive: loginOf }) };
+  const options = {
+    schema,
+    key: 'id',
+    ...(deployment.login === 'derive' && { derive: loginOf, derived: ['login'] }),
+  };
   return defineCollection(name, options as never) as never;
 }
 
@@ -30,7 +34,6 @@ function known<Fields extends object>(by: Deployment, fields: Fields): Fields {
 
 const SCHEMAS: Readonly<Record<Deployment['library'], (by: Deployment) => unknown>> = {
   zod(by) {
-    const text = by.comments === 'transformed' ? z.string().transform(escaped) : z.string();
     const object = z.object(
       known(by, {
         id: z.string(),
@@ -39,15 +42,14 @@ const SCHEMAS: Readonly<Record<Deployment['library'], (by: Deployment) => unknow
         credits: by.credits === 'default' ? z.number().default(0) : z.number().optional(),
         limit: z.number().optional(),
         note: z.string().optional(),
-        cents: (by.cents === 'transformed' ? z.number().transform(cents) : z.number()).optional(),
-        comments: z.array(z.object({ text })).optional(),
+        cents: z.number().optional(),
+        comments: z.array(z.object({ text: z.string() })).optional(),
       }),
     );
     const refined = by.isRefined ? object.refine(isWithinLimit) : object;
     return by.login === 'schema' ? refined.transform(withLogin) : refined;
   },
   valibot(by) {
-    const text = by.comments === 'transformed' ? v.pipe(v.string(), v.transform(escaped)) : v.string();
     const object: v.GenericSchema<Account> = v.object(
       known(by, {
         id: v.string(),
@@ -56,8 +58,8 @@ const SCHEMAS: Readonly<Record<Deployment['library'], (by: Deployment) => unknow
         credits: v.optional(v.number(), by.credits === 'default' ? 0 : undefined),
         limit: v.optional(v.number()),
         note: v.exactOptional(v.string()),
-        cents: v.optional(by.cents === 'transformed' ? v.pipe(v.number(), v.transform(cents)) : v.number()),
-        comments: v.optional(v.array(v.object({ text }))),
+        cents: v.optional(v.number()),
+        comments: v.optional(v.array(v.object({ text: v.string() }))),
       }),
     );
     const refined = by.isRefined ? v.pipe(object, v.check(isWithinLimit)) : object;
@@ -65,7 +67,6 @@ const SCHEMAS: Readonly<Record<Deployment['library'], (by: Deployment) => unknow
   },
   arktype(by) {
     const roles = by.roles.map((role) => `"${role}"`).join(' | ');
-    const text = by.comments === 'transformed' ? type('string').pipe(escaped) : 'string';
     const object = type.raw(
       known(by, {
         id: 'string',
@@ -74,8 +75,8 @@ const SCHEMAS: Readonly<Record<Deployment['library'], (by: Deployment) => unknow
         ...(by.credits === 'default' ? { credits: 'number = 0' } : { 'credits?': 'number' }),
         'limit?': 'number',
         'note?': 'string',
-        'cents?': by.cents === 'transformed' ? type('number').pipe(cents) : 'number',
-        'comments?': type.raw({ text }).array(),
+        'cents?': 'number',
+        'comments?': type.raw({ text: 'string' }).array(),
       }),
     );
     const refined = by.isRefined ? object.narrow((account) => isWithinLimit(account as Account)) : object;

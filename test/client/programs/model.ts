@@ -6,8 +6,6 @@ export type Accounts = ReadonlyMap<string, Account>;
 type Comments = readonly { readonly text: string }[];
 
 export const APPENDED: Comments[number] = { text: 'P&L' };
-export const cents = (dollars: number): number => dollars * 100;
-export const escaped = (text: string): string => text.replaceAll('&', '&amp;');
 export const loginOf = (account: Account): Account => ({ login: String(account['name']).toLowerCase() });
 export const isWithinLimit = (account: Account): boolean =>
   Number(account['credits'] ?? 0) <= Number(account['limit'] ?? Infinity);
@@ -30,7 +28,8 @@ function applyWrite(
   by: Deployment,
   { kind, id, fields }: Write,
 ): Account | 'refused' | undefined {
-  const whole = validated(by, { id, ...transformed(by, fields, {}) });
+  const whole = validated(by, { id, ...fields });
+  if ((kind === 'upsert' || kind === 'patch') && Object.values(fields).includes(undefined)) return 'refused';
   switch (kind) {
     case 'delete':
       return undefined;
@@ -41,36 +40,17 @@ function applyWrite(
     case 'upsert':
       if (stored === undefined || whole === 'refused') return whole;
       // A merge that the cluster can do alone need not wait until the other fields fit the schema.
-      if (!fits(by, stored) && !needsStored(by, fields))
-        return completed(by, { ...stored, ...transformed(by, fields, {}) });
-      return validated(by, { ...stored, ...transformed(by, fields, { comments: stored['comments'] }) });
+      if (!fits(by, stored) && !needsStored(by, fields)) return completed(by, { ...stored, ...fields });
+      return validated(by, { ...stored, ...fields });
     case 'patch':
-      return (
-        stored && validated(by, { ...stored, ...transformed(by, fields, { comments: stored['comments'] }) })
-      );
+      return stored && validated(by, { ...stored, ...fields });
     case 'change':
-      return stored && validated(by, { ...stored, ...transformed(by, fields, stored) });
+      return stored && validated(by, { ...stored, ...fields });
     case 'append': {
       const comments = [...((stored?.['comments'] ?? []) as Comments), APPENDED];
       return applyWrite(stored, by, { kind: 'patch', id, fields: { comments }, isAwaited: true });
     }
   }
-}
-
-/** Only the named fields change. Each given value is transformed once, and none that repeats a stored one. */
-function transformed(by: Deployment, fields: Account, repeated: Account): Account {
-  const { cents: dollars, comments } = fields as { cents?: number; comments?: Comments };
-  const old = ((repeated['comments'] ?? []) as Comments).map(({ text }) => text);
-  const escape = ({ text }: Comments[number]): object => ({
-    text: old.includes(text) ? text : escaped(text),
-  });
-  return {
-    ...fields,
-    ...(by.cents === 'transformed' &&
-      dollars !== undefined &&
-      dollars !== repeated['cents'] && { cents: cents(dollars) }),
-    ...(by.comments === 'transformed' && comments !== undefined && { comments: comments.map(escape) }),
-  };
 }
 
 function validated(by: Deployment, account: Account): Account | 'refused' {
@@ -82,7 +62,7 @@ function fits(by: Deployment, account: Account): boolean {
   return account['name'] !== undefined && hasKnownRole && (!by.isRefined || isWithinLimit(account));
 }
 
-/** Undefined fields are removed, defaults fill only what is missing, and derived values follow their sources. */
+/** Fields that a function makes undefined are removed, defaults fill only what is missing, and derived values follow their sources. */
 function completed(by: Deployment, account: Account): Account {
   return {
     ...defaultsOf(by),

@@ -9,9 +9,8 @@ export interface Deployment {
   readonly role: 'optional' | 'default';
   readonly credits: 'absent' | 'optional' | 'default';
   readonly note: 'absent' | 'optional';
-  /** A transformation multiplies `cents` by 100, and escapes the text of `comments`. */
-  readonly cents: 'absent' | 'optional' | 'transformed';
-  readonly comments: 'absent' | 'optional' | 'transformed';
+  readonly cents: 'absent' | 'optional';
+  readonly comments: 'absent' | 'optional';
   /** Whether a refinement requires that `credits` do not exceed `limit`. */
   readonly isRefined: boolean;
   /** What computes `login` from `name`. */
@@ -51,8 +50,8 @@ const deployment = fc
     role: of('optional', 'default'),
     credits: of('absent', 'optional', 'default'),
     note: of('absent', 'optional'),
-    cents: of('absent', 'optional', 'transformed'),
-    comments: of('absent', 'optional', 'transformed'),
+    cents: of('absent', 'optional'),
+    comments: of('absent', 'optional'),
     isRefined: fc.boolean(),
     login: of('absent', 'schema', 'derive'),
   })
@@ -60,7 +59,7 @@ const deployment = fc
     if (each.library !== 'field') return { ...each, isRefined: each.isRefined && each.credits !== 'absent' };
     // `field` types have neither transformations nor refinements.
     const login = each.login === 'schema' ? 'derive' : each.login;
-    return { ...each, cents: 'optional', comments: 'optional', isRefined: false, login };
+    return { ...each, isRefined: false, login };
   });
 
 const VALUES = {

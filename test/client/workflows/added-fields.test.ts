@@ -131,7 +131,7 @@ test('the check names each recorded value that the new schema rejects, without i
   expect(warnings[0]?.reason).not.toContain('4B');
 });
 
-test('a schema that now sorts a list adds no field of another item', async () => {
+test('a schema that now reorders a list adds no field to its items, and a check says why', async () => {
   const code: Code = async ({ lines }, run) => (await run.waitFor('go'), lines);
   const sent = { lines: [{ sku: 'b', isGift: true }, { sku: 'a' }] };
   const line = z.object({ sku: z.string() });
@@ -139,6 +139,8 @@ test('a schema that now sorts a list adds no field of another item', async () =>
   const lines = z
     .array(line.extend({ isGift: z.boolean().optional() }))
     .transform((list) => list.toReversed());
+  const { warnings } = await define(z.object({ lines }), ADDS).check();
+  expect(warnings[0]?.reason).toMatch(/"lines\[\].isGift".*could not be told apart/);
   define(z.object({ lines }), ADDS).work();
-  expect(await finish()).toEqual(sent.lines);
+  expect(await finish()).toEqual([{ sku: 'b' }, { sku: 'a' }]);
 });

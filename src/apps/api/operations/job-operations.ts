@@ -24,9 +24,9 @@ import { invalidBodyField } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { BYTES, optionalInteger, optionalText, payload, tagged } from '../field-schemas.ts';
 import { isTime, TIME_RULE } from '../typed-body.ts';
-import { describeLostFields, findUnreadFields } from '../warnings/lost-fields.ts';
 import { type ApiOperation, type Attempt, operation } from './operation.ts';
 import { readReceipt } from './receipts.ts';
+import { refuseUnreadFields } from './refuse-unread-fields.ts';
 
 export const FINISH: TOptional<TUnsafe<number>> = optionalInteger(
   `Visibility timeout in ms, after which another worker gets the job; ${JOB_VISIBILITY_TIMEOUT_MS} by default`,
@@ -65,14 +65,14 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
     },
     result: { id: optionalText('Absent with `unique`') },
     locate: (path) => ['input', ...path],
-    run({ tx, client, definitions, warn }, { job, input = {}, at, ...options }) {
+    run({ tx, client, definitions }, { job, input = {}, at, ...options }) {
       // The cluster numbers a job at the commit, which is too late for the idempotency record.
       const { id = options.unique === undefined ? randomUUID() : undefined } = options;
       const definition = definitions.get('job', job);
       const send = client
         .job(definition)
         .op.send(input, { ...options, ...withoutUndefined({ id }), ...dueAt(at) });
-      warn(describeLostFields(job, 'input', findUnreadFields(definition.input.schema, input)));
+      refuseUnreadFields(definition.input.schema, 'input', input);
       tx.do(id === options.id ? send : markGeneratedId(send, definition));
       return { id };
     },
@@ -102,13 +102,13 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
     fields: { ...DELIVERY, result: Type.Optional(payload('NewResult')) },
     problems: ['job-gone'],
     locate: (path) => ['result', ...path],
-    run({ tx, definitions, warn }, { job, receipt, result }) {
+    run({ tx, definitions }, { job, receipt, result }) {
       const { hasResult, output } = definitions.get('job', job);
       const { delivery, retainsResult } = readReceipt(job, receipt);
       if (!hasResult && result !== undefined && result !== null)
         throw invalidBodyField('/result', 'is not declared by the job');
       const text = hasResult ? output.write(result) : undefined;
-      warn(describeLostFields(job, 'result', findUnreadFields(output.schema, result)));
+      refuseUnreadFields(output.schema, 'result', result);
       if (text !== undefined) tx.put(resultKey(job, delivery.id), text, { ttlMs: RESULT_TTL_MS });
       tx.do(acknowledgementOf(delivery, retainsResult ? text : undefined));
     },
@@ -137,11 +137,11 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
     fields: { workflow: Type.String(), ...START },
     result: { id: Type.String() },
     locate: (path) => ['input', ...path],
-    run({ tx, client, definitions, started, warn }, { workflow, input = {}, at, ...options }) {
+    run({ tx, client, definitions, started }, { workflow, input = {}, at, ...options }) {
       const { id = randomUUID() } = options;
       const definition = definitions.get('workflow', workflow);
       const start = client.workflow(definition).op.start(input, { ...options, id, ...dueAt(at) });
-      warn(describeLostFields(workflow, 'input', findUnreadFields(definition.job.input.schema, input)));
+      refuseUnreadFields(definition.job.input.schema, 'input', input);
       tx.do(id === options.id ? start : markGeneratedId(start, { hasResult: true }));
       started.push({ workflow, id });
       return { id };
@@ -158,12 +158,10 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
     problems: ['not-found', 'run-ended'],
     locate: (path) => ['data', ...path],
     async run(attempt, { workflow, id, name, data }) {
-      const { tx, client, definitions, started, warn } = attempt;
+      const { tx, client, definitions, started } = attempt;
       const definition = definitions.get('workflow', workflow);
       tx.do(client.workflow(definition).op.signal(toJobId(id), name as never, data as never));
-      warn(
-        describeLostFields(workflow, 'data', findUnreadFields(definition.signals.get(name)?.schema, data)),
-      );
+      refuseUnreadFields(definition.signals.get(name)?.schema, 'data', data);
       if (started.some((run) => run.workflow === workflow && run.id === id)) return;
       // A run that ends after this read leaves the signal unread, as may happen to any accepted signal.
       const outcome = await ifAllowed(queryRun(attempt, 'outcome', workflow, id));

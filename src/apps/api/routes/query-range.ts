@@ -15,14 +15,11 @@ import { invalidBodyField } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { SCHEMA_ADVICE } from '../api-problem.ts';
 import { optionalText, tagged } from '../field-schemas.ts';
-import type { RequestWarning } from '../warnings/request-warnings.ts';
-import { checkKind } from '../warnings/value-kinds.ts';
 
 export interface QueryRange {
   readonly index: string;
   /** Also has the other fields of the request, such as `limit`. */
   readonly range: AnyIndexRange;
-  readonly warnings: readonly RequestWarning[];
 }
 
 interface QueryValue {
@@ -101,10 +98,7 @@ export function readRange(defined: DefinedCollection, fields: PlainObject): Quer
       errors: [{ in: 'body', pointer, detail }],
     });
   }
-  const warnings = values.flatMap(({ value, pointer, at }) =>
-    checkKind(defined, on[at] ?? '', value, { in: 'body', pointer }),
-  );
-  return { index, range, warnings };
+  return { index, range };
 }
 
 function whyInvalid(defined: DefinedCollection, index: string, range: AnyIndexRange): string | undefined {

@@ -12,7 +12,6 @@ import { commit, type Committed, type Plan } from '../operations/commit.ts';
 import { DATA_OPERATIONS } from '../operations/data-operations.ts';
 import { JOB_OPERATIONS } from '../operations/job-operations.ts';
 import type { ApiOperation, Step } from '../operations/operation.ts';
-import { PREFER_HEADER } from '../warnings/request-warnings.ts';
 
 type Name = keyof typeof DATA_OPERATIONS | keyof typeof JOB_OPERATIONS;
 
@@ -72,7 +71,6 @@ export function singleRoute(name: Name, method: Method, path: string, options: S
     headers: {
       ...KEY_HEADER,
       ...(ifMatch && CONDITION_HEADERS),
-      ...((operation.locate ?? operation.access) && PREFER_HEADER),
     },
     ...((name === 'putKey' || operation.result?.['etag']) && { responseHeaders: ETAG_HEADER }),
     ...(method !== 'DELETE' && {
@@ -125,7 +123,7 @@ export function transactionRoute({ operationsMax: maxItems }: ApiLimits): ApiRou
     path: '/v1/transactions',
     summary: 'Apply several operations atomically',
     changes: true,
-    headers: { ...KEY_HEADER, ...PREFER_HEADER },
+    headers: KEY_HEADER,
     body: strictObject({ operations: Type.Array(Type.Union(schemas), { maxItems }) }),
     responses: { 200: Type.Object({ results: Type.Array(result), ...REVISION }) },
     problems: ['key-reused', 'changed', 'unknown-path', ...all.flatMap(([, { problems = [] }]) => problems)],

@@ -169,13 +169,17 @@ async function changeDocument(action: DocumentAction, { client }: ActionContext)
     return (await collection.deleteMany(key, range)) === 0 ? conflict : done('The document was deleted.');
   const set = action.set.map((field) => [field.name, valueOf(field)] as const);
   const shapes = action.force === true ? undefined : await client.collections.shapesOf(action.collection);
-  const shape = (await shapes?.forWrite(toJson(Object.fromEntries(set)), undefined)) ?? ANY;
+  if (shapes?.derivesFields === true)
+    return refused(
+      'The application derives fields of this document, which this edit would leave stale. Edit it through the application, or select "Ignore the schema".',
+    );
+  const shape = shapes?.united ?? ANY;
   const edit = (stored: PlainObject): PlainObject => {
     const edited = Object.fromEntries([
       ...Object.entries(stored).filter(([name]) => !action.unset.includes(name)),
       ...set,
     ]);
-    const error = checkShape(shape, toJson(edited), toJson(stored)).find(({ isError }) => isError);
+    const [error] = checkShape(shape, toJson(edited), toJson(stored));
     if (error === undefined) return edited;
     throw new StoreError('BAD_REQUEST', error.message, {
       advice: 'Correct the value, or select "Ignore the schema".',

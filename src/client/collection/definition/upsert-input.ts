@@ -1,47 +1,49 @@
-/** Compares the input of an upsert with what its schema makes of it. */
+/** Decides whether the cluster can merge the input of an upsert without a read of the stored document. */
 
-import { DOCUMENT_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
-import { isObject } from '../../../lib/base/is-object.ts';
-import { isPlain, ownValue } from '../plain-objects.ts';
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { isPlain, ownValue, type PlainObject } from '../plain-objects.ts';
+import { declaredNames, fieldShape, isAny, partShape } from '../shape/check-shape.ts';
+import { findDifferences } from './differences.ts';
 
-/** Whether a schema looks for a field that a document lacks, or lists the fields of one of its objects. */
-export function asksForMore(run: (document: unknown) => unknown, document: unknown): boolean {
-  let asks = false;
-  const handler: ProxyHandler<object> = {
-    has(target, name) {
-      asks ||= typeof name === 'string' && !(name in target);
-      return name in target;
-    },
-    get(target, name) {
-      asks ||= typeof name === 'string' && !(name in target);
-      return observed(Reflect.get(target, name));
-    },
-    ownKeys(target) {
-      asks = true;
-      return Reflect.ownKeys(target);
-    },
+/**
+ * Says what a merge of `checked` in the cluster could do to a field that `input` does not name; undefined if nothing.
+ *
+ * @param shape - what the schema accepts
+ */
+export function whyUnmergeable(shape: Shape, input: unknown, checked: PlainObject): string | undefined {
+  const isReset = (path: readonly (string | number)[]): boolean => {
+    if (path.some((name) => typeof name === 'number')) return false;
+    const isComputed = path.reduce(partShape, shape).length === 0;
+    return !isComputed || !hasAllFields(shape, checked);
   };
-  const observed = (value: unknown): unknown => (isPlain(value) ? new Proxy({ ...value }, handler) : value);
-  return run(observed(document)) === undefined || asks;
+  const reset = findDifferences(input, checked).added.find(({ path }) => isReset(path));
+  if (reset !== undefined) return `would reset ${reset.path.join('.')}, which the document omits`;
+  // A schema that returns its input, such as z.custom(), has no variants from which it strips fields.
+  if (isAny(shape) && checked !== input)
+    return 'could mix two variants of a union, since the definition of the schema cannot be read';
+  return hasUnion(shape, checked) ? 'could mix two variants of a union' : undefined;
 }
 
-/** Whether a value has a field that another lacks, or a list of objects or lists. */
-export function hasMore(value: unknown, other: unknown, depth = 0): boolean {
-  if (Array.isArray(value)) return value.some((item) => isPlain(item) || Array.isArray(item));
-  // `serialize` refuses a deeper value, which may contain itself.
-  if (depth > DOCUMENT_DEPTH_MAX) return true;
-  if (!isPlain(value)) return false;
-  const lacks = (name: string): boolean => !isObject(other) || !Object.hasOwn(other, name);
-  return Object.keys(value).some(
-    (name) => lacks(name) || hasMore(value[name], ownValue(other, name), depth + 1),
-  );
+/** Whether a value has every field that a shape declares, so that a merge leaves none of the stored ones that it knows. */
+export function hasAllFields(shape: Shape, value: unknown): boolean {
+  if (!isPlain(value)) return true;
+  if (isAny(shape) || shape.some(({ kind, items }) => kind === 'object' && items !== undefined)) return false;
+  return declaredNames(shape).every((name) => {
+    const field = ownValue(value, name);
+    return field !== undefined && hasAllFields(fieldShape(shape, name), field);
+  });
 }
 
-/** Marks the fields that the input removes as undefined, also those that the schema has stripped. */
-export function withRemovals(output: unknown, input: unknown, depth = 0): unknown {
-  if (output === input || !isPlain(output) || !isPlain(input) || depth > DOCUMENT_DEPTH_MAX) return output;
-  const fields = Object.entries(input)
-    .filter(([name, value]) => value === undefined || Object.hasOwn(output, name))
-    .map(([name, value]) => [name, withRemovals(ownValue(output, name), value, depth + 1)]);
-  return { ...output, ...Object.fromEntries(fields) };
+/** Whether a value has a list of objects or lists, whose stored items may have unknown fields. */
+export function hasNestedItems(value: unknown, parents: readonly unknown[] = []): boolean {
+  if (Array.isArray(value) || value instanceof Set || value instanceof Map)
+    return [...value.values()].some((item) => isPlain(item) || Array.isArray(item));
+  if (!isPlain(value) || parents.includes(value)) return false;
+  return Object.values(value).some((each) => hasNestedItems(each, [...parents, value]));
+}
+
+function hasUnion(shape: Shape, value: unknown): boolean {
+  if (!isPlain(value) || isAny(shape)) return false;
+  if (shape.filter(({ kind }) => kind === 'object').length > 1) return true;
+  return Object.entries(value).some(([name, each]) => hasUnion(fieldShape(shape, name), each));
 }

@@ -25,7 +25,8 @@ import { tryOr } from '../../../lib/base/try-or.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { INDEXABLE_ADVICE } from '../collection-errors.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
-import { copyOf, isPlain, ownValue } from '../plain-objects.ts';
+import { copyOf, isPlain, ownValue, toJson } from '../plain-objects.ts';
+import { describeShape, kindOf } from '../shape/check-shape.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {
@@ -96,8 +97,7 @@ export const RANGE_OPTIONS = {
 export const COUNT_ADVICE = 'To apply a filter, count the documents of `scan`.';
 const LIST_ADVICE = 'An index on a list is queried by equality. Name the item, or several with anyOf().';
 const ANY_OF_ADVICE = 'Select several values with anyOf(...values).';
-const TYPE_ADVICE =
-  'Convert the value. If the schema stores it in this form, let the schema accept its own output.';
+const TYPE_ADVICE = 'Convert the value, since the schema does not parse the values of a query.';
 
 /**
  * Returns the positions that a range of an index selects; without an index, of the primary key.
@@ -231,6 +231,7 @@ class QueryValues {
     };
     if (startsWith !== undefined) {
       if (typeof startsWith !== 'string') throw this.invalid('needs text for startsWith');
+      this.#requireKind(startsWith, at);
       const prefix = encodeTextPrefix(startsWith, this.index.collation);
       narrow(prefix, endOf(prefix));
     }
@@ -257,10 +258,20 @@ class QueryValues {
     }
     if (encoded.length > INDEX_VALUES_BYTES_MAX)
       throw this.invalid(`has a value of ${field} of more than ${INDEX_VALUES_BYTES_MAX} bytes`);
-    const expected = this.#collection.shape.expectedType(field, value, { isItem: field === this.index.each });
-    if (expected !== undefined)
-      throw this.invalid(`needs a ${expected} for ${field}, not a ${typeof value}`, TYPE_ADVICE);
+    this.#requireKind(value, at);
     return encoded;
+  }
+
+  #requireKind(value: unknown, at: number): void {
+    const field = this.index.on[at] ?? '';
+    const expected = this.#collection.shape.expectedKinds(field, value, {
+      isItem: field === this.index.each,
+    });
+    if (expected !== undefined)
+      throw this.invalid(
+        `needs ${describeShape(expected)} for ${field}, not ${kindOf(toJson(value))}`,
+        TYPE_ADVICE,
+      );
   }
 }
 

@@ -12,10 +12,11 @@ import type { WriteOptions } from '../../options.ts';
 import type { Operation } from '../../txn/operations.ts';
 import { commitOperation } from '../../txn/txn.ts';
 import { type CollectionChannel, type PreparedWrite, sendCommand } from '../collection-channel.ts';
-import { forKey, isCollectionRefusal, refusalWithKey } from '../collection-errors.ts';
-import type { FieldAtPath, IndexPath } from '../define-collection.ts';
+import { forKey, isCollectionRefusal, refusalWithKey, withKey } from '../collection-errors.ts';
+import type { DefinedCollection, FieldAtPath, IndexPath } from '../define-collection.ts';
 import { type PlainObject, isPlain, ownValue } from '../plain-objects.ts';
 import { keySpan } from '../queries/index-range.ts';
+import { UNBOUNDED } from '../shape/read-bounds.ts';
 import type { UpdateChain } from './write-order.ts';
 
 /** The paths of a document's numbers. */
@@ -25,7 +26,7 @@ export type NumberPath<Document> = unknown extends Document
       [Path in IndexPath<Document>]: number extends FieldAtPath<Document, Path> ? Path : never;
     }[IndexPath<Document>];
 
-/** Options of an increment. It runs no schema, so repeat the schema's bounds here. */
+/** Options of an increment. The schema's bounds apply too. */
 export interface DocumentIncrementOptions<Input = never> {
   /** Refuses a decrease below this value. */
   readonly min?: number | undefined;
@@ -54,12 +55,54 @@ export function checkIncrementArguments(field: string, by: number): void {
 export function incrementCommand(
   channel: CollectionChannel,
   [key, field, by]: readonly [key: DocumentKey, field: string, by: number],
-  { min, max, initial }: DocumentIncrementOptions<unknown>,
+  options: DocumentIncrementOptions<unknown>,
 ): IncrementField {
   checkIncrementArguments(field, by);
-  channel.defined.shape.checkIncrement(field, by);
-  const bounds = { min: min === -Infinity ? undefined : min, max: max === Infinity ? undefined : max };
-  return { kind: 'increment', ...channel.address(key), field, by, initial, ...bounds };
+  const { name: collection, shape } = channel.defined;
+  const what = `the document of ${JSON.stringify(collection)}`;
+  const reason = whyIncrementReads(channel.defined, field, options);
+  if (reason !== undefined)
+    throw new StoreError('BAD_REQUEST', `op.increment() does not read ${what}, ${reason}`, {
+      advice: 'Call `increment` of the collection, or of `tx.collection`.',
+    });
+  if (shape.at(field).length === 0)
+    throw withKey(new StoreError('BAD_REQUEST', `${what} has no field ${JSON.stringify(field)}`), key);
+  const bounds = shape.boundsAt(field) ?? UNBOUNDED;
+  const { initial } = options;
+  const fraction = [by, initial ?? 0].find((each) => !Number.isInteger(each));
+  if (bounds.isInteger && fraction !== undefined)
+    throw withKey(
+      new StoreError('BAD_REQUEST', `${field} of ${what} is a whole number, so ${fraction} cannot be added`),
+      key,
+    );
+  // The cluster lets a number that is out of bounds move towards them, but a new one must start within them.
+  const first = (initial ?? Number.NaN) + by;
+  if ((by >= 0 && first < bounds.min) || (by <= 0 && first > bounds.max))
+    throw withKey(
+      new StoreError('BAD_REQUEST', `${field} of ${what} cannot start at ${first}, which the schema refuses`),
+      key,
+    );
+  // An option that is not a number is sent as it is, for the cluster to refuse it.
+  const { min = bounds.min, max = bounds.max } = options;
+  const lower = min < bounds.min && typeof min === 'number' ? bounds.min : min;
+  const upper = max > bounds.max && typeof max === 'number' ? bounds.max : max;
+  const limits = {
+    min: lower === -Infinity ? undefined : lower,
+    max: upper === Infinity ? undefined : upper,
+  };
+  return { kind: 'increment', ...channel.address(key), field, by, initial, ...limits };
+}
+
+/** Says why the cluster cannot add to a field without the definition; undefined if it can. */
+export function whyIncrementReads(
+  { shape, independentCounters }: DefinedCollection,
+  field: string,
+  { min, max }: DocumentIncrementOptions<unknown>,
+): string | undefined {
+  if (shape.hasDerive) return 'which derive() needs';
+  const isDeclared = independentCounters === true && (min ?? max) !== undefined;
+  if (isDeclared || typeof field !== 'string' || shape.boundsAt(field) !== undefined) return undefined;
+  return `whose schema may have other rules for ${field} than bounds`;
 }
 
 /**
@@ -138,7 +181,8 @@ export async function sendIncrement(
     const resend = (next: IncrementSteps): Promise<number | undefined> => {
       const read = forKey(key, () => defined.shape.read(JSON.parse(document)));
       const initial = command.initial ?? defined.shape.startOf(read, field.split('.'));
-      return sendIncrement(channel, { ...command, initial }, creation, next);
+      const started = incrementCommand(channel, [key, field, command.by], { ...command, initial });
+      return sendIncrement(channel, started, creation, next);
     };
     const isPlainIncrement = hasParent(JSON.parse(document) as JsonObject, field);
     if (isPlainIncrement && chain.lastUpdate === undefined) return resend(steps);

@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { parseCondition } from '../../../../../cli/commands/apps/collection/where-conditions.ts';
 import { toType } from '../../../../../src/apps/importer/field-types.ts';
+import { sendCommand } from '../../../../../src/client/collection/collection-channel.ts';
 import { defineCollection, each } from '../../../../../src/client/collection/define-collection.ts';
 import { defineThings } from '../../../../client/collection/fixture.ts';
 import { clientOf } from '../../../../client/fixture.ts';
@@ -106,7 +107,7 @@ test('delete-many refuses other operators, and a mistyped condition that every d
 
 test('without a shape, delete-many refuses a != that no stored value can fail', async () => {
   const { client, kvorum, all } = await shell();
-  const indexes = { byTag: { on: [each('tags')] }, bySku: { on: ['lines.sku'] } } as const;
+  const indexes = { byTag: { on: [each('tags')] } } as const;
   const orders = client.collection(defineCollection('orders', { schema: z.any(), key: 'id', indexes }));
   await orders.insert({ id: 1, tags: ['keep'], lines: [{ sku: 'A' }], paid: true, total: 5, state: 'open' });
   await orders.insert({ id: 2, tags: [], lines: [], paid: false, total: 6, state: 'done' });
@@ -269,12 +270,17 @@ test('an older shape permits writes, but counts for imports and filters only whi
 
 const derive = ({ id }: { id: number }) => (id === 200 ? { day: 'never' } : {});
 
-test('under derive without derived, the commands accept a kind once it is stored in that field', async () => {
+test('under the shape of a derive without derived from 0.22, the commands accept a kind once it is stored in that field', async () => {
   const { client, kvorum, file } = await shell();
-  const things = client.collection(defineThings(z.object({ id: z.number(), day: z.date() }), { derive }));
-  await things.ready();
+  const defined = defineThings(z.object({ id: z.number(), day: z.date() }));
+  await client.collection(defined).ready();
+  const shape = JSON.stringify([
+    { ...defined.shape.stored[0], items: [{ kind: 'any' }], derivesAnyField: true },
+  ]);
+  await sendCommand(client.channel, { kind: 'publish', collection: 'things', shape }, {});
+  const things = await client.collections.open('things');
   const fill = (length: number) =>
-    things.insertMany(Array.from({ length }, (_, id) => ({ id, day: new Date(0) })));
+    things.insertMany(Array.from({ length }, (_, id) => ({ id, day: new Date(0), ...derive({ id }) })));
   const lines = [
     'put things {"id":150,"day":"a"}',
     'update things 151 {"day":"b"}',

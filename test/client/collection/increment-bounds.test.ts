@@ -1,0 +1,59 @@
+import { type } from 'arktype';
+import * as v from 'valibot';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { z as z3 } from 'zod/v3';
+import { field } from '../../../src/core/machine/framework/field.ts';
+import { defineThings, open } from './fixture.ts';
+
+const REFUSED = { code: 'BAD_REQUEST' };
+const zod = (n: z.ZodType) => z.object({ id: z.number(), n });
+
+test.each([
+  ['zod', zod(z.int().gt(0).max(3))],
+  ['zod, wrapped', zod(z.number().int().min(1).lt(4).nullable().default(1)).refine(() => true)],
+  ['zod 3', z3.object({ id: z3.number(), n: z3.number().int().positive().max(3).optional() })],
+  ['valibot', v.object({ id: v.number(), n: v.pipe(v.number(), v.integer(), v.gtValue(0), v.maxValue(3)) })],
+  ['arktype', type({ id: 'number', n: '0 < number.integer <= 3' })],
+  ['field types', { id: field.integer(), n: field.integer({ min: 1, max: 3 }) }],
+])('the cluster keeps a counter within the bounds of %s', async (_, schema) => {
+  const store = open();
+  const t = store.collection(defineThings(schema));
+  await t.insert({ id: 1, n: 1 });
+  for (const by of [-1, 3, 0.5])
+    await expect(t.increment(1, 'n', by, { min: -9, max: 9 })).rejects.toMatchObject(REFUSED);
+  await expect(t.increment(1, 'n', 2, { max: 2 })).rejects.toMatchObject(REFUSED);
+  await store
+    .txn()
+    .do(t.op.increment(1, 'n', -1))
+    .commit()
+    .catch(() => undefined);
+  expect(await t.increment(1, 'n', 2)).toBe(3);
+});
+
+test.each([
+  ['a refinement', zod(z.number().refine((n) => n >= 0))],
+  ['a transformation above it', zod(z.number().min(0)).transform((same) => same)],
+  ['variants with different bounds', z.union([zod(z.number().min(0).max(5)), zod(z.number().min(10))])],
+])('with %s, an increment runs the schema, and op.increment needs declared bounds', async (_, schema) => {
+  const store = open();
+  const t = store.collection(defineThings(schema));
+  await t.insert({ id: 1, n: 0 });
+  await expect(t.increment(1, 'n', -1)).rejects.toMatchObject(REFUSED);
+  expect(await t.increment(1, 'n')).toBe(1);
+  expect(() => t.op.increment(1, 'n', 1, { min: 0 })).toThrow('other rules for n');
+  const declared = store.collection(defineThings(schema, { independentCounters: true }));
+  await store
+    .txn()
+    .do(declared.op.increment(1, 'n', 1, { min: 0 }))
+    .commit();
+  expect(await t.get(1)).toEqual({ id: 1, n: 2 });
+});
+
+test('a counter neither starts outside its bounds, nor in a field that the schema lacks', async () => {
+  const t = open().collection(defineThings(zod(z.number().min(5).optional())));
+  await t.insert({ id: 1 });
+  await expect(t.increment(1, 'n')).rejects.toThrow('cannot start at 1');
+  await expect(t.increment(1, 'm')).rejects.toThrow('has no field "m"');
+  expect(await t.increment(1, 'n', 1, { initial: 5 })).toBe(6);
+});

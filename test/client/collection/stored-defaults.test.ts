@@ -1,0 +1,43 @@
+import { randomUUID } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
+import { defineThings, open } from './fixture.ts';
+
+const before = z.object({ id: z.number() });
+const indexes = { by: { on: ['value'] } };
+
+test.each([
+  ['a random default', z.string().default(randomUUID), {}, 'generated default at value'],
+  ['a time as default', z.date().default(() => new Date()), {}, 'generated default at value'],
+  ['an indexed default', z.string().default('open'), { indexes }, 'value, so the index by misses it'],
+])('ready() fails until a migration has stored %s in every document', async (_, value, options, message) => {
+  const store = open();
+  const collection = defineThings(before.extend({ value }), options);
+  const t = store.collection(collection);
+  await t.insertMany(Array.from({ length: 250 }, (_unused, id) => ({ id })));
+  await store.collection(defineThings(before)).insert({ id: 250 });
+  await expect(t.ready()).rejects.toMatchObject({
+    code: 'BAD_REQUEST',
+    key: 250,
+    message: expect.stringContaining(message),
+    advice: expect.stringContaining('defineMigration'),
+  });
+  expect(await (await store.collections.open('things')).get(250)).toEqual({ id: 250 });
+  await store.migrate([defineMigration('store-defaults', { collection })]);
+  await t.ready();
+  expect(await t.get(250)).toEqual(await t.get(250));
+});
+
+test('a constant default needs no migration until it gets an index, and one definition reads all documents only once', async () => {
+  const store = open();
+  await store.collection(defineThings(before)).insertMany(Array.from({ length: 1_000 }, (_, id) => ({ id })));
+  const seen = new Set<number>();
+  const schema = z.object({ id: z.number().refine((id) => seen.add(id)), value: z.string().default('open') });
+  await store.collection(defineThings(schema)).ready();
+  expect(seen.size).toBe(1_000);
+  seen.clear();
+  await store.collection(defineThings(schema)).ready();
+  expect(seen.size).toBe(100);
+  await expect(store.collection(defineThings(schema, { indexes })).ready()).rejects.toThrow('misses it');
+});
