@@ -92,10 +92,10 @@ export class HttpApp {
     let caller = await route.gate.admit(request, call);
     // The sender chooses when the rest of a body arrives, and may have lost its access by then.
     const isBodyPending = hasBody && !request.complete;
-    const name = route.gate.nameOf?.(caller);
-    if (name !== undefined) call.actor = name;
     const body = hasBody ? await readBody(request, limits.bodyBytesMax) : {};
     if (isBodyPending) caller = await route.gate.admit(request, call);
+    const name = route.gate.nameOf?.(caller);
+    if (name !== undefined) call.actor = name;
     const query = new URLSearchParams(url.split('?').slice(1).join('?'));
     const input = check.check({ path: match.path, query, headers: request.headers, body });
     // The cast is safe, since the input was validated against the route's schema.

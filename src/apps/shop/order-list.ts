@@ -1,6 +1,7 @@
 import type { CallOptions } from '../../client/options.ts';
 import type { ShopOrders } from '../../client/shop/shop-orders.ts';
 import type { Order, OrderFilter } from '../../core/machine/features/shop/shop-types.ts';
+import { readCall } from './read-call.ts';
 
 export interface OrderListPage {
   readonly orders: readonly Order[];
@@ -25,7 +26,7 @@ export async function listOrders(
   // A cursor is `index.orderId`, or only the id of the last order on the previous page.
   const [orderId = 0, index = 0] = (page.after ?? '0').split('.').map(Number).toReversed();
   const position = page.after === undefined ? {} : { after: { index, orderId } };
-  const options = { ...call, ...position, limit, ...(newest && { newest }) };
+  const options = { ...readCall(call), ...position, limit, ...(newest && { newest }) };
   const found = await orders.find(filter, options);
   const { next } = found;
   return { orders: found.orders, ...(next !== undefined && { next: `${next.index}.${next.orderId}` }) };

@@ -1,16 +1,15 @@
 /** Steps shared by several order routes. */
 
-import { CALL_OPTIONS } from '../../client/calls/option-rules.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { ShopCallOptions, ShopReply } from '../../client/shop/shop-channel.ts';
 import { archivedMessage, isInRange } from '../../core/machine/features/shop/archive/archive-requests.ts';
 import type { Order } from '../../core/machine/features/shop/shop-types.ts';
-import { pickFields } from '../../lib/base/read-fields.ts';
 import type { ProblemCode } from '../shared/problem-codes.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
 import type { ShopCaller } from './callers.ts';
 import { conditionOf, type MatchHeaders, etagHeader } from './etags.ts';
+import { readCall } from './read-call.ts';
 import { orderBody } from './routes/order-schema.ts';
 import { expectAccepted, idempotencyOptions, type ShopDependencies } from './shop-dependencies.ts';
 
@@ -38,7 +37,7 @@ export async function findOrder(
   { isStaff, user }: ShopCaller,
   call: CallOptions,
 ): Promise<Order> {
-  const { order, archivedIds } = await client.shop.orders.lookup(orderId, { ...call, carts: true });
+  const { order, archivedIds } = await client.shop.orders.lookup(orderId, { ...readCall(call), carts: true });
   if (order !== undefined && (isStaff || order.userId === user?.userId)) return order;
   if (isInRange(archivedIds, orderId)) throw new Problem('order-archived', archivedMessage(orderId));
   throw new Problem('unknown-order', `there is no order ${orderId}`);
@@ -81,7 +80,7 @@ export async function isGone(
   call: CallOptions,
 ): Promise<boolean> {
   const query = { kind: 'read-order', orderId, carts: true };
-  const { result, index } = await client.machine('shop').query(query, pickFields(call, CALL_OPTIONS));
+  const { result, index } = await client.machine('shop').query(query, readCall(call));
   const { order, idOffset = 0 } = result as { readonly order?: Order; readonly idOffset?: number };
   return order === undefined && orderId <= index + idOffset;
 }

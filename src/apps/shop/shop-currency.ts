@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks';
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/options.ts';
 import { invalidBodyField } from '../shared/input-validator.ts';
+import { readCall } from './read-call.ts';
 
 interface Money {
   readonly amountMinor: number;
@@ -31,7 +32,7 @@ export class ShopCurrency {
 
   async #refresh(call: CallOptions): Promise<string> {
     this.#refreshAtMs = Infinity;
-    const { currency } = await this.#client.shop.settings(call);
+    const { currency } = await this.#client.shop.settings(readCall(call));
     this.#cached = { currency, untilMs: performance.now() + CACHE_TTL_MS };
     this.#refreshAtMs = this.#cached.untilMs - CACHE_TTL_MS / 2;
     return currency;

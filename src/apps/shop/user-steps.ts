@@ -8,6 +8,7 @@ import { invalidBodyField } from '../shared/input-validator.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
 import { conditionOf, type MatchHeaders, etagHeader } from './etags.ts';
+import { readCall } from './read-call.ts';
 import { userBody } from './routes/user-schema.ts';
 import { expectAccepted, type ShopDependencies } from './shop-dependencies.ts';
 
@@ -29,7 +30,7 @@ export async function findUser(
   userId: number,
   call: CallOptions,
 ): Promise<User> {
-  const user = await client.shop.users.get(userId, call);
+  const user = await client.shop.users.get(userId, readCall(call));
   if (user === undefined) throw unknownUser(userId);
   return user;
 }

@@ -94,7 +94,7 @@ test('a follower that catches up from a snapshot has the imported revisions', as
 test('a user who may not change the history imports with new revisions, and learns why', async () => {
   await using cluster = await InProcessCluster.start(1);
   const { auth } = clientOf([cluster.address(1)]);
-  await auth.addRole('keys', { own: ['kv:'] });
+  await auth.addRole('keys', { own: ['kv'] });
   await auth.addUser('ann', { roles: ['keys'] });
   await auth.addUser('boss', { roles: ['admin'] });
   const [made] = [await auth.createToken('ann'), await auth.createToken('boss')];

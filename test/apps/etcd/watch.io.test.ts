@@ -129,7 +129,7 @@ test('many watches share a stream, each with its own id, range, filters and prev
     expect((await create(keys)).cancel_reason).toBe('etcdserver: a key has at most 65536 bytes');
 
   await client.txn().do(op.put('a', '1'), op.put('b', '1'), op.put('d', '1')).commit();
-  await client.kv.deleteRange({ prefix: '' });
+  await client.kv.deleteRange({ all: true });
   const { revision: last } = await client.kv.read('a');
   ask({ progress_request: {} });
   await until('all watches have their events', () => responses.some(isProgress));

@@ -106,9 +106,11 @@ test.each(CHECKED_METHODS)(
     const all = WITH_OPTIONS.includes(method) ? [copyOf(held)] : [held, copyOf(held), inherited, hidden];
     for (const options of all) {
       const { unfenced } = await attempt((valid) => withOptions(method, valid, [options]));
-      // A query defines its index first, which changes no data.
+      // Defining an index or publishing a shape changes no data.
       expect(
-        unfenced.filter(({ text }) => !READS_BY_COMMAND.test(method) && !text.includes("kind: 'define'")),
+        unfenced.filter(
+          ({ text }) => !READS_BY_COMMAND.test(method) && !/kind: '(define|publish)'/.test(text),
+        ),
       ).toEqual([]);
     }
   },

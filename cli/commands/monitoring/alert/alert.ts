@@ -128,7 +128,13 @@ function addSilenceCommands(parent: Command): void {
       const gone = [`notifications about ${what}, for ${formatTime(forMs)}; the alerts are still listed`];
       const isAll = name === '' && subject === '';
       const add = (target: CliContext) =>
-        target.client.alerts.silence({ ...call, name, subject, forMs, reason });
+        target.client.alerts.silence({
+          ...call,
+          ...(name !== '' && { name }),
+          ...(subject !== '' && { subject }),
+          forMs,
+          reason,
+        });
       await checkDryRun(cli, flags, add);
       if ((isAll || flags.dryRun === true) && !(await isConfirmed(flags, () => ({ question, gone })))) return;
       const silenced = await add(cli);

@@ -119,7 +119,7 @@ async function silence(
   { name, subject, hours, reason }: Extract<DashboardAction, { kind: 'silence' }>,
   { client }: ActionContext,
 ): Promise<CommandResult> {
-  await client.alerts.silence({ name, subject, forMs: hours * HOUR_MS, reason });
+  await client.alerts.silence({ name, ...(subject !== '' && { subject }), forMs: hours * HOUR_MS, reason });
   return done(`This alert is silenced for ${hours === 1 ? 'an hour' : `${hours} hours`}.`);
 }
 

@@ -4,6 +4,7 @@ import { type Route, route } from '../../shared/route.ts';
 import type { ShopCaller } from '../callers.ts';
 import type { EventFeed } from '../event-feed.ts';
 import { STRICT } from '../field-schemas.ts';
+import { readCall } from '../read-call.ts';
 import type { ShopDependencies } from '../shop-dependencies.ts';
 import { orderBody } from './order-schema.ts';
 import { productBody } from './product-schema.ts';
@@ -44,7 +45,7 @@ export function eventRoutes({ gates, currency }: ShopDependencies, feed: EventFe
         const unit = await currency.read(call);
         // Copies `call` to freeze its `timeoutMs`: the stream outlives the request's deadline, so each authorization check
         // needs a fresh timeout.
-        const checkCall = { ...call };
+        const checkCall = readCall(call);
         return {
           status: 200,
           write: (response) =>

@@ -23,6 +23,7 @@ import {
   SKU,
   STRICT,
 } from '../field-schemas.ts';
+import { readCall } from '../read-call.ts';
 import { expectAccepted, idempotencyOptions, type ShopDependencies } from '../shop-dependencies.ts';
 import { PRODUCT, productBody } from './product-schema.ts';
 
@@ -94,12 +95,12 @@ export function productRoutes(shop: ShopDependencies): readonly Route[] {
         const view = { currency: await currency.read(call), isStaff: caller.isStaff };
         const { search, sku, active, after } = query;
         if (sku !== undefined) {
-          const product = await products.find(sku, call);
+          const product = await products.find(sku, readCall(call));
           const isWanted = product !== undefined && matchesQuery(product, query);
           return { status: 200, body: { items: isWanted ? [productBody(product, view)] : [] } };
         }
         const found = await products.page({
-          ...call,
+          ...readCall(call),
           limit: pageSize(query),
           ...(after !== undefined && { after: Number(after) }),
           ...(search !== undefined && { namePrefix: search }),
@@ -227,7 +228,7 @@ async function findProduct(
   productId: number,
   call: CallOptions,
 ): Promise<Product> {
-  const product = await client.shop.products.get(productId, call);
+  const product = await client.shop.products.get(productId, readCall(call));
   if (product === undefined) throw new Problem('unknown-product', `there is no product ${productId}`);
   return product;
 }

@@ -7,6 +7,7 @@ import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';
 import type { LoggedInCaller } from '../callers.ts';
 import { ID, KEY_HEADER, LOGIN_NAME, newPassword, pageOf, PASSWORD, STRICT, TIME } from '../field-schemas.ts';
+import { readCall } from '../read-call.ts';
 import { expectAccepted, type ShopDependencies } from '../shop-dependencies.ts';
 import { findUser } from '../user-steps.ts';
 import { SESSION, sessionBody, USER, userBody } from './user-schema.ts';
@@ -74,7 +75,7 @@ export function sessionRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.person,
       responses: { 200: pageOf(SESSION) },
       handle: async ({ caller, call }) => {
-        const sessions = await users.sessions(caller.user.userId, call);
+        const sessions = await users.sessions(caller.user.userId, readCall(call));
         return { status: 200, body: { items: sessions.map((each) => sessionBody(each, caller.sessionId)) } };
       },
     }),

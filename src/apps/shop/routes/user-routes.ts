@@ -15,6 +15,7 @@ import {
   USER_NAME,
   STRICT,
 } from '../field-schemas.ts';
+import { readCall } from '../read-call.ts';
 import { expectAccepted, idempotencyOptions, type ShopDependencies } from '../shop-dependencies.ts';
 import { changeUser, deleteUser, findUser, hasPassword, unknownUser, userResponse } from '../user-steps.ts';
 import { USER, userBody } from './user-schema.ts';
@@ -132,7 +133,7 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       query: { name: LOGIN_NAME },
       responses: { 200: pageOf(USER) },
       handle: async ({ query, call }) => {
-        const user = await client.shop.users.find(query.name, call);
+        const user = await client.shop.users.find(query.name, readCall(call));
         return { status: 200, body: { items: user === undefined ? [] : [userBody(user)] } };
       },
     }),

@@ -21,7 +21,7 @@ test('an export and import preserve all bytes, leases, TTLs and the creation ord
   expect(await run(['export', file], { endpoints })).toMatchObject({ status: 0 });
   await lease.revoke();
   const before = (await client.kv.range({ prefix: '' })).entries;
-  await client.kv.deletePrefix('');
+  await client.kv.deleteRange({ all: true }, { inParts: true });
   expect(await run(['import', file, '--json'], { endpoints })).toMatchObject({
     status: 0,
     stdout: '{"imported":5,"kept":0}\n',
@@ -76,7 +76,7 @@ test('a file that was saved by an editor can be imported, and one with an error 
     Buffer.from(`[${lines.slice(1, 3).join()}]`),
   ];
   for (const text of texts) {
-    await client.kv.deletePrefix('');
+    await client.kv.deleteRange({ all: true }, { inParts: true });
     await writeFile(file, text);
     expect(await run(['import', file], { endpoints })).toMatchObject({
       status: 0,
@@ -85,7 +85,7 @@ test('a file that was saved by an editor can be imported, and one with an error 
     expect((await client.kv.get('ä'))?.text()).toBe('1');
     expect((await client.kv.get('b'))?.value).toEqual(Uint8Array.of(0, 255));
   }
-  await client.kv.deletePrefix('');
+  await client.kv.deleteRange({ all: true }, { inParts: true });
   await writeFile(file, '{"key":"a","value":"1"}\n{"key":"","value":"1"}\n{"key":"c","val');
   const { status, stderr } = await run(['import', file], { endpoints });
   expect(status).toBe(2);
