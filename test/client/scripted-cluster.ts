@@ -405,6 +405,8 @@ export class ScriptedNode {
       case 'query':
         return this.#serve(socket, frame, fault);
       default:
+        if (fault !== undefined && fault in ERROR_FACTS)
+          return this.send(socket, refusal(frame, fault as ErrorCode, this.leader));
         throw new Error(`no test has asked for a ${frame.kind}`);
     }
   }
