@@ -11,6 +11,8 @@ export interface Layout {
   /** Without `kind`, the JSON has all kinds of the values. */
   readonly json?: { readonly values: ValueSurvey; readonly kind?: Kind };
   readonly type?: string | undefined;
+  /** Set if the value combines others, of which one has several kinds. */
+  readonly hasMixed?: boolean;
 }
 
 /** How to load the values of a field. */

@@ -56,6 +56,11 @@ export interface SyntaxNode {
   readonly expr?: SyntaxNode | null;
   readonly syntax_type?: string;
   readonly subquery_type?: string;
+  readonly comparison_type?: string;
+  /** The operands of BETWEEN. */
+  readonly input?: SyntaxNode;
+  readonly lower?: SyntaxNode;
+  readonly upper?: SyntaxNode;
   readonly case_checks?: readonly { readonly when_expr: SyntaxNode; readonly then_expr: SyntaxNode }[];
   readonly else_expr?: SyntaxNode;
   readonly columns?: boolean;

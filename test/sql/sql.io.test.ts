@@ -106,8 +106,10 @@ test('types come from all documents, and a field of several kinds compares exact
     rows: [{ price: 5_001.5, count: 3_123_750, twos: 2_500, texts: 1, half: '\ufffd' }],
     mixedFields: ['t.code'],
   });
-  const above = await sql(client, 'SELECT code, code.number > 10 AS exact FROM t WHERE code > 10');
-  expect(above.rows).toEqual([{ code: '2', exact: null }]);
+  expect((await sql(client, 'SELECT code FROM t WHERE code.number > 10')).rows).toEqual([]);
+  await expect(sql(client, 'SELECT code FROM t WHERE code > 10')).rejects.toMatchObject({
+    code: 'BAD_REQUEST',
+  });
   await expect(sql(client, 'SELECT sum(code) FROM t')).rejects.toMatchObject({ code: 'BAD_REQUEST' });
 });
 

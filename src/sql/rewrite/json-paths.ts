@@ -2,6 +2,7 @@ import { conversionOf, conversionOfKind, convertJson, type Layout, testKind } fr
 import { quoteText } from '../statement.ts';
 import { callNode, type SyntaxNode } from '../syntax-tree.ts';
 import { type Kind, ValueSurvey } from '../value-survey.ts';
+import { isMixed } from './mixed-order.ts';
 
 /** An expression, and what is known of its value. */
 export interface Value {
@@ -112,6 +113,11 @@ export function findField(
 
 /** Returns the layout of an expression that has the values of several. */
 export function mergeLayouts(layouts: readonly (Layout | undefined)[]): Layout | undefined {
+  const merged = commonLayout(layouts);
+  return !isMixed(merged) && layouts.some(isMixed) ? { ...merged, hasMixed: true } : merged;
+}
+
+function commonLayout(layouts: readonly (Layout | undefined)[]): Layout | undefined {
   const [first] = layouts;
   if (layouts.every((each) => each === first)) return first;
   const type = layouts.every((each) => each?.type === first?.type) ? first?.type : undefined;

@@ -13,6 +13,7 @@ import {
 } from '../syntax-tree.ts';
 import { ExpressionRewriter, refuseUnnest } from './expression-rewriter.ts';
 import { type JsonPaths, mergeLayouts } from './json-paths.ts';
+import { refuseMixedOrder } from './mixed-order.ts';
 import {
   type Columns,
   findColumn,
@@ -67,7 +68,14 @@ export async function rewriteStatement(
 }
 
 function rewriteQuery(rewrite: Rewrite, query: SyntaxNode, outer: Scope): Columns {
-  const { cte_map: defined, from_table: from, select_list: items = [], having, ...clauses } = query;
+  const {
+    cte_map: defined,
+    from_table: from,
+    select_list: items = [],
+    having,
+    modifiers = [],
+    ...clauses
+  } = query;
   const sources = new Map(outer.sources);
   const scope = { ...outer, sources };
   for (const { key, value } of defined?.map ?? [])
@@ -89,9 +97,29 @@ function rewriteQuery(rewrite: Rewrite, query: SyntaxNode, outer: Scope): Column
   );
   if (having) rewrite.expressions.rewrite(having, { ...inner, aliases });
   rewrite.expressions.rewriteWithin(clauses, inner);
+  for (const { orders = [], ...others } of modifiers) {
+    rewrite.expressions.rewriteWithin(others, inner);
+    for (const { expression } of orders)
+      if (checkSelectedOrder(expression, selected)) rewrite.expressions.rewrite(expression, inner);
+      else rewrite.expressions.rewriteOrdered(expression, inner);
+  }
   keepSortColumns(rewrite, query, columns, selected);
   keepGroupsReadable(rewrite, query, columns);
   return selected;
+}
+
+/**
+ * Checks a key of ORDER BY that names selected columns, by alias, by position or as ALL. Returns false for any other key.
+ *
+ * @throws StoreError BAD_REQUEST if such a column has values of several kinds
+ */
+function checkSelectedOrder(key: SyntaxNode, selected: Columns): boolean {
+  const position = key.literal?.kind === 'INTEGER' && isComplete(selected) ? Number(key.literal.text) : 0;
+  const named = selected.filter(
+    ([name], at) => (key.class === 'STAR' && !key.expr) || at + 1 === position || name === bareName(key),
+  );
+  for (const [name, layout] of named) refuseMixedOrder(layout, name || undefined);
+  return named.length > 0;
 }
 
 /** A converted `a.x` gets the alias `x`, which ORDER BY and DISTINCT ON prefer to the column `x`, except within an expression. */
@@ -171,7 +199,15 @@ function rewriteSetOperation(
         ),
       );
   }
-  for (const [order, item] of orders) if (item !== undefined) replaceNode(order, item);
+  const columns = combineBranches(query, branches);
+  for (const [order, item] of orders) {
+    checkSelectedOrder(order, columns);
+    if (item !== undefined) replaceNode(order, item);
+  }
+  return columns;
+}
+
+function combineBranches(query: SyntaxNode, branches: readonly Columns[]): Columns {
   const [first] = branches;
   if (first === undefined || !branches.every(isComplete)) return UNKNOWN_COLUMNS;
   if (query.setop_type === 'UNION_BY_NAME') return mergeColumns(branches.flat());
