@@ -29,8 +29,6 @@ export class MachineFailures {
     return {
       watchSources,
       failed: (failure) => this.#record(failure, log),
-      warn: (machine, message, stack) =>
-        log.warn('machine is not deterministic', { machine, message, stack }),
     };
   }
 

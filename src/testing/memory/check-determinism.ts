@@ -4,11 +4,12 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type MachineMonitor, MachineRuleError } from '../../core/machine/framework/machine-monitor.ts';
+import { MachineRuleError } from '../../core/machine/framework/machine-monitor.ts';
 import type { AnyMachine, At } from '../../core/machine/framework/machine.ts';
 import { copyPlain } from '../../core/machine/root/isolation/copy-plain.ts';
 import { kindOf } from '../../core/machine/root/time-limit/time-limit.ts';
 import type { RecordEntry, Records } from '../../core/records/records.ts';
+import type { MemoryMonitor } from './memory-monitor.ts';
 
 /** Performs, records or replays one access to the records. `request` names the method and its arguments. */
 type Access = <Result>(request: readonly unknown[], perform: (records: Records) => Result) => Result;
@@ -17,7 +18,7 @@ const CONSEQUENCE =
   'so nodes would store different records than the caller is told. Keep all state in `records`, not in outside variables';
 
 /** Returns the machine, and its earlier definitions, with the check. Without an active `version`, a difference only warns. */
-export function checkDeterminism(machine: AnyMachine, monitor: Pick<MachineMonitor, 'warn'>): AnyMachine {
+export function checkDeterminism(machine: AnyMachine, monitor: Pick<MemoryMonitor, 'warn'>): AnyMachine {
   const warned = new Set<string>();
   const twice = <Result>(
     what: string,

@@ -67,8 +67,8 @@ test('a node logs and counts the failures of custom state machines, and keeps ru
     client.machine(machine).command({ kind });
 
   await expect(send('strict', 'id')).rejects.toThrow('crypto.randomUUID() differs between nodes');
-  await send('careless', 'now');
-  expect(await lineWith('machine is not deterministic')).toMatchObject({
+  await expect(send('careless', 'now')).rejects.toThrow('differs between nodes');
+  expect(await lineWith('command now')).toMatchObject({
     machine: 'careless',
     stack: expect.stringContaining('machines.mjs'),
   });
@@ -88,6 +88,6 @@ test('a node logs and counts the failures of custom state machines, and keeps ru
   // The leader's dry run of the command may have scheduled them too.
   await until('the callbacks have run', async () => Number((await send('careless', 'late')).result) >= 2);
   const metrics = await (await fetch(`http://${address}/metrics`)).text();
-  expect(metrics).toContain('kvorum_machine_failures_total{machine="careless"} 50');
+  expect(metrics).toContain('kvorum_machine_failures_total{machine="careless"} 51');
   expect(metrics).toContain('kvorum_machine_failures_total{machine="strict"} 1');
 });

@@ -18,15 +18,12 @@ export interface MachineMonitor {
   /** Calls `handler` before each use of a clock or a random source, until the next call. Undefined calls nothing. */
   watchSources(handler: ((source: string) => void) | undefined): void;
   failed(failure: MachineFailure, thrown: unknown): void;
-  /** Warns that a state machine without a `version` is not deterministic. Called once per machine and source. */
-  warn(machine: string, message: string, stack: string | undefined): void;
 }
 
 /** Observes nothing. */
 export const NO_MONITOR: MachineMonitor = {
   watchSources: () => undefined,
   failed: () => undefined,
-  warn: () => undefined,
 };
 
 /** Thrown when a state machine breaks a rule of the manual. The message says what to do instead. */

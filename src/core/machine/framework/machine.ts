@@ -132,8 +132,12 @@ export interface Machine<Command, Result, Query, Answer> {
   spacesFor?(query: Query): readonly string[];
   /** Processes everything that is due by `at.timeMs`. Called before every command of any state machine. */
   expire?(records: Records, at: At): readonly MachineEvent[];
-  /** Returns the log time at which `expire` next has work to do. */
-  nextDeadlineMs?(records: ReadRecords): number | undefined;
+  /**
+   * Returns the log time at which `expire` next has work to do.
+   *
+   * @param at - used by the store itself. Custom machines do not get it.
+   */
+  nextDeadlineMs?(records: ReadRecords, at?: Pick<At, 'clusterVersion'>): number | undefined;
   /**
    * Returns the wall clock time, in ms since 1970, at which `expire` has work to do even if log time has not yet
    * reached `nextDeadlineMs`.

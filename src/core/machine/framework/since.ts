@@ -96,4 +96,7 @@ export const SINCE = {
   memberRecords: 21,
   revokedLockEvents: 21,
   revisedOutcomes: 21,
+
+  deterministicMachines: 22,
+  documentTimeToLive: 22,
 } as const;

@@ -2,7 +2,7 @@
  * The boundary between the store and the code of a custom state machine. Every call of that code passes through here.
  *
  * - Values are copied in both directions, so the code holds no reference into the state or the log.
- * - Clocks and random sources fail, or cause a warning if no `version` is active (see `activeMachine`).
+ * - Clocks and random sources fail. Before cluster version 22, they did so only while a `version` was active.
  * - Whatever the code returns is validated here, where an exception only fails the call.
  *
  * These rules change results, so `apply` and `expire` follow them from cluster version 13.
@@ -51,7 +51,7 @@ export function isolateMachine(machine: AnyMachine, monitor: MachineMonitor): An
           return copy ? copyEvents(events, copy) : events;
         }),
     }),
-    ...(nextDeadlineMs && { nextDeadlineMs: (records) => calls.deadline(records, nextDeadlineMs) }),
+    ...(nextDeadlineMs && { nextDeadlineMs: (records, at) => calls.deadline(records, nextDeadlineMs, at) }),
     ...(nextWallDeadlineMs && {
       nextWallDeadlineMs: (records) => calls.deadline(records, nextWallDeadlineMs),
     }),
@@ -77,7 +77,6 @@ export function isolateMachine(machine: AnyMachine, monitor: MachineMonitor): An
 class MachineCalls {
   readonly #machine: AnyMachine;
   readonly #monitor: MachineMonitor;
-  readonly #warned = new Set<string>();
 
   constructor(machine: AnyMachine, monitor: MachineMonitor) {
     this.#machine = machine;
@@ -127,23 +126,27 @@ class MachineCalls {
    */
   change<T>(records: Records, at: At, call: (records: Records, copy?: Copy) => T): T {
     if (at.clusterVersion < SINCE.machineIsolation)
-      return this.#run(undefined, this.#warn, () => call(records));
+      return this.#run(undefined, undefined, () => call(records));
     const copy = at.clusterVersion < SINCE.canonicalNaN ? copyPlain : copyCanonical;
     const isolated = new IsolatedRecords(records, records as RecordSpace, copy);
-    return this.#run(isolated, this.#onNondeterminism, () => call(isolated, copy));
+    return this.#run(isolated, this.#sourceHandlerAt(at), () => call(isolated, copy));
   }
 
   query(records: ReadRecords, query: unknown): unknown {
     const isolated = new IsolatedRecords(records);
-    return this.#run(isolated, this.#onNondeterminism, () => {
+    return this.#run(isolated, forbidSource, () => {
       const result = synchronous(this.#machine.query(isolated, copyPlain(query)));
       return isSteps(result) ? this.#steps(isolated, result) : copyPlain(result);
     });
   }
 
-  deadline(records: ReadRecords, nextMs: (records: ReadRecords) => number | undefined): number | undefined {
+  deadline(
+    records: ReadRecords,
+    nextMs: (records: ReadRecords) => number | undefined,
+    at?: Pick<At, 'clusterVersion'>,
+  ): number | undefined {
     const isolated = new IsolatedRecords(records);
-    return this.#run(isolated, this.#onNondeterminism, () => {
+    return this.#run(isolated, at === undefined ? forbidSource : this.#sourceHandlerAt(at), () => {
       const given: unknown = synchronous(nextMs.call(this.#machine, isolated));
       if (given === undefined) return undefined;
       const deadlineMs = Number(given);
@@ -160,14 +163,14 @@ class MachineCalls {
       return step.done === true ? { value: copyPlain(step.value) } : undefined;
     };
     for (;;) {
-      const last = this.#run(isolated, this.#onNondeterminism, next);
+      const last = this.#run(isolated, forbidSource, next);
       if (last !== undefined) return last.value;
       yield;
     }
   }
 
   /** A caller that interrupts this without running `finally` must call `watchSources(undefined)`. */
-  #run<T>(isolated: IsolatedRecords | undefined, onSource: SourceHandler, call: () => T): T {
+  #run<T>(isolated: IsolatedRecords | undefined, onSource: SourceHandler | undefined, call: () => T): T {
     if (isolated !== undefined) IsolatedRecords.setOpen(isolated, true);
     this.#monitor.watchSources(onSource);
     try {
@@ -178,20 +181,11 @@ class MachineCalls {
     }
   }
 
-  /** Handles the use of a clock or of randomness: a state machine with a version fails, and any other gets a warning. */
-  get #onNondeterminism(): SourceHandler {
-    return this.#machine.version === undefined ? this.#warn : forbidSource;
+  /** Returns undefined for the earlier log entries that may use clocks and random sources, so that they replay as before. */
+  #sourceHandlerAt({ clusterVersion }: Pick<At, 'clusterVersion'>): SourceHandler | undefined {
+    const isAllowed = clusterVersion < SINCE.deterministicMachines && this.#machine.version === undefined;
+    return isAllowed ? undefined : forbidSource;
   }
-
-  readonly #warn = (source: string): void => {
-    if (this.#warned.has(source)) return;
-    this.#warned.add(source);
-    const { message, stack } = sourceError(source);
-    // Suspends the watch, because logging reads the clock too, which would be reported as the state machine's doing.
-    this.#monitor.watchSources(undefined);
-    this.#monitor.warn(this.#machine.name, message, stack);
-    this.#monitor.watchSources(this.#warn);
-  };
 }
 
 function forbidSource(source: string): never {

@@ -27,7 +27,8 @@ function guardedMachine(machine: AnyMachine, limit: TimeLimit): AnyMachine {
       expire: (records, at) => limit.guarded(name, 'expire', null, () => expire(records, at)),
     }),
     ...(nextDeadlineMs && {
-      nextDeadlineMs: (records) => limit.guarded(name, 'nextDeadlineMs', null, () => nextDeadlineMs(records)),
+      nextDeadlineMs: (records, at) =>
+        limit.guarded(name, 'nextDeadlineMs', null, () => nextDeadlineMs(records, at)),
     }),
   };
 }

@@ -156,8 +156,8 @@ const SOURCES: readonly (readonly [string, () => unknown])[] = [
   ['crypto.getRandomValues()', () => webcrypto.getRandomValues(new Uint8Array(4))],
 ];
 
-test.each(SOURCES)('%s fails in a machine with a version, and works outside of it', async (name, source) => {
-  const runner = new Runner({ version: 1 });
+test.each(SOURCES)('%s fails in a machine, and works outside of it', async (name, source) => {
+  const runner = new Runner();
   const failure = {
     code: 'MACHINE_FAILED',
     message: expect.stringContaining(` ${name} differs between nodes: `),
@@ -182,15 +182,10 @@ test('dates from the log stay legal, and are ordinary dates', async () => {
   expect(result).toEqual([true, true, true]);
 });
 
-test('a machine without a version gets one warning for each source', async () => {
-  const warnings = captureWarnings();
-  const runner = new Runner();
-  for (const source of [() => Date.now(), () => Date.now(), () => randomUUID()]) await runner.run(source);
-  await until('both are reported', () => warnings.length >= 2);
-  expect(warnings.map(({ message }) => message)).toEqual([
-    'user: Date.now() differs between nodes: use at.timeMs or at.wallMs',
-    'user: crypto.randomUUID() differs between nodes: let the caller send a random value, or use at.revision',
-  ]);
+test('a clock fails in a machine with a version too', async () => {
+  await expect(new Runner({ version: 1 }).run(() => Date.now())).rejects.toThrow(
+    'Date.now() differs between nodes: use at.timeMs or at.wallMs',
+  );
 });
 
 function raise(thrown: unknown): never {
