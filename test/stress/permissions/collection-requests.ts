@@ -38,6 +38,7 @@ export const COLLECTION_COMMANDS: RequestGenerators<CollectionCommand['kind']> =
   increment: readingWrite({ keyField: 'id', key: 1, field: 'n', by: 1, initial: 0 }),
   'insert-many': request('write', { mode: 'replace', documents: ['{"id":3}'], definition: DEFINITION }),
   'delete-span': readingWrite({ ...SPAN, to: '\x01' }),
+  'time-to-live': request('read', { keyField: 'id', keys: [1, 2] }),
   drop: request('own'),
   'drop-index': request('own', { index: index.name }),
   limit: (draw) => ({

@@ -1,4 +1,5 @@
 import {
+  BATCH_DOCUMENTS_MAX,
   OFFSET_ENTRIES_MAX,
   QUERY_RANGES_MAX,
 } from '../../../src/core/machine/features/collection/collection-limits.ts';
@@ -143,6 +144,11 @@ export const COLLECTION_CASES: readonly TurnCase[] = [
   collection.command('increment', '1 MB', (copy) => ({ ...wide(copy), field: 'count', by: 1 })),
   collection.query('get', '1 MB', wide),
   collection.command('delete', '1 MB', wide),
+  collection.command('time-to-live', 'a batch', {
+    ...LARGE,
+    keyField: 'id',
+    keys: list(BATCH_DOCUMENTS_MAX, (at) => 12 * at),
+  }),
   collection.query('get-many', '10,000 documents', {
     ...LARGE,
     keyField: 'id',

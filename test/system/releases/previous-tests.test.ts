@@ -23,6 +23,11 @@ interface Change {
 }
 
 const CHANGES: readonly Change[] = [
+  {
+    test: 'under derive without derived, the commands accept a kind once it is stored in that field',
+    failure: 'shapes.io.test.ts:284:',
+    entry: 'a collection with derived fields',
+  },
   ...[
     'kv put /app/x 1 && kv get /app/x',
     'kv put --ttl 1h /app/y 1 && get /app/y',

@@ -16,6 +16,7 @@ import { print, printDone, printResult, shorten } from '../../../output/output.t
 import { printable } from '../../../output/printable.ts';
 import { onCollection } from './on-collection.ts';
 import { selectDocuments } from './query-flags.ts';
+import { addSchemaFlag, openDefined, type SchemaFlag } from './schema-flag.ts';
 import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
 import { typedValue } from './typed-value.ts';
 
@@ -144,21 +145,23 @@ function addIncrementCommand(parent: Command): void {
     .option('--by <number>', 'the number to add', Number, 1)
     .addHelpText('after', KEY_HELP);
   onCollection(
-    addForceFlag(command),
+    addSchemaFlag(addForceFlag(command)),
     async (
       cli,
       name: string,
       text: string,
       field: string,
-      flags: DataFlags & ForceFlag & { readonly by: number },
+      flags: DataFlags & ForceFlag & SchemaFlag & { readonly by: number },
     ) => {
       const { collection, key } = await locate(cli, name, text);
       const shapes = await cli.client.collections.shapesOf(name, cli.call);
-      const stored = isAny(shapes.united) ? undefined : await collection.get(key, cli.call);
+      const defined = await openDefined(cli, name, flags);
+      const stored =
+        defined !== undefined || isAny(shapes.united) ? undefined : await collection.get(key, cli.call);
       const old = stored && (summandAt(name, stored, field) ?? 0);
       if (typeof old === 'number')
         await checkWrite(shapes, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);
-      const value = await collection.increment(key, field, flags.by, cli.call);
+      const value = await (defined ?? collection).increment(key, field, flags.by, cli.call);
       if (value === undefined) throw noDocument(name, key);
       printResult(flags, { value }, String(value));
     },

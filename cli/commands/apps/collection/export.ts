@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
+import type { PlainObject } from '../../../../src/client/collection/plain-objects.ts';
+import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
 import { refuseIfUnused } from '../../../input/unused-input.ts';
@@ -7,13 +8,19 @@ import { printDone } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { writeOutputFile } from '../../../output/write-output-file.ts';
 import { EXPORT_MODE, toStdout } from '../../keys/export.ts';
+import { formatDocumentLine } from './document-line.ts';
 import { onCollection, statusOf } from './on-collection.ts';
 import { startProgress } from './progress.ts';
+import { TtlReader } from './ttl-reader.ts';
 
 const HELP = `
 Each line is one document, in key order, as typed JSON: a date is {"$date":"2026-01-31T12:00:00.000Z"}, and bytes are
 {"$bytes":"AP8="}. Without --snapshot, the export has each document that exists throughout exactly once, as it was when its page
-was read. It has no TTLs and no index definitions. npx kvorum backup save copies everything at one revision.`;
+was read. A document that expires has its remaining TTL in the field $leftMs. Index definitions are not exported.
+npx kvorum backup save copies everything at one revision.`;
+
+/** Number of documents whose TTLs one command reads. They are in memory together, and each may have 1 MiB. */
+const BATCH_DOCUMENTS = 250;
 
 /** Length of text that is written at once. */
 const WRITE_LENGTH = 65_536;
@@ -61,28 +68,46 @@ async function writeDocuments(
   const progress = startProgress(flags);
   let read = 0;
   let count = 0;
-  let length = 0;
-  const lines: string[] = [];
   // Report progress from the filter, which sees each document as it is read. The snapshot itself yields nothing until
   // it is complete.
   const filter = (): boolean => {
     progress(`read ${Math.min(++read, total)} of ${total} documents`);
     return true;
   };
-  for await (const document of collection.scan(key, {
-    ...call,
-    ...(flags.snapshot && { snapshot: true, filter }),
-  })) {
-    lines.push(`${printable(toTypedJson(document))}\n`);
-    count++;
-    length += lines.at(-1)?.length ?? 0;
-    if (length < WRITE_LENGTH) continue;
-    length = 0;
-    await write(lines.splice(0).join(''));
+  const ttls = new TtlReader(cli, name, key);
+  const keyOf = (document: PlainObject): DocumentKey => document[key] as DocumentKey;
+  // A snapshot also has the documents that are gone once their TTLs are read. Those keep the TTL that they had before it.
+  const earlier = new Map<DocumentKey, number>();
+  for await (const batch of inBatches(flags.snapshot === true ? collection.scan(key, call) : [])) {
+    const keys = batch.map(keyOf);
+    for (const [at, leftMs] of (await ttls.read(keys)).entries())
+      if (leftMs !== 0) earlier.set(keys[at] as DocumentKey, leftMs ?? 1);
+  }
+  const documents = collection.scan(key, { ...call, ...(flags.snapshot && { snapshot: true, filter }) });
+  for await (const batch of inBatches(documents)) {
+    const times = await ttls.read(batch.map(keyOf));
+    let lines = '';
+    for (const [at, document] of batch.entries()) {
+      const leftMs = times[at] ?? (flags.snapshot && (earlier.get(keyOf(document)) ?? 0));
+      if (typeof leftMs !== 'number') continue;
+      lines += `${printable(formatDocumentLine(document, leftMs))}\n`;
+      count++;
+      if (lines.length < WRITE_LENGTH) continue;
+      await write(lines);
+      lines = '';
+    }
+    await write(lines);
     progress(`exported ${count} of ${total} documents`);
   }
-  await write(lines.join(''));
   // Check that the collection still exists. A dropped collection reads as empty, so the export would look complete.
   await statusOf(cli, name);
   return count;
+}
+
+async function* inBatches<Item>(
+  items: AsyncIterable<Item> | Iterable<Item>,
+): AsyncGenerator<readonly Item[]> {
+  const batch: Item[] = [];
+  for await (const item of items) if (batch.push(item) === BATCH_DOCUMENTS) yield batch.splice(0);
+  if (batch.length > 0) yield batch;
 }

@@ -25,6 +25,7 @@ import { printable } from '../../../output/printable.ts';
 import { widthOf } from '../../../output/text-width.ts';
 import { onCollection } from './on-collection.ts';
 import { addQueryFlags, type QueryFlags, type SelectedDocuments, selectDocuments } from './query-flags.ts';
+import { addSchemaFlag, openDefined, type SchemaFlag } from './schema-flag.ts';
 import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
 import { parseFields } from './typed-value.ts';
 
@@ -35,7 +36,7 @@ interface ReadFlags extends DataFlags, QueryFlags, LimitFlag {
   readonly afterRevision?: number;
 }
 
-type WriteFlags = DataFlags & QueryFlags & ConfirmFlags & ForceFlag;
+type WriteFlags = DataFlags & QueryFlags & ConfirmFlags & ForceFlag & SchemaFlag;
 
 /** Minimum number of characters that a terminal shows of a document's other fields. */
 const REST_LENGTH_MIN = 20;
@@ -87,7 +88,7 @@ export function addQueryCommands(parent: Command): void {
     [`npx kvorum collection update-many tickets byStatus --equal pending --set '{"status":"open"}'`],
   ).requiredOption('--set <json>', 'the fields to merge into each document, as typed JSON');
   onCollection(
-    addForceFlag(addConfirmFlags(addQueryFlags(updating))),
+    addSchemaFlag(addForceFlag(addConfirmFlags(addQueryFlags(updating)))),
     (cli, name: string, index: string | undefined, flags: WriteFlags & { readonly set: string }) =>
       writeMany(cli, name, index, flags, parseFields('--set', flags.set)),
   );
@@ -164,8 +165,10 @@ async function writeMany(
     if (!isMistake || flags.force === true) return printWarning(message);
     throw badUsage(printable(`${message}; correct the condition, or add --force`));
   });
-  const { collection, index, range, collation } = selected;
-  if (patch !== undefined)
+  const { index, range, collation } = selected;
+  const defined = await openDefined(cli, name, flags);
+  const collection = defined ?? selected.collection;
+  if (patch !== undefined && defined === undefined)
     await checkWrite(await cli.client.collections.shapesOf(name, cli.call), patch, emptied(patch), flags);
   // Check the range first, so that neither a dry run nor the prompt announces a change that the write would refuse.
   checkWrittenRange({ name: index, collation }, range);
@@ -176,9 +179,11 @@ async function writeMany(
   });
   // Only an update can be refused, by a unique index or a quota.
   if (patch !== undefined)
-    await checkDryRun(cli, flags, async ({ client, call, signal }) =>
-      (await client.collections.open(name, call)).updateMany(index, range, patch, { signal }),
-    );
+    await checkDryRun(cli, flags, async (dryRun) => {
+      const checked =
+        (await openDefined(dryRun, name, flags)) ?? (await dryRun.client.collections.open(name, dryRun.call));
+      return checked.updateMany(index, range, patch, { signal: dryRun.signal });
+    });
   if (!(await isExplicitlyConfirmed(flags, look))) return;
   // Pass no timeout for the whole call, so that each step gets its own.
   const options = { signal: cli.signal };

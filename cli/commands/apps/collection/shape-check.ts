@@ -1,5 +1,6 @@
 /** Checks the writes of commands against the shape that the application has published. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { toJson } from '../../../../src/client/collection/plain-objects.ts';
 import { checkShape } from '../../../../src/client/collection/shape/check-shape.ts';
@@ -14,7 +15,10 @@ export interface ForceFlag {
 }
 
 export function addForceFlag(command: Command): Command {
-  return command.option('--force', "write values that the collection's published shape does not allow");
+  return command.option(
+    '--force',
+    "write values that the collection's published shape does not allow, and leave derived fields as they are",
+  );
 }
 
 /**
@@ -30,6 +34,7 @@ export async function checkWrite(
 ): Promise<void> {
   const json = toJson(document);
   const before = toJson(stored);
+  if (!isDeepStrictEqual(json, before)) refuseStaleFields(shapes, { force });
   const issues = checkShape(force ? shapes.united : await shapes.forWrite(json, before), json, before);
   if (!force && issues.length > 0) {
     const message = printable(issues.map((issue) => issue.message).join('; '));
@@ -37,4 +42,18 @@ export async function checkWrite(
     throw new CommandFailure('BAD_USAGE', EXIT.badUsage, message, advice, 'not-applied');
   }
   for (const { message } of issues) printWarning(message);
+}
+
+/**
+ * Only the application's `derive` knows from which fields it computes others, so any change without it may leave those stale.
+ *
+ * @throws CommandFailure BAD_USAGE if the collection has derived fields, unless the write is forced
+ */
+export function refuseStaleFields({ derivesFields }: PublishedShapes, { force = false }: ForceFlag): void {
+  if (!derivesFields || force) return;
+  const message =
+    "the collection has derived fields, which a write without the application's definition would leave stale";
+  const advice =
+    'Name the module that exports the definition with --schema, or add --force to write them as they are.';
+  throw new CommandFailure('BAD_USAGE', EXIT.badUsage, message, advice);
 }

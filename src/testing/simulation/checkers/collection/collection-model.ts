@@ -94,7 +94,8 @@ export class CollectionModel {
         return { kind: 'done', existed: collection?.indexes.delete(command.index) ?? false };
       case 'limit':
       case 'publish':
-        throw new Error('the workload sets no quota and no shape');
+      case 'time-to-live':
+        throw new Error('the workload sets no quota and no shape, and reads no TTL');
     }
   }
 

@@ -270,7 +270,7 @@ test('an older shape permits writes, but counts for imports and filters only whi
 
 const derive = ({ id }: { id: number }) => (id === 200 ? { day: 'never' } : {});
 
-test('under the shape of a derive without derived from 0.22, the commands accept a kind once it is stored in that field', async () => {
+test('under the shape of a derive without derived from 0.22, writes are refused, and --where accepts a kind once it is stored', async () => {
   const { client, kvorum, file } = await shell();
   const defined = defineThings(z.object({ id: z.number(), day: z.date() }));
   await client.collection(defined).ready();
@@ -286,14 +286,14 @@ test('under the shape of a derive without derived from 0.22, the commands accept
     'update things 151 {"day":"b"}',
     'update-many things id --equal 152 --set {"day":"c"} --yes',
     `import things ${file('a.jsonl', '{"id":153,"day":"d"}')} --yes`,
-    'delete-many things id --where day!=never --yes',
     `import things ${file('a.csv', 'id,day\n154,e\n')} --yes`,
   ];
+  const purge = 'delete-many things id --where day!=never --yes';
   await fill(200);
-  for (const line of lines) expect(await kvorum(line)).toMatchObject(ended(2, 'day'));
+  for (const line of lines) expect(await kvorum(line)).toMatchObject(ended(2, 'would leave stale'));
+  expect(await kvorum(purge)).toMatchObject(ended(2, 'day'));
   await fill(201);
-  for (const line of lines) expect(await kvorum(line)).toMatchObject({ status: 0 });
-  expect(await kvorum('put things {"id":1,"day":true}')).toMatchObject(ended(2, 'day must be date or text'));
+  expect(await kvorum(purge)).toMatchObject({ status: 0 });
 });
 
 test('an import accepts the enum values of an older shape with a warning, and no others', async () => {

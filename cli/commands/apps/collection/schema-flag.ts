@@ -1,0 +1,45 @@
+import type { Command } from 'commander';
+import type { Collection } from '../../../../src/client/collection/collection.ts';
+import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
+import type { DefinedCollection } from '../../../../src/client/collection/define-collection.ts';
+import { ownValue } from '../../../../src/client/collection/plain-objects.ts';
+import { importModule } from '../../../../src/lib/files/import-module.ts';
+import type { CliContext } from '../../../connection/data-command.ts';
+import { badUsage } from '../../../output/failure.ts';
+
+export interface SchemaFlag {
+  readonly schema?: string;
+}
+
+export function addSchemaFlag(command: Command): Command {
+  return command.option(
+    '--schema <file>',
+    "write through the application's definition, which this module exports",
+  );
+}
+
+/** Opens a collection with the definition that `--schema` names; undefined without that flag. */
+export async function openDefined(
+  { client }: CliContext,
+  name: string,
+  { schema }: SchemaFlag,
+): Promise<Collection<UntypedCollection> | undefined> {
+  return schema === undefined
+    ? undefined
+    : client.collection<UntypedCollection>(await loadDefinition(schema, name));
+}
+
+/** @throws CommandFailure BAD_USAGE if the module does not export that collection */
+export async function loadDefinition(
+  file: string,
+  name: string,
+): Promise<DefinedCollection<UntypedCollection>> {
+  const exported = Object.values(await importModule(file));
+  const defined = exported.find(
+    (each) => ownValue(each, 'name') === name && ownValue(each, 'shape') !== undefined,
+  );
+  if (defined !== undefined) return defined as DefinedCollection<UntypedCollection>;
+  throw badUsage(
+    `${file} exports no collection ${JSON.stringify(name)}; export the result of defineCollection()`,
+  );
+}
