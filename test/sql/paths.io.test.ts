@@ -32,7 +32,7 @@ const STATEMENTS = [
   'SELECT DISTINCT ON (c) a.c FROM (SELECT a, id::TEXT AS c FROM t) ORDER BY c COLLATE nocase DESC',
   'FROM (SELECT id, a FROM t) PIVOT (max((a).x), min((a).c) FOR id IN (1, 2))',
   'SELECT DISTINCT a.o.d FROM t ORDER BY a.o.d',
-  'SELECT a.u, sum(a.x) FILTER (a.x > 10) FROM t GROUP BY ALL ORDER BY a.u::TEXT, 2',
+  'SELECT * FROM (SELECT a.u, sum(a.x) FILTER (a.x > 10) FROM t GROUP BY ALL) ORDER BY u::TEXT, 2',
   'SELECT sum(a.x) OVER (ORDER BY a.x), lag(a) OVER (ORDER BY id).x FROM t ORDER BY id',
   'WITH c(k, b) AS (SELECT id, a FROM t) SELECT max(b.x), max(c.b.o.p) FROM c',
   'SELECT max(b.x) FROM (SELECT * EXCLUDE (id) RENAME (a AS b) FROM t)',
