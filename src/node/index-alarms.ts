@@ -16,7 +16,7 @@ export function indexAlarms(spaces: ReadSpaces | undefined): readonly Alarm[] {
   if (failed.length === 0) return [];
   const others = failed.length > NAMED_MAX ? ` and ${failed.length - NAMED_MAX} more` : '';
   const message =
-    `a failed index serves no queries and enforces no uniqueness: ${failed.slice(0, NAMED_MAX).join(', ')}${others}. ` +
+    `a failed index serves no queries: ${failed.slice(0, NAMED_MAX).join(', ')}${others}. ` +
     '`npx kvorum collection show` gives the cause. Correct it and call ready(), or drop the index';
   return [{ code: 'INDEX_FAILED', kind: 'index-failed', message }];
 }

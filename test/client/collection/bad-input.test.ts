@@ -138,7 +138,6 @@ test('every kind of read names an index that is still being built', async () => 
   const store = open();
   await fill(store.collection(plainTickets), 600);
   const t = store.collection(tickets);
-  await t.insert(ticket(600));
   const error = { code: 'INDEX_NOT_READY', indexName: 'byEmail' };
   await expect(t.count('byEmail')).rejects.toMatchObject(error);
   await expect(t.scan('byEmail').next()).rejects.toMatchObject(error);

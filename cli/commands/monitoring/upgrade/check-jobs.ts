@@ -1,10 +1,11 @@
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
+import { hasRecordedSteps } from '../../../../src/client/jobs/has-recorded-steps.ts';
 import type { JobId } from '../../../../src/client/queue/run-record.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { deniedCheck, listNames, type UpgradeCheck } from './upgrade-checks.ts';
 
-/** The jobs of one queue that have steps or signals. */
+/** The jobs of one queue that have steps. */
 interface JobsWithSteps {
   readonly queue: string;
   /** The first `IDS_SHOWN_MAX` of them. */
@@ -17,7 +18,7 @@ const QUEUES_SHOWN_MAX = 5;
 const IDS_SHOWN_MAX = 5;
 
 /**
- * Finds the half-finished jobs that have steps or signals, and are no runs of `defineWorkflow`. A worker of this release
+ * Finds the half-finished jobs that have steps, and are no runs of `defineWorkflow`. A worker of this release
  * cannot continue such a job, and dead-letters it. So those that are dead letters already are only a note.
  */
 export async function checkJobs(cli: Pick<CliContext, 'client' | 'call'>): Promise<UpgradeCheck> {
@@ -51,6 +52,7 @@ async function scanQueues({
     const jobs = { queue, ids: [] as JobId[], count: 0, deadLetters: 0 };
     for await (const message of client.queue(queue).list({ ...call, omitBodies: true })) {
       if (message.hasSteps !== true || message.workflowVersion !== undefined) continue;
+      if (!(await hasRecordedSteps(client.channel, queue, message.id, call))) continue;
       if (++jobs.count <= IDS_SHOWN_MAX) jobs.ids.push(message.customId ?? message.id);
       if (message.state === 'failed') jobs.deadLetters++;
     }

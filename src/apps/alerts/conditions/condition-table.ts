@@ -102,7 +102,7 @@ export const ALERT_RULES: Readonly<Record<ConditionName, Rule>> = {
     next: 'npx kvorum status',
   },
   'index-failed': {
-    means: 'an index of a collection has failed, and enforces no uniqueness',
+    means: 'an index of a collection has failed, and serves no queries',
     severity: 'warning',
     waitMs: 10_000,
     next: 'npx kvorum collection list',

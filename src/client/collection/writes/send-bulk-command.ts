@@ -7,6 +7,7 @@ import type {
 import { type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
 import type { ClusterChannel } from '../../cluster-channel.ts';
 import type { WriteOptions } from '../../options.ts';
+import { sendWhenEnforced } from './send-when-enforced.ts';
 
 /** A transaction may not meet these refusals, for example if it finds nothing to delete, or it words them differently. */
 const LEFT_TO_TRANSACTION: ReadonlySet<ErrorCode> = new Set([
@@ -24,9 +25,10 @@ export async function sendBulkCommand(
   options: WriteOptions,
 ): Promise<CollectionResult | undefined> {
   try {
-    return await cluster.command(
+    return await sendWhenEnforced(
+      cluster,
       COLLECTIONS,
-      () => command,
+      command,
       options,
       ({ result }) => result as CollectionResult,
     );

@@ -21,6 +21,7 @@ export class AppliedAt implements VersionedAt {
   readonly #compacted: Revision;
   #growth: Map<string, Growth> | undefined;
   #work = 0;
+  #uniqueIndexes: Map<string, readonly string[]> | undefined;
 
   constructor(
     tree: RecordTree,
@@ -83,6 +84,14 @@ export class AppliedAt implements VersionedAt {
   static addWork(at: At, work: number): number {
     (at as AppliedAt).#tree.work += work;
     return ((at as AppliedAt).#work += work);
+  }
+
+  /**
+   * Returns the names of the unique indexes that the command has declared so far, by collection, for updating. In a
+   * transaction, only the first write of a collection carries its definition.
+   */
+  static uniqueIndexes(at: At): Map<string, readonly string[]> {
+    return ((at as AppliedAt).#uniqueIndexes ??= new Map());
   }
 
   /** Returns the last compacted revision. */

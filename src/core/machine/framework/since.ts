@@ -99,4 +99,5 @@ export const SINCE = {
 
   deterministicMachines: 22,
   documentTimeToLive: 22,
+  earlyUniqueness: 22,
 } as const;

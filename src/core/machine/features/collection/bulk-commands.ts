@@ -28,13 +28,14 @@ import type {
 import type { JsonObject } from './document-json.ts';
 import { deleteRecord, openAccount, writeDocument } from './documents.ts';
 import { entryCount } from './index-keys.ts';
-import { define, failedIndexesOf } from './indexes.ts';
+import { declare, define, failedIndexesOf } from './indexes.ts';
 
 type Space = Records & CountedRecords;
 
 export function insertDocuments(records: Space, command: InsertDocuments, at: At): Applied<CollectionResult> {
   const { mode, documents, ttlMs } = command;
   const { collection, events: defined } = define(records, command, at);
+  declare(collection, command.definition, at);
   const account = openAccount(records, collection);
   const replaced: number[] = [];
   const events = documents.map((document, position) => {

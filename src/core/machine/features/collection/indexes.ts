@@ -3,6 +3,7 @@
 import { type CountedRecords, prefixEnd, type Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import {
   COLLECTIONS_MAX,
   INDEXES_MAX,
@@ -30,6 +31,7 @@ import type {
   DefineCollection,
   DocumentKey,
   IndexDefinition,
+  IndexStatus,
   IndexViolation,
 } from './collection-types.ts';
 import type { JsonObject } from './document-json.ts';
@@ -65,6 +67,8 @@ export function define(
   if (stored !== undefined && missing.length === 0) return { collection: stored, events: [] };
   const kept = before.indexes.filter((index) => !missing.some((each) => each.name === index.name));
   if (kept.length + missing.length > INDEXES_MAX) throw new Refusal({ reason: 'too-many-indexes' });
+  for (const index of before.indexes)
+    if (!kept.includes(index) && isComplete(index)) scheduleRemoval(records, indexPrefix(index), at);
   const added = missing.map((index): IndexRecord => {
     return { ...index, id: nextId(records), state: 'building', next: '', violations: [], violationCount: 0 };
   });
@@ -113,6 +117,47 @@ export function backfilledCount(
   return records.count(prefix, prefix + next);
 }
 
+export function indexStatusOf(
+  records: CountedRecords,
+  collection: CollectionRecord,
+  index: IndexRecord,
+): IndexStatus {
+  const { state, violations, violationCount, lackedSpace } = index;
+  const status = {
+    ...definitionOf(index),
+    state,
+    violations,
+    violationCount,
+    ...(lackedSpace && { lackedSpace }),
+  };
+  return state === 'building'
+    ? { ...status, backfilled: backfilledCount(records, collection, index) }
+    : status;
+}
+
+/** Whether an index has the entries of all documents. A failed unique index keeps them, so that it can refuse duplicates. */
+export function isComplete({ state, next }: IndexRecord): boolean {
+  return state === 'ready' || (state === 'failed' && next === INDEX_END);
+}
+
+/**
+ * Notes which unique indexes a definition declares, for the writes of this command. Returns the collection's id, which
+ * later writes may send in place of the definition once all those indexes are ready.
+ */
+export function declare(
+  collection: CollectionRecord,
+  { indexes }: CollectionDefinition,
+  at: At,
+): { readonly id?: number } {
+  const names = collection.indexes
+    .filter(
+      ({ name, unique, state }) => unique && state !== 'ready' && indexes.some((each) => each.name === name),
+    )
+    .map(({ name }) => name);
+  AppliedAt.uniqueIndexes(at).set(collection.name, names);
+  return names.length === 0 || at.clusterVersion < SINCE.earlyUniqueness ? { id: collection.id } : {};
+}
+
 /** Continues the backfill of these indexes by one step, which they share. */
 export function backfillStep(
   records: Records,
@@ -125,7 +170,7 @@ export function backfillStep(
   const events: MachineEvent[] = [];
   for (const index of indexes) {
     const after = backfill(records, before, index, recordsMax / indexes.length, at);
-    if (after.state === 'failed') scheduleRemoval(records, indexPrefix(after), at);
+    if (after.state === 'failed' && !isComplete(after)) scheduleRemoval(records, indexPrefix(after), at);
     if (!isBuilding(after)) events.push(definitionEvent('define', before.name, index.name));
     collection = withIndex(collection, after);
   }
@@ -218,7 +263,9 @@ function backfill(
   const violations = batch.flatMap(([key, entries]) => addEntries(records, index, entries, key) ?? []);
   const noted = withViolations(index, violations);
   if (next !== undefined) return { ...noted, next };
-  return { ...noted, next: '', state: noted.violationCount === 0 ? 'ready' : 'failed' };
+  if (noted.violationCount === 0) return { ...noted, next: '', state: 'ready' };
+  const keepsEntries = index.unique && at.clusterVersion >= SINCE.earlyUniqueness;
+  return { ...noted, next: keepsEntries ? INDEX_END : '', state: 'failed' };
 }
 
 function create(

@@ -232,7 +232,7 @@ function followBuild(
   coverage: Coverage,
 ): void {
   const { id, name, state, violations, unique, lackedSpace } = record;
-  collection.indexes.set(name, { ...index, id, state });
+  collection.indexes.set(name, { ...index, id, state, lackedSpace });
   if (state === index.state) return;
   claim(index.state === 'building', NAME, () => `the index ${name} is ${state} instead of ${index.state}`);
   if (unique) coverage.count(`unique index ${state === 'ready' ? 'built' : 'failed'}`);

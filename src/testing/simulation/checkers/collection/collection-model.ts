@@ -30,6 +30,8 @@ export interface ModelIndex {
   /** The cluster's id of this build; undefined until the end of the log entry that began it. */
   readonly id: number | undefined;
   readonly state: IndexStatus['state'];
+  /** Whether it has failed without its entries. */
+  readonly lackedSpace?: boolean | undefined;
   /** Keys of the documents that violated the index at any time during its build. */
   readonly violators: readonly number[];
 }
@@ -60,6 +62,8 @@ export class CollectionModel {
   readonly collections: Map<string, ModelCollection> = new Map();
   /** The writes and deletions of documents since this copy was made. */
   readonly changes: (readonly [key: string, ticket: Ticket | undefined])[] = [];
+  /** The definition that the command has last given for each collection. */
+  readonly #declared = new Map<string, CollectionDefinition>();
 
   copy(): CollectionModel {
     const copy = new CollectionModel();
@@ -170,6 +174,7 @@ export class CollectionModel {
     this.#write(
       { kind: 'write', collection, mode: 'merge', document: JSON.stringify({ id: key, [field]: old + by }) },
       at,
+      { isIncrement: true },
     );
     return { kind: 'incremented', value: old + by };
   }
@@ -177,9 +182,13 @@ export class CollectionModel {
   #write(
     write: WriteDocument,
     { revision, timeMs }: Moment,
+    { isIncrement = false } = {},
   ): Omit<CollectionResult & { kind: 'written' }, 'id'> {
     const { mode, unset = [], ttlMs, definition, id } = write;
-    if (definition !== undefined) this.#define(write.collection, definition);
+    if (definition !== undefined) {
+      this.#define(write.collection, definition);
+      this.#declared.set(write.collection, definition);
+    }
     const collection = this.collections.get(write.collection);
     if (collection === undefined || (id !== undefined && id !== collection.id))
       throw new ModelRefusal('undefined');
@@ -190,6 +199,16 @@ export class CollectionModel {
     const reasons: string[] = [];
     for (const [name, index] of collection.indexes) {
       const found = conflictOf(index.definition, ticket, collection);
+      const isDeclared =
+        isIncrement || this.#declared.get(write.collection)?.indexes.some((each) => each.name === name);
+      if (
+        isDeclared === true &&
+        index.state !== 'ready' &&
+        addsUniqueValue(index.definition, before?.ticket, ticket)
+      ) {
+        if (index.state === 'building' || index.lackedSpace === true) reasons.push('index-not-ready');
+        else if (found.length > 1) reasons.push('duplicate');
+      }
       if (found.length === 0) continue;
       if (index.state === 'ready') reasons.push(found.length === 1 ? 'not-indexable' : 'duplicate');
       else collection.indexes.set(name, { ...index, violators: [...index.violators, ...found] });
@@ -279,6 +298,17 @@ export function areDuplicates(index: IndexDefinition, one: Ticket, other: Ticket
   const [left] = entriesOf(index, one);
   const [right] = entriesOf(index, other);
   return left?.values.every((value, at) => value !== null && value === right?.values[at]) ?? false;
+}
+
+/** Whether a write gives a document values that no other may have. */
+function addsUniqueValue(index: IndexDefinition, before: Ticket | undefined, after: Ticket): boolean {
+  const [values, old] = [after, before].map((ticket) => ticket && entriesOf(index, ticket)[0]?.values);
+  return (
+    index.unique &&
+    values !== undefined &&
+    !values.includes(null) &&
+    values.some((value, at) => value !== old?.[at])
+  );
 }
 
 /** Returns the work of a backfill up to the last document, which the first step reaches if any work is left. */

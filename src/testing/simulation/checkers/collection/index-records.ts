@@ -9,6 +9,7 @@ import {
   type Task,
   taskKey,
 } from '../../../../core/machine/features/collection/collection-records.ts';
+import { isComplete } from '../../../../core/machine/features/collection/indexes.ts';
 import { prefixEnd, type ReadRecords, type RecordEntry } from '../../../../core/records/records.ts';
 import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
 import { claim } from '../../violation.ts';
@@ -26,6 +27,7 @@ export interface StoredCollection extends CollectionRecord {
  * Checks the records of the collections' state machine, without encoding any value:
  * - A ready index has the entries of each document that belongs in it, in the right order, and no other entry.
  * - An index that is building has those of the documents behind its cursor, and a task that continues it.
+ * - A unique index that has failed for its documents still has all their entries.
  * - A ready unique index has no duplicates.
  * - Usage counters and expiry tasks agree with the documents.
  * - Any other document or entry has a task that removes it.
@@ -43,7 +45,7 @@ export function checkIndexRecords(records: ReadRecords): readonly StoredCollecti
   const collections = within<CollectionRecord>(records, COLLECTION_PREFIX).map(([, record]) => {
     const collection = { ...record, documents: readDocuments(records, record) };
     owned.add(documentPrefix(record));
-    for (const index of record.indexes.filter(({ state }) => state !== 'failed')) {
+    for (const index of record.indexes.filter((each) => each.state !== 'failed' || isComplete(each))) {
       owned.add(indexPrefix(index));
       checkIndex(records, collection, index);
     }
