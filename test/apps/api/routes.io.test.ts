@@ -312,6 +312,12 @@ test('a transaction checks a key', async () => {
     expect(await statusOf('POST /v1/transactions', { operations })).toBe(status);
 });
 
+test.each(['ifMatch', 'ifNoneMatch'])('a null %s does not make a write unconditional', async (name) => {
+  const operations = [{ op: 'putKey', key: 'unconditional', value: '', [name]: null }];
+  expect(await statusOf('POST /v1/transactions', { operations })).toBe(400);
+  expect(await statusOf('GET /v1/keys/unconditional')).toBe(404);
+});
+
 test.each([8, '8', 'a/b ?ä'])('the Location of an insert leads to the document %j', async (id) => {
   const path = '/v1/collections/mixed/documents';
   const location = (await request(`POST ${path}`, { id })).headers.get('location')!;
