@@ -171,6 +171,21 @@ const CHANGES: readonly Change[] = [
     failure: 'order-money.io.test.ts:138:',
     entry: '`shop order export` no longer needs',
   },
+  ...['8 (blog.ts)', '59', '116', '162'].map((sample) => ({
+    test: `src/docs/guides/data-modelling.md:${sample} prints what the manual says`,
+    failure: 'samples.io.test.ts:107:',
+    entry: '`derive` without `derived`',
+  })),
+  {
+    test: 'while the store is unavailable, each sample exits or waits with a clear message',
+    failure: 'samples.io.test.ts:140:',
+    entry: '`derive` without `derived`',
+  },
+  {
+    test: 'src/docs/guides/collections.md:200 prints what the manual says',
+    failure: 'samples.io.test.ts:107:',
+    entry: '`ready()`, while stored documents lack',
+  },
 ];
 
 /**

@@ -71,6 +71,8 @@ export interface ShownDocument {
   readonly fields: readonly DocumentField[];
   /** What the application's schemas allow. */
   readonly shape: Shape;
+  /** Whether the application derives fields, which an edit would leave stale. */
+  readonly derivesFields: boolean;
 }
 
 /** Parts that the URL does not select are false, because JSON cannot carry `undefined`. */

@@ -95,10 +95,11 @@ export function incrementCommand(
 
 /** Says why the cluster cannot add to a field without the definition; undefined if it can. */
 export function whyIncrementReads(
-  { shape, independentCounters }: DefinedCollection,
+  defined: DefinedCollection,
   field: string,
   { min, max }: DocumentIncrementOptions<unknown>,
 ): string | undefined {
+  const { shape, independentCounters } = defined;
   if (shape.hasDerive) return 'which derive() needs';
   const isDeclared = independentCounters === true && (min ?? max) !== undefined;
   if (isDeclared || typeof field !== 'string' || shape.boundsAt(field) !== undefined) return undefined;

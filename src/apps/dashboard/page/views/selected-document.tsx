@@ -61,7 +61,8 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
   const unset = replaced.map(({ name }) => name).filter((name) => set.every((field) => field.name !== name));
   const issuesOf = (name: string): readonly ShapeIssue[] =>
     checkField(document.shape, name, named(fields, name), named(base.fields, name));
-  const hasError = set.some(({ name }) => issuesOf(name).some(({ isError }) => isError));
+  const changedNames = [...set.map(({ name }) => name), ...unset];
+  const needsOverride = changedNames.some((name) => document.derivesFields || issuesOf(name).length > 0);
   const force = draft?.force === true;
   return (
     <section class="card" aria-label="Document" data-draft={set.length + unset.length > 0}>
@@ -81,14 +82,21 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
           />
         ))}
         <Issues issues={unset.flatMap(issuesOf)} />
+        {needsOverride && document.derivesFields && (
+          <p class="warning">
+            The application derives fields of this document, which an edit here leaves stale.
+          </p>
+        )}
         <div class="controls">
-          {hasError && <Override isSet={force} onChange={() => setDraft({ base, fields, force: !force })} />}
+          {needsOverride && (
+            <Override isSet={force} onChange={() => setDraft({ base, fields, force: !force })} />
+          )}
           <ActionButton
             label="Save"
             question={`Save these changes to ${base.key}?`}
             buildAction={() => ({ kind: 'edit-document', ...target, set, unset, ...(force && { force }) })}
             onDone={() => setDraft(undefined)}
-            isHidden={set.length + unset.length === 0 || (hasError && !force)}
+            isHidden={set.length + unset.length === 0 || (needsOverride && !force)}
             isDefault
           >
             <DiffLines lines={[...linesOf('-', replaced), ...linesOf('+', set)]} />
@@ -132,7 +140,7 @@ function Limits({ hasShape }: { readonly hasShape: boolean }): JSX.Element {
     <p class="dim">
       {!hasShape
         ? "The dashboard does not know your application's schema, so it does not validate these values."
-        : 'The dashboard checks only kinds and enum values.'}{' '}
+        : 'The dashboard checks only the names, kinds and enum values of fields.'}{' '}
       It does not run <code>derive</code>, so correct derived fields too.
     </p>
   );
