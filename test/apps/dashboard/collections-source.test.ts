@@ -117,7 +117,13 @@ test('a document shows its changes since the last compaction, newest first', asy
     'collection=tickets&key="t1"',
     (data) => data.history !== false && data.history.changes.length === 3,
   );
-  expect(document).toEqual({ key: 't1', version: '', fields: [], shape: [{ kind: 'any' }] });
+  expect(document).toEqual({
+    key: 't1',
+    version: '',
+    fields: [],
+    shape: [{ kind: 'any' }],
+    derivesFields: false,
+  });
   expect(history).toMatchObject({
     problem: '',
     changes: [

@@ -31,6 +31,7 @@ type Statuses = Readonly<Record<string, number>>;
 /** What this release has removed on purpose. Empty these lists with each release. */
 const REMOVED_EXPORTS: readonly string[] = [
   'kvorum type Act',
+  'kvorum type CollectionOptions: mergeInstances',
   'kvorum type DefinedMigration: change',
   'kvorum type DiskLimits: stateChangesMax',
   'kvorum type ErrorClass',
