@@ -24,6 +24,13 @@ export function withoutInternalKeys(range: TextRange): readonly TextRange[] {
   return [before, { from: INTERNAL_KEYS_END, ...(to !== undefined && { to }) }];
 }
 
+/** Returns the parts of a range that a deletion covers. The client refuses an empty bound, so the first key is omitted. */
+export function deletedParts(range: TextRange): readonly (TextRange | { readonly to: string })[] {
+  return withoutInternalKeys(range).map((part) =>
+    'from' in part && part.from === '' && part.to !== undefined ? { to: part.to } : part,
+  );
+}
+
 /** Whether the value of a key is one of Kvorum's own secrets. */
 export function isSecretKey(key: string): boolean {
   return key.startsWith(GATEWAY_SECRETS) || key === SHARED_SECRETS_STORE_KEY;

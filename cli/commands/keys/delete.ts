@@ -17,6 +17,7 @@ import { note, printResult, shorten, toLine, toWord } from '../../output/output.
 import { printPrevious } from '../../output/print-value.ts';
 import { atOneRevision } from '../../shared/at-one-revision.ts';
 import {
+  deletedParts,
   countInternalKeys,
   type TextRange,
   touchesInternalKeys,
@@ -166,7 +167,7 @@ async function deleteRange(cli: CliContext, range: TextRange, flags: DeleteFlags
   };
   if (!(await isConfirmed(flags, findLoss))) return;
   let deleted = 0;
-  for (const part of withoutInternalKeys(range))
+  for (const part of deletedParts(range))
     deleted += (await client.kv.deleteRange(part, { signal: call.signal, inParts: true })).deleted;
   if (deleted === 0) throw nothing;
   printResult(flags, { deleted, ...(left !== 0 && { left }) }, `deleted ${deleted}`);

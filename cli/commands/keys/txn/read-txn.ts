@@ -7,7 +7,7 @@ import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { parseTime, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { toJsonBytes, toLine, toWord } from '../../../output/output.ts';
-import { type TextRange, withoutInternalKeys } from '../../../shared/internal-keys.ts';
+import { deletedParts, type TextRange } from '../../../shared/internal-keys.ts';
 import { parseLeaseId } from '../lease/lease-id.ts';
 
 /** One operation of a transaction, and how its result is printed. */
@@ -222,7 +222,7 @@ function deleteStep(keys: string | TextRange): Step {
  * deleted in one nested transaction.
  */
 function deleteUsersKeys(range: TextRange): Operation<{ readonly deleted: number }> {
-  const [first, ...others] = withoutInternalKeys(range).map((part) => op.deleteRange(part));
+  const [first, ...others] = deletedParts(range).map((part) => op.deleteRange(part));
   if (first !== undefined && others.length === 0) return first;
   const operations = [first, ...others].flatMap((part) => part ?? []);
   return {

@@ -315,6 +315,19 @@ test('a moved or copied project keeps its data and runs its own `--machine`, and
   });
 });
 
+test('a second `dev` may repeat the `--machine` of the running node, but not name another', async () => {
+  const { cwd, dev } = await createProject();
+  const module = `import { defineMachine } from '${pathToFileURL(join(PROGRAM, '../index.js')).href}';
+    export const idle = defineMachine({ name: 'idle', commands: {}, queries: {} });`;
+  writeFileSync(join(cwd, 'idle.mjs'), module);
+  await pidOf(dev('--machine', 'idle.mjs', ...IDLE));
+  expect(await dev('--machine', 'idle.mjs', '--', 'true').ended).toMatchObject({ status: 0 });
+  expect(await dev('--machine', 'other.mjs', '--', 'true').ended).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('--machine has no effect'),
+  });
+});
+
 test('`--machine` is remembered only if the node starts with it', async () => {
   const { cwd, dev, cluster } = await createProject();
   writeFileSync(join(cwd, 'broken.mjs'), 'export const counter = ;');
