@@ -155,8 +155,12 @@ export class Queue {
   get op(): QueueOperations {
     return {
       send: (...args) => {
-        let [body, options = {}] = args;
-        options = readOptions(args, { call: 'op.send()', at: 1, known: MESSAGE_OPTIONS });
+        const [body] = args;
+        const options: NonNullable<(typeof args)[1]> = readOptions(args, {
+          call: 'op.send()',
+          at: 1,
+          known: MESSAGE_OPTIONS,
+        });
         return queueOperation(this.#sendCommand(body, options), (result) => expectKind(result, 'sent').id);
       },
       acknowledge: (...args) => {

@@ -4,6 +4,7 @@ import {
   readRootState,
   type RootState,
   writeRootState,
+  readVersion,
 } from '../../../core/machine/framework/root-records.ts';
 import type { Root } from '../../../core/machine/root/root.ts';
 import { decodeToApply } from '../../../core/machine/root/txn/txn-chunks.ts';
@@ -23,6 +24,8 @@ export interface ReferenceEntry {
   readonly index: Index;
   /** Term of the leader that appended the entry; absent in a log that was built without Raft. */
   readonly term?: number;
+  /** The cluster version under which the entry was applied; absent if that is always the latest. */
+  readonly clusterVersion?: number;
   readonly logged: LoggedCommand;
   readonly outcome: CommandOutcome;
   /** Whether the command took effect in this entry. False for a retry of a command in an earlier entry. */
@@ -120,10 +123,11 @@ export class Reference implements CommittedChanges {
   #apply(index: Index, term: number, data: Uint8Array): void {
     const logged = decodeToApply(this.#codec, data, this.tree);
     this.#checkTime(index, logged.timeMs);
+    const clusterVersion = readVersion(this.tree);
     const outcome = this.#root.apply(this.tree, logged, { index, term });
     this.#noteChanges(index);
     const effective = outcome.kind === 'applied' && outcome.index === index;
-    const entry: ReferenceEntry = { index, term, logged, outcome, effective };
+    const entry: ReferenceEntry = { index, term, clusterVersion, logged, outcome, effective };
     this.entries.set(index, entry);
     if (effective && logged.session !== undefined)
       this.#noteEffect(entry, logged.session.id, logged.session.sequence);

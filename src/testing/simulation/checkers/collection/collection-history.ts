@@ -23,6 +23,7 @@ import {
   type ModelCollection,
   type ModelIndex,
   ModelRefusal,
+  type Moment,
   violatorsOf,
 } from './collection-model.ts';
 import { checkIndexRecords, type StoredCollection } from './index-records.ts';
@@ -111,7 +112,7 @@ function replay(
   let after = before;
   if (outcome.kind === 'applied' && effective) {
     const attempt = before.copy();
-    const at = { revision: outcome.revision, timeMs: logged.timeMs };
+    const at = { revision: outcome.revision, timeMs: logged.timeMs, clusterVersion: entry.clusterVersion };
     try {
       const expected =
         logged.machine === COLLECTIONS
@@ -130,12 +131,7 @@ function replay(
   return after;
 }
 
-function transact(
-  model: CollectionModel,
-  { compare, success }: Txn,
-  at: { readonly revision: number; readonly timeMs: number },
-  coverage: Coverage,
-): object {
+function transact(model: CollectionModel, { compare, success }: Txn, at: Moment, coverage: Coverage): object {
   const succeeded = compare.every((comparison) => holds(model, comparison as DocumentsComparison));
   if (compare.length > 0)
     coverage.count(`compared documents ${succeeded ? 'were unchanged' : 'had changed'}`);

@@ -42,6 +42,9 @@ export interface ModelCollection {
   readonly indexes: Map<string, ModelIndex>;
 }
 
+/** Before this cluster version, only a ready index enforces uniqueness. */
+const EARLY_UNIQUENESS_VERSION = 22;
+
 /** Thrown by the model to refuse a command. The cluster may give any of the reasons. */
 export class ModelRefusal extends Error {
   readonly reasons: readonly string[];
@@ -52,7 +55,9 @@ export class ModelRefusal extends Error {
   }
 }
 
-interface Moment {
+/** When a command is applied. */
+export interface Moment {
+  readonly clusterVersion?: number | undefined;
   readonly revision: number;
   readonly timeMs: number;
 }
@@ -181,7 +186,7 @@ export class CollectionModel {
 
   #write(
     write: WriteDocument,
-    { revision, timeMs }: Moment,
+    { revision, timeMs, clusterVersion = Infinity }: Moment,
     { isIncrement = false } = {},
   ): Omit<CollectionResult & { kind: 'written' }, 'id'> {
     const { mode, unset = [], ttlMs, definition, id } = write;
@@ -202,6 +207,7 @@ export class CollectionModel {
       const isDeclared =
         isIncrement || this.#declared.get(write.collection)?.indexes.some((each) => each.name === name);
       if (
+        clusterVersion >= EARLY_UNIQUENESS_VERSION &&
         isDeclared === true &&
         index.state !== 'ready' &&
         addsUniqueValue(index.definition, before?.ticket, ticket)

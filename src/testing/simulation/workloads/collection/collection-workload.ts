@@ -84,6 +84,7 @@ export class CollectionWorkload implements Workload {
     }
     if (choice === 45) this.#deleteSpan(random, submit);
     else if (choice > 40 && choice < 45) this.#insertMany(random, submit);
+    else if (choice > 34 && choice <= 40 && this.#isDeployed) this.#signUp(random, submit);
     else if (choice <= 40) this.#write(random, submit);
     else if (choice <= 58) this.#race(submit);
     else if (choice <= 76) this.#transact(random, submit);
@@ -125,6 +126,7 @@ export class CollectionWorkload implements Workload {
       if (this.isCalm()) return;
       this.onDeployed?.();
       for (let writes = 0; writes < 3; writes++) this.#write(random, submit);
+      this.#signUp(random, submit);
     });
   }
 
@@ -165,6 +167,13 @@ export class CollectionWorkload implements Workload {
       if (result?.kind === 'written') deployment.id = result.id;
       if (result?.kind === 'refused' && result.reason === 'undefined') deployment.id = undefined;
     });
+  }
+
+  /** The new deployment gives a ticket an address that another probably has, in whatever state its unique index is. */
+  #signUp(random: Random, submit: Submit): void {
+    const write = writeOf('merge', { id: drawId(random), email: `u${drawId(random)}` });
+    const first = { ...writeOf('merge', { id: drawId(random) }), definition: NEW_DEFINITION };
+    submit(random.chance(0.5) ? command({ ...write, definition: NEW_DEFINITION }) : txn([first, write]));
   }
 
   #insertMany(random: Random, submit: Submit): void {
