@@ -42,7 +42,7 @@ export function refuseOverridden(command: Command, line: readonly string[]): voi
 }
 
 /** Whether a flag collects its values. Its parser then declares a second parameter, without a default, for the earlier ones. */
-export function isRepeatable({ parseArg, argChoices }: Option): boolean {
+function isRepeatable({ parseArg, argChoices }: Option): boolean {
   return argChoices === undefined && parseArg !== undefined && parseArg.length > 1;
 }
 

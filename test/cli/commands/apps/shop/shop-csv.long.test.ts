@@ -72,7 +72,7 @@ test('a product list can be previewed and imported, and a second import changes 
     { sku: 'C-1', name: 'Old cup' },
     { sku: 'K-7', priceMinor: 123_450, stock: 7 },
   ]);
-  const again = await product('import', 'list.csv', '--yes');
+  const again = await product('import', 'list.csv', '--ignore', 'Farbe', '--yes');
   expect(again.stderr).toContain('imported: 0 new, 0 changed, 3 unchanged');
 });
 
