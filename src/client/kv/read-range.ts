@@ -1,9 +1,8 @@
 import { INTERNAL_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvCommand } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
-import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
-import { readUntypedFields, requireSelector } from '../../lib/base/read-fields.ts';
+import { badRequest, readUntypedFields, requireSelector } from '../../lib/base/read-fields.ts';
 import { wrongArgument } from '../../lib/base/require-argument.ts';
 import { type Bytes, toBinary } from '../bytes.ts';
 import type { DeletedRange, KeyRange } from './key-types.ts';
@@ -23,7 +22,10 @@ export function readRange(range: KeyRange, call: string): Bounds {
   if (prefix === undefined)
     return { from: toBinary(from as Bytes), ...(to !== undefined && { to: toBinary(to) }) };
   if (from === undefined && to === undefined) return { prefix: toBinary(prefix) };
-  throw invalid(`the range of ${call} has both "prefix" and "${from === undefined ? 'to' : 'from'}"`, ADVICE);
+  throw badRequest(
+    `the range of ${call} has both "prefix" and "${from === undefined ? 'to' : 'from'}"`,
+    ADVICE,
+  );
 }
 
 /**
@@ -37,7 +39,7 @@ export function readDeletedRange(range: DeletedRange, call: string): readonly Ra
     if (name in range) requireSelector(Reflect.get(range, name), `"${name}" in ${call}`, ALL_ADVICE);
   const hasBounds = Object.keys(bounds).length > 0;
   if (all === undefined ? !hasBounds : all !== true || hasBounds)
-    throw invalid(`the range of ${call} must be { prefix }, { from, to } or { all: true }`, ALL_ADVICE);
+    throw badRequest(`the range of ${call} must be { prefix }, { from, to } or { all: true }`, ALL_ADVICE);
   if (all === undefined)
     return [
       deletionOf(
@@ -68,8 +70,4 @@ function fieldsOf(
       "{ prefix: 'user/' } or { from: 'a', to: 'n' }",
     );
   return readUntypedFields(range, { call, argument: 'range', known, advice: ADVICE });
-}
-
-function invalid(message: string, advice: string): StoreError {
-  return new StoreError('BAD_REQUEST', message, { outcome: 'not-applied', advice });
 }

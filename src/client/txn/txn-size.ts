@@ -6,7 +6,8 @@ import {
   TXN_DOCUMENT_PARTS_MAX,
   TXN_PARTS_MAX,
 } from '../../core/machine/root/txn/txn-requests.ts';
-import { StoreError } from '../../lib/base/errors.ts';
+import type { StoreError } from '../../lib/base/errors.ts';
+import { badRequest } from '../../lib/base/read-fields.ts';
 
 /** The size of a transaction, including those nested in it. */
 export interface TxnSize {
@@ -54,5 +55,5 @@ export function addSizes(size: TxnSize, added: readonly TxnSize[]): TxnSize {
 }
 
 function tooLarge(message: string): StoreError {
-  return new StoreError('BAD_REQUEST', message, { outcome: 'not-applied', advice: 'Split the transaction.' });
+  return badRequest(message, 'Split the transaction.');
 }

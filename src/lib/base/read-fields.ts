@@ -128,7 +128,10 @@ export function isPlainObject(value: unknown): value is Readonly<Record<string, 
 export function requireSelector(value: unknown, what: string, advice: string): void {
   const isEmpty = value === '' || (ArrayBuffer.isView(value) && value.byteLength === 0);
   if (isEmpty || value === undefined || value === null)
-    throw badRequest(`${what} is ${isEmpty ? 'empty' : value}, which never means "all"`, advice);
+    throw badRequest(
+      `${what} is ${isEmpty ? 'empty' : describeType(value)}, which never means "all"`,
+      advice,
+    );
 }
 
 /** As for `fetch`, a signal may also be null. */
@@ -178,7 +181,13 @@ function notPlain(value: unknown, { call, argument, known, advice, fail = badReq
   );
 }
 
-function badRequest(message: string, advice: string): StoreError {
+/** The `fail` of an object that configures a client or a node. */
+export function invalidConfig(message: string, advice: string): StoreError {
+  return new StoreError('CONFIG_INVALID', message, { advice });
+}
+
+/** The default `fail`. */
+export function badRequest(message: string, advice: string): StoreError {
   return new StoreError('BAD_REQUEST', message, { outcome: 'not-applied', advice });
 }
 

@@ -3,9 +3,8 @@
  * if it has no options. Nothing behind that entry checks names again, so a method may pass on more than a channel reads.
  */
 
-import { StoreError } from './errors.ts';
 import { isObject } from './is-object.ts';
-import { type ExactRules, type FieldsSpec, NO_FIELDS, readUntypedFields } from './read-fields.ts';
+import { badRequest, type ExactRules, type FieldsSpec, NO_FIELDS, readUntypedFields } from './read-fields.ts';
 import { describeType } from './require-argument.ts';
 
 /** Marks the options of a method that changes nothing. Given a held lock, such a method uses only its signal. */
@@ -104,12 +103,13 @@ function optionsOfLock(lock: Readonly<Record<string, unknown>>, { known }: Signa
   };
 }
 
-function surplusArgument(value: unknown, position: number, { call, advice, fail }: Signature): Error {
+function surplusArgument(
+  value: unknown,
+  position: number,
+  { call, advice, fail = badRequest }: Signature,
+): Error {
   const message = `${call} has no argument ${position + 1}, but got ${describeType(value)}`;
   const remedy =
     advice ?? (typeof value === 'function' ? 'It takes no callback: use its result.' : 'Remove it.');
-  return (
-    fail?.(message, remedy) ??
-    new StoreError('BAD_REQUEST', message, { outcome: 'not-applied', advice: remedy })
-  );
+  return fail(message, remedy);
 }

@@ -205,12 +205,13 @@ test('inherited options take effect', async () => {
   expect(await client.kv.timeToLive('a')).toMatchObject({ leftMs: 9_000 });
 });
 
+const invalid = (name: string) =>
+  expect.objectContaining({
+    code: 'CONFIG_INVALID',
+    message: expect.stringContaining(`did you mean "${name}"?`),
+  });
+
 test('a client and a node refuse an unknown setting as invalid configuration', () => {
-  const invalid = (name: string) =>
-    expect.objectContaining({
-      code: 'CONFIG_INVALID',
-      message: expect.stringContaining(`did you mean "${name}"?`),
-    });
   expect(() => connect('127.0.0.1:1', { timeout: 1 } as never)).toThrow(invalid('timeoutMs'));
   expect(() => nodeConfig({ id: 1, clusterId: 'a', directory: 'a', machine: [] } as never)).toThrow(
     invalid('machines'),
