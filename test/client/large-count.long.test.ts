@@ -1,23 +1,21 @@
 import { expect, test } from 'vitest';
-import { COUNT_LIMIT_MAX } from '../../src/core/machine/store/keys/kv-limits.ts';
 import { op } from '../../src/index.ts';
 import { memoryStore } from '../../src/testing/memory/memory-store.ts';
 
+const KEYS = 1_010_000;
 const BATCH_KEYS = 10_000;
 
-test('a count beyond its limit fails, instead of returning the limit', async () => {
+test('a count does not stop at a million keys', async () => {
   await using client = memoryStore({ time: 'virtual' });
-  for (let first = 0; first < COUNT_LIMIT_MAX; first += BATCH_KEYS) {
+  for (let first = 0; first < KEYS; first += BATCH_KEYS) {
     const puts = Array.from({ length: BATCH_KEYS }, (_, at) => op.put(`k${first + at}`, ''));
     await client.txn().do(puts).commit();
   }
-  expect(await client.kv.count({ prefix: 'k' })).toBe(COUNT_LIMIT_MAX);
-  await client.kv.put('k', '');
-  await expect(client.kv.count({ prefix: 'k' })).rejects.toThrow('more than 1000000 keys');
-  await expect(
-    client
-      .txn()
-      .do(op.count({ prefix: 'k' }))
-      .commit(),
-  ).rejects.toThrow('more than 1000000 keys');
+  const range = { prefix: 'k' };
+  expect([await client.kv.count(range), await client.kv.count(range, { modRevisionMin: 1 })]).toEqual([
+    KEYS,
+    KEYS,
+  ]);
+  const counted = await client.txn().do(op.count(range), op.put('other', '')).commit();
+  expect(counted).toMatchObject({ results: [KEYS, { kind: 'put' }] });
 });

@@ -122,7 +122,7 @@ function restOf(bounds: Bounds, last: string, reverse: boolean): KeyRange {
 
 /**
  * @param outcome - of the request, which may be a transaction with writes
- * @throws StoreError BAD_REQUEST if the node has stopped counting
+ * @throws StoreError BAD_REQUEST if a node of 0.22 has stopped counting
  */
 export function asCount(
   { count, more }: { readonly count: number; readonly more: boolean },
@@ -131,10 +131,10 @@ export function asCount(
   if (!more) return count;
   throw new StoreError(
     'BAD_REQUEST',
-    `the range has more than ${count} keys, which is the most that a node counts`,
+    `the range has more than ${count} keys, which is the most that release 0.22 counts`,
     {
       outcome,
-      advice: 'Count parts of the range at one `revision`, and add the results.',
+      advice: 'Finish the upgrade of the cluster, or count parts of the range.',
     },
   );
 }

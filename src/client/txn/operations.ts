@@ -109,7 +109,7 @@ export const op = {
     };
   },
 
-  /** Counts the keys of a range. Above a million, `commit` fails with BAD_REQUEST, after the transaction was applied. */
+  /** Counts the keys of a range. */
   count(range: KeyRange): Operation<number> {
     checkArguments(arguments, { call: 'op.count()', count: 1 });
     return {

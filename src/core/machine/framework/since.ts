@@ -100,4 +100,5 @@ export const SINCE = {
   deterministicMachines: 22,
   documentTimeToLive: 22,
   earlyUniqueness: 22,
+  wholeCounts: 22,
 } as const;

@@ -47,6 +47,8 @@ export function SelectedDocument({ collection, document, history }: SelectedDocu
   );
 }
 
+const STALE_FIELDS = 'The application derives fields of this document, which an edit here leaves stale.';
+
 function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>): JSX.Element {
   const [draft, setDraft] = useState<Draft>();
   const { base, fields } = draft ?? { base: document, fields: document.fields };
@@ -82,11 +84,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
           />
         ))}
         <Issues issues={unset.flatMap(issuesOf)} />
-        {needsOverride && document.derivesFields && (
-          <p class="warning">
-            The application derives fields of this document, which an edit here leaves stale.
-          </p>
-        )}
+        {needsOverride && document.derivesFields && <p class="warning">{STALE_FIELDS}</p>}
         <div class="controls">
           {needsOverride && (
             <Override isSet={force} onChange={() => setDraft({ base, fields, force: !force })} />

@@ -8,7 +8,7 @@ import type { AnyMachine, Applied, At, MachineEvent } from '../../framework/mach
 import { SINCE } from '../../framework/since.ts';
 import { complete, isSteps, type Steps } from '../../framework/steps.ts';
 import { type CrossMachineEvent, newRevision } from '../../store/history/revision-record.ts';
-import type { KvCommand, KvRead, KvResult } from '../../store/keys/kv-types.ts';
+import type { KvQueryResult, KvCommand, KvRead, KvResult } from '../../store/keys/kv-types.ts';
 import { boundsOf } from '../../store/kv/kv.ts';
 import { isHeld } from '../../store/lock/lock-records.ts';
 import { LOCKS } from '../../store/lock/lock-requests.ts';
@@ -17,6 +17,7 @@ import { checkEvents, checkResult, recordLimits } from '../custom-value-limits.t
 import { failureMessage } from '../run-machine.ts';
 import { activeMachine } from '../versions/active-machine.ts';
 import { evaluateComparison } from './compare.ts';
+import { capCount } from './earlier/cap-count.ts';
 import type { Machines } from './txn-parse.ts';
 import {
   type Txn,
@@ -165,7 +166,10 @@ class TxnRun {
    */
   #read(read: KvRead): unknown {
     const result = this.#kv.query(this.#spaces.space('kv'), read, this.#spaces);
-    if (!isSteps(result)) return result;
+    if (!isSteps(result))
+      return this.#at !== undefined && this.#at.clusterVersion < SINCE.wholeCounts
+        ? capCount(result as KvQueryResult)
+        : result;
     let step = result.next();
     for (; step.done !== true; step = result.next()) this.#countRangeKeys('read', 1);
     if (isRefusalResult(step.value))

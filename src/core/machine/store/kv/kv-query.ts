@@ -5,7 +5,7 @@ import type { ReadSpaces } from '../../../records/spaces.ts';
 import type { Steps } from '../../framework/steps.ts';
 import { MVCC_SPACES, MvccHistoryReader } from '../history/mvcc-history-reader.ts';
 import { deletedKeys } from '../history/tombstones.ts';
-import { COUNT_LIMIT_MAX, RANGE_BYTES_MAX } from '../keys/kv-limits.ts';
+import { RANGE_BYTES_MAX } from '../keys/kv-limits.ts';
 import { entryOf, type RangeScan, getKv, rangeKv } from '../keys/kv-records.ts';
 import type {
   KvEntry,
@@ -104,15 +104,13 @@ function* countFound(scan: RangeScan, filter: KvFilter): Steps<KvQueryResult> {
   let counted = 0;
   for (const each of filtered(scan, filter)) {
     if (each !== undefined) counted++;
-    if (counted > COUNT_LIMIT_MAX) break;
     yield;
   }
   return count(counted);
 }
 
 function count(total: number): KvQueryResult {
-  const more = total > COUNT_LIMIT_MAX;
-  return { kind: 'range', entries: [], count: more ? COUNT_LIMIT_MAX : total, more };
+  return { kind: 'range', entries: [], count: total, more: false };
 }
 
 function isFiltered(filter: KvFilter): boolean {
