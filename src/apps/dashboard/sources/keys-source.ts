@@ -56,7 +56,7 @@ async function readLevel(
   signal: AbortSignal,
 ): Promise<Pick<KeysData, 'keys' | 'more'>> {
   const keys: KeyRow[] = [];
-  const options = { keysOnly: true, limit: KEYS_MAX + 1, consistency: 'stale', signal } as const;
+  const options = { keysOnly: true, pageSize: KEYS_MAX + 1, consistency: 'stale', signal } as const;
   for await (const { keyBytes, entry } of client.kv.list(prefix, options)) {
     if (keys.length === KEYS_MAX) return { keys, more: true };
     const versions = withoutUndefined({ modRevision: entry?.modRevision, version: entry?.version });
