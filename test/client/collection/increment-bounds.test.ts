@@ -57,3 +57,26 @@ test('a counter neither starts outside its bounds, nor in a field that the schem
   await expect(t.increment(1, 'm')).rejects.toThrow('has no field "m"');
   expect(await t.increment(1, 'n', 1, { initial: 5 })).toBe(6);
 });
+
+const variant = (kind: string) => z.object({ id: z.number(), kind: z.literal(kind) });
+
+test.each([
+  ['is text', zod(z.string().optional()), {}, 'n'],
+  [
+    'belongs to another variant',
+    z.discriminatedUnion('kind', [variant('a'), variant('b').extend({ n: z.number() })]),
+    { kind: 'a' },
+    'n',
+  ],
+  ['is no key of its record', zod(z.partialRecord(z.enum(['a']), z.number())), { n: {} }, 'n.b'],
+])('an increment does not create a field that %s', async (_, schema, fields, path) => {
+  const t = open().collection(defineThings(schema));
+  await t.insert({ id: 1, ...fields });
+  await expect(t.increment(1, path)).rejects.toMatchObject(REFUSED);
+  expect(await t.get(1)).toEqual({ id: 1, ...fields });
+});
+
+test('an increment that does not read refuses a field that is never a number', () => {
+  const t = open().collection(defineThings(zod(z.string().optional())));
+  expect(() => t.op.increment(1, 'n', 1, { initial: 0 })).toThrow('is not a number');
+});

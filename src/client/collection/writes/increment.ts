@@ -3,7 +3,11 @@ import type {
   DocumentKey,
   IncrementField,
 } from '../../../core/machine/features/collection/collection-types.ts';
-import { hasParent, type JsonObject } from '../../../core/machine/features/collection/document-json.ts';
+import {
+  hasParent,
+  incremented,
+  type JsonObject,
+} from '../../../core/machine/features/collection/document-json.ts';
 import type { TxnDone } from '../../../core/machine/root/txn/txn-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { pickFields, type Rules } from '../../../lib/base/read-fields.ts';
@@ -67,6 +71,8 @@ export function incrementCommand(
     });
   if (shape.at(field).length === 0)
     throw withKey(new StoreError('BAD_REQUEST', `${what} has no field ${JSON.stringify(field)}`), key);
+  if (shape.expectedKinds(field, by) !== undefined)
+    throw withKey(new StoreError('BAD_REQUEST', `${field} of ${what} is not a number in its schema`), key);
   const bounds = shape.boundsAt(field) ?? UNBOUNDED;
   const { initial } = options;
   const fraction = [by, initial ?? 0].find((each) => !Number.isInteger(each));
@@ -163,7 +169,7 @@ export async function sendIncrement(
   creation: PreparedWrite | undefined,
   steps: IncrementSteps,
 ): Promise<number | undefined> {
-  const { cluster, defined } = channel;
+  const { cluster } = channel;
   const { call, startReading, update } = steps;
   const { key, field } = command;
   try {
@@ -179,12 +185,8 @@ export async function sendIncrement(
       pickFields(call(), CALL_OPTIONS),
     );
     if (document === undefined) return undefined;
-    const resend = (next: IncrementSteps): Promise<number | undefined> => {
-      const read = forKey(key, () => defined.shape.read(JSON.parse(document)));
-      const initial = command.initial ?? defined.shape.startOf(read, field.split('.'));
-      const started = incrementCommand(channel, [key, field, command.by], { ...command, initial });
-      return sendIncrement(channel, started, creation, next);
-    };
+    const resend = (next: IncrementSteps): Promise<number | undefined> =>
+      sendIncrement(channel, firstIncrement(channel, command, document), creation, next);
     const isPlainIncrement = hasParent(JSON.parse(document) as JsonObject, field);
     if (isPlainIncrement && chain.lastUpdate === undefined) return resend(steps);
     // An increment that is resent from the chain gets an empty chain, or a second retry would wait for itself for ever.
@@ -194,6 +196,25 @@ export async function sendIncrement(
     chain.lastUpdate = updated;
     return updated;
   }
+}
+
+/**
+ * Returns the increment that creates its field in a stored document.
+ *
+ * @throws StoreError BAD_REQUEST if the schema allows that field only in other documents, such as another variant's
+ */
+function firstIncrement(channel: CollectionChannel, command: IncrementField, text: string): IncrementField {
+  const { name, shape } = channel.defined;
+  const { key, field, by } = command;
+  const path = field.split('.');
+  const read = forKey(key, () => shape.read(JSON.parse(text)));
+  const initial = command.initial ?? shape.startOf(read, path);
+  const started = incrementCommand(channel, [key, field, by], { ...command, initial });
+  const sum = incremented(initial, started);
+  // The cluster refuses a sum that is out of bounds.
+  if (typeof sum !== 'number' || shape.allowsCounter(read, path, sum)) return started;
+  const message = `the schema of ${JSON.stringify(name)} does not allow ${field} to be ${sum} in this document`;
+  throw withKey(new StoreError('BAD_REQUEST', message), key);
 }
 
 /**
