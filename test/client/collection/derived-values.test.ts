@@ -109,6 +109,20 @@ test('a schema may normalize the keys of a record, unless two of them become one
   await expect(t.insert({ id: 'o', title: '', counts: { A: 1, a: 2 } })).rejects.toThrow('counts.A');
 });
 
+test('an unknown field is refused below a key that the schema normalizes', async () => {
+  const t = open().collection(
+    define(base.extend({ sizes: z.record(z.string().toLowerCase(), z.object({ count: z.number() })) })),
+  );
+  const note = { id: 'n', title: '' };
+  await expect(t.insert({ ...note, sizes: { XL: { count: 1, cuont: 2 } } })).rejects.toThrow(
+    'sizes.XL.cuont is not a field',
+  );
+  expect(await t.insert({ ...note, sizes: { XL: { count: 1 } } })).toEqual({
+    ...note,
+    sizes: { xl: { count: 1 } },
+  });
+});
+
 test('derive runs on every write, types its fields, and refuses an operation that cannot read', async () => {
   const lines = defineCollection('lines', {
     schema: z.object({
