@@ -271,6 +271,18 @@ test('an update does not overwrite an earlier increment of its transaction', asy
   expect(await t.get(0)).toMatchObject({ status: 'pending', views: 10 });
 });
 
+test('an increment that may create its document hides no other document from its transaction', async () => {
+  const { store, t } = await openWith(2);
+  const create = (await t.get(0))!;
+  const incrementAndRead = (key: number): Promise<unknown> =>
+    store.transact((tx) => {
+      tx.do(t.op.increment(0, 'views', 5, { create }));
+      return tx.collection(tickets).get(key);
+    });
+  await expect(incrementAndRead(0)).rejects.toMatchObject(refusal('tx.do() has written this document'));
+  expect(await incrementAndRead(1)).toEqual(await t.get(1));
+});
+
 test('an increment in a transaction checks its amount', async () => {
   const { store } = await openWith(1);
   for (const by of ['1', null, Number.NaN] as never[])
