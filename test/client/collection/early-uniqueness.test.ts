@@ -29,6 +29,12 @@ const WRITES: Readonly<Record<string, (client: Client, email: string) => Promise
       await tx.collection(users).update(1, {});
       await tx.collection(users).insert({ id: -1, email });
     }),
+  "a write in transact after another definition's operation": (client, email) =>
+    client.transact(async (tx) => {
+      await tx.collection(users).update(1, {});
+      tx.do(client.collection(old).op.upsert({ id: 2, email: 'user2' }, { replace: true }));
+      await tx.collection(users).insert({ id: -1, email });
+    }),
   async 'a second operation of txn'(client, email) {
     const { op } = client.collection(users);
     const outcome = await client
