@@ -1,4 +1,5 @@
 import { StoreError } from '../../lib/base/errors.ts';
+import { invalidConfig, readFields } from '../../lib/base/read-fields.ts';
 import { describeType } from '../../lib/base/require-argument.ts';
 import { cleanSecret, cleanEnvironmentValue, variableOf } from '../../lib/text/clean-environment-value.ts';
 import { nameOf } from '../../lib/tls/pem-file.ts';
@@ -47,7 +48,12 @@ function followTls(tls: boolean | TlsOptions | undefined, isSecure: boolean): Re
     if (isSecure) throw invalid('the endpoints require TLS (https:// or wss://), but `tls` is false');
     return undefined;
   }
-  const { ca, cert, key } = typeof tls === 'object' ? tls : {};
+  const { ca, cert, key } = readFields(typeof tls === 'boolean' ? undefined : tls, {
+    call: 'connect()',
+    argument: 'tls',
+    known: { ca: true, cert: true, key: true },
+    fail: invalidConfig,
+  });
   const files = { ca: fileOf(ca, 'ca'), cert: fileOf(cert, 'cert'), key: fileOf(key, 'key') };
   return new ReloadingTls(files, { onFault: (message) => process.emitWarning(message, 'KvorumWarning') });
 }

@@ -4,6 +4,7 @@ import { type Client, connect } from '../../client/client.ts';
 import { OPERATOR_FILE } from '../../node/auth/login-tokens.ts';
 import type { RunningNode } from '../../node/running-node.ts';
 import type { TlsSettings } from '../../node/tls/tls-settings.ts';
+import { clientTlsOf } from './tls-options.ts';
 
 export interface InternalClientOptions {
   /** Data directory of the node. */
@@ -51,7 +52,7 @@ export class InternalClient implements AsyncDisposable {
       name: 'kvorum node --join',
       operator: true,
       timeoutMs: TIMEOUT_MS,
-      tls: this.#tls,
+      tls: clientTlsOf(this.#tls),
       ...(this.#hasToken && { tokenFile: this.#tokenFile }),
     });
   }

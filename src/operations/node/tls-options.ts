@@ -57,7 +57,8 @@ export function tlsFrom(options: LaunchOptions): TlsSettings | undefined {
  */
 export async function accessAsNode(options: LaunchOptions): Promise<TlsOptions | undefined> {
   const { tlsCa, caKey, clusterId } = options;
-  if (!issuesOwnCertificate(options) || tlsCa === undefined || caKey === undefined) return tlsFrom(options);
+  if (!issuesOwnCertificate(options) || tlsCa === undefined || caKey === undefined)
+    return clientTlsOf(tlsFrom(options));
   if (clusterId === undefined)
     throw new StoreError('CONFIG_INVALID', 'a node that joins with the CA key also needs --cluster-id');
   const { ca, certificate, key } = await signNodeCertificate(
@@ -65,6 +66,11 @@ export async function accessAsNode(options: LaunchOptions): Promise<TlsOptions |
     PLACEHOLDER_NODE_ID,
   );
   return { ca, cert: certificate, key };
+}
+
+/** Returns the part of a node's TLS settings that a client uses. */
+export function clientTlsOf(settings: TlsSettings | undefined): TlsOptions | undefined {
+  return settings && { ca: settings.ca, cert: settings.cert, key: settings.key };
 }
 
 /** Whether the node issues its own certificate with the CA key. */

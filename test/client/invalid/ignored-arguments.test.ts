@@ -11,11 +11,14 @@ import {
   defineJob,
   defineMachine,
   defineWorkflow,
+  each,
+  event,
   field,
   hashPassword,
   nodeConfig,
   op,
   type Operation,
+  RetryAfter,
 } from '../../../src/index.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { ticket, tickets } from '../collection/fixture.ts';
@@ -49,6 +52,9 @@ test.each<[string, Call]>([
   ['put() has no option "ttl": did you mean "ttlMs"?', ({ kv }) => kv.put('a', '', { ttl: 1 })],
   ['has no option "fense": did you mean "fence"?', ({ kv }) => kv.put('a', '', { fense: {} })],
   ['has no option "toString"', ({ kv }) => kv.get('a', { toString: 'a' })],
+  ['each() takes no further argument', () => Reflect.apply(each, undefined, ['tags', 'labels'])],
+  ['event() has no option', () => Reflect.apply(event, undefined, [{ fields: {} }])],
+  ['RetryAfter() has no option "attempts"', () => new RetryAfter(1, { attempts: 1 } as never)],
   ['createToken() has no option "ttl"', ({ auth }) => auth.createToken('a', { ttl: 1 })],
   [
     'has no option "passing": did you mean "passingOnly"?',
@@ -218,6 +224,23 @@ test('a client and a node refuse an unknown setting as invalid configuration', (
   );
 });
 
+test('a client and a node refuse TLS settings that they would ignore', () => {
+  const invalid = (text: string) =>
+    expect.objectContaining({ code: 'CONFIG_INVALID', message: expect.stringContaining(text) });
+  const connectWith = (tls: unknown) => () => connect('127.0.0.1:1', { tls } as never);
+  expect(connectWith({ certFile: 'a.pem' })).toThrow(invalid('did you mean "cert"?'));
+  expect(connectWith({ servername: 'a' })).toThrow(invalid('has no field "servername"'));
+  expect(connectWith('ca.pem')).toThrow(invalid('must be a plain object'));
+  const node = { id: 1, clusterId: 'a', directory: 'a', address: '127.0.0.1:1' };
+  const tls = { ca: 'a', cert: 'a', key: 'a', mode: 'require' };
+  expect(() => nodeConfig({ ...node, tls: { ...tls, renew: true } } as never)).toThrow(
+    invalid('did you mean "renews"?'),
+  );
+  expect(() => nodeConfig({ ...node, tls: { ...tls, mode: 'required' } } as never)).toThrow(
+    invalid('one of accept, require'),
+  );
+});
+
 test.each<[string, (client: ReturnType<typeof memoryStore>) => Promise<unknown>]>([
   ['at once', ({ kv }) => kv.deleteRange({ all: true })],
   ['in parts', ({ kv }) => kv.deleteRange({ all: true }, { inParts: true })],
@@ -292,7 +315,7 @@ test('a read in transact is refused if it would miss a write of tx.do, and only 
       own.getMany(['t1']),
       own.count(),
       own.query('id'),
-    ].map((each) => each.catch(String)))
+    ].map((pending) => pending.catch(String)))
       expect(await read).toContain('a read would miss that write');
     expect([await tx.get('other'), await own.get('t2')]).toEqual([undefined, undefined]);
   });

@@ -1,4 +1,4 @@
-import { readUntypedOptions } from '../../../lib/base/read-options.ts';
+import { checkArguments, readUntypedOptions } from '../../../lib/base/read-options.ts';
 import { requireArgument } from '../../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
@@ -108,6 +108,11 @@ export interface EventDefinition<Value> {
 
 /** Declares the type of an event's value, such as `events: { changed: event<number>() }`. */
 export function event<Value>(): EventDefinition<Value> {
+  checkArguments(arguments, {
+    call: 'event()',
+    count: 0,
+    advice: 'It declares only a type, as in event<number>().',
+  });
   return {};
 }
 
