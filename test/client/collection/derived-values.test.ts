@@ -123,6 +123,16 @@ test('an unknown field is refused below a key that the schema normalizes', async
   });
 });
 
+test('an upsert of a whole document does not alter a stored value that it passes back', async () => {
+  const store = open();
+  const note = { id: 'n', title: 'Newer' };
+  await store.collection(define(base)).insert(note);
+  const t = store.collection(define(base.extend({ title: z.string().toLowerCase() })));
+  await expect(t.upsert(note)).rejects.toThrow('title has a stored value that the schema would change');
+  await t.upsert({ id: 'n', title: 'Other' });
+  expect(await t.get('n')).toEqual({ id: 'n', title: 'other' });
+});
+
 test('derive runs on every write, types its fields, and refuses an operation that cannot read', async () => {
   const lines = defineCollection('lines', {
     schema: z.object({
