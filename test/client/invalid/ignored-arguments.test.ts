@@ -224,20 +224,21 @@ test('a client and a node refuse an unknown setting as invalid configuration', (
   );
 });
 
+const invalidWith = (text: string) =>
+  expect.objectContaining({ code: 'CONFIG_INVALID', message: expect.stringContaining(text) });
+const connectWith = (tls: unknown) => () => connect('127.0.0.1:1', { tls } as never);
+
 test('a client and a node refuse TLS settings that they would ignore', () => {
-  const invalid = (text: string) =>
-    expect.objectContaining({ code: 'CONFIG_INVALID', message: expect.stringContaining(text) });
-  const connectWith = (tls: unknown) => () => connect('127.0.0.1:1', { tls } as never);
-  expect(connectWith({ certFile: 'a.pem' })).toThrow(invalid('did you mean "cert"?'));
-  expect(connectWith({ servername: 'a' })).toThrow(invalid('has no field "servername"'));
-  expect(connectWith('ca.pem')).toThrow(invalid('must be a plain object'));
+  expect(connectWith({ certFile: 'a.pem' })).toThrow(invalidWith('did you mean "cert"?'));
+  expect(connectWith({ servername: 'a' })).toThrow(invalidWith('has no field "servername"'));
+  expect(connectWith('ca.pem')).toThrow(invalidWith('must be a plain object'));
   const node = { id: 1, clusterId: 'a', directory: 'a', address: '127.0.0.1:1' };
   const tls = { ca: 'a', cert: 'a', key: 'a', mode: 'require' };
   expect(() => nodeConfig({ ...node, tls: { ...tls, renew: true } } as never)).toThrow(
-    invalid('did you mean "renews"?'),
+    invalidWith('did you mean "renews"?'),
   );
   expect(() => nodeConfig({ ...node, tls: { ...tls, mode: 'required' } } as never)).toThrow(
-    invalid('one of accept, require'),
+    invalidWith('one of accept, require'),
   );
 });
 
