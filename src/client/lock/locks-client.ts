@@ -20,6 +20,9 @@ import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { Semaphore } from './semaphore.ts';
 
+const OPTIONS_ADVICE =
+  'Pass options to the call that acquires the lock, as in mutex(name).lock({ ttlMs: 5_000 }).';
+
 /** A lock that has holders. */
 export interface ListedLock {
   readonly name: string;
@@ -48,31 +51,31 @@ export class LocksClient {
 
   /** A lock with one holder at a time. */
   mutex(name: string): Mutex {
-    checkArguments(arguments, { call: 'mutex()', count: 1 });
+    checkArguments(arguments, { call: 'mutex()', count: 1, advice: OPTIONS_ADVICE });
     return new Mutex(this.#acquirer, name);
   }
 
   /** A lock for many readers or one writer. */
   readWrite(name: string): ReadWriteLock {
-    checkArguments(arguments, { call: 'readWrite()', count: 1 });
+    checkArguments(arguments, { call: 'readWrite()', count: 1, advice: OPTIONS_ADVICE });
     return new ReadWriteLock(this.#acquirer, name);
   }
 
   /** A lock with at most `permits` holders at a time. */
   semaphore(name: string, permits: number): Semaphore {
-    checkArguments(arguments, { call: 'semaphore()', count: 2 });
+    checkArguments(arguments, { call: 'semaphore()', count: 2, advice: OPTIONS_ADVICE });
     return new Semaphore(this.#acquirer, name, permits);
   }
 
   /** A leader election among several processes. */
   election(name: string): Election {
-    checkArguments(arguments, { call: 'election()', count: 1 });
+    checkArguments(arguments, { call: 'election()', count: 1, advice: OPTIONS_ADVICE });
     return new Election(this.#acquirer, this.#channel, name);
   }
 
   /** A barrier at which processes wait until its holder releases it. */
   barrier(name: string): Barrier {
-    checkArguments(arguments, { call: 'barrier()', count: 1 });
+    checkArguments(arguments, { call: 'barrier()', count: 1, advice: OPTIONS_ADVICE });
     return new Barrier(this.#acquirer, name);
   }
 

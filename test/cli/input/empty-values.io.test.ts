@@ -43,6 +43,16 @@ test.each([
   expect(cluster.seen).toEqual([]);
 });
 
+test.each([
+  'collection delete-many files id --equal --dry-run --yes',
+  'collection import files a.csv --ignore --dry-run',
+  'role add reader --read --dry-run',
+])('in "%s", a flag does not take the next flag as its value', async (line) => {
+  const { cluster } = await setUp(1);
+  const ended = await runInTest(line.split(' '), { endpoints: cluster.endpoints, cwd: temporaryDirectory() });
+  expect([ended, cluster.seen]).toMatchObject([refusal('--dry-run is a flag'), []]);
+});
+
 test('whatever may be empty is a flag or an operand of its command', async () => {
   const program = await createProgram('');
   for (const [path, names] of Object.entries(MAY_BE_EMPTY)) {

@@ -89,6 +89,7 @@ test.each<[string, Call]>([
   ['has no field "limit"', ({ kv }) => kv.count({ from: 'a', limit: 1 })],
   ['has no field "modRev"', ({ kv }) => kv.compareAndSet('a', { modRev: 1, version: 1 }, '')],
   ["if() takes no further argument after 'exists'", (client) => client.txn().if('a', 'exists', false)],
+  ['undefined as the value', (client) => client.txn().if('a', 'modRevision', '>', undefined)],
   ['the fields of find-orders must be an object', ({ shop }) => shop.orders.find(7)],
   ['but the call is for productId', ({ shop }) => shop.products.update('5', { productId: 6 })],
   ['has no field "dryRun"', ({ gateway }) => gateway.apply({}, { base: 0, dryRun: true })],
@@ -153,6 +154,10 @@ test.each<[string, Call]>([
   [
     '"filter" in deleteMany() is null',
     (client) => client.collection(tickets).deleteMany('id', { filter: null }),
+  ],
+  [
+    '"equal" in deleteMany() is empty',
+    (client) => client.collection(tickets).deleteMany('byEmail', { equal: [] }),
   ],
   ['the id of returnFailed() is undefined', (client) => client.queue('q').returnFailed(undefined)],
   ['name of silence() is empty', ({ alerts }) => alerts.silence({ name: '' })],
@@ -288,6 +293,16 @@ test('a transaction discards nothing', async () => {
   await expect(client.txn().do(debit).commit()).rejects.toThrow('lacks what its if() has added');
   expect(await failing.commit()).toMatchObject({ kind: 'failure' });
   expect(await holding.commit()).toMatchObject({ kind: 'success' });
+});
+
+test('a transaction gets no operations without a condition that its caller has dropped', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const base = client.txn();
+  const guarded = base.if('a', 'exists');
+  expect(() => base.do(op.put('a', ''))).toThrow('lacks what its if() has added');
+  expect(() => base.else(op.put('a', ''))).toThrow('lacks what its if() has added');
+  expect(await guarded.do(op.put('a', '')).commit()).toMatchObject({ kind: 'failure' });
+  expect(await base.do(op.put('a', '')).commit()).toMatchObject({ kind: 'success' });
 });
 
 test('a transaction is refused by the call that takes it past a limit', async () => {

@@ -38,7 +38,8 @@ export async function checkWrite(
   const issues = checkShape(force ? shapes.united : await shapes.forWrite(json, before), json, before);
   if (!force && issues.length > 0) {
     const message = printable(issues.map((issue) => issue.message).join('; '));
-    const advice = "The application's schema says so. Correct the document, or add --force.";
+    const advice =
+      "The application's schema says so. Correct the document, run that schema with --schema, or add --force.";
     throw new CommandFailure('BAD_USAGE', EXIT.badUsage, message, advice, 'not-applied');
   }
   for (const { message } of issues) printWarning(message);

@@ -51,5 +51,7 @@ export function readWrittenRange(
   for (const name in selectors)
     if (name in (range as object))
       requireSelector(Reflect.get(fields, name), `"${name}" in ${call}`, WIDE_ADVICE);
+  const { equal }: AnyIndexRange = fields;
+  if (Array.isArray(equal) && equal.length === 0) requireSelector('', `"equal" in ${call}`, WIDE_ADVICE);
   return fields;
 }
