@@ -81,7 +81,7 @@ test('a fenced delete of a prefix removes more keys than one transaction may', a
   expect(await client.kv.deletePrefix('k/', { fence })).toEqual({ deleted: count });
 });
 
-test('a failed index raises an alarm until it is ready, and warns only the writers that define it', async () => {
+test('a failed index raises an alarm until it is ready, and warns no writer', async () => {
   await using cluster = await InProcessCluster.start(1);
   const client = clientOf([cluster.address(1)]);
   const warnings = captureWarnings();
