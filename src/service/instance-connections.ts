@@ -1,6 +1,6 @@
 import type { SecureContext } from 'node:tls';
 import type { ServiceInstance } from '../core/machine/features/registry/registry-types.ts';
-import { VerifyingDispatcher } from './calls/verifying-dispatcher.ts';
+import { OwnDispatcher } from './calls/own-dispatcher.ts';
 
 /** A connection pool (undici dispatcher) that can be passed to `fetch`. */
 export type FetchDispatcher = NonNullable<RequestInit['dispatcher']>;
@@ -60,8 +60,8 @@ export function newConnections(connect: object): FetchDispatcher | undefined {
   const options = { connect, headersTimeout: 0 };
   if (shared?.constructor.name === 'Agent')
     return new (shared.constructor as new (options: object) => FetchDispatcher)(options);
-  if (shared === undefined || !('secureContext' in connect)) return undefined;
-  return new VerifyingDispatcher(shared, options) as unknown as FetchDispatcher;
+  if (!('secureContext' in connect)) return undefined;
+  return new OwnDispatcher(options) as unknown as FetchDispatcher;
 }
 
 /** Makes subsequent calls open new connections. Requests on existing connections continue. */

@@ -38,11 +38,11 @@ async function startEcho(trusted: string) {
 
 const wrap = (inner: Untyped) => ({ dispatch: inner.dispatch.bind(inner) });
 
-test('the configured CA applies beside another global dispatcher, and a mock still receives its calls', async () => {
+test('the configured CA applies beside another global dispatcher, and a mock must be passed to the call', async () => {
   replaceDispatcher(wrap);
   const echo = await startEcho(CA.cert);
-  const post = async (body: Untyped) =>
-    (await echo.call('echo').fetch('/', { method: 'POST', body, duplex: 'half' })).text();
+  const post = async (body: Untyped, dispatcher?: Untyped) =>
+    (await echo.call('echo').fetch('/', { method: 'POST', body, duplex: 'half', dispatcher })).text();
   expect([await post(new Blob(['stream']).stream()), await post('text')]).toEqual(['stream', 'text']);
 
   const mock = new (await import('undici')).MockAgent();
@@ -51,7 +51,7 @@ test('the configured CA applies beside another global dispatcher, and a mock sti
     .intercept({ path: '/', method: 'POST', body: 'known' })
     .reply(200, 'mocked');
   replaceDispatcher(() => mock);
-  expect([await post('other'), await post('known')]).toEqual(['other', 'mocked']);
+  expect([await post('known'), await post('known', mock)]).toEqual(['known', 'mocked']);
 });
 
 test('a mock that is installed after the first call receives the later ones', async () => {
@@ -65,8 +65,10 @@ test('a mock that is installed after the first call receives the later ones', as
   expect(await get()).toBe('mocked');
 });
 
-test('beside another global dispatcher, a certificate of another CA is refused', async () => {
-  replaceDispatcher(wrap);
+test('beside another global dispatcher, a certificate of another CA is refused, even if that dispatcher trusts it', async () => {
+  const trusting = new (await import('undici')).Agent({ connect: { ca: CA.cert } });
+  onTestFinished(() => trusting.close());
+  replaceDispatcher(() => wrap(trusting));
   const echo = await startEcho(createAuthority({ name: 'Other' }).cert);
   await expect(echo.call('echo').fetch('/')).rejects.toThrow('unknown CA');
 });

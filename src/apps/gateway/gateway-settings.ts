@@ -255,7 +255,7 @@ export interface ServiceTlsSettings {
   /** Host name that the instances' certificates must contain (SNI): by default the name in `host`, or their address. */
   readonly name?: string;
   /**
-   * Whether all registered instances must use TLS: false by default, so each instance declares its scheme in the registry.
+   * Whether all registered instances must use TLS: true by default. With false, each instance declares its scheme in the registry.
    */
   readonly required?: boolean;
 }

@@ -39,11 +39,6 @@ export function describeTlsFailure(error: NodeJS.ErrnoException): string | undef
   return HANDSHAKE_PROBLEMS.find(([pattern]) => pattern.test(message))?.[1];
 }
 
-/** Whether this side has rejected the server's certificate, so that nothing of a request was sent or read. */
-export function isCertificateRejected({ code = '' }: NodeJS.ErrnoException): boolean {
-  return code === 'ERR_TLS_CERT_ALTNAME_INVALID' || Object.hasOwn(CERTIFICATE_PROBLEMS, code);
-}
-
 /** Returns the `tls.connect` options that verify the server's certificate for this host. */
 export function expectHost(host: string): ConnectionOptions {
   return {

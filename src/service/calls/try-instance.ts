@@ -44,8 +44,9 @@ export async function tryInstance(
     if (pauseMs > 0) await sleep(pauseMs, undefined, { signal });
     using watch = isIdempotent ? new HostWatch(instance) : undefined;
     const either = watch === undefined ? signal : eitherSignal([signal, watch.signal]);
-    const dispatcher = init.dispatcher ?? connectionsTo(instance, secureContext);
     const scheme = instance.meta['scheme'] === 'https' ? 'https' : 'http';
+    const dispatcher =
+      init.dispatcher ?? connectionsTo(instance, scheme === 'https' ? secureContext : undefined);
     const url = `${scheme}://${formatHostPort(instance.address, instance.port)}${path}`;
     const response = await fetch(url, { ...init, signal: either, ...(dispatcher && { dispatcher }) });
     if (

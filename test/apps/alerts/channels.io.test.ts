@@ -10,7 +10,7 @@ import { ALERT_LIMITS } from '../../../src/apps/alerts/alert-limits.ts';
 import { DeliveryRefusedError } from '../../../src/apps/alerts/channels/alert-channel.ts';
 import { alertmanager } from '../../../src/apps/alerts/channels/alertmanager.ts';
 import { commandChannel } from '../../../src/apps/alerts/channels/command-channel.ts';
-import { email } from '../../../src/apps/alerts/channels/email.ts';
+import { email, exposesPassword } from '../../../src/apps/alerts/channels/email.ts';
 import { slack } from '../../../src/apps/alerts/channels/slack.ts';
 import { webhook } from '../../../src/apps/alerts/channels/webhook.ts';
 import { nextStep, readSubject } from '../../../src/apps/alerts/conditions/condition-table.ts';
@@ -227,6 +227,17 @@ test('a message that a receiver always rejects does not block other alerts', asy
   stopping.abort();
   expect([...new Set(tried)]).toEqual(['bad-begin', 'good-begin', 'good-end']);
   expect(outbox.has('bad-end')).toBe(true);
+});
+
+test.each([
+  ['smtp://ops:secret@mail.example.org:587', true],
+  ['smtp://ops:secret@127.example.org', true],
+  ['smtp://mail.example.org:587', false],
+  ['smtp://ops:secret@localhost', false],
+  ['smtp://ops:secret@127.0.0.1:25', false],
+  ['smtp://ops:secret@[::1]:25', false],
+])('%s requires TLS: %s', (server, isRequired) => {
+  expect(exposesPassword(server)).toBe(isRequired);
 });
 
 test('a mail server has ten minutes to confirm a message', async () => {

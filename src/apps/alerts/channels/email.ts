@@ -1,4 +1,6 @@
+import { isIP } from 'node:net';
 import { createTransport } from 'nodemailer';
+import { isLoopback } from '../../../lib/text/is-loopback.ts';
 import { textOf, threadOf, titleOf } from '../message.ts';
 import type { AlertChannel } from './alert-channel.ts';
 
@@ -23,6 +25,7 @@ const SESSION_TIMEOUT_MS = 900_000;
 export function email({ server, from, to }: EmailOptions): AlertChannel {
   const transport = createTransport({
     url: server,
+    requireTLS: exposesPassword(server),
     connectionTimeout: CONNECT_TIMEOUT_MS,
     greetingTimeout: CONNECT_TIMEOUT_MS,
     socketTimeout: REPLY_TIMEOUT_MS,
@@ -46,4 +49,11 @@ export function email({ server, from, to }: EmailOptions): AlertChannel {
       });
     },
   };
+}
+
+/** Whether a session without TLS would send the URL's credentials to another host. */
+export function exposesPassword(server: string): boolean {
+  const { username, password, hostname } = new URL(server);
+  const host = hostname.replace(/^\[(.*)\]$/, '$1').toLowerCase();
+  return username + password !== '' && host !== 'localhost' && !(isIP(host) !== 0 && isLoopback(host));
 }

@@ -95,11 +95,12 @@ export class GatewayCertificates {
     return this.hosts.default !== undefined;
   }
 
-  /** Whether a host has HTTPS, or lacks only its files. One that awaits its ACME certificate is served over plain HTTP. */
-  expectsHttps(host: string): boolean {
+  /** Whether a host has HTTPS, is still awaiting its certificate, or has only plain HTTP. */
+  httpsOf(host: string): 'ready' | 'awaited' | 'none' {
     if (this.#settings.table.https?.acme?.hosts.includes(host) === true)
-      return this.hasAny && this.hosts.names(host);
-    return this.hasAny || this.#missingCertificateProblem !== undefined;
+      return this.hasAny && this.hosts.names(host) ? 'ready' : 'awaited';
+    if (this.hasAny) return 'ready';
+    return this.#missingCertificateProblem === undefined ? 'none' : 'awaited';
   }
 
   /** Metrics with the certificates' validity periods, for alerting. */

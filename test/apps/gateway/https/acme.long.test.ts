@@ -98,7 +98,7 @@ test('a certificate is renewed after two thirds of its lifetime', async () => {
   await vi.waitFor(async () => expect(await reach(gateway.port, 'shop.example')).toBe(200), WAIT_OPTIONS);
 });
 
-test('a host without a certificate is served without HTTPS', async () => {
+test('a host that awaits its certificate is not served over plain HTTP', async () => {
   const { authority, document, ports } = await startAuthority();
   authority.refusedHost = 'api.example';
   const { client } = await setUp(1);
@@ -112,7 +112,7 @@ test('a host without a certificate is served without HTTPS', async () => {
   expect(await askPlainly('shop.example:80')).toMatch(
     /^HTTP\/1.1 308 [^]*location: https:\/\/shop.example\/\r/,
   );
-  expect(await askPlainly('api.example')).toMatch(/^HTTP\/1.1 404 /);
+  expect(await askPlainly('api.example')).toMatch(/^HTTP\/1.1 503 /);
 });
 
 test('a certificate that is issued while the store is unavailable is not lost', async () => {

@@ -175,7 +175,7 @@ test('a service can change from plain HTTP to TLS without a failed request', asy
   const directory = temporaryDirectory();
   const routes = [{ path: '/*', to: 'a' }];
   const ca = writeCa(directory);
-  const document = { routes, services: { a: { tls: { ca } } } };
+  const document = { routes, services: { a: { tls: { ca, required: false } } } };
   const gateway = await startWithSettings(document, { client });
   const start = (tls: object): Promise<Service> =>
     startService({ service: 'a', store: client, ...tls }, ({ socket }, response) =>
@@ -193,7 +193,7 @@ test('a service can change from plain HTTP to TLS without a failed request', asy
   await start({ tls: writeCertificate(directory, 'a', LOCAL) });
   await plain.close();
   await vi.waitFor(async () => expect(await ask()).toBe('TLS'), { timeout: 60_000 });
-  await gateway.settings.replace(1, { ...document, services: { a: { tls: { ca, required: true } } } });
+  await gateway.settings.replace(1, { ...document, services: { a: { tls: { ca } } } });
   over.abort();
   await Promise.all(load);
   expect([...responses].toSorted()).toEqual(['TLS', 'plain']);
