@@ -36,6 +36,13 @@ export const tickets: Tickets<{ byEmail: readonly [string]; byStatus: readonly [
     indexes: { byEmail: { on: ['email'], unique: true }, byStatus: { on: ['status', 'createdAt'] } },
   });
 
+/** The same collection, with a number to increment. */
+export const viewedTickets = defineCollection('tickets', {
+  schema: ticketSchema.extend({ views: z.number().optional() }),
+  key: 'id',
+  indexes: { byEmail: { on: ['email'], unique: true }, byStatus: { on: ['status', 'createdAt'] } },
+}) as unknown as typeof tickets;
+
 /** The same collection, as a deployment without indexes defines it. */
 export const plainTickets: Tickets<unknown> = defineCollection('tickets', {
   schema: ticketSchema,

@@ -6,7 +6,7 @@ import { op } from '../../../src/client/txn/operations.ts';
 import { Transaction } from '../../../src/client/txn/transact.ts';
 import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { CLIENT_ENTRY_POINTS, PARTS } from '../../stress/permissions/entry-points/client-entry-points.ts';
-import { ticket, tickets } from '../collection/fixture.ts';
+import { ticket, viewedTickets as tickets } from '../collection/fixture.ts';
 
 export type Methods = Record<string, (...given: unknown[]) => unknown>;
 

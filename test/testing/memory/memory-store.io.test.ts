@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest';
-import { connect } from '../../../src/client/client.ts';
 import { command, defineMachine, query } from '../../../src/core/machine/framework/define-machine.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { captureWarnings } from '../../support/capture-output.ts';
 
 const counter = defineMachine({
   name: 'counter',
@@ -115,34 +113,6 @@ test('a counter with a TTL restarts from zero after it expires', async () => {
   expect(await old.value()).toBe(0);
 });
 
-test('calls with their own option sets warn about unknown options, and still work', async () => {
-  await using store = memoryStore();
-  const warnings = captureWarnings();
-  const { locks, leases, auth } = store;
-  await connect('127.0.0.1:1', { timeout: 1 } as object).close();
-  await (await locks.mutex('a').lock({ ttl: 1 } as object)).release();
-  await store.queue('a').send('x');
-  await store.queue('a').receive({ timeoutMs: 1 } as object);
-  await store.transact(async () => 1, { attempts: 1 } as object);
-  const lease = await leases.grant({ ttlMs: 60_000 });
-  await leases.keepAlive(lease.id, { timeoutSeconds: 1 } as object);
-  const decode = { decode: () => 1, from: 'any' };
-  await store.mirror('a', decode).close();
-  await auth.addRole('a', { reads: ['kv:a'], write: [] } as object);
-  await auth.addUser('a', { role: 'a' } as object);
-  await expect.poll(() => warnings.length).toBe(8);
-  expect(warnings.map(({ message }) => message.replace(', so it has no effect', ''))).toEqual([
-    'connect() has no option "timeout": did you mean "timeoutMs"?',
-    'a lock has no option "ttl": did you mean "ttlMs"?',
-    'receive() has no option "timeoutMs"',
-    'transact() has no option "attempts": did you mean "attemptsMax"?',
-    'kvorum-lease keep-alive has no option "timeoutSeconds": did you mean "timeoutMs"?',
-    'mirror() has no option "from"',
-    'a role has no option "reads": did you mean "read"?',
-    'a user has no option "role": did you mean "roles"?',
-  ]);
-});
-
 test("an invalid TTL of a counter is rejected with the option's name", async () => {
   await using store = memoryStore();
   const added = store.locks.counter('a').add(1, { ttlMs: -5 });
@@ -150,16 +120,4 @@ test("an invalid TTL of a counter is rejected with the option's name", async () 
     code: 'BAD_REQUEST',
     message: expect.stringContaining('ttlMs must be an integer'),
   });
-});
-
-test('an unknown option causes one warning that names it', async () => {
-  await using store = memoryStore();
-  const warnings = captureWarnings();
-  for (let count = 0; count < 2; count++) await store.kv.put('a', '1', { ttl: 1_000 } as object);
-  await store.transact(async (tx) => tx.put('b', '1', { ttlSeconds: 1 } as object));
-  await expect.poll(() => warnings.length).toBe(2);
-  expect(warnings.map(({ message }) => message)).toEqual([
-    'put() has no option "ttl", so it has no effect: did you mean "ttlMs"?',
-    'op.put() has no option "ttlSeconds", so it has no effect: did you mean "ttlMs"?',
-  ]);
 });

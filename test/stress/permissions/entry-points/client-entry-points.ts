@@ -4,7 +4,7 @@ import { defineMigration } from '../../../../src/client/collection/migrations/de
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { createAuthority, issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
-import { ticket, tickets } from '../../../client/collection/fixture.ts';
+import { ticket, viewedTickets as tickets } from '../../../client/collection/fixture.ts';
 
 /**
  * A call of a client method that must be denied to a user without the permission, or the reason why the method requires
@@ -150,7 +150,8 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'shop.users.update': ({ shop }) => shop.users.update(1, { displayName: 'Ann' }),
   'shop.users.delete': ({ shop }) => shop.users.delete(1),
   'shop.users.login': ({ shop }) => shop.users.login('ann', user.password),
-  'shop.users.startSession': ({ shop }) => shop.users.startSession(user),
+  'shop.users.startSession': ({ shop }) =>
+    shop.users.startSession({ name: user.name, password: user.password }),
   'shop.users.session': ({ shop }) => shop.users.session('token'),
   'shop.users.renewSession': ({ shop }) => shop.users.renewSession('token'),
   'shop.users.sessions': ({ shop }) => shop.users.sessions(1),

@@ -308,7 +308,8 @@ export function areDuplicates(index: IndexDefinition, one: Ticket, other: Ticket
 
 /** Whether a write gives a document values that no other may have. */
 function addsUniqueValue(index: IndexDefinition, before: Ticket | undefined, after: Ticket): boolean {
-  const [values, old] = [after, before].map((ticket) => ticket && entriesOf(index, ticket)[0]?.values);
+  const values = entriesOf(index, after)[0]?.values;
+  const old = before && entriesOf(index, before)[0]?.values;
   return (
     index.unique &&
     values !== undefined &&

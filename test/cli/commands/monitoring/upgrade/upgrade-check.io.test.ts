@@ -84,7 +84,7 @@ test('the upgrade check names the jobs with steps on any page, but no run of a w
   const orders = client.queue('order');
   await Promise.all(Array.from({ length: QUEUE_LIST_MAX }, () => orders.send('{}', { delayMs: 3_600_000 })));
   // A worker runs a job that has only received a signal.
-  await orders.signal(await orders.send('{}'), 'paid', true);
+  await orders.signal(await orders.send('{}', { delayMs: 3_600_000 }), 'paid', true);
   expect(await checkOfJobs(cluster)).toMatchObject({ status: 0, state: 'ready' });
 
   const id = await storeJobWithSteps(client, 'order');
