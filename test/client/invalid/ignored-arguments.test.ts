@@ -90,6 +90,7 @@ test.each<[string, Call]>([
   ['has no field "modRev"', ({ kv }) => kv.compareAndSet('a', { modRev: 1, version: 1 }, '')],
   ["if() takes no further argument after 'exists'", (client) => client.txn().if('a', 'exists', false)],
   ['undefined as the value', (client) => client.txn().if('a', 'modRevision', '>', undefined)],
+  ['an older copy of the package', (client) => client.collection({ ...tickets, shape: {} })],
   ['the fields of find-orders must be an object', ({ shop }) => shop.orders.find(7)],
   ['but the call is for productId', ({ shop }) => shop.products.update('5', { productId: 6 })],
   ['has no field "dryRun"', ({ gateway }) => gateway.apply({}, { base: 0, dryRun: true })],

@@ -24,6 +24,12 @@ interface Change {
 
 const CHANGES: readonly Change[] = [
   {
+    // That test passes a client of its own release to this build's adapter.
+    test: 'better-auth: a user signs up at one instance, and signs in at another',
+    failure: 'expectedType is not a function',
+    entry: 'A collection works only with a client of the same release',
+  },
+  {
     test: 'under derive without derived, the commands accept a kind once it is stored in that field',
     failure: 'shapes.io.test.ts:284:',
     entry: 'a collection with derived fields',

@@ -43,9 +43,9 @@ export interface DocumentIncrementOptions<Input = never> {
 }
 
 export const INCREMENT_OPTIONS: Rules<DocumentIncrementOptions<object>> = {
-  min: true,
-  max: true,
-  initial: true,
+  min: 'number',
+  max: 'number',
+  initial: 'number',
   create: true,
 };
 
