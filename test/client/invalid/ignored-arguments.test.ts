@@ -210,6 +210,16 @@ test.each<[string, Call]>([
   await expect((async () => void (await call(client)))()).resolves.toBeUndefined();
 });
 
+test('an unknown field of a document that contains itself is refused', async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const circular: unknown[] = [];
+  circular.push(circular, circular);
+  await client.collection(tickets).insert(ticket(1));
+  await expect(client.collection(tickets).upsert(ticket(1, { other: circular }))).rejects.toMatchObject({
+    code: 'BAD_REQUEST',
+  });
+});
+
 test('inherited options take effect', async () => {
   await using client = memoryStore({ time: 'virtual' });
   await client.kv.touch('a', Object.create({ ttlMs: 9_000 }));
