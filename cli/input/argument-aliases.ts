@@ -105,8 +105,11 @@ export function readWords(command: Command, line: readonly string[]): readonly W
       ];
     const [flag] = /^-+[a-z][^=]*/i.exec(first) ?? [];
     const own = command.options.find(({ long, short }) => first === long || first === short);
+    // An optional value is the next word, unless that is a flag.
     const hasValue =
-      own?.required ?? (Object.hasOwn(COMMON_FLAGS, first) && COMMON_FLAGS[first]?.hasValue === true);
+      own?.optional === true
+        ? line[at + 1]?.startsWith('-') === false
+        : (own?.required ?? (Object.hasOwn(COMMON_FLAGS, first) && COMMON_FLAGS[first]?.hasValue === true));
     const typed = line.slice(at, at + (hasValue ? 2 : 1));
     words.push(flag === undefined ? { typed } : { flag, typed });
     at += typed.length;
