@@ -66,7 +66,13 @@ test('a start restarts a crashed node if the Node.js of the supervisor was remov
   const { cwd, path, cli, start, open } = createProject();
   const node = join(cwd, 'node');
   cpSync(process.execPath, node, { dereference: true });
-  await shell(node, PROGRAM, ...start.split(' '), '--nodes=3', '--no-consul', `--dir=${path}`);
+  await shell(
+    node,
+    PROGRAM,
+    ...start.replace('--nodes 1', '--nodes 3').split(' '),
+    '--no-consul',
+    `--dir=${path}`,
+  );
   rmSync(node);
   await open().kill(1);
   await expect
