@@ -118,7 +118,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'each of its arguments is an operation': 'txn().do txn().else tx.do',
   'it is internal': `uniqueClusterId metricsHistory requestNode unref leases.open locks.withdrawAll auth.enforcedPermissions
     collections.shapeOf collections.shapesOf collections.readSnapshot held.lose lease.renewed lease.end registration.recover
-    tx.add tx.completeWrites tx.commit tx.seal tx.commitWith tx.holds
+    tx.completeWrites tx.commit tx.seal tx.commitWith tx.holds
     tx.collection().noteRead tx.collection().ignoreIncrements tx.collection().textOf tx.collection().replaceChecked
     tx.collection().normalize
     message.acknowledgementWith message.fail message.giveBackUnseen message.giveBackAndPause message.renew`,
