@@ -100,7 +100,7 @@ export class ClusterDirectory {
 
   /**
    * Returns the operator token that most of these nodes' data directories have, or else the newest; undefined if there is
-   * none. The newest file alone may hold a replaced token: after a crash, a node with a damaged log writes
+   * none. The newest file alone may hold a replaced token: after a crash, a node may write
    * the token of its stored state until it has caught up.
    */
   operatorToken(...ids: readonly NodeId[]): string | undefined {

@@ -12,7 +12,8 @@ const ROOT_MISSING = 'UNABLE_TO_GET_ISSUER_CERT';
 export const REVOKED = 'was revoked, or was issued before its user was deleted: create a new one';
 
 /** The problem of any certificate at a server that learns of no revocations. */
-export const UNCHECKED = "cannot be checked, because the cluster refuses this server's credentials";
+export const UNCHECKED =
+  "cannot be checked, because the cluster is unavailable or refuses this server's credentials";
 
 /** The certificate that a peer has presented, tracked for the lifetime of the connection. */
 export class PresentedCertificate {

@@ -1,8 +1,6 @@
 import type { IncomingMessage } from 'node:http';
-import type { Principal } from '../../core/machine/framework/requests.ts';
 import { getSecret, readAuth } from '../../core/machine/store/auth/auth-records.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
-import { hasReached } from '../../core/raft/entry.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { Replica } from '../../core/replica/replica.ts';
 import type { Restored } from '../../core/replica/shared/restored.ts';
@@ -13,28 +11,34 @@ import {
   type NetworkCaller,
   Authenticator,
   type AuthenticatorOptions,
-  OPERATOR,
   refusalBy,
   type AuthenticationResult,
 } from './authenticator.ts';
 import { searchToken } from './login-tokens.ts';
-import { findUnstoredSecret, OperatorFile, type UnstoredSecret } from './operator-file.ts';
+import { OperatorFile } from './operator-file.ts';
 
-export interface NodeAuthOptions extends Omit<AuthenticatorOptions, 'unstoredSecret'> {
+export interface NodeAuthOptions extends AuthenticatorOptions {
   readonly directory: string;
   readonly restored: Restored;
   readonly log: EventLog;
   /** See `AppliedState.knowsPermissions`. */
   readonly knowsPermissions: () => boolean;
+  /** See `AppliedState.isRecovered`. */
+  readonly isRecovered: () => boolean;
 }
 
-type FollowedState = Pick<Replica, 'records' | 'applied' | 'isSnapshotUnstored'>;
+type FollowedState = Pick<Replica, 'records' | 'isSnapshotUnstored'>;
 
 /**
  * Parts of the admin API that are authorized by the stored state even if, after a restart, that state may lack a
  * revocation. Operators need these parts to diagnose a node that cannot recover.
  */
 const DIAGNOSTIC_PARTS: readonly string[] = ['status', 'metrics'];
+
+/** Parts that a restarted node refuses to everyone until it has caught up, since its state may lack acknowledged writes. */
+const DATA_PARTS: readonly string[] = ['backup', 'audit'];
+
+const NOT_CAUGHT_UP = 'this node has restarted, and has not caught up with a leader yet';
 
 /** Authentication and authorization (RBAC) at the entry points of one node. */
 export class NodeAuth {
@@ -43,32 +47,27 @@ export class NodeAuth {
   readonly #log: EventLog;
   readonly #records: AuthenticatorOptions['records'];
   readonly #knowsPermissions: () => boolean;
+  readonly #isRecovered: () => boolean;
   #authState: object | undefined;
-  /** The secret that this node had applied but not stored when it crashed, until it has applied that entry again. */
-  #unstored: UnstoredSecret | undefined;
   /** Whether the secret may have changed since the last update of the operator token's file. */
   #isFileDue = false;
 
   constructor({ restored, ...options }: NodeAuthOptions) {
-    this.#unstored = findUnstoredSecret(options.directory, restored);
-    this.authenticator = new Authenticator({ ...options, unstoredSecret: () => this.#unstored?.secret });
+    this.authenticator = new Authenticator(options);
     this.authenticator.follow(restored.tree);
     this.#file = new OperatorFile(options.directory);
     this.#log = withoutRepeats(options.log);
     this.#records = options.records;
     this.#knowsPermissions = options.knowsPermissions;
+    this.#isRecovered = options.isRecovered;
   }
 
   /** Checks the state after each batch of inputs. Returns whether any user or permission has changed. */
-  follow({ records, applied, isSnapshotUnstored }: FollowedState): boolean {
+  follow({ records, isSnapshotUnstored }: FollowedState): boolean {
     const authState = readAuth(records.space(AUTH));
     // `readAuth` returns the same cached object until the records change.
-    let hasChanged = authState !== this.#authState;
+    const hasChanged = authState !== this.#authState;
     this.#authState = authState;
-    if (this.#unstored !== undefined && hasReached(applied, this.#unstored.position)) {
-      this.#unstored = undefined;
-      hasChanged = true;
-    }
     if (hasChanged) this.authenticator.follow(records);
     this.#isFileDue ||= hasChanged;
     // The log lacks a secret that came in a snapshot, so a crash before that snapshot is stored would undo the change.
@@ -78,7 +77,7 @@ export class NodeAuth {
 
   #updateFile(records: RecordTree): void {
     this.#isFileDue = false;
-    this.#file.follow(this.#unstored?.secret ?? getSecret(records.space(AUTH))).catch((error: unknown) => {
+    this.#file.follow(getSecret(records.space(AUTH))).catch((error: unknown) => {
       this.#log.warn('operator token not stored', { message: String(error) });
     });
   }
@@ -103,19 +102,16 @@ export class NodeAuth {
     return authentication instanceof Promise ? authentication.then(logged) : logged(authentication);
   }
 
-  /**
-   * Whether this node's state is current enough to authorize the user. Always true for the operator, who must be able
-   * to repair a node that cannot recover.
-   */
-  canAuthorize({ user }: Principal): boolean {
-    return user === OPERATOR || this.#knowsPermissions();
+  /** Whether this node's state is current enough to authorize a caller. Even the operator token may have been replaced. */
+  canAuthorize(): boolean {
+    return this.#knowsPermissions();
   }
 
   /** Authenticates like `admit`, but refuses retryably while the stored state may lack a revocation. */
   async admitIfCurrent(request: IncomingMessage, caller: NetworkCaller): Promise<AuthenticationResult> {
     const pending = this.admit(request, caller);
     const authentication = pending instanceof Promise ? await pending : pending;
-    if ('refusal' in authentication || this.canAuthorize(authentication.principal)) return authentication;
+    if ('refusal' in authentication || this.canAuthorize()) return authentication;
     return { refusal: LACKS_STATE, isUnsure: true };
   }
 
@@ -143,6 +139,8 @@ export class NodeAuth {
       return status === 401 ? { ...response, headers: { 'www-authenticate': 'Bearer' } } : response;
     }
     const message = this.authenticator.checkPermission(authentication.principal, may, part);
-    return message === undefined ? undefined : refusal(403, 'DENIED', message);
+    if (message !== undefined) return refusal(403, 'DENIED', message);
+    const isBehind = DATA_PARTS.includes(part) && !this.#isRecovered();
+    return isBehind ? refusal(503, 'TOO_BUSY', NOT_CAUGHT_UP) : undefined;
   }
 }

@@ -6,7 +6,7 @@ import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import { idForNewCluster, NO_CONFIGURATION } from '../../core/raft/configuration.ts';
 import type { Position } from '../../core/raft/entry.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
-import { requestedAuthModes } from '../../core/replica/apply/logged-auth-commands.ts';
+import { requestedAuthModes } from '../../core/replica/apply/requested-auth-modes.ts';
 import { inspectEntries } from '../../core/replica/shared/restored.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';

@@ -1,5 +1,4 @@
-import { createHmac } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { OPERATOR_FILE, operatorToken } from '../../../../src/node/auth/login-tokens.ts';
@@ -63,13 +62,12 @@ test.each([
   ['a rotation', [mode('on', 1)], [rotation(9)]],
   ['two rotations and a secret that it ignored', [mode('on', 1)], [rotation(2), rotation(9), mode('on', 3)]],
 ])(
-  'a node that crashes before it has stored %s keeps its new operator token',
+  'a node that crashes before it has stored %s gives no token a backup until it has caught up',
   async (_, stored, unstored) => {
     const { cluster, backup } = await crashAfter(stored, unstored);
     const backups = (...numbers: number[]) => Promise.all(numbers.map((number) => backup(tokenOf(number))));
     await cluster.start(1);
-    expect(await backups(1, 2, 3, 9)).toEqual([503, 503, 503, 200]);
-    expect(tokenIn(cluster)).toBe(tokenOf(9));
+    expect(await backups(1, 2, 3, 9)).toEqual([503, 503, 503, 503]);
 
     await cluster.heal();
     await cluster.admin.machine('kvorum-auth').command(rotation(10));
@@ -79,21 +77,22 @@ test.each([
   },
 );
 
-test('after a crash, a token in the file that the log does not confirm gets no backup', async () => {
-  const { cluster, backup } = await crashAfter([mode('on', 2), rotation(9)], [mode('on', 3)]);
-  writeFileSync(fileOf(cluster), `${tokenOf(2)}\n`);
+test('without authentication, a crashed node gives no backup or audit log until it has caught up', async () => {
+  const cluster = await DisturbedCluster.start(2);
+  await cluster.nodes.untilNumbered();
+  const crash = await cluster.prepareCrash();
+  await cluster.admin.kv.put('acknowledged', 'x');
+  await cluster.settle();
+  await crash();
   await cluster.start(1);
-  await until('the stored token in the file', () => tokenIn(cluster) === tokenOf(9));
-  expect(await Promise.all([2, 3, 9].map((number) => backup(tokenOf(number))))).toEqual([503, 503, 200]);
-});
-
-test('after a crash, the replaced secret cannot sign a login of the operator', async () => {
-  const { cluster, backup } = await crashAfter([mode('on', 1)], [rotation(9)]);
-  await cluster.start(1);
-  // Without `since`, the claims match a user that has no record.
-  const payload = Buffer.from(JSON.stringify(['*operator', Date.now() + 60_000])).toString('base64url');
-  const signature = createHmac('sha256', secretOf(1)).update(payload).digest('base64url');
-  expect(await backup(`kvl_${payload}.${signature}`)).toBe(503);
+  const statusOf = async (method: string, path: string) =>
+    (await requestSecurely(cluster.nodes.address(1), path, { ca: cluster.ca, method }))[0];
+  const statuses = () =>
+    Promise.all([statusOf('POST', '/backup'), statusOf('POST', '/backup/log'), statusOf('GET', '/audit')]);
+  expect(await statuses()).toEqual([503, 503, 503]);
+  expect(await statusOf('GET', '/status')).toBe(200);
+  await cluster.heal();
+  await until('the backup', async () => (await statuses()).every((status) => status === 200));
 });
 
 test('a node that gets a new secret in a snapshot replaces its token only once that snapshot is stored', async () => {

@@ -75,9 +75,9 @@ interface State {
   readonly exempt?: readonly RegExp[];
   /** The requests that get their response only after the disturbance. */
   readonly isHeld?: (cell: Cell) => boolean;
-  /** The samples that serve valid callers, and those that serve the operator token. */
+  /** The samples that serve valid callers, and those that refuse even the operator token. */
   readonly works?: RegExp;
-  readonly worksForOperator?: RegExp;
+  readonly refusesOperator?: RegExp;
 }
 
 /** A state that begins after all nodes have learned of the revocations. */
@@ -124,7 +124,7 @@ const STATES: Readonly<Record<string, State>> = {
     },
     exempt: [STATUS, SKIP],
     works: STATUS,
-    worksForOperator: /backup|audit|whoami/,
+    refusesOperator: /backup|audit|whoami/,
   },
   'elected after a crash, with paused disks': {
     async enter(cluster, endAccess) {
@@ -216,7 +216,7 @@ test.each(Object.keys(STATES))('a node that is %s admits no refused caller', asy
   const matching = (names?: RegExp) => nodeSamples(routes[0]!).filter((sample) => names?.test(sample.name));
   await expectServed(cellsOf(matching(state.works), callers.all.filter(isValid), 1));
   const operator: Caller = { name: 'operator', entitled: 'always', token: OPERATOR_TOKEN };
-  await expectServed(cellsOf(matching(state.worksForOperator), [operator]));
+  await expectRefused(cellsOf(matching(state.refusesOperator), [operator]), () => [503]);
 
   await cluster.heal();
   await held;
@@ -315,7 +315,7 @@ test.each([
   ['observe', expectServed],
   ['on', (cells: readonly Cell[]) => expectRefused(cells, () => [503])],
 ])(
-  'after a crash, a large transaction that sets the mode %s decides on anonymous backups',
+  'after a crash, a large transaction that sets the mode %s decides on anonymous callers',
   async (mode, check) => {
     const cluster = await DisturbedCluster.start(2, { txnChunkBytes: 4_096 });
     await cluster.nodes.untilNumbered();
@@ -332,7 +332,7 @@ test.each([
     await cluster.admin.machine('kvorum-txn').command({ kind: 'txn', compare: [], success, failure: [] });
     await crash();
     await cluster.start(1);
-    const samples = nodeSamples(routesTo(cluster, 1)[0]!).filter(({ name }) => /backup|audit/.test(name));
+    const samples = nodeSamples(routesTo(cluster, 1)[0]!).filter(({ name }) => /whoami/.test(name));
     await check(cellsOf(samples, [{ name: 'anonymous', entitled: 'never' }]));
   },
 );

@@ -4,7 +4,7 @@ import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { until } from '../../../../support/until.ts';
 import { run } from '../../../run-cli.ts';
 
-test('without a quorum, `backup save` names the route at which a node still sends its backup', async () => {
+test('without a quorum, `backup save` advises `recover`, and a node that kept running still has its backup', async () => {
   await using cluster = await InProcessCluster.start(2);
   await cluster.leader();
   await cluster.stop(2);
@@ -16,9 +16,9 @@ test('without a quorum, `backup save` names the route at which a node still send
     });
   const { status, stderr } = await save();
   expect(status).toBe(3);
-  expect(stderr).toMatch(/curl -f -X POST .*\/backup -o FILE.*can lack the latest/s);
+  expect(stderr).toMatch(/copy its data directory.*kvorum recover/s);
   const response = await fetch(`http://${cluster.address(1)}/backup`, { method: 'POST' });
   expect([response.status, (await response.arrayBuffer()).byteLength > 0]).toEqual([200, true]);
   await cluster.stop(1);
-  expect((await save()).stderr).not.toContain('curl');
+  expect((await save()).stderr).not.toContain('kvorum recover');
 });

@@ -6,29 +6,22 @@ import { TXN } from '../../machine/root/txn/txn-requests.ts';
 import { commandsIn } from '../../machine/root/txn/txn.ts';
 import { AUTH } from '../../machine/store/auth/auth-requests.ts';
 import type { AuthCommand, AuthMode } from '../../machine/store/auth/auth-types.ts';
-import type { Position } from '../../raft/entry.ts';
 import type { RaftInspection } from '../../raft/inspection.ts';
 import { RecordTree } from '../../records/record-tree.ts';
 
 type Log = Pick<RaftInspection, 'lastIndex' | 'entryAt'>;
 
-/** A command of `kvorum-auth` in the log, and the position of its entry. */
-export interface LoggedAuthCommand {
-  readonly command: AuthCommand;
-  readonly position: Position;
-}
-
 /**
- * Returns the commands of `kvorum-auth` after the entry `applied`, which `tree` reflects. Any of them may be uncommitted,
- * or be refused when it applies.
+ * Returns the modes that commands request after the entry `applied`, which `tree` reflects. Any of those commands may be
+ * uncommitted, or be refused when it applies.
  */
-export function loggedAuthCommands(
+export function requestedAuthModes(
   log: Log,
   applied: Index,
   tree: RecordTree,
   codec: Codec,
-): readonly LoggedAuthCommand[] {
-  const commands: LoggedAuthCommand[] = [];
+): readonly AuthMode[] {
+  const modes: AuthMode[] = [];
   const staged = new RecordTree();
   for (const [key, chunk] of tree.space(TXN).range('', undefined)) staged.space(TXN).put(key, chunk);
   for (let index = applied + 1; index <= log.lastIndex; index++) {
@@ -36,21 +29,10 @@ export function loggedAuthCommands(
     if (entry?.kind !== 'command') continue;
     const logged = decodeWhole(codec, entry.data, staged);
     if (logged.machine === CLOCK && isChunk(logged.body)) stageChunk(staged, logged.body);
-    for (const { machine, body } of [logged, ...commandsIn(logged)])
-      if (machine === AUTH)
-        commands.push({ command: body as AuthCommand, position: { index, term: entry.term } });
+    for (const { machine, body } of [logged, ...commandsIn(logged)]) {
+      const command = machine === AUTH ? (body as AuthCommand) : undefined;
+      if (command?.kind === 'set-mode') modes.push(command.mode);
+    }
   }
-  return commands;
-}
-
-/** Returns the modes that the commands of `loggedAuthCommands` request. */
-export function requestedAuthModes(
-  log: Log,
-  applied: Index,
-  tree: RecordTree,
-  codec: Codec,
-): readonly AuthMode[] {
-  return loggedAuthCommands(log, applied, tree, codec).flatMap(({ command }) =>
-    command.kind === 'set-mode' ? [command.mode] : [],
-  );
+  return modes;
 }
