@@ -3,7 +3,7 @@ import { StoreError } from '../../src/lib/base/errors.ts';
 import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { checkHostName } from '../../src/lib/tls/issue-certificate.ts';
 import type { ProgramKind } from '../supervisor/program-kinds.ts';
-import { type HostCertificates, programFile, serverFile, userFile } from './host-certificates.ts';
+import { type HostCertificates, programFile, serverFile, SITE_USER, userFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
 import { type Derived, plainName, USER_FIELD } from './resolve-fields.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
@@ -69,19 +69,23 @@ export function certificateFields(
 
 /**
  * Returns the flags that make a service authenticate as its `cluster-user`, and with none of the site's credentials.
- * Returns none if it has no such field. Adds the user to `users`, for whom the host issues certificates.
+ * The default is the service's name, unless it has credentials of its own or the site has no CA key.
+ * Adds the user to `users`, for whom the host issues certificates.
  */
 export function userFields(
   certificates: HostCertificates | undefined,
-  { fields, path }: { readonly fields: Fields; readonly path: FieldPath },
+  { name, fields, path }: { readonly name: string; readonly fields: Fields; readonly path: FieldPath },
   { users, issues }: { readonly users: Set<string>; readonly issues: SettingsIssue[] },
 ): Readonly<Record<string, Derived | undefined>> {
-  const field = Object.keys(fields).find((name) => plainName(name) === USER_FIELD);
-  if (field === undefined) return {};
-  const user = fields[field];
-  const other = Object.keys(fields).find((name) => CREDENTIAL_FIELDS.includes(plainName(name)));
-  const addIssue = (detail: string): void => void issues.push({ path: [...path, field], detail });
+  const field = Object.keys(fields).find((each) => plainName(each) === USER_FIELD);
+  const other = Object.keys(fields).find((each) => CREDENTIAL_FIELDS.includes(plainName(each)));
+  if (field === undefined && (other !== undefined || certificates === undefined)) return {};
+  const user = field === undefined ? name : fields[field];
+  const addIssue = (detail: string): void =>
+    void issues.push({ path: field === undefined ? path : [...path, field], detail });
   if (typeof user !== 'string' || !SERVICE_NAME.test(user)) addIssue(SERVICE_NAME_RULE);
+  else if (field === undefined && user === SITE_USER)
+    addIssue(`needs \`${USER_FIELD}\`, since Kvorum's own processes are the user ${SITE_USER}`);
   else if (other !== undefined) addIssue(`cannot be used with \`${other}\``);
   else if (certificates === undefined)
     addIssue('needs the top-level field `ca-key`, to issue its certificate');

@@ -214,7 +214,7 @@ async function planServices(planning: Planning): Promise<readonly PlannedProgram
     if (!SERVICE_NAME.test(name)) issues.push({ path, detail: SERVICE_NAME_RULE });
     else if (!isRecord(fields)) issues.push({ path, detail: 'must have the field `command`' });
     else if (isHere(planning, fields, path)) {
-      const derived = userFields(planning.certificates, { fields, path }, planning);
+      const derived = userFields(planning.certificates, { name, fields, path }, planning);
       plans.push(planProgram(planning, 'service', { name, fields, path, derived }));
     }
   }

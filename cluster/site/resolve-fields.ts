@@ -78,6 +78,8 @@ export interface ResolvedFields {
 
 /** Fields of a section that are not flags. */
 const OTHER_FIELDS: readonly string[] = ['on', 'environment'];
+/** Fields in generated files that ask for what a process always does. They load, and have no effect. */
+const IMPLIED_FIELDS: Partial<Record<ProgramKind, readonly string[]>> = { etcd: ['client-cert-auth'] };
 /** Field of a service that names the user as which it authenticates. */
 export const USER_FIELD = 'cluster-user';
 
@@ -95,6 +97,7 @@ export function resolveFields(sources: FieldSources): ResolvedFields {
   ];
   const issues: SettingsIssue[] = [];
   for (const name of Object.keys(fields)) {
+    if (IMPLIED_FIELDS[program.kind]?.includes(plainName(name)) === true) continue;
     const help = helpWithUnknownField(name, known);
     if (help !== undefined)
       issues.push({ path: [...path, name], detail: `is not a field of this section; ${help}` });

@@ -51,8 +51,6 @@ export interface EtcdOptions extends ServeOptions {
   readonly certificate?: CertificateFiles | undefined;
   /** Path of the CA file for mTLS. If set, a client must present a certificate issued by one of these CAs. */
   readonly clientCa?: string | undefined;
-  /** Whether a client certificate authenticates the user that it names. Needs `clientCa`. */
-  readonly clientCertAuth?: boolean | undefined;
   /** The RPCs to serve. Defaults to all. */
   readonly calls?: readonly EtcdCall[];
   readonly limits?: Partial<EtcdLimits>;
@@ -94,14 +92,14 @@ export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
   const node = new NodeView(client, options.node ?? client.endpoints[0] ?? '', options.logIn ?? refuseLogin, {
     ...(options.readPage && { readPage: options.readPage }),
     note: onNote,
-    hasClientCertAuth: options.clientCertAuth === true,
+    hasClientCertAuth: options.clientCa !== undefined,
   });
   const revocations =
     options.clientCa === undefined
       ? undefined
       : new CertificateRevocations(client, { usesCommonNames: true, onProblem: onNote });
   revocations?.start();
-  const certified = revocations && certifiedUser(revocations, node);
+  const certified = revocations && certifiedUser(revocations);
   const callers = new Callers(options.connect, limits, certified, options.renewLogin);
   const running = new RunningCalls(callers, node, limits, onBug);
   const dependencies: DispatchDependencies = { calls, running, counts: new CallCounts(calls) };
@@ -180,7 +178,7 @@ function refuseLogin(): Promise<never> {
   return Promise.reject(new EtcdError('unimplemented', text, { prefix: '' }));
 }
 
-function certifiedUser(revocations: CertificateRevocations, { hasClientCertAuth }: NodeView): CertifiedUser {
+function certifiedUser(revocations: CertificateRevocations): CertifiedUser {
   return (socket, token) => {
     if (revocations.statusOf(socket) === undefined)
       throw new EtcdError(
@@ -188,21 +186,12 @@ function certifiedUser(revocations: CertificateRevocations, { hasClientCertAuth 
         'no node has confirmed yet that the client certificate is not revoked',
       );
     // As in etcd, a token takes precedence over a certificate.
-    return hasClientCertAuth && token === '' ? revocations.bindUser(socket) : undefined;
+    return token === '' ? revocations.bindUser(socket) : undefined;
   };
 }
 
 /** @throws StoreError CONFIG_INVALID if a file is invalid, or if an option would have no effect */
-function loadCertificates({
-  certificate,
-  clientCa,
-  clientCertAuth,
-  onNote,
-}: EtcdOptions): HostCertificates | undefined {
-  if (clientCertAuth === true && clientCa === undefined)
-    throw new StoreError('CONFIG_INVALID', '--client-cert-auth needs --tls-client-ca', {
-      advice: 'Specify the CA that signs the client certificates.',
-    });
+function loadCertificates({ certificate, clientCa, onNote }: EtcdOptions): HostCertificates | undefined {
   if (clientCa !== undefined && certificate === undefined)
     throw new StoreError('CONFIG_INVALID', '--tls-client-ca needs --tls-cert and --tls-key', {
       advice:

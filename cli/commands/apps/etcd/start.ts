@@ -13,7 +13,8 @@ import {
   withClient,
 } from '../../../connection/data-command.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
-import { note, noteWarning, print, printJson } from '../../../output/output.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { note, print, printJson } from '../../../output/output.ts';
 import { parseHostPortFlag } from '../consul/start.ts';
 
 interface StartFlags extends DataFlags {
@@ -27,9 +28,6 @@ interface StartFlags extends DataFlags {
 
 const HELP = `
 The server reports the first node of --endpoints as its etcd member, so run it next to that node.`;
-
-const SHARED_PERMISSIONS =
-  "every client certificate has this server's permissions. Add --client-cert-auth to give it those of its user";
 
 /** Adds `kvorum etcd start`, which also runs as `kvorum etcd`. It serves until it receives a stop signal. */
 export function addEtcdStartCommand(parent: Command): void {
@@ -54,11 +52,12 @@ export function addEtcdStartCommand(parent: Command): void {
       'certificate for TLS, reloaded when it changes; plaintext clients are then rejected',
     )
     .option('--tls-key <file>', 'its private key')
-    .option('--tls-client-ca <file>', 'client CAs for mTLS: clients then need a certificate')
     .option(
-      '--client-cert-auth',
-      "give a client certificate the permissions of its user, instead of this server's",
+      '--tls-client-ca <file>',
+      'client CAs for mTLS: clients then need a certificate, and act as its user',
     )
+    // This is etcd's own flag. It asks for what `--tls-client-ca` always does.
+    .addOption(new Option('--client-cert-auth').hideHelp())
     .addHelpText('after', HELP)
     .addOption(queueTimeoutOption())
     .action(start);
@@ -66,12 +65,14 @@ export function addEtcdStartCommand(parent: Command): void {
 }
 
 async function start(flags: StartFlags): Promise<void> {
+  if (flags.clientCertAuth === true && flags.tlsClientCa === undefined)
+    throw badUsage('--client-cert-auth needs --tls-client-ca');
   await withClient({ ...flags, server: { name: SERVER_CLIENT } }, ({ client }) => serve(client, flags));
 }
 
 async function serve(client: Client, flags: StartFlags): Promise<void> {
   const { endpoints, listen, advertise, timeout: timeoutMs, json = false } = flags;
-  const { tlsCert: cert, tlsKey: key, tlsClientCa: clientCa, clientCertAuth } = flags;
+  const { tlsCert: cert, tlsKey: key, tlsClientCa: clientCa } = flags;
   const { serveEtcd } = await import('../../../../src/apps/etcd/serve-etcd.ts');
   const { connect } = await import('../../../../src/client/client.ts');
   const { expectOk } = await import('../../../../src/client/access/request-node.ts');
@@ -98,12 +99,10 @@ async function serve(client: Client, flags: StartFlags): Promise<void> {
     advertise,
     ...((cert ?? key) !== undefined && { certificate: { cert, key } }),
     clientCa,
-    clientCertAuth,
     onWait: note,
     onNote: note,
     onBug: (error) => note(`a call failed: ${error instanceof Error ? error.stack : String(error)}`),
   });
-  if (clientCa !== undefined && clientCertAuth !== true) noteWarning(SHARED_PERMISSIONS);
   if (json) printJson({ url });
   else print(`etcd: clients reach the cluster at ${url}; try \`etcdctl --endpoints=${url} put hello world\``);
   await closed;
@@ -132,7 +131,6 @@ function accessFor(
 ): AccessOptions {
   const own = ownAccess(flags);
   if (user !== undefined) return { ...own, onBehalfOf: user };
-  if (token === '' && flags.tlsClientCa !== undefined && flags.clientCertAuth !== true) return own;
   // Callers must not inherit the permissions of the server's client certificate.
   const tls = typeof own.tls === 'object' && { tls: { ca: own.tls.ca } };
   return { ...tls, ...(token === '' ? { anonymous: true } : { token }) };

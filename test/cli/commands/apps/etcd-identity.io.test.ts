@@ -36,7 +36,7 @@ test('kvorum etcd refuses TLS options that would have no effect, also from the e
   expect(noCa).toMatchObject({ status: 2, stderr: expect.stringContaining('needs --tls-client-ca') });
 });
 
-test('a certificate names its user with --client-cert-auth, and its revocation counts either way', async () => {
+test("a certificate acts as its user until it is revoked, with or without etcd's --client-cert-auth", async () => {
   const { cluster, client } = await setUp();
   const { auth } = client;
   await auth.addRole('a', { own: ['kv:a/'] });
@@ -54,16 +54,19 @@ test('a certificate names its user with --client-cert-auth, and its revocation c
   const flags = ['--tls-cert', cert, '--tls-key', key, '--tls-client-ca', join(directory, 'ca.pem')];
   const options = { endpoints: cluster.endpoints, env: { KVORUM_TOKEN: own } };
   const ann = writeCertificate(directory, 'ann', { identity: { kind: 'user', name: 'ann' } });
-  const [mapped, shared] = await Promise.all([
+  const [mapped, plain] = await Promise.all([
     serve([...flags, '--client-cert-auth'], options),
     serve(flags, options),
   ]);
   const callerAt = (url: string, files = ann): RawCaller =>
     new RawCaller(url, { ca: CA.cert, cert: readFileSync(files.cert), key: readFileSync(files.key) });
-  const [asAnn, asServer] = [callerAt(mapped.url), callerAt(shared.url)];
-  await until('the first check', async () => (await get(asAnn, 'a/1')) + (await get(asServer, 'b/1')) === '');
+  const [asAnn, withoutFlag] = [callerAt(mapped.url), callerAt(plain.url)];
+  await until(
+    'the first check',
+    async () => (await get(asAnn, 'a/1')) + (await get(withoutFlag, 'a/1')) === '',
+  );
   expect(await get(asAnn, 'b/1')).toBe('etcdserver: permission denied');
-  expect(shared.server.stderr()).toContain('--client-cert-auth');
+  expect(await get(withoutFlag, 'b/1')).toBe('etcdserver: permission denied');
   // The server gains no permission by acting for a user.
   const asBoss = callerAt(
     mapped.url,
@@ -75,8 +78,8 @@ test('a certificate names its user with --client-cert-auth, and its revocation c
   ).rejects.toMatchObject({ code: 'DENIED' });
 
   await clientOf(cluster.endpoints, { token: boss }).auth.revokeCertificates('ann');
-  await until('open connections to close', () => asAnn.session.destroyed && asServer.session.destroyed);
-  const later = [callerAt(mapped.url), callerAt(shared.url)];
+  await until('open connections to close', () => asAnn.session.destroyed && withoutFlag.session.destroyed);
+  const later = [callerAt(mapped.url), callerAt(plain.url)];
   await until('new connections to close', () => later.every(({ session }) => session.destroyed));
 });
 

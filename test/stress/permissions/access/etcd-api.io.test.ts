@@ -163,7 +163,6 @@ async function prepare({ admin, authority, ca }: DisturbedCluster): Promise<App>
       },
       certificate: { cert: files.cert, key: files.key },
       clientCa: files.ca,
-      clientCertAuth: true,
       signals: false,
       onBug: (error) => expect.soft(error).toBeUndefined(),
     });

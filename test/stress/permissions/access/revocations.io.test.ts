@@ -68,7 +68,6 @@ async function startServers(cluster: DisturbedCluster, token: string) {
     connect: (own, onBehalfOf) => connect({ token: own ?? token, onBehalfOf }),
     certificate: { cert, key },
     clientCa,
-    clientCertAuth: true,
     signals: false,
   });
   onTestFinished(() => etcd.close());

@@ -43,7 +43,10 @@ test('`kvorum init` creates one directory for all hosts, and only its owner can 
   const { programs: enabled } = await loadSite(settings, { host: 'kv2' });
   const etcd = enabled.find(({ name }) => name === 'etcd');
   expect(etcd?.words).toEqual(
-    expect.arrayContaining(['--client-cert-auth', expect.stringMatching(/^--tls-cert=/)]),
+    expect.arrayContaining([
+      expect.stringMatching(/^--tls-client-ca=/),
+      expect.stringMatching(/^--tls-cert=/),
+    ]),
   );
   const agent = enabled.find(({ name }) => name === 'consul');
   expect(agent?.words).toEqual(

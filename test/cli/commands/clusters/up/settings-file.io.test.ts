@@ -281,6 +281,21 @@ test("the site's credentials in environment variables do not replace a service's
   expect(app?.words.join(' ')).toMatch(/--cert=\S+\/user-ann\.pem --key=\S+\/user-ann\.pem /);
 });
 
+test('a generated file with `client-cert-auth` loads', async () => {
+  const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\n';
+  const file = site(`${top}etcd: { tls-client-ca: ca.pem, client-cert-auth: true }`);
+  expect((await commandLines(file, 'kv1'))['etcd']).toContain('--tls-client-ca=');
+});
+
+test('a service acts as the user with its name, unless it has credentials of its own', async () => {
+  const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\n';
+  const { app } = await commandLines(site(top + service('')), 'kv1');
+  expect(app).toMatch(/--cert=\S+\/user-app\.pem --key=\S+\/user-app\.pem /);
+  expect((await commandLines(site(top + service('token-file: a')), 'kv1'))['app']).not.toContain('--cert=');
+  const named = site(`${top}services: { site: { command: app } }`);
+  await expect(checkHosts(named)).rejects.toThrow('needs `cluster-user`');
+});
+
 test("a service with a `cluster-user` gets none of the site's credentials, and needs the CA's key", async () => {
   const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\ntoken-file: site.token\n';
   const { app } = await commandLines(site(top + service('cluster-user: ann')), 'kv1');
