@@ -114,7 +114,7 @@ async function issueIds(client: Client, name: string): Promise<Readonly<Record<s
   const { users, products, orders } = client.shop;
   const login = { name, email: `${name}@example.org`, password: 'correct horse' };
   const { user } = await users.register(login).then(accepted);
-  const { session } = (await users.startSession(login))!;
+  const { session } = (await users.startSession({ name, password: login.password }))!;
   const { product } = await products.add({ sku: name, name, priceMinor: 1, stock: 9 }).then(accepted);
   const lines = [{ sku: name, quantity: 1 }];
   const { order } = await orders.place({ userId: user.userId, lines }).then(accepted);
