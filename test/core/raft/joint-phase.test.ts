@@ -49,6 +49,18 @@ test('a joint phase needs majorities of the old and the new voters to elect a le
   expect(play.raft(four).role).toBe('leader');
 });
 
+test('a leader that becomes the only voter serves the reads that waited for the others', () => {
+  const play = ScriptedCluster.withLeader(3);
+  const leader = play.raft(1);
+  play.lost.add('heartbeat-response');
+  leader.readIndex(7);
+  play.settle();
+  play.mustChange({ kind: 'remove', id: 2 }, { kind: 'remove', id: 3 });
+  expect(play.configuration(1)).toEqual(voters(1));
+  leader.tick();
+  expect(leader.ready().reads).toMatchObject([{ id: 7 }]);
+});
+
 test('if the leader crashes in a joint phase, the next leader ends the phase', () => {
   const play = ScriptedCluster.withLeader(3);
   const four = play.addLearner();
