@@ -138,6 +138,32 @@ export const HISTORY_CASES: readonly TurnCase[] = [
   },
 ];
 
+const keepPrefix = (what: string, revisionsMax: number): TurnCase =>
+  inBackground('keep-prefix', what, () => ({ prefix: 'k/', revisionsMax }));
+const fillKept = task('fill a kept history of 10,000 revisions and 16 MiB', (client) =>
+  repeat(
+    11_000,
+    (at) =>
+      client
+        .txn()
+        .do(list(12, (each) => op.put(`k/${(at * 12 + each) % 10_000}`, value)))
+        .commit(),
+    20,
+  ),
+);
+
+export const KEPT_CASES: readonly TurnCase[] = [
+  past.fill('keep-prefix', 999, (at) => ({ prefix: `other/${at}/`, revisionsMax: 1 })),
+  keepPrefix('the 1,000th rule', 10_000),
+  past.query('prefixes', '1,000 rules'),
+  fillKept,
+  kv.query('revisions', '10,000 revisions', { prefix: 'k/', limit: 10_000 }),
+  keepPrefix('trims a full history to one revision', 1),
+  keepPrefix('raises the limit', 10_000),
+  fillKept,
+  keepPrefix('removes a full history', 0),
+];
+
 export const LEASE_CASES: readonly TurnCase[] = [
   lease.fill('grant', 10_000, (at) => ({ id: padded(at), ttlMs: DAY_MS })),
   lease.command('keep-alive', '10,000 leases', { ids: list(10_000, padded) }),

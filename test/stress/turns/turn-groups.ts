@@ -1,5 +1,5 @@
 import { AUTH_CASES, OPERATION_CASES } from './admin-cases.ts';
-import { HISTORY_CASES, KEY_CASES, LEASE_CASES, LOCK_CASES } from './key-cases.ts';
+import { HISTORY_CASES, KEPT_CASES, KEY_CASES, LEASE_CASES, LOCK_CASES } from './key-cases.ts';
 import { QUEUE_CASES, WORKFLOW_CASES } from './queue-cases.ts';
 import { COLLECTION_CASES, REGISTRY_CASES, SHOP_CASES } from './service-cases.ts';
 import type { TurnCase } from './turn-case.ts';
@@ -8,6 +8,7 @@ import type { TurnCase } from './turn-case.ts';
 export const TURN_GROUPS: Readonly<Record<string, readonly TurnCase[]>> = {
   keys: KEY_CASES,
   history: HISTORY_CASES,
+  kept: KEPT_CASES,
   leases: LEASE_CASES,
   locks: LOCK_CASES,
   registry: REGISTRY_CASES,

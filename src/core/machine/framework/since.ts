@@ -100,5 +100,6 @@ export const SINCE = {
   deterministicMachines: 22,
   documentTimeToLive: 22,
   earlyUniqueness: 22,
+  keptHistory: 22,
   wholeCounts: 22,
 } as const;

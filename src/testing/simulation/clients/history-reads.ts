@@ -10,8 +10,11 @@ const INTERVAL_MS = 400;
 /** Maximum number of revisions that a historical read goes back. The store often retains fewer. */
 const REVISIONS_BACK = 300;
 const COMPACT_SHARE = 0.05;
+const KEEP_SHARE = 0.05;
+/** These overlap, so some rules are refused. Each covers a part of the keys of the workloads. */
+const KEPT_PREFIXES = ['k1', 'k2', 'k10'];
 
-/** Makes clients read keys at earlier revisions (MVCC), and occasionally compact the history. */
+/** Makes clients read keys at earlier revisions (MVCC), and occasionally compact the history or keep that of a prefix. */
 export function driveHistoryReads(world: World, random: SeededRandom): void {
   const drawDelayUs = (): number => random.integer(1, 2 * INTERVAL_MS) * 1000;
   repeatUntilCalm(world, drawDelayUs, () => {
@@ -20,6 +23,13 @@ export function driveHistoryReads(world: World, random: SeededRandom): void {
     const wanted = Math.max(1, revision + 2 - random.integer(0, REVISIONS_BACK));
     if (random.chance(COMPACT_SHARE)) {
       const body = { kind: 'compact', revision: Math.max(1, revision - random.integer(0, REVISIONS_BACK)) };
+      client.submit({ kind: 'command', machine: 'kvorum-past', body });
+    } else if (random.chance(KEEP_SHARE)) {
+      const body = {
+        kind: 'keep-prefix',
+        prefix: random.pick(KEPT_PREFIXES),
+        revisionsMax: random.pick([0, 2, 50, 50]),
+      };
       client.submit({ kind: 'command', machine: 'kvorum-past', body });
     } else {
       const body = drawHistoryQuery(random, wanted, world.swarm.clients.keys);

@@ -3,8 +3,9 @@ import { EAGER_DETECTION } from '../../../../src/testing/simulation/faults/condi
 import { builtInSubject, execute } from '../../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
 import type { NetworkSwarm, Swarm } from '../../../../src/testing/simulation/swarm.ts';
+import type { World } from '../../../../src/testing/simulation/world.ts';
 import { ShrinkingArbitrary } from '../../../support/shrinking-arbitrary.ts';
-import { PROPERTIES } from './partition-properties.ts';
+import { type PartitionProperty, PROPERTIES } from './partition-properties.ts';
 import { type Schedule, schedules } from './partition-schedule.ts';
 import { ScheduleRunner } from './schedule-runner.ts';
 import { simplerSchedules } from './simpler-schedules.ts';
@@ -17,6 +18,16 @@ export interface Report {
   readonly faults: Record<string, number>;
   /** The violation, the shrunk schedule, and the command that replays it. */
   readonly failure: string | undefined;
+}
+
+/** Starts calls that run beside those of a schedule, and returns the properties to check after the heal. */
+export type Scenario = (world: World, seed: number) => readonly Pick<PartitionProperty, 'name' | 'check'>[];
+
+interface CheckOptions {
+  readonly shrinks?: boolean;
+  readonly scenario?: Scenario;
+  /** Selects the calling test file in the command that replays a failure. */
+  readonly file?: string;
 }
 
 export const CLUSTER_SIZES: readonly number[] = [3, 5];
@@ -47,12 +58,12 @@ const OUTCOMES = {
 export function checkSchedules(
   nodes: number,
   { SEED, CASES, REPLAY }: NodeJS.ProcessEnv,
-  { shrinks = true }: { readonly shrinks?: boolean } = {},
+  { shrinks = true, scenario = () => PROPERTIES, file = 'partitions.test' }: CheckOptions = {},
 ): Report {
   const counts = { observed: {}, faults: {} };
   const details = fc.check(
     fc.property(new ShrinkingArbitrary(schedules(nodes), simplerSchedules), (schedule) =>
-      runCase(nodes, schedule, counts),
+      runCase(nodes, schedule, scenario, counts),
     ),
     {
       seed: Number(SEED),
@@ -66,7 +77,7 @@ export function checkSchedules(
   const failure = [
     `Case ${cases} failed, and was shrunk ${numShrinks} times.`,
     (errorInstance as Error).message,
-    `Replay: SEED=${SEED} REPLAY=${counterexamplePath} npm run test:partitions -- partitions.test -t '${nodes} nodes'`,
+    `Replay: SEED=${SEED} REPLAY=${counterexamplePath} npm run test:partitions -- ${file} -t '${nodes} nodes'`,
   ].join('\n');
   return { cases, ...counts, failure };
 }
@@ -75,6 +86,7 @@ export function checkSchedules(
 function runCase(
   nodes: number,
   schedule: Schedule,
+  scenario: Scenario,
   { observed, faults }: Pick<Report, 'observed' | 'faults'>,
 ): void {
   const { seed, links, syncMs, leaseIdleMs, clockDriftMax, logEntriesMax } = schedule;
@@ -92,9 +104,10 @@ function runCase(
         log: (line) => steps.push(line),
         count: (what) => add(faults, what, 1),
       });
+      const properties = scenario(world, seed);
       for (const step of schedule.steps) runner.run(step);
       const recoveryMs = runner.heal();
-      checkAll = () => PROPERTIES.forEach(({ name, check }) => add(observed, name, check(world, recoveryMs)));
+      checkAll = () => properties.forEach(({ name, check }) => add(observed, name, check(world, recoveryMs)));
     },
   );
   for (const [mark, name] of Object.entries(OUTCOMES)) add(faults, name, marks[mark] ?? 0);

@@ -75,7 +75,7 @@ export function openShop(world: World): CompleteCall {
 }
 
 /** Makes a call, which must succeed, and returns its result. */
-function resultOf(world: World, call: SimulatedCall): unknown {
+export function resultOf(world: World, call: SimulatedCall): unknown {
   const results: unknown[] = [];
   world.clients[0]!.submit(call, (response) => response.kind === 'ok' && results.push(response.result));
   ok(
@@ -85,6 +85,6 @@ function resultOf(world: World, call: SimulatedCall): unknown {
   return results[0];
 }
 
-function command(machine: string, body: object): SimulatedCall {
+export function command(machine: string, body: object): SimulatedCall {
   return { kind: 'command', machine, body };
 }

@@ -14,7 +14,7 @@ import { checkOrder } from '../../../../src/testing/simulation/run.ts';
 import type { World } from '../../../../src/testing/simulation/world.ts';
 import { STOCK } from './partition-calls.ts';
 
-interface PartitionProperty {
+export interface PartitionProperty {
   readonly name: string;
   /**
    * Checks the healed cluster, and throws on a violation. Returns how many `observations` it has checked.

@@ -125,3 +125,8 @@ export function absentBytes([kind, , stored]: StoredKvEvent): number {
 export function previousRevisionOf([, , stored]: StoredKvEvent): number {
   return Array.isArray(stored) ? (stored as unknown as PutRow | DeleteRow)[2] : 0;
 }
+
+/** Returns the stored value of a put's event, with this previous change if its own is unknown. */
+export function withPreviousRevision(stored: readonly unknown[], revision: number): readonly unknown[] {
+  return stored[2] === 0 ? stored.with(2, revision) : stored;
+}

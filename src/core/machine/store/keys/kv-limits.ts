@@ -10,6 +10,8 @@ export const VALUE_BYTES_MAX: number = 1.5 * 1024 * 1024;
 export const RANGE_LIMIT_MAX = 10_000;
 /** Maximum total size of keys and values in one result. The first entry is returned even if it is larger. */
 export const RANGE_BYTES_MAX: number = 2 * 1024 * 1024;
+/** Maximum number of changes that a listing of revisions names for each revision. */
+export const REVISION_CHANGES_MAX = 1_000;
 /** Maximum number of keys attached to one lease. They are deleted in one revision. */
 export const LEASE_KEYS_MAX = 50_000;
 /** Maximum total size of the keys attached to one lease, excluding values, since one event or result must list them all. */
