@@ -6,5 +6,6 @@ export function revisionRefused({ reason, compactedRevision, revision }: KvRevis
   if (reason === 'future')
     return new StoreError('REVISION_FUTURE', `the store has only reached revision ${revision}`);
   const message = `the history before revision ${compactedRevision} is compacted`;
-  return new StoreError('REVISION_COMPACTED', message, { compactedRevision });
+  const advice = `Read at revision ${compactedRevision} or later. \`npx kvorum history keep\` retains more history from now on.`;
+  return new StoreError('REVISION_COMPACTED', message, { compactedRevision, advice });
 }

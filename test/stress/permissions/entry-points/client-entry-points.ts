@@ -192,6 +192,13 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'shop.orders.find': ({ shop }) => shop.orders.find(),
 
   'past.history': ({ past }) => past.history('x'),
+  'past.revisions': ({ past }) => past.revisions('x'),
+  'past.keptFloor': ({ past }) => past.keptFloor('x'),
+  'past.oldestRevision': ({ past }) => past.oldestRevision('x'),
+  'past.diff': ({ past }) => past.diff({ prefix: 'x' }, 1),
+  'past.rollback': ({ past }) => past.rollback({ prefix: 'x' }, 1),
+  'past.keepPrefix': ({ past }) => past.keepPrefix('x', { revisionsMax: 1 }),
+  'past.prefixes': ({ past }) => past.prefixes(),
   'past.compact': ({ past }) => past.compact(1),
   'past.keep': ({ past }) => past.keep({ bytesMax: 100_000_000 }),
   'past.erase': ({ past }) => past.erase(),

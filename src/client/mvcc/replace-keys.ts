@@ -1,0 +1,160 @@
+/** Compares two states of some keys, and replaces one by the other in one conditional transaction. */
+
+import { TXN_PARTS_MAX } from '../../core/machine/root/txn/txn-requests.ts';
+import { INTERNAL_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import type { Revision } from '../../lib/base/flavor.ts';
+import { badRequest } from '../../lib/base/read-fields.ts';
+import { binaryText, type Bytes, fromBinary, toBinary } from '../bytes.ts';
+import type { KeyValue } from '../kv/key-value.ts';
+import type { KvClient } from '../kv/kv-client.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
+import { op } from '../txn/operations.ts';
+import { failureOf, type Txn } from '../txn/txn.ts';
+
+/** One key, or all keys with a prefix. */
+export type KeyOrPrefix = Bytes | { readonly prefix: Bytes };
+
+/** A key whose value differs between two states. */
+export interface KeyDifference {
+  readonly kind: 'create' | 'change' | 'delete';
+  /** The key as text. */
+  readonly key: string;
+  readonly keyBytes: Uint8Array;
+  /** The value in the first state; undefined if the key is created. */
+  readonly before: Uint8Array | undefined;
+  /** The value in the second state; undefined if the key is deleted. */
+  readonly after: Uint8Array | undefined;
+}
+
+/** The result of replacing the values of some keys, as a rollback does. */
+export type Replacement =
+  /** The keys have the wanted values at `revision`. Without differences, nothing was written. */
+  | { readonly kind: 'replaced'; readonly revision: Revision; readonly differences: readonly KeyDifference[] }
+  /** Nothing was written, because one of the keys was changed after the revision `since`. */
+  | { readonly kind: 'conflict'; readonly since: Revision };
+
+/** Values by their keys, which are binary strings. */
+export type KeyValues = ReadonlyMap<string, Pick<KeyValue, 'value'> & Partial<Pick<KeyValue, 'expires'>>>;
+
+/** The selected keys at one revision. */
+export interface KeySnapshot {
+  readonly keys: KeyOrPrefix;
+  readonly revision: Revision;
+  /** The entries by their keys, which are binary strings. */
+  readonly entries: ReadonlyMap<string, KeyValue>;
+}
+
+/** Maximum number of keys that one replacement writes. Its two comparisons are parts of the transaction too. */
+export const REPLACED_KEYS_MAX: number = TXN_PARTS_MAX - 2;
+
+/** Whether a selection is a single key. */
+export function isOneKey(keys: KeyOrPrefix): keys is Bytes {
+  return typeof keys !== 'object' || keys === null || ArrayBuffer.isView(keys);
+}
+
+/** Reads the keys at one revision: by default, the current one. */
+export async function readKeySnapshot(
+  kv: KvClient,
+  keys: KeyOrPrefix,
+  options: ReadOptions & { readonly revision?: Revision },
+): Promise<KeySnapshot> {
+  const entries = new Map<string, KeyValue>();
+  if (isOneKey(keys)) {
+    const { entry, revision } = await kv.read(keys, options);
+    if (entry !== undefined) entries.set(toBinary(keys), entry);
+    return { keys, entries, revision: options.revision ?? revision };
+  }
+  let page = await kv.range(keys, options);
+  const { revision = page.revision } = options;
+  for (; ; page = await kv.range(page.next, { ...options, revision })) {
+    for (const entry of page.entries) entries.set(toBinary(entry.keyBytes), entry);
+    if (page.next === undefined) return { keys, entries, revision };
+  }
+}
+
+/** Returns the keys whose values differ, in key order. */
+export function compareValues(before: KeyValues, after: KeyValues): readonly KeyDifference[] {
+  return [...new Set([...before.keys(), ...after.keys()])].sort().flatMap((key) => {
+    const old = before.get(key)?.value;
+    const next = after.get(key)?.value;
+    if (old !== undefined && next !== undefined && Buffer.compare(old, next) === 0) return [];
+    const kind = old === undefined ? 'create' : next === undefined ? 'delete' : 'change';
+    return { kind, key: binaryText(key), keyBytes: fromBinary(key), before: old, after: next };
+  });
+}
+
+/** @throws StoreError BAD_REQUEST if the selection includes Kvorum's own keys */
+export function checkReplaceable(keys: KeyOrPrefix): void {
+  const start = toBinary(isOneKey(keys) ? keys : keys.prefix);
+  if (start.startsWith(INTERNAL_KEY_PREFIX) || (!isOneKey(keys) && INTERNAL_KEY_PREFIX.startsWith(start)))
+    throw badRequest(
+      `${JSON.stringify(binaryText(start))} includes Kvorum's own keys under ${INTERNAL_KEY_PREFIX}`,
+      'Name a key or a prefix of your own, such as config/.',
+    );
+}
+
+/**
+ * Writes what differs between a snapshot and the wanted values, unless any of its keys has changed since.
+ *
+ * @param txn - an empty transaction
+ * @throws StoreError BAD_REQUEST if a key that differs expires, or the differences exceed one transaction
+ */
+export async function replaceKeys(
+  txn: Txn,
+  { keys, revision, entries }: KeySnapshot,
+  wanted: KeyValues,
+  options: CallOptions & Pick<WriteOptions, 'fence'>,
+): Promise<Replacement> {
+  const differences = compareValues(entries, wanted);
+  checkDifferences(differences, [entries, wanted]);
+  const writes = differences.map(({ keyBytes, after }) =>
+    after === undefined ? op.delete(keyBytes) : op.put(keyBytes, after),
+  );
+  // In a range, the first comparison finds puts. The second finds deletions, which raise no key's revision.
+  const unchanged = isOneKey(keys)
+    ? txn.if(keys, 'modRevision', '=', entries.get(toBinary(keys))?.modRevision ?? 0)
+    : txn.if(keys, 'modRevision', '<', revision + 1).if(keys, 'count', '=', entries.size);
+  const outcome = await unchanged
+    .do(writes)
+    .commit(options)
+    .catch((error: unknown) => Promise.reject(explainSize(error, differences)));
+  if (outcome.kind === 'refused') throw failureOf(outcome, { isKeyWrite: true });
+  return outcome.kind === 'success'
+    ? { kind: 'replaced', revision: outcome.revision, differences }
+    : { kind: 'conflict', since: revision };
+}
+
+function checkDifferences(differences: readonly KeyDifference[], states: readonly KeyValues[]): void {
+  if (differences.length > REPLACED_KEYS_MAX)
+    throw badRequest(
+      `${differences.length} keys differ, and one transaction changes at most ${REPLACED_KEYS_MAX}; nothing was changed`,
+      'Repeat this for each of several longer prefixes.',
+    );
+  const expiring = differences.find(({ keyBytes }) => {
+    const key = toBinary(keyBytes);
+    return states.some((values) => values.get(key)?.expires === true);
+  });
+  if (expiring !== undefined)
+    throw badRequest(
+      `the key ${JSON.stringify(expiring.key)} has or had a TTL or lease; nothing was changed`,
+      'Keep keys that expire under another prefix.',
+    );
+}
+
+/** A node names only the position of an operation in the transaction, which the caller has not written. */
+function explainSize(error: unknown, differences: readonly KeyDifference[]): unknown {
+  if (
+    !(error instanceof StoreError) ||
+    (error.code !== 'VALUE_TOO_LARGE' && error.code !== 'FRAME_TOO_LARGE')
+  )
+    return error;
+  const { key } = differences.reduce((one, other) =>
+    (other.after?.length ?? 0) > (one.after?.length ?? 0) ? other : one,
+  );
+  const message = `${error.message}; nothing was changed. The largest value is that of ${JSON.stringify(key)}`;
+  return new StoreError(error.code, message, {
+    cause: error,
+    advice: 'Make the values smaller, or repeat this for each of several longer prefixes.',
+  });
+}
