@@ -6,6 +6,7 @@ import { InstanceFeed } from '../../src/service/registry/instance-feed.ts';
 import { watchMultiplexerOf } from '../../src/service/registry/registry-watch-multiplexer.ts';
 import { setUp } from '../client/fixture.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { captureWarnings } from '../support/capture-output.ts';
 import { until } from '../support/until.ts';
 
 const TIMEOUT_MS = 60_000;
@@ -102,4 +103,18 @@ test('when a shared watch closes, all of its subscribers are notified', async ()
   await client.close();
   expect(await end).toMatchObject({ code: 'CLOSED' });
   await Promise.all(all.map((each) => each[Symbol.asyncDispose]()));
+});
+
+test('a feed warns once when its watch is denied, and follows the instances again afterwards', async () => {
+  const { cluster, client } = await setUp(1);
+  const warnings = captureWarnings();
+  let count = 0;
+  const feed = new InstanceFeed(client.registry, 'web', ({ length }) => (count = length));
+  onTestFinished(() => feed.close());
+  await feed.started;
+  await until('the watch', () => cluster.node(1).watches === 1);
+  cluster.node(1).endWatches('DENIED');
+  await client.registry.registerOnce({ service: 'web', id: 'a', address: '127.0.0.1', port: 1 });
+  await until('the instance', () => count === 1);
+  expect(warnings).toMatchObject([{ code: 'KVORUM_REGISTRY_STALE' }]);
 });

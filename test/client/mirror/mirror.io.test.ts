@@ -68,13 +68,13 @@ test('a mirror that loses its watch rereads the keys, and reports only the diffe
 test('a mirror keeps the last valid value of an undecodable key, and follows the other keys', async () => {
   await using store = memoryStore();
   await store.kv.put('a', '1');
-  await store.kv.put('new', '{');
   await using mirror = store.mirror('', { decode: (entry) => JSON.parse(entry.text()) as unknown });
   const errors: string[] = [];
   mirror.onFault(({ key, error, revision }) => errors.push(`${key} ${revision} ${(error as Error).name}`));
   const changes: unknown[] = [];
   mirror.onChange(({ kind, key, value, previous }) => changes.push([kind, key, value, previous]));
   await mirror.ready;
+  await store.kv.put('new', '{');
   const bad = await store.kv.put('a', '{');
   await store.kv.put('b', '2');
   await until('the good value', () => mirror.get('b') === 2);
@@ -112,6 +112,31 @@ test('a mirror without an error listener warns once about an undecodable value',
   await client.kv.delete('bad');
   await until('the deletion', () => !mirror.has('bad'));
   expect(warnings).toHaveLength(1);
+});
+
+test('a mirror does not start with an invalid value, and names its key', async () => {
+  await using store = memoryStore();
+  await store.kv.put('n/a', '{');
+  await using mirror = store.mirror('n/', { decode: (entry): unknown => JSON.parse(entry.text()) });
+  await expect(mirror.ready).rejects.toThrow('the value of "n/a" is invalid: SyntaxError');
+  expect(() => mirror.get('n/a')).toThrow('"n/a"');
+});
+
+test('a mirror warns and recovers after a denial, and its reads throw once it has stopped for good', async () => {
+  const { cluster, client } = await setUp(1);
+  const node = cluster.node(1);
+  const warnings = captureWarnings();
+  await using mirror = client.mirror('', { decode: (entry) => entry.text() });
+  await mirror.ready;
+  await until('the watch', () => node.watches === 1);
+  node.endWatches('DENIED');
+  await client.kv.put('a', '1');
+  await until('the recovery', () => mirror.get('a') === '1' && node.watches === 1);
+  expect(warnings).toMatchObject([{ code: 'KVORUM_MIRROR_STALE' }]);
+  node.endWatches('BAD_REQUEST');
+  const failure = (await mirror.ended) as Error;
+  for (const read of [() => mirror.get('a'), () => mirror.has('a'), () => mirror.size, () => [...mirror]])
+    expect(read).toThrow(failure);
 });
 
 test('a mirror rereads every key if the store was restored from an older copy', async () => {

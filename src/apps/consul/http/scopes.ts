@@ -25,6 +25,7 @@ export class Scopes {
   /** A local copy, so that reads and heartbeats continue while the cluster is unavailable. */
   readonly #recorded: Mirror<string>;
   #hasStarted = false;
+  #isReadable = false;
 
   constructor(client: Client, shared: SharedScopes) {
     this.#client = client;
@@ -34,7 +35,10 @@ export class Scopes {
 
   /** An agent without permission to read keys still serves requests that name no scope. */
   async start(): Promise<void> {
-    await this.#recorded.ready.catch(() => undefined);
+    this.#isReadable = await this.#recorded.ready.then(
+      () => true,
+      () => false,
+    );
     this.#hasStarted = true;
   }
 
@@ -42,7 +46,7 @@ export class Scopes {
   check(request: ConsulRequest, ...bodies: readonly LowerFields[]): void {
     for (const name of namesIn([...request.scopes, ...bodies])) {
       if (!this.#hasStarted) throw needsClusterError();
-      const recorded = this.#recorded.get(scopeKey(name[0]));
+      const recorded = this.#recordedName(name[0]);
       if (recorded !== undefined) this.#requireSame(name, recorded);
     }
   }
@@ -59,7 +63,7 @@ export class Scopes {
   ): Promise<void> {
     this.check(request, ...bodies);
     const names = namesIn([...request.scopes, ...bodies]).filter(
-      ([kind]) => this.#recorded.get(scopeKey(kind)) === undefined,
+      ([kind]) => this.#recordedName(kind) === undefined,
     );
     if (names.length === 0) return;
     await this.#client.transact(async (tx) => {
@@ -73,6 +77,10 @@ export class Scopes {
 
   async close(): Promise<void> {
     await this.#recorded[Symbol.asyncDispose]();
+  }
+
+  #recordedName(kind: Parameters<typeof scopeKey>[0]): string | undefined {
+    return this.#isReadable ? this.#recorded.get(scopeKey(kind)) : undefined;
   }
 
   #requireSame([kind, name]: ScopeName, recorded: string | undefined): void {
