@@ -12,6 +12,7 @@ const OUTPUT_COMMANDS: ReadonlySet<string> = new Set([
   'export',
   'gateway top',
   'get',
+  'history diff',
   'lease list',
   'log',
   'logs',

@@ -14,6 +14,8 @@ export interface ErasureReport extends Copies {
   /** Whether every member has purged its files. */
   readonly isDone: boolean;
   readonly members: readonly MemberErasure[];
+  /** The prefixes whose history an erasure leaves; undefined if the user may not list them. */
+  readonly keptPrefixes: readonly string[] | undefined;
 }
 
 type Row = readonly [kind: string, host: string, place: string, what: string];
@@ -44,7 +46,15 @@ export function printErasure(report: ErasureReport, { json = false }: { readonly
       `open orders keep the address of a deleted user: ${ids}. Confirm or cancel them, then erase again.`,
     );
   }
-  for (const line of [...describeCopies(report), describeOutcome(report)]) note(printable(line));
+  const kept = report.keptPrefixes?.length === 0 ? [] : [describeKept(report.keptPrefixes)];
+  for (const line of [...kept, ...describeCopies(report), describeOutcome(report)]) note(printable(line));
+}
+
+/** Says which history an erasure leaves, and how to erase that too. */
+export function describeKept(prefixes: readonly string[] | undefined): string {
+  const names = prefixes?.slice(0, NAMED_MAX).join(', ') ?? 'any kept prefix';
+  const more = (prefixes?.length ?? 0) > NAMED_MAX ? ', …' : '';
+  return `An erasure leaves the kept history of ${names}${more}. To erase it too, first run \`npx kvorum history keep --prefix PREFIX --revisions 0\`.`;
 }
 
 function backupRows(backups: BackupCopies | undefined): readonly Row[] {
@@ -107,7 +117,15 @@ function describeOutcome({ erasure, isDone, members }: ErasureReport): string {
   );
 }
 
-function toJson({ erasure, isDone, members, backups, archives, openOrders }: ErasureReport): object {
+function toJson({
+  erasure,
+  isDone,
+  members,
+  backups,
+  archives,
+  openOrders,
+  keptPrefixes,
+}: ErasureReport): object {
   return {
     done: isDone,
     revision: erasure.revision,
@@ -136,5 +154,6 @@ function toJson({ erasure, isDone, members, backups, archives, openOrders }: Era
     archives: archives?.files.map(({ host, path }) => ({ host, path })) ?? null,
     unlistedArchives: archives?.unlisted ?? null,
     openOrders: openOrders ?? null,
+    keptPrefixes: keptPrefixes ?? null,
   };
 }

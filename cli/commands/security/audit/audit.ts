@@ -10,7 +10,8 @@ import { parseWhole } from '../../../input/parsers.ts';
 import { parseEnd, parseStart } from '../../../input/period.ts';
 import { note, printJson, printTable, shortenCell, toWord } from '../../../output/output.ts';
 import { burstsJson, printBursts } from '../../../output/print-bursts.ts';
-import { readAuditEntries } from './read-audit-entries.ts';
+import { readRevision } from '../../../shared/read-revision.ts';
+import { readAuditEntries, readFirstAuditEntry } from './read-audit-entries.ts';
 
 interface AuditFlags extends DataFlags {
   readonly since?: number;
@@ -62,14 +63,14 @@ export function addAuditCommand(parent: Command): void {
     if (newest.length > 0)
       printTable(['TIME', 'REVISION', 'USER', 'ADDRESS', 'CHANGE'], newest.flatMap(rowsOf));
     if (newest.length < total) note(`${total - newest.length} earlier changes: add --limit ${total}`);
-    if (total === 0) note(await explainEmptyResult(cli));
+    else await noteCoverage(cli, flags, { isEmpty: total === 0 });
   });
 }
 
 async function summarize(
   cli: CliContext,
   entries: AsyncIterable<AuditEntry>,
-  { json }: AuditFlags,
+  flags: AuditFlags,
 ): Promise<void> {
   const bursts = new ChangeBursts();
   for await (const { time, user, command, changes, more = 0, revision } of entries) {
@@ -80,9 +81,9 @@ async function summarize(
     for (const [at, text] of (texts.length === 0 ? [command] : texts).entries())
       bursts.add([user, text], revision, Date.parse(time), at === texts.length - 1 ? 1 + more : 1);
   }
-  if (json === true) burstsJson(bursts, BURST_HEADINGS).forEach(printJson);
-  else if (bursts.count > 0) printBursts(bursts, BURST_HEADINGS);
-  else note(await explainEmptyResult(cli));
+  if (flags.json === true) return burstsJson(bursts, BURST_HEADINGS).forEach(printJson);
+  if (bursts.count > 0) printBursts(bursts, BURST_HEADINGS);
+  await noteCoverage(cli, flags, { isEmpty: bursts.count === 0 });
 }
 
 function filterOf(
@@ -142,9 +143,25 @@ function describeChange({ machine, kind, key }: AuditedKey): string {
   return `${machine} ${kind} ${shortenCell(toWord(Buffer.from(key)))}`;
 }
 
-async function explainEmptyResult({ client, call }: CliContext): Promise<string> {
-  const mode = await client.auth.mode(call);
-  return mode === 'off'
-    ? 'The audit log records changes only in auth mode observe or on: `npx kvorum auth observe`.'
-    : 'There is no such change.';
+/** Says where the records begin, if the query reaches further back. Replaced nodes and a restore take their records along. */
+async function noteCoverage(
+  cli: CliContext,
+  { since = -Infinity, until = Infinity }: AuditFlags,
+  { isEmpty }: { readonly isEmpty: boolean },
+): Promise<void> {
+  if (isEmpty && (await cli.client.auth.mode(cli.call)) === 'off')
+    return note('The audit log records changes only in auth mode observe or on: `npx kvorum auth observe`.');
+  const oldest = await readFirstAuditEntry(cli, {}, () => undefined);
+  if (oldest === undefined) {
+    const revision = await readRevision(cli.client, cli.call);
+    return note(
+      `These nodes have no audit records yet, so all changes up to revision ${revision} are unknown.`,
+    );
+  }
+  const beginMs = Date.parse(oldest.time);
+  if (beginMs <= since) return isEmpty ? note('There is no such change.') : undefined;
+  const begin = `The audit log begins at ${formatTimestamp(beginMs)}, at revision ${oldest.revision}`;
+  note(
+    `${begin}${isEmpty && until >= beginMs ? ', and has no such change since then' : ''}. Earlier changes are unknown.`,
+  );
 }

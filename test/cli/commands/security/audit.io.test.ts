@@ -42,7 +42,7 @@ test('`kvorum audit` lists who changed what, and can be filtered by key', async 
   expect((await kvorum('audit --limit 1 --machine kv')).stderr).toContain('2 earlier changes');
   expect(await kvorum('audit --user bob')).toMatchObject({
     stdout: '',
-    stderr: 'There is no such change.\n',
+    stderr: expect.stringMatching(/^The audit log begins at .*, and has no such change since then\. /),
   });
   expect(await kvorum('audit --since 2026-02-31')).toMatchObject({ status: 2 });
 

@@ -37,6 +37,8 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   log: ['x'],
   'history show': [],
   'history keep': [],
+  'history diff': ['x', '1'],
+  'history rollback': ['x', '1'],
   'history compact': ['1'],
   erase: ['--yes'],
   'lease grant': ['1m'],

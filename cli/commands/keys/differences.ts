@@ -1,0 +1,60 @@
+/** Prints differences between keys, and the result of writing them. */
+
+import { isUtf8 } from 'node:buffer';
+import { bytesText } from '../../../src/client/bytes.ts';
+import type { KeyDifference, Replacement } from '../../../src/client/mvcc/replace-keys.ts';
+import { diffValues } from '../../../src/lib/text/diff-values.ts';
+import { plural } from '../../../src/lib/text/plural.ts';
+import type { DataFlags } from '../../connection/data-command.ts';
+import type { ConfirmationPrompt } from '../../input/confirm.ts';
+import { EXIT } from '../../output/exit-status.ts';
+import { CommandFailure } from '../../output/failure.ts';
+import { printDone, toJsonBytes, toWord } from '../../output/output.ts';
+
+type Replaced = Replacement & { readonly kind: 'replaced' };
+
+/** Returns a heading and a line diff for each key. */
+export function differenceLines(differences: readonly KeyDifference[]): readonly string[] {
+  return differences.flatMap(({ kind, keyBytes, before, after }) => [
+    `${kind} ${toWord(keyBytes)}`,
+    ...diffValues(textOrSize(before), textOrSize(after)),
+  ]);
+}
+
+function textOrSize(value: Uint8Array | undefined): string | number | undefined {
+  return value && (isUtf8(value) ? bytesText(value) : value.length);
+}
+
+/** Converts a difference to its JSON output. */
+export function differenceJson({ kind, keyBytes, before, after }: KeyDifference): object {
+  return {
+    kind,
+    key: toJsonBytes(keyBytes),
+    ...(before !== undefined && { before: toJsonBytes(before) }),
+    ...(after !== undefined && { after: toJsonBytes(after) }),
+  };
+}
+
+/** Asks whether differences may be written. Returns undefined if there are none. */
+export function differencePrompt(differences: readonly KeyDifference[]): ConfirmationPrompt | undefined {
+  if (differences.length === 0) return undefined;
+  return { question: `Change ${plural(differences.length, 'key')}?`, gone: differenceLines(differences) };
+}
+
+/** @throws CommandFailure CONDITION_FALSE after a conflict */
+export function requireReplaced(result: Replacement): Replaced {
+  if (result.kind === 'replaced') return result;
+  throw new CommandFailure(
+    'CONDITION_FALSE',
+    EXIT.notFoundOrFalse,
+    `these keys were changed after revision ${result.since}; nothing was changed`,
+    'See that change with `npx kvorum history diff`, and then run the command again.',
+  );
+}
+
+/** Reports how many keys were written, and at which revision. */
+export function printReplaced(flags: DataFlags, { revision, differences: { length } }: Replaced): void {
+  const message =
+    length === 0 ? 'nothing differs' : `${plural(length, 'key')} changed at revision ${revision}`;
+  printDone(flags, { changed: length, revision }, message);
+}

@@ -1,0 +1,23 @@
+import { diffLines } from './diff-lines.ts';
+import { plural } from './plural.ts';
+
+/**
+ * Returns a line-by-line diff of two different values, as `diffLines` does. Text is a string, any other value is given
+ * by its size in bytes, and a missing value is undefined.
+ */
+export function diffValues(
+  before: string | number | undefined,
+  after: string | number | undefined,
+): readonly string[] {
+  if (typeof before === 'number' || typeof after === 'number')
+    return [...linesOf(before).map((line) => `- ${line}`), ...linesOf(after).map((line) => `+ ${line}`)];
+  const lines = diffLines(linesOf(before), linesOf(after));
+  if (before === undefined || after === undefined || before.endsWith('\n') === after.endsWith('\n'))
+    return lines;
+  return [...lines, `\\ the final line break is ${after.endsWith('\n') ? 'added' : 'removed'}`];
+}
+
+function linesOf(value: string | number | undefined): readonly string[] {
+  if (typeof value === 'number') return [`(${plural(value, 'byte')} of binary data)`];
+  return value === undefined || value === '' ? [] : value.replace(/\n$/, '').split('\n');
+}
