@@ -24,7 +24,8 @@ const ADVICE: Partial<Readonly<Record<AuthRefusal, string>>> = {
   'unknown-user': '`npx kvorum user list` shows the users.',
   'unknown-role': '`npx kvorum role list` shows the roles.',
   'unknown-token': '`npx kvorum token list` shows the tokens.',
-  'role-exists': 'Add --replace to replace its permissions.',
+  'role-exists':
+    '--replace revokes every permission that you do not repeat. `npx kvorum role show NAME` lists them.',
   'nobody-left': 'Add an administrator: `npx kvorum user add NAME --role admin`.',
 };
 

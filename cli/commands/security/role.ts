@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { ListedRole, RolePermissions } from '../../../src/client/auth/auth-client.ts';
 import { parsePermissionText } from '../../../src/client/auth/permission-text.ts';
+import { ifAllowed } from '../../../src/client/if-allowed.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { checkDryRun, runChange } from '../../connection/run-change.ts';
@@ -12,7 +13,7 @@ import {
 } from '../../input/confirm.ts';
 import { addLimitFlag, collect, type LimitFlag } from '../../input/parsers.ts';
 import { badUsage, notFound } from '../../output/failure.ts';
-import { note, printDone, printJson, printTable } from '../../output/output.ts';
+import { note, printDone, printJson, printTable, printWarning } from '../../output/output.ts';
 import { warnOfSecretReaders } from './secret-readers.ts';
 
 /** Adds `kvorum role`, the commands for RBAC roles: lists of permissions that can be granted to users. */
@@ -80,10 +81,13 @@ function addAddRoleCommand(parent: Command): void {
         await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),
       );
     await checkDryRun(cli, flags, put);
-    if (!(await isConfirmed(flags, () => lostBy(cli, name, granted, flags)))) return;
+    const loss = await ifAllowed(lostBy(cli, name, granted, flags));
+    if (!(await isConfirmed(flags, () => loss))) return;
     await put(cli);
     const permissions = [...read, ...own].map((text) => parsePermissionText('read', text));
     await warnOfSecretReaders(cli, [name], [{ name, rights: permissions, roles }]);
+    if (loss !== undefined)
+      printWarning(`the role ${name} has lost these permissions: ${loss.gone.join(', ')}`);
     if (flags.json === true) return printJson({ name, ...granted });
     note(`${replace === true ? 'replaced' : 'added'} the role ${name}`);
     if (replace !== true) note(`Next, grant it to a user: npx kvorum user grant NAME ${name}`);

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { TXN } from '../../core/machine/root/txn/txn-requests.ts';
+import { isDryRun } from '../../core/machine/root/versions/machines-requests.ts';
 import { binaryText } from '../bytes.ts';
 import { type AdminRequest, type Call, LazyBody, type QueryPayload } from './call.ts';
 
@@ -46,6 +47,8 @@ export function nameOfWatch(machine: string, key: string): string {
 function nameOfRequest(machine: string, request: unknown): string {
   const { kind, key, prefix, from, service, id } = (request ?? {}) as RequestFields;
   if (typeof kind !== 'string') return machine;
+  // The message of a dry run's failure names the checked command, which is what the user has asked for.
+  if (isDryRun(machine, request)) return '';
   if (machine === 'kv') return `${kind} ${quoted(key ?? prefix ?? from)}`;
   if (machine === TXN) return nameOfMachine(machine);
   if (machine !== 'registry') return `${nameOfMachine(machine)} ${kind}`;

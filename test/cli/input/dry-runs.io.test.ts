@@ -26,7 +26,6 @@ const NEVER_REFUSED = [
   'auth disable',
   'auth rotate-secret',
   'cert revoke',
-  'history keep',
   'queue free-ids',
   'queue purge',
   'cluster replace',
@@ -59,6 +58,10 @@ const KEYS: readonly Row[] = [
   ['quota delete missing/', 'NOT_FOUND'],
   ['quota delete full/', OK],
   ['history keep --age 1h', OK],
+  ['history keep --prefix kvorum/ --revisions 1', 'BAD_REQUEST'],
+  ['history keep --prefix kept/ --revisions 1', OK],
+  ['history rollback b 999999', 'REVISION_FUTURE'],
+  ['history rollback b 1', OK],
   ['history compact 999999', 'REVISION_FUTURE'],
   ['history compact 2', OK],
 ];
@@ -168,6 +171,7 @@ const ETCD: readonly Row[] = [
 const MEMBERS: readonly Row[] = [
   ['member delete 22', 'MEMBER_UNKNOWN'],
   ['member delete FOLLOWER', 'QUORUM_AT_RISK'],
+  ['cluster delete 1 2 3 4 5', 'BAD_USAGE'],
   ['cluster delete FOLLOWER', 'QUORUM_AT_RISK'],
   ['member promote FOLLOWER', 'CHANGE_INVALID'],
   ['member replace 22 4', 'MEMBER_UNKNOWN'],

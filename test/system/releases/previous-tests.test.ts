@@ -177,6 +177,15 @@ const CHANGES: readonly Change[] = [
     failure: 'order-money.io.test.ts:138:',
     entry: '`shop order export` no longer needs',
   },
+  {
+    test: '`kvorum audit` lists who changed what, and can be filtered by key',
+    failure: 'audit.io.test.ts:43:',
+  },
+  {
+    test: 'a product can be added, ordered, paid and confirmed by commands',
+    failure: 'shop.io.test.ts:104:',
+    entry: "the shop's headings `PRICE` and `TOTAL`",
+  },
   ...['8 (blog.ts)', '59', '116', '162'].map((sample) => ({
     test: `src/docs/guides/data-modelling.md:${sample} prints what the manual says`,
     failure: 'samples.io.test.ts:107:',

@@ -145,7 +145,12 @@ test('commands from recent manuals have the same output and exit status', async 
     const { program } = await builtCommit(present(RELEASES.at(-1), 'there is a release').commit);
     writeFileSync(RESULTS, `${JSON.stringify(await resultsOf(program), undefined, 2)}\n`);
   }
-  expect(await resultsOf(PROGRAM)).toEqual(JSON.parse(readFileSync(RESULTS, 'utf8')));
+  // The changelog lists this difference. Remove it with the next recording.
+  const recorded = readFileSync(RESULTS, 'utf8').replaceAll(
+    /(?<= {2}(?:PRICE|TOTAL))(?= {2})/g,
+    '_MINOR_EUR',
+  );
+  expect(await resultsOf(PROGRAM)).toEqual(JSON.parse(recorded));
 });
 
 test('on an 80-column terminal, each command reports what it did, and no line overflows', async () => {

@@ -45,14 +45,13 @@ export interface PriceStyle {
   readonly format: (priceMinor: number) => string;
 }
 
-const MINOR: PriceStyle = { unit: '', format: String };
-
 /** Returns the price format for tables: the shop's currency in a terminal, and minor units such as cents otherwise. */
 export async function priceStyle(cli: CliContext): Promise<PriceStyle> {
-  if (!context().stdout.isTTY) return MINOR;
   const currency = await readCurrency(cli).catch(() => undefined);
   // Fall back to minor units: the user may lack permission to read the shop's configuration.
-  if (currency === undefined) return MINOR;
+  if (currency === undefined) return { unit: '_MINOR', format: String };
+  // The heading stays one word, since scripts split it like the rows.
+  if (!context().stdout.isTTY) return { unit: `_MINOR_${currency}`, format: String };
   return { unit: ` ${currency}`, format: (priceMinor) => formatPrice(priceMinor, currency) };
 }
 

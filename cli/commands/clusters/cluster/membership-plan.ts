@@ -69,10 +69,10 @@ export function planGrowth(cluster: LocalCluster, { nodes: size, dir }: OpenFlag
       const advice = `start it without --nodes, and run ${command(`replace ${replaced}`)}`;
       throw new ClusterError('bad-request', `${holds}; to finish its interrupted replacement, ${advice}`);
     }
-    const deletions = ids.slice(size).map((id) => command(`delete ${id}`));
+    const deletion = command(`delete ${ids.slice(size).join(' ')}`);
     throw new ClusterError(
       'bad-request',
-      `${holds}; to shrink it, start it without --nodes, and run ${deletions.join(' and ')}`,
+      `${holds}; to shrink it, start it without --nodes, and run ${deletion}`,
     );
   }
   if (size > ids.length && cluster.network.partitioned !== undefined)

@@ -102,7 +102,7 @@ test('a product can be added, ordered, paid and confirmed by commands', async ()
   expect(await status('order', 'show', '999')).toBe(1);
   const { stdout } = await run(['shop', 'product', 'show', productId], { endpoints });
   expect(stdout).toMatch(
-    /^PRODUCT {2}NAME {6}PRICE {2}STOCK {2}RESERVED {2}SOLD\n\d+ +Blue mug +1150 +0 +0 +1\n$/,
+    /^PRODUCT {2}NAME {6}PRICE_MINOR_EUR {2}STOCK {2}RESERVED {2}SOLD\n\d+ +Blue mug +1150 +0 +0 +1\n$/,
   );
 });
 
