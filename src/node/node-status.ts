@@ -11,7 +11,6 @@ import type { Alarm, NodeStatus } from '../wire/client-frames.ts';
 import type { NodeConfig } from './config.ts';
 import type { EventLog } from './event-log.ts';
 import { quotaAlarms } from './quota-report.ts';
-import { isOpenToNodes } from './tls/exposure.ts';
 import type { ConnectionCounts } from './transport/connection-counts.ts';
 
 const FORMING_STATUS = {
@@ -91,7 +90,6 @@ export function nodeStatus(
       ...(config.valuesOnDisk === true && { valuesOnDisk: 1 }),
       storeAlarms: full.length,
       quotaAlarms: fullQuotas.length,
-      openPorts: isOpenToNodes({ listen: config.listen, tls: config.tls?.mode }) ? 1 : 0,
     },
     watches,
     connections: clients.encrypted + clients.plain,

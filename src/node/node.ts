@@ -1,3 +1,4 @@
+import { authMode } from '../core/machine/root/auth/authorize.ts';
 import { describeOverrun, TimeLimit } from '../core/machine/root/time-limit/time-limit.ts';
 import { createTimedRoot } from '../core/machine/root/time-limit/timed-root.ts';
 import { NO_CONFIGURATION } from '../core/raft/configuration.ts';
@@ -7,13 +8,14 @@ import { systemLimits } from '../lib/process/system-limits.ts';
 import { VmWatchdog } from '../lib/process/vm-watchdog.ts';
 import { parseAddress } from './address.ts';
 import { AssembledNode } from './assembled-node.ts';
+import { checkNetworkChoice, checkPeerAccess } from './auth/exposure.ts';
 import { builtInMachines } from './built-in-machines.ts';
 import { capClientLimits } from './clients/cap-client-limits.ts';
 import type { NodeConfig } from './config.ts';
 import { forceNewCluster } from './disk/force-new-cluster.ts';
 import { openStorages } from './disk/open-storages.ts';
 import { adviseRebuild, restore, reportDamage, reviewQuarantine } from './disk/restore.ts';
-import { closeStorages, type OpenStorages, markLogCreated } from './disk/storages.ts';
+import { closeStorages, type OpenStorages, settleIdentity } from './disk/storages.ts';
 import { type EventLog, SILENT_LOG, withoutRepeats } from './event-log.ts';
 import { Metrics } from './metrics/metrics.ts';
 import { ReloadingNode } from './reloading-node.ts';
@@ -61,6 +63,7 @@ export async function startNode(settings: NodeConfig, options: NodeOptions = {})
 
 async function assembleNode(settings: NodeConfig, options: NodeOptions): Promise<RunningNode> {
   requireNodeJs();
+  checkPeerAccess(settings);
   const system = systemLimits();
   const { memoryBytes = system.memoryBytes } = settings;
   const stateBytesMax = Math.min(settings.limits.stateBytesMax, ADDRESSABLE_BYTES);
@@ -92,7 +95,8 @@ async function assembleNode(settings: NodeConfig, options: NodeOptions): Promise
     await Promise.allSettled(opening);
     endLoading();
     const [contents, state] = await Promise.all(opening);
-    const identity = await markLogCreated(storages);
+    if (storages.identity.wasOpen === true) checkNetworkChoice(config, authMode(state.tree));
+    const identity = await settleIdentity(storages);
     const found = await restore(storages.log, contents, state, NO_CONFIGURATION);
     const restored = await forceNewCluster(storages, identity, config.address, found);
     reportDamage(contents, state, restored, identity, log);

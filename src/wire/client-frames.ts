@@ -195,7 +195,6 @@ export interface NodeStatus {
   /**
    * Number of items of each kind in the store, such as `leases`, and of connections of each kind, such as
    * `encryptedPeers`. Other metrics are:
-   * - `openPorts`: 1 if nodes on other hosts may join through this node without a certificate
    * - `backupAgeMs`: age of the last successful backup; absent if there is none
    * - `backupLogAgeMs`, `backupLogGaps`: age of the last shipped log segment, and number of gaps; absent without continuous backup
    * - `recoverableFromMs`, `recoverableToMs`, `recoverableFromRevision`, `recoverableToRevision`: the current range of point-in-time restore

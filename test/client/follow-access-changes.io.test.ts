@@ -26,7 +26,7 @@ test("a token's expiry is a change, but new users, grants, tokens and keys are n
   onTestFinished(() => stop.abort());
   void followAccessChanges(client, stop.signal, {
     onState: (state) => states.push(state),
-    onDenied: expect.fail,
+    onDenied: ({ message }) => expect.fail(message),
   });
   await until('the current protocol', () => states.at(-1)?.changedRevision === 0);
   await client.auth.addUser('ann');

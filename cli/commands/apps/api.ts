@@ -11,6 +11,7 @@ import {
   httpServerOptions,
   untilReady,
 } from '../../connection/http-server-flags.ts';
+import { type TrustedNetworkFlags, trustedNetworkOption } from '../../connection/trusted-network-option.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { collect, timeOption, timeoutOption, timeParser } from '../../input/parsers.ts';
 import { CONNECTION_GROUP } from '../../output/help-page.ts';
@@ -19,7 +20,7 @@ import { print, printJson } from '../../output/output.ts';
 export const API_PORT = 7460;
 const SERVICE = 'kvorum-api';
 
-interface ApiFlags extends DataFlags, HttpServerFlags {
+interface ApiFlags extends DataFlags, HttpServerFlags, TrustedNetworkFlags {
   readonly definitions?: string | undefined;
   readonly allowHost?: readonly string[];
   readonly service?: string;
@@ -45,6 +46,7 @@ export function addApiCommand(parent: Command): void {
   )
     .option('--definitions <file>', 'module that exports the collections, jobs and workflows to serve')
     .option('--allow-host <name>', 'host name at which clients reach this server, besides localhost', collect)
+    .addOption(trustedNetworkOption())
     .option('--service <name>', 'name under which the server registers', SERVICE)
     .addOption(
       timeOption('--idempotency-ttl <time>', 'how long the store keeps the response to an Idempotency-Key', {
@@ -65,6 +67,7 @@ export async function apiOptions(flags: ApiFlags): Promise<Omit<ApiServerOptions
     definitions: await Definitions.load(flags.definitions),
     connect: await connectCallers(flags, { name: `${SERVICE} caller` }),
     names: flags.allowHost,
+    trustedNetwork: flags.trustedNetwork,
     limits: { storeMs: flags.timeout, idempotencyMs: flags.idempotencyTtl ?? API_LIMITS.idempotencyMs },
   };
 }

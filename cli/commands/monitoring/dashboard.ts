@@ -3,11 +3,12 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { dashboardOptions } from '../../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { noteLoginTarget } from '../../connection/note-login-target.ts';
+import { type TrustedNetworkFlags, trustedNetworkOption } from '../../connection/trusted-network-option.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { parseListenPort } from '../../input/parsers.ts';
 import { note, print, printJson } from '../../output/output.ts';
 
-interface DashboardFlags extends DataFlags {
+interface DashboardFlags extends DataFlags, TrustedNetworkFlags {
   readonly port: number;
   readonly host: string;
   readonly tlsCert?: string;
@@ -31,6 +32,7 @@ export function addDashboardCommand(program: Command): void {
     .option('--host <host>', 'address to listen on', '127.0.0.1')
     .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
     .option('--tls-key <file>', 'its private key')
+    .addOption(trustedNetworkOption())
     .addHelpText('after', HELP)
     .action(serve);
   bindEnvironmentVariables(command, 'KVORUM_DASHBOARD_');

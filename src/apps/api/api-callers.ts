@@ -3,11 +3,11 @@ import type { AccessOptions } from '../../client/access/access-options.ts';
 import { expectOk } from '../../client/access/request-node.ts';
 import type { Client } from '../../client/client.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
-import { CallerPool, type PooledCaller } from '../shared/caller-pool.ts';
+import { CallerPool, type PooledCaller, type Vouching } from '../shared/caller-pool.ts';
 import { Problem } from '../shared/problem.ts';
 import type { ApiLimits } from './api-limits.ts';
 
-type Access = { readonly token: string } | { readonly anonymous: true };
+type Access = Vouching & ({ readonly token: string } | { readonly anonymous: true });
 
 /** Creates a store client with a caller's credentials. The client must not carry the server's own credentials. */
 export type ConnectCaller = (access: Access & Pick<AccessOptions, 'learned'>) => Client;
@@ -39,12 +39,13 @@ export class ApiCallers {
    * @throws Problem `token-needed`, `too-busy`, `unavailable`, or what `action` throws
    */
   async use<Result>(
-    authorization: string | undefined,
+    { authorization, isVouchedFor }: Required<Vouching> & { readonly authorization: string | undefined },
     action: (client: Client, user: string) => Promise<Result>,
   ): Promise<Result> {
     const token = tokenIn(authorization);
-    const caller = this.#pool.obtain(token, () => ({
-      client: this.#connect(token === '' ? { anonymous: true } : { token }),
+    const key = isVouchedFor ? ` ${token}` : token;
+    const caller = this.#pool.obtain(key, () => ({
+      client: this.#connect({ ...(token === '' ? { anonymous: true } : { token }), isVouchedFor }),
       user: undefined,
       calls: 0,
       isRecent: true,
@@ -65,7 +66,7 @@ export class ApiCallers {
       throw error;
     } finally {
       // Close the client of a token that the nodes have not accepted, so that invalid tokens do not fill the pool.
-      if (--caller.calls === 0 && caller.user === undefined) this.#pool.drop(token);
+      if (--caller.calls === 0 && caller.user === undefined) this.#pool.drop(key);
     }
   }
 

@@ -1,5 +1,4 @@
 import type { IncomingMessage } from 'node:http';
-import type { Client } from '../../client/client.ts';
 import { EventStream } from '../shared/event-stream.ts';
 import type { HttpResponse } from '../shared/http-exchange.ts';
 import { type PageFile, readPageFiles, versionOf } from '../shared/page-files.ts';
@@ -10,12 +9,9 @@ import { DASHBOARD_LIMITS, type DashboardLimits } from './dashboard-limits.ts';
 import type { GatewayGuide } from './sources/gateway-guide.ts';
 import type { SqlPage } from './sql/sql-page.ts';
 import { PageFeed } from './view/page-feed.ts';
-import { type ViewerAccess, Viewers } from './viewers.ts';
+import { type ViewerAccess, Viewers, type ViewersOptions } from './viewers.ts';
 
-export interface DashboardOptions {
-  /** Connects with a viewer's credentials and no others. */
-  readonly connect: (access: ViewerAccess) => Client;
-  readonly guide: GatewayGuide;
+export interface DashboardOptions extends ViewersOptions {
   readonly limits?: Partial<DashboardLimits>;
   readonly onBug?: (error: unknown) => void;
 }
@@ -39,12 +35,13 @@ export class Dashboard {
    * @param sql - absent in a gateway, whose requests must not compete with statements
    * @throws StoreError CONFIG_INVALID
    */
-  constructor({ connect, guide, limits, onBug = () => undefined }: DashboardOptions, sql?: SqlPage) {
+  constructor(options: DashboardOptions, sql?: SqlPage) {
+    const { guide, limits, onBug = () => undefined } = options;
     this.#sql = sql;
     this.#files = readPageFiles('dashboard');
     this.#page = versionOf(this.#files);
     this.#limits = { ...DASHBOARD_LIMITS, ...limits };
-    this.#viewers = new Viewers(connect, this.#limits, guide);
+    this.#viewers = new Viewers(options, this.#limits);
     this.#guide = guide;
     this.#onBug = onBug;
   }
@@ -148,8 +145,11 @@ export class Dashboard {
         let update = await feed.next();
         update !== undefined && !stream.isClosed;
         update = await feed.next()
-      )
+      ) {
+        // Authentication may have been disabled since.
+        await this.#viewers.checkOrigin(request);
         await stream.send([{ data: update }]);
+      }
       stream.end();
     } finally {
       feed.close();

@@ -1,8 +1,16 @@
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import type { Client } from '../../client/client.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { isLocalRequest } from '../shared/origin-checks.ts';
+import { isTrustedCaller } from '../../lib/process/is-trusted-caller.ts';
+import {
+  isEnforcedByDenial,
+  refusalOfUntrusted,
+  type TrustedNetworkOptions,
+} from '../shared/caller-guard.ts';
+import type { Vouching } from '../shared/caller-pool.ts';
+import { isAllowedHost } from '../shared/origin-checks.ts';
 import { Refusal } from '../shared/refusal.ts';
 import type { DashboardLimits } from './dashboard-limits.ts';
 import type { GatewayGuide } from './sources/gateway-guide.ts';
@@ -10,9 +18,15 @@ import { ClusterView } from './view/cluster-view.ts';
 
 /** A viewer's credentials. Without any, the cluster treats the viewer as `anonymous`. */
 export type ViewerAccess =
-  | { readonly anonymous: true }
+  | ({ readonly anonymous: true } & Vouching)
   | { readonly user: string; readonly password: string }
   | { readonly token: string };
+
+export interface ViewersOptions extends TrustedNetworkOptions {
+  /** Connects with a viewer's credentials and no others. */
+  readonly connect: (access: ViewerAccess) => Client;
+  readonly guide: GatewayGuide;
+}
 
 /** The `ClusterView` that all pages with the same credentials share. */
 interface OpenView {
@@ -41,13 +55,15 @@ export class Viewers {
   readonly #connect: (access: ViewerAccess) => Client;
   readonly #limits: DashboardLimits;
   readonly #guide: GatewayGuide;
+  readonly #trustedNetwork: boolean | undefined;
   readonly #views = new Map<string, OpenView>();
   readonly #logins = new Map<string, CachedLogin>();
   /** Resolves to undefined until a node has responded. */
   #isAuthEnabled: Promise<boolean | undefined> = Promise.resolve(undefined);
   #modeUntilMs = 0;
 
-  constructor(connect: (access: ViewerAccess) => Client, limits: DashboardLimits, guide: GatewayGuide) {
+  constructor({ connect, guide, trustedNetwork }: ViewersOptions, limits: DashboardLimits) {
+    this.#trustedNetwork = trustedNetwork;
     this.#guide = guide;
     this.#connect = connect;
     this.#limits = limits;
@@ -59,21 +75,7 @@ export class Viewers {
    * @throws Refusal
    */
   async admit(request: IncomingMessage): Promise<ViewerAccess> {
-    const needsLogin = await this.#needsLogin();
-    if (needsLogin !== true) {
-      // With authentication disabled, the nodes restrict no caller, so a remote browser would get full access.
-      if (isLocalRequest(request)) return { anonymous: true };
-      if (needsLogin === undefined)
-        throw new Refusal(
-          503,
-          'No node responds, so the dashboard cannot check a login now. Try again later.',
-        );
-      throw new Refusal(
-        403,
-        'While authentication is disabled, the dashboard serves only browsers on its own host, at localhost. `npx ' +
-          'kvorum auth observe` is the first step to enabling authentication.',
-      );
-    }
+    if (!(await this.checkOrigin(request))) return { anonymous: true, isVouchedFor: true };
     const access = accessIn(request.headers.authorization);
     if (access === undefined) throw new Refusal(401, 'Log in with the name and password of a cluster user.');
     // An open view verifies its credentials with each poll, so they need no check here until the cluster has refused
@@ -81,6 +83,26 @@ export class Viewers {
     const open = this.#views.get(keyOf(access));
     if (open === undefined || open.view.wasRefused) await this.#check(access);
     return access;
+  }
+
+  /**
+   * Checks that a request may be served from where it comes, and returns whether it needs a login.
+   *
+   * @throws Refusal
+   */
+  async checkOrigin(request: IncomingMessage): Promise<boolean> {
+    const needsLogin = await this.#needsLogin();
+    if (needsLogin === true) return true;
+    const isTrusted = isTrustedCaller(request, { trustedNetwork: this.#trustedNetwork });
+    const refusal = isTrusted ? undefined : refusalOfUntrusted(needsLogin);
+    if (refusal !== undefined)
+      throw new Refusal(refusal.status, `The dashboard refuses this browser: ${refusal.message}.`);
+    // DNS rebinding protection. With TLS, the certificate has verified the name.
+    if (request.socket instanceof TLSSocket || isAllowedHost(request.headers.host ?? '', [])) return false;
+    throw new Refusal(
+      403,
+      'While authentication is off, open the dashboard at localhost or at an IP address.',
+    );
   }
 
   /**
@@ -150,8 +172,7 @@ export class Viewers {
       const call = { consistency: 'stale', timeoutMs: this.#limits.responseTimeoutMs } as const;
       return (await client.auth.mode(call)) === 'on';
     } catch (error) {
-      // DENIED means that authentication is enabled, because only then does a cluster reject this anonymous query.
-      return (error instanceof StoreError && error.code === 'DENIED') || before;
+      return (error instanceof StoreError ? isEnforcedByDenial(error) : undefined) ?? before;
     }
   }
 

@@ -13,6 +13,7 @@ import { type CertificateFiles, HostCertificates } from '../../lib/tls/host-cert
 import { certificatePresentedBy, acceptTls } from '../../lib/tls/tls-port.ts';
 import { AdvertisedAddress } from '../../service/registry/advertised-address.ts';
 import { exitWhenReplaced } from '../../service/store-replaced.ts';
+import { CallerGuard, type TrustedNetworkOptions } from '../shared/caller-guard.ts';
 import type { HttpRequest, HttpResponse } from '../shared/http-exchange.ts';
 import { attachHttpProtocols } from '../shared/http-port.ts';
 import { openServer, type ServeOptions } from '../shared/open-server.ts';
@@ -33,7 +34,7 @@ import { NodeView } from './server/node-view.ts';
 import { RunningCalls } from './server/running-calls.ts';
 import { statusPage } from './server/status-pages.ts';
 
-export interface EtcdOptions extends ServeOptions {
+export interface EtcdOptions extends ServeOptions, TrustedNetworkOptions {
   /** Client with the server's own permissions. */
   readonly client: Client;
   readonly connect: ConnectCaller;
@@ -100,12 +101,14 @@ export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
       : new CertificateRevocations(client, { usesCommonNames: true, onProblem: onNote });
   revocations?.start();
   const certified = revocations && certifiedUser(revocations);
-  const callers = new Callers(options.connect, limits, certified, options.renewLogin);
+  const guard = new CallerGuard(options);
+  const callers = new Callers(options.connect, guard, limits, certified, options.renewLogin);
   const running = new RunningCalls(callers, node, limits, onBug);
   const dependencies: DispatchDependencies = { calls, running, counts: new CallCounts(calls) };
   const shut = async (): Promise<void> => {
     running.close();
     node.close();
+    guard.close();
     certificates?.close();
     revocations?.close();
     await callers.close();
@@ -134,7 +137,7 @@ export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
   const scheme = certificates === undefined ? 'http' : 'https';
   const address = new AdvertisedAddress(bound, options.advertise, () => client.endpoints);
   const registration = new EdgeRegistration(node, address, scheme);
-  await node.refresh();
+  await Promise.all([node.refresh(), guard.follow(client)]);
   registration.refresh();
   const closed = new Promise<void>((resolve) => server.once('close', () => resolve()));
   let closing: Promise<void> | undefined;

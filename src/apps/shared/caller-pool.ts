@@ -9,6 +9,14 @@ export interface PooledCaller {
   isRecent: boolean;
 }
 
+export interface Vouching {
+  /**
+   * Whether the server shows the nodes its certificate for this caller, whose permissions stay the same. While
+   * authentication is off, nodes on other hosts admit no connection without a certificate.
+   */
+  readonly isVouchedFor?: boolean;
+}
+
 export interface CallerPoolLimits {
   /** Maximum number of tokens with calls in flight. Each has a store client. */
   readonly callersMax: number;

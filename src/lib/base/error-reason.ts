@@ -5,6 +5,7 @@
 
 export type ErrorReason =
   | 'unauthenticated' // the cluster requires credentials, and the client has none
+  | 'untrusted-caller' // authentication is off, and the client is on another host and has no certificate
   | 'anonymous-denied' // the client has no credentials, and anonymous users lack this permission
   | 'no-role' // the credentials are valid, but their user has no permission at all
   | 'no-delegation' // a server may not act on behalf of this user
@@ -19,6 +20,7 @@ export type ErrorReason =
   | 'other-project'; // something other than the project's cluster has its port
 
 export const UNAUTHENTICATED = 'this cluster requires authentication';
+export const UNTRUSTED_CALLER = 'while authentication is off, a caller on another host';
 export const MAY_NOT = 'may not';
 export const NO_ROLE = 'has no role that allows anything';
 export const NO_DELEGATION = 'cannot act on behalf of';
@@ -40,6 +42,7 @@ export function decodeReason({
   switch (code) {
     case 'DENIED':
       if (message.startsWith(UNAUTHENTICATED)) return 'unauthenticated';
+      if (message.startsWith(UNTRUSTED_CALLER)) return 'untrusted-caller';
       if (message.includes(NO_DELEGATION)) return 'no-delegation';
       if (message.includes(`anonymous ${MAY_NOT} `)) return 'anonymous-denied';
       return message.endsWith(NO_ROLE) ? 'no-role' : undefined;

@@ -1,4 +1,5 @@
 import { errorMessage } from '../../lib/base/errors.ts';
+import { unlessCode } from '../../lib/base/unless-code.ts';
 import type { NodeConfig } from '../config.ts';
 import { type EventLog, SILENT_LOG } from '../event-log.ts';
 import type { Metrics } from '../metrics/metrics.ts';
@@ -26,15 +27,18 @@ export interface NodeStorages {
 export type OpenStorages = (config: NodeConfig, metrics: Metrics) => Promise<NodeStorages>;
 
 /**
- * Records in the identity that a joined node has created its log. If the log is missing at a later start, it was lost.
+ * Records in the identity what the first start on a directory has done. A joined node has created its log, so if the
+ * log is missing at a later start, it was lost. A directory that `wasOpen` has passed `checkNetworkChoice`.
  *
  * @returns the updated identity
  */
-export async function markLogCreated({ identity, saveIdentity }: NodeStorages): Promise<Identity> {
-  const { joined } = identity;
-  if (joined?.isNew !== true) return identity;
-  const settled = { ...identity, joined: { ...joined, isNew: false } };
-  await saveIdentity(settled);
+export async function settleIdentity({ identity, saveIdentity }: NodeStorages): Promise<Identity> {
+  const { wasOpen, ...rest } = identity;
+  const { joined } = rest;
+  const settled = { ...rest, joined: joined && { ...joined, isNew: false } };
+  if (joined?.isNew === true) await saveIdentity(settled);
+  // A node must start even if its disk is full. Its next start then repeats the check.
+  else if (wasOpen === true) await unlessCode(saveIdentity(settled), 'DISK_FULL');
   return settled;
 }
 

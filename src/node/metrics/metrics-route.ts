@@ -11,6 +11,8 @@ import { replicaMetrics } from './replica-metrics.ts';
 
 /** Sources of the metrics of a node. */
 export interface MetricsSource {
+  /** See `isUnprotected`. */
+  readonly isUnprotected: () => boolean;
   readonly metrics: Metrics;
   readonly status: () => NodeStatus;
   /** Status of the replica. Undefined while the cluster is forming. */
@@ -52,10 +54,9 @@ function nodeMetrics({
   replica,
   diskFreeBytes,
   notReady,
+  isUnprotected,
 }: MetricsSource): readonly Metric[] {
-  const { nodeId, clusterId, version, connections, counts, ...others } = status();
-  // Exclude `UNPROTECTED` from the alarms metric, because alerting rules treat every alarm in it as a failure.
-  const alarms = others.alarms.filter(({ code }) => code !== 'UNPROTECTED');
+  const { nodeId, clusterId, version, connections, counts, alarms } = status();
   const replicaStatus = replica();
   const freeBytes = diskFreeBytes();
   return [
@@ -90,8 +91,8 @@ function nodeMetrics({
     },
     gauge(
       'kvorum_unprotected',
-      'Whether other hosts can reach the node without TLS or authentication: 1 or 0. The status says why.',
-      alarms.length < others.alarms.length ? 1 : 0,
+      'Whether other hosts can reach the node without TLS or authentication, through --trusted-network: 1 or 0.',
+      isUnprotected() ? 1 : 0,
     ),
     ...backupMetrics(counts),
     ...backupLogMetrics(counts),

@@ -32,6 +32,8 @@ export interface Identity {
   readonly beginsAlone?: boolean;
   /** With `beginsAlone`: the old cluster, and the time of the state that the new one starts from, in ms since the Unix epoch. */
   readonly parent?: { readonly clusterId: string; readonly wallMs: number };
+  /** Whether the node that last used this directory served every host while authentication was off. */
+  readonly wasOpen?: boolean;
 }
 
 /** Data of a node that joined a running cluster. */
@@ -62,6 +64,8 @@ interface StoredIdentity {
   readonly removed?: boolean;
   readonly beginsAlone?: true;
   readonly parent?: Identity['parent'];
+  /** The opposite of `Identity.wasOpen`. */
+  readonly checksCallers?: true;
 }
 
 const NAME = 'identity.json';
@@ -138,6 +142,7 @@ export async function writeIdentity(directory: string, identity: Identity): Prom
     ...(joined === undefined ? {} : { joined }),
     removed,
     ...(identity.beginsAlone === true ? { beginsAlone: true, parent: identity.parent } : {}),
+    ...(identity.wasOpen === true ? {} : { checksCallers: true }),
   };
   const checksum = crc32(JSON.stringify(body));
   try {
@@ -192,6 +197,7 @@ function parseIdentity(path: string, text: string): Identity {
     removed,
     ...(sound.beginsAlone === true ? { beginsAlone: true } : {}),
     ...(sound.parent !== undefined && { parent: sound.parent }),
+    ...(sound.checksCallers !== true && { wasOpen: true }),
   };
 }
 

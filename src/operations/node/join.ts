@@ -2,6 +2,8 @@ import { type Client, connect } from '../../client/client.ts';
 import { checkEndpoints } from '../../client/options.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { NO_TLS_ADVICE } from '../../lib/tls/join-token.ts';
+import { parseAddress } from '../../node/address.ts';
+import { checkPeerAccess } from '../../node/auth/exposure.ts';
 import type { EventLog } from '../../node/event-log.ts';
 import { type Identity, readIdentity } from '../../node/storage/identity.ts';
 import { type IssuedNodeCertificate, storeNodeCertificate } from '../../node/tls/issued-node-certificate.ts';
@@ -9,7 +11,13 @@ import type { MemberSlot } from '../../wire/admin-frames.ts';
 import type { LaunchOptions } from './launch-options.ts';
 import { requestSlot } from './request-slot.ts';
 import { addressFrom } from './settings.ts';
-import { accessAsNode, signNodeCertificate, issuesOwnCertificate, TOKEN_ADVICE } from './tls-options.ts';
+import {
+  accessAsNode,
+  signNodeCertificate,
+  issuesOwnCertificate,
+  tlsFrom,
+  TOKEN_ADVICE,
+} from './tls-options.ts';
 
 /**
  * Reads a node's identity from its data directory; returns undefined if there is none. With `--join`, a node without an
@@ -28,6 +36,13 @@ export async function identityOf(options: LaunchOptions, log: EventLog): Promise
       '--join needs --address or --port, so that the other nodes can reach this one',
     );
   }
+  // The cluster would otherwise get a member that cannot start.
+  const hasTls = options.tokenFile !== undefined || issuesOwnCertificate(options);
+  checkPeerAccess({
+    listen: parseAddress('listen', options.listen ?? address),
+    tls: hasTls ? { mode: options.tls ?? 'require' } : tlsFrom(options),
+    trustedNetwork: options.trustedNetwork,
+  });
   return join(options, options.join, address, log);
 }
 

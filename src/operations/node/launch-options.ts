@@ -41,6 +41,8 @@ export interface LaunchOptions {
   readonly tlsKey?: string;
   readonly tls?: 'accept' | 'require';
   readonly caKey?: string;
+  /** See `NodeConfig.trustedNetwork`. */
+  readonly trustedNetwork?: boolean;
   /** File that holds this node's join token. */
   readonly tokenFile?: string;
 }

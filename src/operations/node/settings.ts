@@ -19,7 +19,7 @@ export async function settingsFrom(
   options: LaunchOptions,
   identity: Identity | undefined,
 ): Promise<NodeConfig> {
-  const { dir, listen, members, tickMs, valueBytesMax, nodesPerHost } = options;
+  const { dir, listen, members, tickMs, valueBytesMax, nodesPerHost, trustedNetwork } = options;
   if (options.heartbeatMs < tickMs)
     throw new StoreError('CONFIG_INVALID', 'heartbeatTicks must be at least tickMs');
   const electionTicksMin = Math.round(options.electionMs / tickMs);
@@ -42,7 +42,7 @@ export async function settingsFrom(
     // Resolve the path now, because the node's working directory may be replaced later.
     directory: resolve(dir),
     version: readRelease(),
-    ...withoutUndefined({ members, address, listen, clockDriftMax: options.clockDriftMax }),
+    ...withoutUndefined({ members, address, listen, trustedNetwork, clockDriftMax: options.clockDriftMax }),
     tickMs,
     heartbeatTicks: Math.round(options.heartbeatMs / tickMs),
     electionTicksMin,

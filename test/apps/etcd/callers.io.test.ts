@@ -1,7 +1,9 @@
+import { Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { unary } from '../../../src/apps/etcd/calls/etcd-call.ts';
-import { Callers } from '../../../src/apps/etcd/server/callers.ts';
+import { Callers, type ConnectCaller } from '../../../src/apps/etcd/server/callers.ts';
 import { ETCD_LIMITS } from '../../../src/apps/etcd/server/etcd-limits.ts';
+import { CallerGuard } from '../../../src/apps/shared/caller-guard.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { until } from '../../support/until.ts';
 import { TEST_CALLS } from './calls.ts';
@@ -9,12 +11,17 @@ import { EtcdFixture } from './etcd-fixture.ts';
 import { RawCaller, request } from './raw-caller.ts';
 
 const QUESTION = request('RangeRequest', { key: Buffer.from('a') });
+const GUARD = new CallerGuard({ trustedNetwork: true });
+
+function callWith(token: string) {
+  return { token, timeoutMs: undefined, wantsLeader: false, socket: new Socket(), headers: {} };
+}
 
 test('calls with the same token share a client, whichever header carries it', async () => {
-  const tokens: (string | undefined)[] = [];
+  const tokens: string[] = [];
   const etcd: EtcdFixture = await EtcdFixture.start({
     calls: TEST_CALLS,
-    connect: (token) => {
+    connect: ({ token }) => {
       tokens.push(token);
       return etcd.store;
     },
@@ -26,22 +33,22 @@ test('calls with the same token share a client, whichever header carries it', as
   await caller.send('KV/Range', QUESTION, { authorization: 'Bearer one' });
   await etcd.json('/v3/kv/range', {}, { authorization: 'one' });
   await caller.send('KV/Range', QUESTION, { token: 'two' });
-  expect(tokens).toEqual([undefined, 'one', 'two']);
+  expect(tokens).toEqual(['', 'one', 'two']);
 });
 
 test("a token's client is evicted when the pool is full, unless it has a call in flight", async () => {
   const closed: string[] = [];
-  const connect = (token = ''): Client =>
+  const connect: ConnectCaller = ({ token }): Client =>
     ({ close: async () => void closed.push(token) }) as unknown as Client;
-  const callers = new Callers(connect, { ...ETCD_LIMITS, callersMax: 2 });
-  const one = callers.enter('one');
-  callers.leave(callers.enter('two'));
-  callers.leave(callers.enter('three'));
+  const callers = new Callers(connect, GUARD, { ...ETCD_LIMITS, callersMax: 2 });
+  const one = callers.enter(callWith('one'));
+  callers.leave(callers.enter(callWith('two')));
+  callers.leave(callers.enter(callWith('three')));
   expect(closed).toEqual(['two']);
-  callers.enter('three');
-  expect(() => callers.enter('four')).toThrow('etcdserver: too many requests');
+  callers.enter(callWith('three'));
+  expect(() => callers.enter(callWith('four'))).toThrow('etcdserver: too many requests');
   callers.leave(one);
-  callers.enter('four');
+  callers.enter(callWith('four'));
   expect(closed).toEqual(['two', 'one']);
   await callers.close();
   expect(closed).toEqual(['two', 'one', 'three', 'four']);
@@ -78,8 +85,12 @@ test('a call fails at its deadline, and its handler is aborted', async () => {
 });
 
 test('a thousand clients with their own tokens have calls in flight at once', async () => {
-  const callers = new Callers(() => ({ close: async () => undefined }) as unknown as Client, ETCD_LIMITS);
-  const entered = Array.from({ length: 1_100 }, (_, at) => callers.enter(`token ${at}`));
+  const callers = new Callers(
+    () => ({ close: async () => undefined }) as unknown as Client,
+    GUARD,
+    ETCD_LIMITS,
+  );
+  const entered = Array.from({ length: 1_100 }, (_, at) => callers.enter(callWith(`token ${at}`)));
   expect(new Set(entered).size).toBe(1_100);
   await callers.close();
 });

@@ -40,7 +40,7 @@ async function start(nodes = 1): Promise<Logins> {
   const renewed: string[] = [];
   const server = await serveEtcd({
     client: root,
-    connect: (token, _, currentToken) => connect(endpoints, { anonymous: token === undefined, currentToken }),
+    connect: ({ token }, currentToken) => connect(endpoints, { anonymous: token === '', currentToken }),
     logIn: (request) => httpOf('server').logIn(request),
     renewLogin: async (renew) => {
       const login = await httpOf('server').logIn({ renew });

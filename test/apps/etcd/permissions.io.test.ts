@@ -13,7 +13,7 @@ test("the nodes authorize each call by its caller's token", async () => {
   const client = connect(address, { token: tokenOf('root') });
   const server = await serveEtcd({
     client,
-    connect: (token) => connect(address, token === undefined ? { anonymous: true } : { token }),
+    connect: ({ token }) => connect(address, token === '' ? { anonymous: true } : { token }),
     signals: false,
   });
   onTestFinished(async () => {

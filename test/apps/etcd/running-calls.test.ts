@@ -1,3 +1,4 @@
+import { Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { etcdErrorOf } from '../../../src/apps/etcd/calls/store-errors.ts';
 import { Callers } from '../../../src/apps/etcd/server/callers.ts';
@@ -5,10 +6,17 @@ import { ETCD_LIMITS } from '../../../src/apps/etcd/server/etcd-limits.ts';
 import { NodeView } from '../../../src/apps/etcd/server/node-view.ts';
 import type { CallMetadata } from '../../../src/apps/etcd/server/running-call.ts';
 import { NO_TIMEOUT, RunningCalls } from '../../../src/apps/etcd/server/running-calls.ts';
+import { CallerGuard } from '../../../src/apps/shared/caller-guard.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 
-const METADATA: CallMetadata = { token: '', timeoutMs: undefined, wantsLeader: false };
+const METADATA: CallMetadata = {
+  token: '',
+  timeoutMs: undefined,
+  wantsLeader: false,
+  socket: new Socket(),
+  headers: {},
+};
 
 test("a server that starts before its node finds the node's id in the member list", async () => {
   const client = {
@@ -48,7 +56,7 @@ test('calls that require a leader are rejected without one, and their streams ar
   } as unknown as Client;
   const node = new NodeView(client, 'kv2:7401', () => Promise.reject(new Error('no one logs in')));
   const calls = new RunningCalls(
-    new Callers(() => client, ETCD_LIMITS),
+    new Callers(() => client, new CallerGuard({ trustedNetwork: true }), ETCD_LIMITS),
     node,
     { ...ETCD_LIMITS, leaderlessMs: 0 },
     () => undefined,

@@ -33,7 +33,7 @@ test('a node without its records admits no new caller, but keeps the callers tha
     clusterWallMs: () => 0,
   });
   authenticator.follow(tree);
-  const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1' };
+  const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1', isTrusted: true };
   const authentication = await authenticator.admit(ada);
   if (!('principal' in authentication)) throw new Error(authentication.refusal);
   records = undefined;
@@ -67,7 +67,12 @@ test('a node that applies a rotation late gives the holders of its file time to 
   const late = start();
   store.run('kvorum-auth', { kind: 'rotate-secret', secret: new Uint8Array(32).fill(1) });
   late.follow(store.tree);
-  const old = { authorization: `Bearer ${operatorToken(secret)}`, certificate: undefined, address: '::1' };
+  const old = {
+    authorization: `Bearer ${operatorToken(secret)}`,
+    certificate: undefined,
+    address: '::1',
+    isTrusted: true,
+  };
   expect(await late.admit(old)).toHaveProperty('isUnsure', true);
   expect(await start().admit(old)).toHaveProperty('isUnsure', false);
   wallMs += 3_000;
@@ -139,6 +144,7 @@ function authenticatorOf({ tree }: Store): { checked(certificate: CheckedCertifi
       const authentication = await authenticator.admit({
         authorization: undefined,
         address: '::1',
+        isTrusted: true,
         certificate: known,
       });
       return 'principal' in authentication ? authentication.principal.user : authentication.refusal;
@@ -182,7 +188,7 @@ test("the cluster's wall clock refuses an expired token, also on an open connect
     records: () => store.tree,
     clusterWallMs: () => wallMs,
   });
-  const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1' };
+  const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1', isTrusted: true };
   const authentication = await authenticator.admit(ada);
   if (!('principal' in authentication)) throw new Error(authentication.refusal);
   wallMs++;

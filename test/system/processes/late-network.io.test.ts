@@ -16,6 +16,7 @@ test('a node waits for its network address, reports this, and stops on SIGTERM',
     'late',
     '--members',
     `1=${address}`,
+    '--trusted-network',
     '--dir',
     directory,
   ]);

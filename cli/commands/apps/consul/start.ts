@@ -9,18 +9,22 @@ import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
 import { readHostPort } from '../../../../src/lib/text/read-host-port.ts';
 import type { HostPort } from '../../../../src/service/registry/reachable-address.ts';
 import { abortWhenReplaced } from '../../../connection/abort-on-stop.ts';
-import { accessOf } from '../../../connection/access-flags.ts';
+import { callerAccess } from '../../../connection/connect-callers.ts';
 import {
   dataCommand,
   type DataFlags,
   queueTimeoutOption,
   withClient,
 } from '../../../connection/data-command.ts';
+import {
+  type TrustedNetworkFlags,
+  trustedNetworkOption,
+} from '../../../connection/trusted-network-option.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { collect, parsePause, timeOption } from '../../../input/parsers.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 
-interface StartFlags extends DataFlags {
+interface StartFlags extends DataFlags, TrustedNetworkFlags {
   readonly http: HostPort;
   readonly dns?: HostPort;
   readonly dnsDomain: string;
@@ -84,6 +88,7 @@ export function addConsulStartCommand(parent: Command): void {
       'further admin partition, which shares all data with the others',
       collect,
     )
+    .addOption(trustedNetworkOption())
     .addOption(queueTimeoutOption())
     .action(start);
   bindEnvironmentVariables(command, 'KVORUM_CONSUL_');
@@ -121,20 +126,18 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
   } = flags;
   const { serveConsul } = await import('../../../../src/apps/consul/serve-consul.ts');
   const { connect } = await import('../../../../src/client/client.ts');
-  const { tls, target } = accessOf(flags);
   const agent = await serveConsul({
     client,
-    // Callers must not inherit the permissions of the agent's client certificate.
     connect: (token) =>
       connect(flags.endpoints, {
         name: 'kvorum-consul',
         timeoutMs: flags.timeout,
         queueTimeoutMs: flags.queueTimeout,
-        target,
-        ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
-        ...(token === undefined ? { anonymous: true } : { token }),
+        target: flags.target,
+        ...callerAccess(flags, token === undefined ? { anonymous: true } : { token }),
       }),
     http,
+    trustedNetwork: flags.trustedNetwork,
     dns: dns && {
       hostPort: dns,
       domain: dnsDomain,

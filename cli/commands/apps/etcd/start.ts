@@ -1,23 +1,29 @@
 import { text } from 'node:stream/consumers';
 import { type Command, Option } from 'commander';
+import type { CallerCredentials } from '../../../../src/apps/etcd/calls/etcd-call.ts';
 import { CALLER_CLIENT, SERVER_CLIENT } from '../../../../src/apps/etcd/client-names.ts';
 import type { AccessOptions } from '../../../../src/client/access/access-options.ts';
 import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { HostPort } from '../../../../src/service/registry/reachable-address.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
+import { callerAccess } from '../../../connection/connect-callers.ts';
 import {
   dataCommand,
   type DataFlags,
   queueTimeoutOption,
   withClient,
 } from '../../../connection/data-command.ts';
+import {
+  type TrustedNetworkFlags,
+  trustedNetworkOption,
+} from '../../../connection/trusted-network-option.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 import { parseHostPortFlag } from '../consul/start.ts';
 
-interface StartFlags extends DataFlags {
+interface StartFlags extends DataFlags, TrustedNetworkFlags {
   readonly listen: HostPort;
   readonly advertise?: string;
   readonly tlsCert?: string;
@@ -58,6 +64,7 @@ export function addEtcdStartCommand(parent: Command): void {
     )
     // This is etcd's own flag. It asks for what `--tls-client-ca` always does.
     .addOption(new Option('--client-cert-auth').hideHelp())
+    .addOption(trustedNetworkOption())
     .addHelpText('after', HELP)
     .addOption(queueTimeoutOption())
     .action(start);
@@ -78,12 +85,12 @@ async function serve(client: Client, flags: StartFlags): Promise<void> {
   const { expectOk } = await import('../../../../src/client/access/request-node.ts');
   const { url, closed } = await serveEtcd({
     client,
-    connect: (token, user, currentToken) =>
+    connect: (credentials, currentToken) =>
       connect(endpoints, {
         name: CALLER_CLIENT,
         timeoutMs,
         queueTimeoutMs: flags.queueTimeout,
-        ...accessFor({ token, user }, flags),
+        ...accessFor(credentials, flags),
         currentToken,
         target: flags.target,
       }),
@@ -97,6 +104,7 @@ async function serve(client: Client, flags: StartFlags): Promise<void> {
     host: listen.address,
     port: listen.port,
     advertise,
+    trustedNetwork: flags.trustedNetwork,
     ...((cert ?? key) !== undefined && { certificate: { cert, key } }),
     clientCa,
     onWait: note,
@@ -125,13 +133,8 @@ function ownAccess(flags: StartFlags): AccessOptions {
 }
 
 /** Returns the credentials with which the server connects to the nodes for a caller. */
-function accessFor(
-  { token = '', user }: { readonly token: string | undefined; readonly user?: string | undefined },
-  flags: StartFlags,
-): AccessOptions {
+function accessFor({ token, user, isVouchedFor }: CallerCredentials, flags: StartFlags): AccessOptions {
   const own = ownAccess(flags);
   if (user !== undefined) return { ...own, onBehalfOf: user };
-  // Callers must not inherit the permissions of the server's client certificate.
-  const tls = typeof own.tls === 'object' && { tls: { ca: own.tls.ca } };
-  return { ...tls, ...(token === '' ? { anonymous: true } : { token }) };
+  return callerAccess(flags, { ...(token === '' ? { anonymous: true } : { token }), isVouchedFor });
 }

@@ -3,6 +3,7 @@ import type { LogFormat } from '../../../../src/node/event-log.ts';
 import { parseHosts } from '../../../../src/operations/node/hosts.ts';
 import type { LaunchOptions } from '../../../../src/operations/node/launch-options.ts';
 import type { MemberAddress } from '../../../../src/wire/client-frames.ts';
+import { trustedNetworkOption } from '../../../connection/trusted-network-option.ts';
 import { parseNodeId } from '../../../input/node-name.ts';
 import {
   collect,
@@ -124,6 +125,9 @@ function tlsOptions(): readonly Option[] {
       '--ca-key <file>',
       "CA key, on nodes that may sign other nodes' certificates; it is never copied",
     ).env('KVORUM_CA_KEY'),
+    trustedNetworkOption(
+      'admit other hosts without a certificate: clients while authentication is off, and nodes unless TLS is required',
+    ),
   ];
 }
 

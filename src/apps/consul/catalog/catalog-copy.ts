@@ -20,7 +20,7 @@ const NODE_CHECK_MS = 100;
 
 type CatalogCopyDependencies = Pick<
   ConsulDependencies,
-  'client' | 'catalog' | 'callers' | 'contact' | 'onNote'
+  'client' | 'catalog' | 'callers' | 'guard' | 'contact' | 'onNote'
 >;
 
 interface Saved extends Pick<Client, 'clusterId' | 'clusterNumber' | 'endpoints'> {
@@ -29,6 +29,8 @@ interface Saved extends Pick<Client, 'clusterId' | 'clusterNumber' | 'endpoints'
   readonly wallMs: number;
   readonly revision: number;
   readonly instances: readonly ServiceInstance[];
+  /** Whether authentication was on. Otherwise the instances are not for callers on other hosts. */
+  readonly isEnforced?: boolean;
 }
 
 /** The part of the catalog that anonymous callers may see, on disk, from which an agent starts during an outage. */
@@ -51,7 +53,7 @@ export class CatalogCopy {
 
   /** Fills the catalog from the copy, unless the cluster has filled it. */
   async load(connectAnonymously: () => Client, signal: AbortSignal): Promise<void> {
-    const { client, catalog, callers, contact, onNote } = this.#dependencies;
+    const { client, catalog, callers, guard, contact, onNote } = this.#dependencies;
     const saved = this.#file === undefined ? undefined : await readCopy(this.#file);
     if (catalog.isLive) return;
     if (this.#isDiscarded || saved?.endpoints.some((each) => client.endpoints.includes(each)) !== true)
@@ -60,6 +62,7 @@ export class CatalogCopy {
       );
     catalog.fill(saved.instances, saved.revision);
     callers.assumePublic(catalog.services);
+    if (saved.isEnforced !== undefined) guard.assume({ isEnforced: saved.isEnforced });
     contact.backdate(Date.now() - saved.wallMs);
     onNote(`the cluster is unavailable: serving the catalog in ${this.#file} to callers without a token`);
     void this.#checkNodes(saved, connectAnonymously(), signal);
@@ -76,16 +79,18 @@ export class CatalogCopy {
 
   /** Keeps the copy current. This also caches the anonymous permissions, which DNS needs during an outage. */
   follow(signal: AbortSignal): void {
-    const { catalog, callers } = this.#dependencies;
+    const { catalog, callers, guard } = this.#dependencies;
     let last = { state: '', timeMs: 0, count: 0 };
     void watchWithRetry(signal, async () => {
       while (!signal.aborted) {
         const state = `${catalog.fills} ${catalog.revision} ${callers.changes}`;
         const timeMs = performance.now();
         if (state !== last.state || timeMs - last.timeMs > REFRESH_MS) {
+          // Read first: if authentication is enabled during the wait, the list may still have every service.
+          const isEnforced = guard.isEnforced === true;
           const instances = (await this.#publicServices(timeMs)).flatMap((name) => catalog.instancesOf(name));
           signal.throwIfAborted();
-          this.written = this.#save(instances);
+          this.written = this.#save({ instances, isEnforced });
           await this.written;
           last = { state, timeMs, count: instances.length };
         }
@@ -123,12 +128,12 @@ export class CatalogCopy {
     return [...visible];
   }
 
-  async #save(instances: readonly ServiceInstance[]): Promise<void> {
+  async #save(content: Required<Pick<Saved, 'instances' | 'isEnforced'>>): Promise<void> {
     if (this.#file === undefined) return;
     const { client, catalog, contact, onNote } = this.#dependencies;
     const { clusterId, clusterNumber, endpoints } = client;
     const age = { wallMs: Date.now() - contact.ageMs, revision: catalog.revision };
-    const saved: Saved = { version: VERSION, clusterId, clusterNumber, endpoints, ...age, instances };
+    const saved: Saved = { version: VERSION, clusterId, clusterNumber, endpoints, ...age, ...content };
     try {
       await persistFile(this.#file, `${JSON.stringify(saved)}\n`);
       this.#hasFailed = false;

@@ -1,9 +1,12 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, isIPv6, type Server, type Socket as Connection } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { ConnectionBoundary } from '../../../lib/process/connection-boundary.ts';
+import type { CallerOrigin } from '../../../lib/process/is-trusted-caller.ts';
 import type { HostPort } from '../../../service/registry/reachable-address.ts';
+import type { CallerGuard } from '../../shared/caller-guard.ts';
 import { MESSAGE_BYTES_MAX, MessageWriter } from './message-writer.ts';
 import { type ParsedQuery, readMessage } from './read-message.ts';
 import { type DnsResponse, RCODES } from './records.ts';
@@ -27,6 +30,7 @@ export interface DnsOptions {
   readonly hostPort: HostPort;
   readonly zone: Zone;
   readonly recursors: Recursors;
+  readonly guard: Pick<CallerGuard, 'serves'>;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -35,13 +39,19 @@ export interface DnsOptions {
  *
  * @throws StoreError PORT_IN_USE
  */
-export async function serveDns({ hostPort, zone, recursors, onBug }: DnsOptions): Promise<DnsServer> {
+export async function serveDns({ hostPort, zone, recursors, guard, onBug }: DnsOptions): Promise<DnsServer> {
   const { tcp, udp, port } = await openPorts(hostPort);
   const boundary = new ConnectionBoundary({ onError: (error) => onBug(error) });
   const writer = new MessageWriter();
-  const handleQuery = async (bytes: Buffer, isTcp: boolean): Promise<Buffer | undefined> => {
+  const handleQuery = async (
+    bytes: Buffer,
+    from: CallerOrigin['socket'],
+    isTcp: boolean,
+  ): Promise<Buffer | undefined> => {
     const message = readMessage(bytes);
     if (message === undefined) return undefined;
+    if (!guard.serves(from))
+      return writer.write(message, { rcode: RCODES.refused, items: [] }, UDP_BYTES_DEFAULT, false);
     const isQuestion = message.kind === 'question' || message.kind === 'strange';
     const isForeign = isQuestion && !zone.owns(message.labels.join('.'));
     const response = isForeign
@@ -59,10 +69,15 @@ export async function serveDns({ hostPort, zone, recursors, onBug }: DnsOptions)
     const bytesMax = isTcp ? MESSAGE_BYTES_MAX : Math.max(UDP_BYTES_DEFAULT, message.payloadBytes ?? 0);
     return writer.write(message, response, bytesMax, recursors.exist);
   };
+  const ownAddresses = new Set(
+    Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address)),
+  );
   // A response that cannot be sent is treated like a lost packet.
   udp.on('error', () => undefined);
   udp.on('message', (bytes: Buffer, from: RemoteInfo) => {
-    void handleQuery(bytes, false)
+    // A datagram does not show to which of the host's addresses it was sent.
+    const localAddress = ownAddresses.has(from.address) ? from.address : undefined;
+    void handleQuery(bytes, { remoteAddress: from.address, localAddress }, false)
       .then((found) => found !== undefined && udp.send(found, from.port, from.address))
       .catch((error: unknown) => boundary.report(error));
   });
@@ -70,7 +85,7 @@ export async function serveDns({ hostPort, zone, recursors, onBug }: DnsOptions)
   tcp.on('connection', (connection) => {
     connections.add(connection);
     connection.once('close', () => connections.delete(connection));
-    serveConnection(connection, (bytes) => handleQuery(bytes, true), boundary);
+    serveConnection(connection, (bytes) => handleQuery(bytes, connection, true), boundary);
   });
   return {
     hostPort: { address: hostPort.address, port },

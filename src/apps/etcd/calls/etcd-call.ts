@@ -10,6 +10,8 @@ export interface CallerCredentials {
   readonly token: string;
   /** The user that the caller's client certificate names, if that counts and there is no token. */
   readonly user?: string | undefined;
+  /** See `Vouching`. */
+  readonly isVouchedFor: boolean;
 }
 
 export interface PageRequest {

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { readGrpcTimeout } from '../../../http/grpc.ts';
 import type { Fields } from '../../../http/message.ts';
+import { PROXY_HEADERS } from '../../../lib/process/is-trusted-caller.ts';
 import { GRPC_CODES, type EtcdError } from '../calls/etcd-error.ts';
 import type { CallMetadata } from './running-call.ts';
 
@@ -24,9 +25,11 @@ export function readFields(fields: Fields, socket: Socket): GrpcFields {
   let timeoutMs: number | undefined;
   let wantsLeader = false;
   let encoding = '';
+  const headers: Record<string, string> = {};
   for (let at = 0; at < fields.length; at += 2) {
     const value = fields[at + 1] ?? '';
-    switch (fields[at] ?? '') {
+    const name = fields[at] ?? '';
+    switch (name) {
       case 'content-type':
         isGrpc = value === TYPE || value.startsWith(`${TYPE}+proto`);
         break;
@@ -43,9 +46,12 @@ export function readFields(fields: Fields, socket: Socket): GrpcFields {
         break;
       case 'grpc-encoding':
         encoding = value;
+        break;
+      default:
+        if (PROXY_HEADERS.includes(name)) headers[name] = `${headers[name] ?? ''},${value}`;
     }
   }
-  return { isGrpc, token, timeoutMs, wantsLeader, encoding, socket };
+  return { isGrpc, token, timeoutMs, wantsLeader, encoding, socket, headers };
 }
 
 /** Returns the trailers that reject a call. */

@@ -17,7 +17,9 @@ export interface CallMetadata {
   /** Whether the call must be rejected while the cluster has no leader. */
   readonly wantsLeader: boolean;
   /** The connection, whose client certificate may identify the caller. */
-  readonly socket?: Socket;
+  readonly socket: Socket;
+  /** Those of `PROXY_HEADERS` that the call has. */
+  readonly headers: Readonly<Record<string, string>>;
 }
 
 /** The transport that sends a call's response. */
@@ -59,11 +61,11 @@ export class RunningCall implements CallContext {
   }
 
   get credentials(): CallerCredentials {
-    return { token: this.caller.login.token, user: this.caller.user };
+    return { token: this.caller.login.token, user: this.caller.user, isVouchedFor: this.caller.isVouchedFor };
   }
 
   get address(): string {
-    return this.metadata.socket?.remoteAddress ?? '';
+    return this.metadata.socket.remoteAddress ?? '';
   }
 
   get header(): CallContext['header'] {

@@ -157,9 +157,9 @@ async function prepare({ admin, authority, ca }: DisturbedCluster): Promise<App>
   const start: App['start'] = async ({ connect, token: own, timeoutMs }) => {
     const server = await serveEtcd({
       client: connect({ token: own }),
-      connect(token, user) {
+      connect({ token, user }) {
         if (user !== undefined) return connect({ token: own, onBehalfOf: user });
-        return connect(token === undefined ? { anonymous: true } : { token });
+        return connect(token === '' ? { anonymous: true } : { token });
       },
       certificate: { cert: files.cert, key: files.key },
       clientCa: files.ca,

@@ -65,7 +65,7 @@ async function startServers(cluster: DisturbedCluster, token: string) {
   const gateway = await startGuardedGateway(connect({ token }), { certificate: { cert, key } });
   const etcd = await serveEtcd({
     client: connect({ token }),
-    connect: (own, onBehalfOf) => connect({ token: own ?? token, onBehalfOf }),
+    connect: (own) => connect({ token: own.token || token, onBehalfOf: own.user }),
     certificate: { cert, key },
     clientCa,
     signals: false,

@@ -27,7 +27,7 @@ test("etcdctl with a certificate from OpenSSL is the user in the certificate's c
   const etcd: EtcdFixture = await EtcdFixture.start({
     certificate: writeCertificate(directory, 'server', { hosts: ['127.0.0.1'] }),
     clientCa,
-    connect: (_, user) => {
+    connect: ({ user }) => {
       users.push(user);
       return etcd.store;
     },

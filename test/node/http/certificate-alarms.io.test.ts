@@ -1,28 +1,9 @@
 import { expect, test } from 'vitest';
 import { createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
-import { exposureAlarm, isOpenToNodes } from '../../../src/node/tls/exposure.ts';
 import { startSecured } from '../secured-cluster.ts';
 import { TestAuthority } from '../test-authority.ts';
 
-const listen = { host: '10.0.0.1', port: 7401 };
 const daysAgo = (days: number) => new Date(Date.now() - days * 86_400_000);
-
-test('a node that other hosts can reach warns unless it has TLS and RBAC', () => {
-  expect(exposureAlarm({ listen, tls: 'require', authMode: 'on' })).toBeUndefined();
-  expect(exposureAlarm({ listen, tls: undefined, authMode: 'observe' })?.message).toBe(
-    'other hosts can reach this node at 10.0.0.1:7401, and it has no TLS (`--tls-cert`), and permissions are not enforced ' +
-      '(`npx kvorum auth enable`)',
-  );
-  expect(exposureAlarm({ listen, tls: 'accept', authMode: 'on' })?.message).toContain('--tls require');
-  for (const host of ['127.0.0.1', '::1', '::ffff:127.0.0.1'])
-    expect(exposureAlarm({ listen: { ...listen, host }, tls: undefined, authMode: 'off' })).toBeUndefined();
-});
-
-test('nodes on other hosts can join without a certificate unless TLS is required', () => {
-  const modes = [undefined, 'accept', 'require'] as const;
-  expect(modes.map((tls) => isOpenToNodes({ listen, tls }))).toEqual([true, true, false]);
-  expect(isOpenToNodes({ listen: { host: '127.0.0.1', port: 7401 }, tls: undefined })).toBe(false);
-});
 
 test('a node reports early that its certificate will expire, and counts its encrypted and plain connections', async () => {
   using authority = new TestAuthority();

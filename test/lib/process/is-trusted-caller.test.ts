@@ -1,0 +1,37 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { isTrustedCaller, PROXY_HEADERS } from '../../../src/lib/process/is-trusted-caller.ts';
+
+const OWN = '10.0.0.1';
+const LOCAL = ['127.0.0.1', '127.0.0.6', '::1', '::ffff:127.0.0.1', OWN];
+const address = fc.constantFrom(
+  ...LOCAL,
+  '10.0.0.2',
+  '::ffff:10.0.0.2',
+  'fe80::1',
+  'unknown',
+  'for=10.0.0.2',
+);
+
+test('a caller is trusted by the flag, by its certificate, or if it and all clients that proxies name are local', () => {
+  const caller = fc.record({
+    remoteAddress: fc.option(address, { nil: undefined }),
+    named: fc.dictionary(
+      fc.constantFrom(...PROXY_HEADERS),
+      fc.array(address, { minLength: 1, maxLength: 3 }),
+    ),
+    trustedNetwork: fc.constantFrom(undefined, false, false, true),
+    hasCertificate: fc.constantFrom(false, false, true),
+  });
+  fc.assert(
+    fc.property(caller, ({ remoteAddress, named, ...options }) => {
+      const headers = Object.fromEntries(Object.entries(named).map(([name, all]) => [name, all.join(', ')]));
+      const isLocal = [remoteAddress, ...Object.values(named).flat()].every((each) =>
+        LOCAL.includes(each ?? ''),
+      );
+      expect(isTrustedCaller({ socket: { remoteAddress, localAddress: OWN }, headers }, options)).toBe(
+        options.trustedNetwork === true || options.hasCertificate || isLocal,
+      );
+    }),
+  );
+});
