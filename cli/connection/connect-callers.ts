@@ -16,7 +16,7 @@ import type { DataFlags } from './data-command.ts';
 export async function connectCallers(
   flags: DataFlags,
   identity: Pick<ClientOptions, 'name' | 'operator'>,
-): Promise<(access: AccessOptions & Vouching) => Client> {
+): Promise<(access: AccessOptions, vouching?: Vouching) => Client> {
   const options = {
     ...identity,
     timeoutMs: flags.timeout,
@@ -26,8 +26,12 @@ export async function connectCallers(
   };
   const trial = await connectTo(flags.target, { ...options, ...callerAccess(flags, { anonymous: true }) });
   await trial.close();
-  return (access) =>
-    connect(flags.target.endpoints, { ...options, ...callerAccess(flags, access), target: flags.target });
+  return (access, vouching) =>
+    connect(flags.target.endpoints, {
+      ...options,
+      ...callerAccess(flags, access, vouching),
+      target: flags.target,
+    });
 }
 
 /**
@@ -36,7 +40,8 @@ export async function connectCallers(
  */
 export function callerAccess(
   flags: AccessFlags,
-  { isVouchedFor, ...access }: AccessOptions & Vouching,
+  access: AccessOptions,
+  { isVouchedFor }: Vouching = {},
 ): AccessOptions {
   const { tls } = accessOf(flags);
   if (typeof tls !== 'object') return access;

@@ -15,6 +15,11 @@ export function gatewayMetadata(responseMs: number | undefined): Metadata {
   };
 }
 
+/** Whether a gateway belongs to the previous release, which has other defaults. */
+export function isEarlierGateway({ meta }: { readonly meta: Metadata }): boolean {
+  return !(Number(meta['configVersion']) >= PROTOCOL_VERSION);
+}
+
 /** Returns each gateway's timeout in ms for routes that set none; undefined stands for the built-in one. */
 export function responseTimeoutsOf(
   gateways: readonly { readonly meta: Metadata }[],

@@ -7,10 +7,10 @@ import { CallerPool, type PooledCaller, type Vouching } from '../shared/caller-p
 import { Problem } from '../shared/problem.ts';
 import type { ApiLimits } from './api-limits.ts';
 
-type Access = Vouching & ({ readonly token: string } | { readonly anonymous: true });
+type Access = { readonly token: string } | { readonly anonymous: true };
 
 /** Creates a store client with a caller's credentials. The client must not carry the server's own credentials. */
-export type ConnectCaller = (access: Access & Pick<AccessOptions, 'learned'>) => Client;
+export type ConnectCaller = (access: Access & Pick<AccessOptions, 'learned'>, vouching: Vouching) => Client;
 
 interface Caller extends PooledCaller {
   /**
@@ -22,11 +22,11 @@ interface Caller extends PooledCaller {
 
 /** Gives each bearer token a store client of its own, so that the nodes authorize every request. */
 export class ApiCallers {
-  readonly #connect: (access: Access) => Client;
+  readonly #connect: (access: Access, vouching: Vouching) => Client;
   readonly #pool: CallerPool<Caller>;
   readonly #timeoutMs: number;
 
-  constructor(connect: (access: Access) => Client, limits: ApiLimits) {
+  constructor(connect: (access: Access, vouching: Vouching) => Client, limits: ApiLimits) {
     this.#connect = connect;
     this.#pool = new CallerPool(limits);
     this.#timeoutMs = limits.storeMs;
@@ -45,7 +45,7 @@ export class ApiCallers {
     const token = tokenIn(authorization);
     const key = isVouchedFor ? ` ${token}` : token;
     const caller = this.#pool.obtain(key, () => ({
-      client: this.#connect({ ...(token === '' ? { anonymous: true } : { token }), isVouchedFor }),
+      client: this.#connect(token === '' ? { anonymous: true } : { token }, { isVouchedFor }),
       user: undefined,
       calls: 0,
       isRecent: true,

@@ -18,13 +18,13 @@ import { ClusterView } from './view/cluster-view.ts';
 
 /** A viewer's credentials. Without any, the cluster treats the viewer as `anonymous`. */
 export type ViewerAccess =
-  | ({ readonly anonymous: true } & Vouching)
+  | { readonly anonymous: true }
   | { readonly user: string; readonly password: string }
   | { readonly token: string };
 
 export interface ViewersOptions extends TrustedNetworkOptions {
   /** Connects with a viewer's credentials and no others. */
-  readonly connect: (access: ViewerAccess) => Client;
+  readonly connect: (access: ViewerAccess, vouching?: Vouching) => Client;
   readonly guide: GatewayGuide;
 }
 
@@ -52,7 +52,7 @@ const CACHED_LOGINS_MAX = 1_000;
  * nodes authorize every request with the viewer's credentials.
  */
 export class Viewers {
-  readonly #connect: (access: ViewerAccess) => Client;
+  readonly #connect: ViewersOptions['connect'];
   readonly #limits: DashboardLimits;
   readonly #guide: GatewayGuide;
   readonly #trustedNetwork: boolean | undefined;
@@ -75,7 +75,7 @@ export class Viewers {
    * @throws Refusal
    */
   async admit(request: IncomingMessage): Promise<ViewerAccess> {
-    if (!(await this.checkOrigin(request))) return { anonymous: true, isVouchedFor: true };
+    if (!(await this.checkOrigin(request))) return { anonymous: true };
     const access = accessIn(request.headers.authorization);
     if (access === undefined) throw new Refusal(401, 'Log in with the name and password of a cluster user.');
     // An open view verifies its credentials with each poll, so they need no check here until the cluster has refused
@@ -138,7 +138,8 @@ export class Viewers {
    * the view is dropped; its pages then reconnect automatically and get a new view and client.
    */
   #open(key: string, access: ViewerAccess): OpenView {
-    const client = this.#connect(access);
+    // A viewer is anonymous only while authentication is off.
+    const client = this.#connect(access, { isVouchedFor: 'anonymous' in access });
     const open: OpenView = {
       view: new ClusterView(client, this.#limits, this.#guide),
       pages: 0,

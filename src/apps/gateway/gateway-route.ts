@@ -50,8 +50,6 @@ export interface GatewayRoute {
   readonly guards: RouteGuards;
   /** Query parameters and cookies that may carry the token instead of a header. They are removed before forwarding. */
   readonly tokenLocations?: readonly TokenLocation[];
-  /** Whether API keys are removed before forwarding. */
-  readonly hidesKeys?: boolean;
   readonly api?: ApiVersion;
   /** The route's filters. Absent if there are none, so that its requests skip all filter checks. */
   readonly filters?: RouteFilters;
@@ -148,6 +146,8 @@ export interface RateLimit {
 /** An upstream service as the gateway calls it. */
 export interface GatewayService {
   readonly name: string;
+  /** Whether only instances of Kvorum's own shop count, because no configuration names this service. */
+  readonly isShopOnly?: boolean;
   /** Static addresses. Empty for a service that is discovered in the registry. */
   readonly urls: readonly string[];
   readonly balance: PolicyName;
@@ -199,12 +199,8 @@ export interface HttpsRules {
 export interface RouteTable {
   /** Revision of the configuration in the store, or 0 for a configuration file. */
   readonly revision: number;
-  /**
-   * Finds the most specific matching route; undefined if none matches.
-   *
-   * @param isShop - whether a service is Kvorum's own shop, whose built-in routes override guarded ones. By default, it is.
-   */
-  find(request: RoutedRequest, isShop?: (service: string) => boolean): GatewayRoute | undefined;
+  /** Finds the most specific matching route; undefined if none matches. */
+  find(request: RoutedRequest): GatewayRoute | undefined;
   /**
    * Finds a route with other access rules that the service of `route` may take the request's path for, such as
    * `/admin/*` for `/ADMIN;x/users`. Absent if all routes of each service have the same rules.
@@ -230,11 +226,6 @@ export interface RouteTable {
   /** Token issuers by name, as configured. `consumers` holds the applications with API keys. */
   readonly issuers?: Readonly<Record<string, IssuerSettings>>;
   readonly consumers?: Readonly<Record<string, ConsumerSettings>>;
-  /**
-   * Whether the caller's identity is also signed with the shared key, which services of earlier releases need: true by
-   * default.
-   */
-  readonly sharedKey?: boolean;
 }
 
 /** An instance from the registry, or a static address. */

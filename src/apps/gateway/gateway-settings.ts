@@ -25,18 +25,13 @@ export interface GatewaySettings {
   readonly proxyProtocol?: readonly string[];
   /** Maximum number of concurrent uploads and downloads per client address that wait for a slow client: 5,000 by default. */
   readonly maxTransfers?: number;
-  /**
-   * Whether the caller's identity is also signed with a key that all services share: true by default. Set it to false,
-   * because any service that has this key could impersonate a gateway. Only gateways and services older than 0.11 need it.
-   */
-  readonly sharedKey?: boolean;
   /** Certificates, and rules for plain HTTP requests. */
   readonly https?: HttpsSettings;
   /** Error pages for routes without their own, and for requests that match no route. */
   readonly errorPages?: Readonly<Record<string, string>>;
   /** Maintenance mode: whether all routes respond with 503, unless a route overrides it: false by default. */
   readonly maintenance?: boolean;
-  /** Whether the shop's built-in routes are enabled: by default they are. With true, they override guarded routes for any service. */
+  /** Whether the shop's public routes are added, to the services `users`, `products` and `orders`: false by default. */
   readonly shop?: boolean;
   /** Sample requests, each with the service that it must reach. `plan` and `apply` check them. */
   readonly samples?: readonly SampleSettings[];
@@ -189,8 +184,6 @@ export interface PolicySettings extends FilterSettings {
    * `cookie:NAME`. The token is removed before forwarding.
    */
   readonly tokenIn?: string | readonly string[];
-  /** Whether consumers' API keys are removed before forwarding: false by default. */
-  readonly hideKeys?: boolean;
   /** Roles of which the caller needs at least one. */
   readonly roles?: readonly string[];
   /** OAuth scopes. A token must have all of them. */

@@ -7,6 +7,7 @@ import { acceptProxyProtocol } from '../../http/sockets/proxy-protocol.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';
 import { stopOnSignals } from '../../lib/process/stop-signals.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
+import { isLoopback } from '../../lib/text/is-loopback.ts';
 import { gatewayMetadata } from '../../service/gateway-metadata.ts';
 import { AdvertisedAddress } from '../../service/registry/advertised-address.ts';
 import { METRICS_REPORT, REQUESTS_REPORT, selfReportMeta } from '../../service/self-reports.ts';
@@ -102,8 +103,10 @@ export async function serveGateway(options: GatewayOptions): Promise<Gateway> {
   let metricsServer: Server | undefined;
   const guardProblems = (): readonly string[] =>
     [options.guardProblems?.() ?? [], certificates.problems, upstreams.problems].flat();
+  // Behind a load balancer or a published port, every caller on the internet may have a private address.
+  const hasMetrics = options.metricsPort === undefined && isLoopback(bound.address);
   const reportMetadata = (): Readonly<Record<string, string>> =>
-    reportMetadataOf(options, certificates, metricsServer);
+    reportMetadataOf(options, certificates, { hasMetrics, metricsServer });
   const registration =
     client && new GatewayRegistration(client.registry, address, { settings, guardProblems, reportMetadata });
   const gateway: GatewayServer = new GatewayServer(server, {
@@ -114,7 +117,7 @@ export async function serveGateway(options: GatewayOptions): Promise<Gateway> {
     upstreams,
     limits,
     log: log && new RequestLog(log, { errorsOnly: options.logsErrorsOnly === true }),
-    hasMetrics: options.metricsPort === undefined,
+    hasMetrics,
     registration,
     page: options.page,
     tracer: options.tracer,
@@ -202,12 +205,12 @@ async function openHttpPort(
 
 /** Returns the registry metadata that names the gateway's diagnostic reports and the port that serves them. */
 function reportMetadataOf(
-  { metricsPort, limits, guard }: GatewayOptions,
+  { limits, guard }: GatewayOptions,
   { expiryMetadata }: GatewayCertificates,
-  metricsServer?: Server,
+  { hasMetrics, metricsServer }: { readonly hasMetrics: boolean; readonly metricsServer: Server | undefined },
 ): Readonly<Record<string, string>> {
   const common = { ...expiryMetadata, ...guard?.metadata, ...gatewayMetadata(limits?.responseMs) };
-  if (metricsPort === undefined) return { ...common, ...selfReportMeta(REPORT_NAMES) };
+  if (hasMetrics) return { ...common, ...selfReportMeta(REPORT_NAMES) };
   const own = metricsServer?.address() as AddressInfo | null | undefined;
   return { ...common, ...(own && selfReportMeta(REPORT_NAMES, own.port)) };
 }

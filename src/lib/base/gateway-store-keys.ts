@@ -6,7 +6,7 @@ export const GATEWAY_SECRETS: string = `${GATEWAY_KEY_PREFIX}secrets/`;
 export const PRIVATE_KEYS_STORE_KEY: string = `${GATEWAY_SECRETS}keys`;
 /** Store key of the public keys with which services authenticate their gateways. */
 export const PUBLIC_KEYS_STORE_KEY: string = `${GATEWAY_KEY_PREFIX}public-keys`;
-/** Store key of the secrets that gateways share with services of earlier releases. */
+/** Store key of secrets that older data may hold, with which services verified an HMAC. Gateways delete it. */
 export const SHARED_SECRETS_STORE_KEY: string = `${GATEWAY_KEY_PREFIX}keys`;
 /** All store keys on which a service's trust in a gateway depends. */
 export const TRUST_STORE_KEYS: readonly string[] = [

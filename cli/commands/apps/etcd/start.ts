@@ -136,5 +136,5 @@ function ownAccess(flags: StartFlags): AccessOptions {
 function accessFor({ token, user, isVouchedFor }: CallerCredentials, flags: StartFlags): AccessOptions {
   const own = ownAccess(flags);
   if (user !== undefined) return { ...own, onBehalfOf: user };
-  return callerAccess(flags, { ...(token === '' ? { anonymous: true } : { token }), isVouchedFor });
+  return callerAccess(flags, token === '' ? { anonymous: true } : { token }, { isVouchedFor });
 }

@@ -62,7 +62,7 @@ export function printPlan(plan: SettingsPlan): void {
   if (configured.length > 0) note(`open without authentication: ${formatNameList(configured)}`);
   if (builtIn.length > 0)
     note(
-      `open without authentication, built in for the shop: ${builtIn.join(', ')}; \`shop: false\` removes them`,
+      `open without authentication, built in for the shop: ${builtIn.join(', ')}; \`shop: true\` adds them`,
     );
   if (ended.length > 0) note(`responds with 410, since its \`sunset\` has passed: ${formatNameList(ended)}`);
   if (starredOrigins.length > 0)

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { GatewayRoute, RouteTable } from '../../../../src/apps/gateway/gateway-route.ts';
+import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
 import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { responseTimeoutsOf } from '../../../../src/service/gateway-metadata.ts';
@@ -9,7 +10,7 @@ import { collect } from '../../../input/parsers.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure, notFound } from '../../../output/failure.ts';
 import { note, print, printJson, printTable } from '../../../output/output.ts';
-import { readLive, settingsIn } from './stored-settings.ts';
+import { readLive } from './stored-settings.ts';
 
 interface Flags extends DataFlags {
   readonly header?: readonly string[];
@@ -44,7 +45,8 @@ async function explain(cli: CliContext, method: string, address: string, flags: 
     throw badUsage(`${address} is not a path that starts with a slash`);
   const headers = Object.fromEntries((flags.header ?? []).map(parseHeader));
   const { file } = flags;
-  const settings = file === undefined ? settingsIn(await readLive(cli)) : await loadFile(file);
+  const source = file ?? (await readLive(cli));
+  const settings = typeof source === 'string' ? await loadFile(source) : settingsIn(source);
   const explanation = explainAddress(settings, { method, address, headers });
   if (explanation.kind === 'refused') throw refused(explanation.reason, explanation.advice);
   if (explanation.kind === 'own') {
@@ -57,7 +59,7 @@ async function explain(cli: CliContext, method: string, address: string, flags: 
     const what = `no route matches ${method.toUpperCase()} ${address}, so the gateway responds with 404`;
     throw explanation.near === '' ? notFound(what, ADD_ROUTE) : notFound(`${what}; ${explanation.near}`);
   }
-  const { route, table, others, isEndless, needsShop, rewritten } = explanation;
+  const { route, table, others, isEndless, rewritten } = explanation;
   const [instances, gateways] = await Promise.all([
     instancesOf(cli, route, table).catch((error: unknown) => {
       // With `--file`, tolerate an unavailable store: only the list of instances needs it.
@@ -69,7 +71,8 @@ async function explain(cli: CliContext, method: string, address: string, flags: 
   const rules = {
     ...describeRoute(route, responseTimeoutsOf(gateways)),
     ...(rewritten !== undefined && { rewritten }),
-    ...(needsShop && { only: "for Kvorum's own shop, since a configured route guards this path" }),
+    ...(typeof source !== 'string' &&
+      source.revision === 0 && { only: "Kvorum's own shop, until a configuration is applied" }),
   };
   if (flags.json === true) {
     printJson({ route: route.name, rules, instances, others: others.map(({ name }) => name) });

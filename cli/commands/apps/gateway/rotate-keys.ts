@@ -6,7 +6,6 @@ import { checkDryRun } from '../../../connection/run-change.ts';
 import { addConfirmFlags, announceAndConfirm, type ConfirmFlags } from '../../../input/confirm.ts';
 import { note, printJson, printWarning } from '../../../output/output.ts';
 import { addressOf } from '../service/address.ts';
-import { readLive, settingsIn } from './stored-settings.ts';
 
 const HELP = `
 Gateways and services keep running. The command adds new keys, waits up to 35 s until the gateways sign with them,
@@ -18,17 +17,16 @@ export function addRotateKeysCommand(parent: Command): void {
     'npx kvorum gateway rotate-keys',
   ]).addHelpText('after', HELP);
   onCluster(addConfirmFlags(command), async (cli, flags: DataFlags & ConfirmFlags) => {
-    const isShared = settingsIn(await readLive(cli)).sharedKey !== false;
     const gone = [
       "identities signed with the gateways' current keys",
       'sticky sessions: their clients may reach another instance',
     ];
     const { addSigningKeys, replaceSigningKeys } =
       await import('../../../../src/apps/gateway/guards/replace-signing-keys.ts');
-    await checkDryRun(cli, flags, ({ client, call }) => addSigningKeys(client, { isShared }, call));
+    await checkDryRun(cli, flags, ({ client, call }) => addSigningKeys(client, call));
     if (!(await announceAndConfirm(flags, { question: 'Replace the signing keys?', gone }))) return;
     if (flags.json !== true) note('Waiting until the gateways sign with the new keys…');
-    const unconfirmed = (await replaceSigningKeys(cli.client, { isShared }, cli.call)).map(addressOf);
+    const unconfirmed = (await replaceSigningKeys(cli.client, cli.call)).map(addressOf);
     const retiredMs = Date.now();
     const refusedMs = retiredMs + RENEWAL_MS;
     if (flags.json === true)

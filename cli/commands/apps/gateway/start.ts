@@ -10,12 +10,16 @@ import { readRelease } from '../../../../src/lib/process/release.ts';
 import { parseListenHost } from '../../../../src/lib/process/wildcard-address.ts';
 import { dashboardOptions } from '../../../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
+import {
+  type TrustedNetworkFlags,
+  trustedNetworkOption,
+} from '../../../connection/trusted-network-option.ts';
 import { context } from '../../../context.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { parseListenPort, parsePause, parseTime, timeOption, wholeParser } from '../../../input/parsers.ts';
 import { note, printJson } from '../../../output/output.ts';
 
-interface StartFlags extends DataFlags {
+interface StartFlags extends DataFlags, TrustedNetworkFlags {
   readonly port: number;
   readonly httpPort?: number;
   readonly metricsPort?: number;
@@ -64,7 +68,7 @@ export function addGatewayStartCommand(parent: Command): void {
     .option('--tls-key <file>', 'its private key')
     .option(
       '--metrics-port <port>',
-      'serve /metrics and `gateway top` on this port instead of --port',
+      'serve /metrics, `gateway top` and the dashboard on this port; --port does so only on loopback',
       parseListenPort,
     )
     .option('--host <host>', 'address to listen on; 0.0.0.0 for all', parseListenHost, '127.0.0.1')
@@ -97,6 +101,7 @@ export function addGatewayStartCommand(parent: Command): void {
       wholeParser(1, 10_000_000),
       50_000,
     )
+    .addOption(trustedNetworkOption('show the dashboard to other hosts while authentication is off'))
     .addHelpText('after', HELP)
     .allowExcessArguments()
     .action((flags: StartFlags, command: Command) => {

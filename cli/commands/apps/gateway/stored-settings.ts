@@ -1,4 +1,6 @@
 import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
+import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
+import { DEFAULT_DOCUMENT } from '../../../../src/apps/shared/shop-mark.ts';
 import type { StoredSettings } from '../../../../src/core/machine/features/gateway/gateway-requests.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { notFound } from '../../../output/failure.ts';
@@ -7,13 +9,13 @@ import { note } from '../../../output/output.ts';
 /** The configuration that is live before the first `apply`. */
 const INITIAL_SETTINGS: StoredSettings = {
   revision: 0,
-  document: '{}',
+  document: DEFAULT_DOCUMENT,
   author: '',
   message: '',
   appliedMs: 0,
 };
 
-/** Reads the live configuration. Before the first `apply`, it is empty and has revision 0. */
+/** Reads the live configuration. Before the first `apply`, it has the shop's routes and revision 0. */
 export async function readLive({ client, call }: CliContext): Promise<StoredSettings> {
   return (await client.gateway.read(call)) ?? INITIAL_SETTINGS;
 }
@@ -39,8 +41,4 @@ export async function comparableSettings(live: StoredSettings): Promise<GatewayS
   if (findSettingsErrors(settings).length === 0) return settings;
   note('the live configuration is from another release, so everything is shown as new');
   return {};
-}
-
-export function settingsIn({ document }: StoredSettings): GatewaySettings {
-  return JSON.parse(document) as GatewaySettings;
 }

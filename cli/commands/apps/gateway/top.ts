@@ -97,7 +97,7 @@ async function read(url: string): Promise<GatewayReport> {
   const report = response.ok ? await response.json().catch(() => undefined) : undefined;
   if (isReport(report)) return report;
   const advice =
-    'Query the gateway directly, from its own network, not through another proxy. If it has a --metrics-port, use that port.';
+    'Query the gateway directly, from its own network, not through another proxy. Unless it listens only on loopback, it needs a --metrics-port: use that port.';
   throw notFound(`${url} does not serve gateway traffic statistics`, advice);
 }
 

@@ -1,10 +1,10 @@
+import { DEFAULT_DOCUMENT } from '../../shared/shop-mark.ts';
 import type { ConfigurationData, SettingsDiff } from './configuration-data.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const LINES_MAX = 2_000;
 /** The empty document that precedes the first revision. */
-const EMPTY_DOCUMENT = '{}';
 
 /**
  * Polls the revisions of the gateway configuration. The `revision` parameter selects the revision to diff.
@@ -33,7 +33,7 @@ async function diffOf(
   const call = { signal, consistency: 'stale' } as const;
   const read = async (revision: number): Promise<string> =>
     (revision === 0 ? undefined : await client.gateway.read({ ...call, revision }))?.document ??
-    EMPTY_DOCUMENT;
+    DEFAULT_DOCUMENT;
   const lines = guide.diff(await read(from), await read(to));
   return { from, to, lines: lines.slice(0, LINES_MAX), more: Math.max(0, lines.length - LINES_MAX) };
 }

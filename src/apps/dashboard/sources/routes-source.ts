@@ -3,6 +3,7 @@ import type { ReadOptions } from '../../../client/options.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { responseTimeoutsOf } from '../../../service/gateway-metadata.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
+import { DEFAULT_DOCUMENT } from '../../shared/shop-mark.ts';
 import type { RouteExplanation } from './gateway-guide.ts';
 import type { RoutesData, TriedRequest } from './routes-data.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
@@ -17,7 +18,7 @@ export const followRoutes: ViewSource = (context) => {
   let cached: { readonly key: string } & Pick<RoutesData, 'routes' | 'total'>;
   return polled(POLL_INTERVAL_MS, async ({ client, guide, query, signal }) => {
     const call = { signal, consistency: 'stale' } as const;
-    const [live = { revision: 0, document: '{}' }, gateways] = await Promise.all([
+    const [live = { revision: 0, document: DEFAULT_DOCUMENT }, gateways] = await Promise.all([
       client.gateway.read(call),
       ifAllowed(client.registry.lookup(GATEWAY_NAME, call)),
     ]);

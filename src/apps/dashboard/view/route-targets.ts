@@ -2,6 +2,7 @@ import type { Client } from '../../../client/client.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
+import { DEFAULT_DOCUMENT } from '../../shared/shop-mark.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
 import type { UnservedRow } from '../dashboard-update.ts';
 import type { GatewayGuide } from '../sources/gateway-guide.ts';
@@ -30,7 +31,7 @@ export class RouteTargets {
     if (revision === this.#revision) return;
     const live = await client.gateway.read(call);
     this.#revision = live?.revision ?? 0;
-    this.#routes = this.#guide.routes(live?.document ?? '{}');
+    this.#routes = this.#guide.routes(live?.document ?? DEFAULT_DOCUMENT);
   }
 
   /** Lists the services that have a route, but no instance that accepts requests. */

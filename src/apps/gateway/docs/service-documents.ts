@@ -3,6 +3,8 @@ import type { Client } from '../../../client/client.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
+import type { GatewayService } from '../gateway-route.ts';
+import { publishedInstances } from '../instances/published-instances.ts';
 
 /** Maximum number of instances that are tried in turn for a service's document. */
 const ATTEMPTS_MAX = 3;
@@ -34,24 +36,28 @@ export class ServiceDocuments {
   }
 
   /** Returns the documents of the services that have one. */
-  async read(services: readonly string[]): Promise<readonly ServiceDocument[]> {
+  async read(services: readonly GatewayService[]): Promise<readonly ServiceDocument[]> {
+    const names = services.map(({ name }) => name);
     this.#problems.clear();
     for (const service of this.#documents.keys())
-      if (!services.includes(service)) this.#documents.delete(service);
+      if (!names.includes(service)) this.#documents.delete(service);
     for (let start = 0; start < services.length; start += CONCURRENCY_MAX)
       await Promise.all(
         services.slice(start, start + CONCURRENCY_MAX).map((service) => this.#readOne(service)),
       );
-    return services.flatMap((service) => this.#documents.get(service) ?? []);
+    return names.flatMap((service) => this.#documents.get(service) ?? []);
   }
 
-  async #readOne(service: string): Promise<void> {
+  async #readOne(routed: GatewayService): Promise<void> {
+    const { name: service } = routed;
     const instances = await this.#client.registry
       .lookup(service, { passingOnly: true, timeoutMs: REGISTRY_TIMEOUT_MS })
       .catch(() => undefined);
     // The store is unavailable.
     if (instances === undefined) return;
-    const described = instances.filter(({ meta }) => meta['openapi'] !== undefined);
+    const described = publishedInstances(routed, instances).filter(
+      ({ meta }) => meta['openapi'] !== undefined,
+    );
     // The service's current instances no longer offer a document.
     if (described.length === 0 && instances.length > 0) this.#documents.delete(service);
     for (const instance of described.slice(0, ATTEMPTS_MAX)) {

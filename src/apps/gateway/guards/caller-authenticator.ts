@@ -15,9 +15,10 @@ import { ConsumerKeys } from './consumer-keys.ts';
 const SESSION_TOKEN = /^[\w-]{43}$/;
 /** Maximum length of an unknown issuer's name in an error message. */
 const ISSUER_SHOWN_MAX = 200;
+const NO_HEADERS: readonly string[] = [];
 
 /** The part of the configuration that determines which credentials are accepted. */
-export type CallerSettings = Pick<RouteTable, 'issuers' | 'consumers' | 'sharedKey'>;
+export type CallerSettings = Pick<RouteTable, 'issuers' | 'consumers'>;
 
 interface Credentials {
   /** Text after `Bearer` in the `Authorization` header. */
@@ -126,6 +127,7 @@ export class CallerAuthenticator {
 
   /** Returns the names of the headers that hold a consumer's API key. */
   keyHeaders(request: HttpRequest): readonly string[] {
+    if (this.#consumers.isEmpty) return NO_HEADERS;
     const { token, apiKey } = credentialsOf(request);
     const headers = { authorization: token, 'x-api-key': apiKey };
     return Object.entries(headers).flatMap(([name, key]) =>

@@ -40,6 +40,10 @@ export class ConsumerKeys {
     this.problems = problems;
   }
 
+  get isEmpty(): boolean {
+    return this.#keys.size === 0;
+  }
+
   /** Returns the owner of a key; undefined if the key is unknown. */
   find(key: string): AuthenticatedCaller | undefined {
     return this.findByDigest(hashOf(key));

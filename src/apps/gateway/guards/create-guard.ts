@@ -25,7 +25,7 @@ import { RateLimits } from './limits/rate-limits.ts';
 type Headers = Readonly<Record<string, string>>;
 
 /**
- * The live configuration's issuers, consumers and `sharedKey`, and whether that configuration can be trusted. A
+ * The live configuration's issuers and consumers, and whether that configuration can be trusted. A
  * `SettingsSource` satisfies this interface.
  */
 export interface GuardSettings extends Pick<SettingsSource, 'isUnknown' | 'isDenied'> {
@@ -93,10 +93,7 @@ class RouteGuard implements GatewayGuard {
     this.#sessions = new ShopSessionCache(client, SERVER_LIMITS.sessionsKnownMax, this.#revocations);
     this.#callers = new CallerAuthenticator(this.#sessions, onProblem, () => settings.isDenied);
     this.#limits = new RateLimits(client);
-    this.#keys = new KeyRotator(client, {
-      file: keep,
-      isShared: () => (settings.isUnknown ? undefined : settings.table.sharedKey !== false),
-    });
+    this.#keys = new KeyRotator(client, keep);
     this.stickyCookies = new SealedStickyCookies(this.#keys);
   }
 
@@ -106,8 +103,7 @@ class RouteGuard implements GatewayGuard {
 
   /** Registry metadata with the ids of the signing keys in use, which `gateway rotate-keys` reads. */
   get metadata(): Headers {
-    const { private: privateKey, shared = privateKey } = this.#keys.signing;
-    return { signingKeys: `${privateKey.id},${shared.id}` };
+    return { signingKeys: this.#keys.current.id };
   }
 
   get problems(): readonly string[] {
@@ -127,7 +123,10 @@ class RouteGuard implements GatewayGuard {
       this.#hasRules.set(route, hasRules);
     }
     const isOpen = !hasRules && route.api === undefined && !hasVersions;
-    return isOpen ? OPEN : this.#evaluate(request, route, address, { hasVersions });
+    if (!isOpen) return this.#evaluate(request, route, address, { hasVersions });
+    // Clients send their key with every request, so a public route would hand it to its service too.
+    const hidden = this.#keyHeaders(request);
+    return hidden.length === 0 ? OPEN : { ...OPEN, hidden };
   }
 
   close(): void {
@@ -172,7 +171,7 @@ class RouteGuard implements GatewayGuard {
         ...(credential !== undefined && {
           watch: (onRevoked: () => void) => this.#revocations.watch(credential, onRevoked),
         }),
-        ...(route.hidesKeys === true && { hidden: this.#callers.keyHeaders(request) }),
+        hidden: this.#keyHeaders(request),
       };
     } catch (error) {
       const { status, headers, code, message: detail } = problemOf(error, { changes: false });
@@ -223,12 +222,17 @@ class RouteGuard implements GatewayGuard {
     return this.#callers.find(request, route.guards.auth, call, findFallbackToken(request, route));
   }
 
+  #keyHeaders(request: HttpRequest): readonly string[] {
+    this.prepare();
+    return this.#callers.keyHeaders(request);
+  }
+
   #sign(identity: GatewayCaller): (method: string, url: string) => Headers {
     // Also send the certificate's name unsigned, for services that cannot verify the signature.
     // Clients cannot forge this header, because they cannot send headers that start with `x-kvorum`.
     const nameHeader = identity.kind === 'certificate' && { [NAME_HEADER]: encodeURIComponent(identity.id) };
     return (method, url) => ({
-      ...signCallerHeaders(this.#keys.signing, identity, { method, url }),
+      ...signCallerHeaders(this.#keys.current, identity, { method, url }),
       ...nameHeader,
     });
   }

@@ -7,7 +7,7 @@ import {
   PUBLIC_KEYS_STORE_KEY,
 } from '../../../lib/base/gateway-store-keys.ts';
 import { sleep } from '../../../lib/process/retry.ts';
-import { publicKeyOf, type SigningKeys } from '../../../service/caller.ts';
+import { publicKeyOf } from '../../../service/caller.ts';
 import { keysText, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import { writeCacheFile, readCacheFile } from '../cache-file.ts';
@@ -27,22 +27,12 @@ const STARTUP_WAIT_MS = 5_000;
 /** Prefix of each line with a private key on disk. */
 const PRIVATE_LINE_PREFIX = 'private ';
 
-export interface KeyRotatorOptions {
-  /** File that caches the signing keys, so that a gateway started without the store has keys that services accept. */
-  readonly file?: string | undefined;
-  /** Returns whether the shared key is in use, which services of earlier releases need; undefined without a configuration. */
-  readonly isShared: () => boolean | undefined;
-}
-
 /** Creates and rotates the keys with which gateways authenticate to services. All gateways use the same keys. */
 export class KeyRotator {
   readonly #client: Client;
-  readonly #options: KeyRotatorOptions;
+  readonly #file: string | undefined;
   readonly #stop = new AbortController();
   readonly #private: KeyRing;
-  #shared: KeyRing;
-  /** The shared keys from before `sharedKey: false`. They still open cookies, but never return to the store. */
-  #formerShared: KeyRing | undefined;
   /** Ends the wait for the next poll. */
   #wake = new AbortController();
   /**
@@ -50,11 +40,11 @@ export class KeyRotator {
    */
   readonly started: Promise<void>;
 
-  constructor(client: Client, options: KeyRotatorOptions) {
+  /** @param file - caches the signing keys, so that a gateway started without the store has keys that services accept */
+  constructor(client: Client, file: string | undefined) {
     this.#client = client;
-    this.#options = options;
+    this.#file = file;
     this.#private = new KeyRing(client, PRIVATE_KEYS_STORE_KEY, PROPAGATION_MS);
-    this.#shared = new KeyRing(client, SHARED_SECRETS_STORE_KEY, PROPAGATION_MS);
     this.started = new Promise((resolve) => void this.#run(resolve));
     const { signal } = this.#stop;
     void watchWithRetry(signal, async () => {
@@ -62,23 +52,13 @@ export class KeyRotator {
     });
   }
 
-  /** Keys that sign callers' identities. */
-  get signing(): SigningKeys {
-    const shared = this.#options.isShared() ? this.#shared.current : undefined;
-    return { private: this.#private.current, shared };
-  }
-
-  /**
-   * Key for data that only gateways read, such as sticky cookies. It is the shared key if one is in use, so that
-   * gateways of earlier releases can read the data too.
-   */
+  /** The key that signs callers' identities, and seals sticky cookies. */
   get current(): SharedKey {
-    const { private: own, shared } = this.signing;
-    return shared ?? own;
+    return this.#private.current;
   }
 
   find(id: string): SharedKey | undefined {
-    return this.#shared.find(id) ?? this.#private.find(id) ?? this.#formerShared?.find(id);
+    return this.#private.find(id);
   }
 
   close(): void {
@@ -88,15 +68,18 @@ export class KeyRotator {
 
   async #run(onStarted: () => void): Promise<void> {
     const { signal } = this.#stop;
-    const { file } = this.#options;
+    const file = this.#file;
     let persisted = file === undefined ? undefined : await readCacheFile(file);
     const hasPersistedKeys = this.#restore(typeof persisted === 'string' ? persisted : '');
     const endMs = performance.now() + STARTUP_WAIT_MS;
     while (!signal.aborted) {
       this.#wake = new AbortController();
-      const isDone = await this.#poll({ signal, timeoutMs: STORE_TIMEOUT_MS }).catch(() => false);
+      const isDone = await this.#poll({ signal, timeoutMs: STORE_TIMEOUT_MS }).then(
+        () => true,
+        () => false,
+      );
       if (isDone || hasPersistedKeys || performance.now() >= endMs) onStarted();
-      const text = `${keysText(this.#shared.all)}\n${keysText(this.#private.all).replaceAll(/^/gm, PRIVATE_LINE_PREFIX)}`;
+      const text = keysText(this.#private.all).replaceAll(/^/gm, PRIVATE_LINE_PREFIX);
       if (isDone && file !== undefined && text !== persisted) {
         persisted = text;
         // A full disk must not stop the gateway.
@@ -107,33 +90,18 @@ export class KeyRotator {
     onStarted();
   }
 
-  /** Restores keys from disk. Returns whether all keys that services need are present. */
+  /** Restores keys from disk. Returns whether there were any. */
   #restore(persisted: string): boolean {
     const own = persisted.split('\n').filter((line) => line.startsWith(PRIVATE_LINE_PREFIX));
-    const hasShared = this.#shared.restore(readKeys(persisted));
-    return (
-      this.#private.restore(readKeys(own.map((line) => line.slice(PRIVATE_LINE_PREFIX.length)).join('\n'))) &&
-      hasShared
+    return this.#private.restore(
+      readKeys(own.map((line) => line.slice(PRIVATE_LINE_PREFIX.length)).join('\n')),
     );
   }
 
-  /** Returns whether the keys are complete. */
-  async #poll(call: CallOptions): Promise<boolean> {
+  async #poll(call: CallOptions): Promise<void> {
     await this.#refreshAndPublish(call);
-    const isShared = this.#options.isShared();
-    if (isShared === true) {
-      this.#formerShared = undefined;
-      await this.#shared.refresh(call);
-    } else if (isShared === false) await this.#deleteShared(call);
-    return isShared !== undefined;
-  }
-
-  async #deleteShared(call: CallOptions): Promise<void> {
+    // While the store has these secrets, services of the previous release believe whoever holds one.
     const { kv } = this.#client;
-    if (this.#formerShared === undefined) {
-      this.#formerShared = this.#shared;
-      this.#shared = new KeyRing(this.#client, SHARED_SECRETS_STORE_KEY, PROPAGATION_MS);
-    }
     if ((await kv.get(SHARED_SECRETS_STORE_KEY, call)) !== undefined)
       await kv.delete(SHARED_SECRETS_STORE_KEY, call);
   }

@@ -23,18 +23,16 @@ const IN_FLIGHT_MS = 2_000;
  * Adds new signing keys, waits until the gateways use them, and removes the old ones. After an interruption, the old
  * ones are still valid.
  *
- * @param isShared - whether the configuration uses a shared key, which gateways would refill if it is missing
  * @returns the gateways that have not confirmed the switch
  */
 export async function replaceSigningKeys(
   client: Client,
-  { isShared }: { readonly isShared: boolean },
   call: CallOptions,
 ): Promise<readonly ServiceInstance[]> {
-  const old = await addSigningKeys(client, { isShared }, call);
+  const old = await addSigningKeys(client, call);
   const unconfirmed = await waitForGateways(client, old, call);
   await sleep(IN_FLIGHT_MS, { signal: call.signal });
-  await updateKeys(client, { ...call, isShared }, (keys) => {
+  await updateKeys(client, call, (keys) => {
     const later = keys.filter(({ id }) => !old.has(id));
     return later.length > 0 ? later : [usableKey()];
   });
@@ -42,13 +40,9 @@ export async function replaceSigningKeys(
 }
 
 /** The first step of `replaceSigningKeys`. Returns the IDs of the earlier keys. */
-export async function addSigningKeys(
-  client: Client,
-  { isShared }: { readonly isShared: boolean },
-  call: CallOptions,
-): Promise<ReadonlySet<string>> {
+export async function addSigningKeys(client: Client, call: CallOptions): Promise<ReadonlySet<string>> {
   const old = new Set<string>();
-  await updateKeys(client, { ...call, isShared }, (keys) => {
+  await updateKeys(client, call, (keys) => {
     for (const { id } of keys) old.add(id);
     return [usableKey(), ...keys];
   });
@@ -57,16 +51,14 @@ export async function addSigningKeys(
 
 function updateKeys(
   client: Client,
-  { isShared, ...call }: CallOptions & { readonly isShared: boolean },
+  call: CallOptions,
   change: (keys: readonly SharedKey[]) => readonly SharedKey[],
 ): Promise<void> {
   return client.transact(async (tx) => {
     const own = change(readKeys((await tx.get(PRIVATE_KEYS_STORE_KEY))?.text()));
     tx.put(PRIVATE_KEYS_STORE_KEY, keysText(own));
     tx.put(PUBLIC_KEYS_STORE_KEY, keysText(own.map(publicKeyOf)));
-    const shared = await tx.get(SHARED_SECRETS_STORE_KEY);
-    if (isShared || shared !== undefined)
-      tx.put(SHARED_SECRETS_STORE_KEY, keysText(change(readKeys(shared?.text()))));
+    tx.delete(SHARED_SECRETS_STORE_KEY);
   }, call);
 }
 

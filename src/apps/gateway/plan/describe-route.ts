@@ -26,19 +26,12 @@ export function describeRoute(
   defaultsMs: readonly (number | undefined)[] = [],
 ): Readonly<Record<string, string>> {
   const { strip, allowsEncodedSlashes, bodyBytesMax, guards, api } = route;
-  const {
-    tokenLocations = [],
-    hidesKeys = false,
-    keepsSlashes = false,
-    rewrites = [],
-    hostHeader = '',
-  } = route;
+  const { tokenLocations = [], keepsSlashes = false, rewrites = [], hostHeader = '' } = route;
   const { auth, roles, scopes, limits, origins } = guards;
   const lines = {
     to: destinationOf(route),
     auth: auth.length === 0 && route.filters?.forwardAuth === undefined ? 'none' : auth.join(' or '),
     tokenIn: tokenLocations.map(formatTokenLocation).join(', '),
-    hideKeys: hidesKeys ? 'yes' : '',
     roles: roles.join(', '),
     scopes: scopes.join(', '),
     rateLimit: limits.map(rateLimitText).join(', '),

@@ -24,8 +24,6 @@ export type RoutingOutcome =
       readonly others: readonly GatewayRoute[];
       /** Whether the route causes a redirect loop. */
       readonly isEndless: boolean;
-      /** Whether this built-in route applies only if its service is Kvorum's own shop. */
-      readonly needsShop: boolean;
       /** Path and query after the route's `rewrite`. Absent if the route has none. */
       readonly rewritten?: string;
     }
@@ -63,7 +61,6 @@ export function explainAddress(
     route,
     table,
     others,
-    needsShop: table.find(request, () => false) !== table.find(request),
     isEndless: isRedirectLoop(table, route, request),
   } as const;
   const target = readTarget(Buffer.from(address).toString('latin1'));

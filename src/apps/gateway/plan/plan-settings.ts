@@ -67,10 +67,7 @@ export function planSettings(
   const table = compileSettings(draft, { revision: 0 });
   const configured = table.routes.slice(0, (draft.routes ?? []).length);
   const builtIn = table.routes.slice(configured.length);
-  // The shop's routes exist by default. Without this test, each plan of a cluster without a shop would warn that the
-  // shop's services have no instances.
-  const hasShop = draft.shop === true || builtIn.flatMap(servicesOf).some((name) => passing.includes(name));
-  const services = new Set((hasShop ? table.routes : configured).flatMap(servicesOf));
+  const services = new Set(table.routes.flatMap(servicesOf));
   return {
     changes: changesOf(live, draft),
     fields: fieldChanges(live, draft),
@@ -203,9 +200,7 @@ const SETTINGS_IN_PLAN = {
   trustedProxies: flattenValue,
   proxyProtocol: flattenValue,
   maxTransfers: flattenValue,
-  sharedKey: flattenValue,
-  // `shop: false` is shown as removed routes.
-  shop: (name, isForced: boolean) => (isForced ? flattenValue(name, isForced) : []),
+  shop: 'shown as routes',
 } satisfies Record<keyof GatewaySettings, Flatten | 'shown as routes' | 'shown as failed samples'>;
 
 /** Diffs two configurations for services, issuers, consumers, trusted proxies and HTTPS. */

@@ -60,7 +60,6 @@ export function compileRoute(
             parseOrThrow(text, parseTokenLocation, 'token location'),
           ),
         }),
-    ...(policy.hideKeys === true ? { hidesKeys: true } : {}),
     ...withoutUndefined({ api, filters }),
   };
 }

@@ -14,7 +14,6 @@ import { settingsWarnings } from '../settings/checking/settings-warnings.ts';
 import { CACHE_DURATION_RANGE, parseOrThrow, readTimeout } from '../units.ts';
 import { compileBypassCheck } from './bypass-check.ts';
 import { compileRoute, nameOf } from './compile-route.ts';
-import { compileGuardPrecedence } from './guard-precedence.ts';
 import type { IndexedRoute } from './path-tree.ts';
 import { RouteIndex } from './route-index.ts';
 import { routeMatch } from './route-match.ts';
@@ -24,15 +23,21 @@ import { atOnce, type Slices } from './slices.ts';
 /** Headers with which IIS, Symfony and others let a client replace the path that forward authentication has checked. */
 const PATH_OVERRIDES = ['x-original-url', 'x-rewrite-url'];
 
+interface CompileOptions {
+  /** Revision of the configuration in the store, or 0 for a file. */
+  readonly revision: number;
+  /** Whether this is `DEFAULT_DOCUMENT`, because no configuration was applied. */
+  readonly isDefault?: boolean;
+}
+
 /**
  * Compiles a configuration into the table with which a gateway routes requests.
  *
  * @param settings - as validated by `readSettings`
- * @param revision - revision of the configuration in the store, or 0 for a file
  * @throws StoreError CONFIG_INVALID if the configuration was not validated and is invalid
  */
-export function compileSettings(settings: GatewaySettings, of: { readonly revision: number }): RouteTable {
-  return atOnce(compileSteps(settings, of));
+export function compileSettings(settings: GatewaySettings, options: CompileOptions): RouteTable {
+  return atOnce(compileSteps(settings, options));
 }
 
 /**
@@ -53,7 +58,7 @@ const compiled = new WeakMap<RouteTable, Compiled>();
  */
 export function* compileSteps(
   settings: GatewaySettings,
-  { revision, before }: { readonly revision: number; readonly before?: RouteTable },
+  { revision, isDefault = false, before }: CompileOptions & { readonly before?: RouteTable },
 ): Slices<RouteTable> {
   const { policies, services: own, errorPages, maintenance } = settings;
   const context = JSON.stringify([policies, own, errorPages, maintenance]);
@@ -62,7 +67,8 @@ export function* compileSteps(
   const services = new Map(
     Object.entries(own ?? {}).map(([name, service]) => [name, compileService(name, service)]),
   );
-  const serviceOf = (name: string): GatewayService => services.get(name) ?? compileService(name, {});
+  const serviceOf = (name: string): GatewayService =>
+    services.get(name) ?? { ...compileService(name, {}), ...(isDefault && { isShopOnly: true }) };
   const names = new Set<string>();
   const routes = new Map<string, IndexedRoute>();
   const index = new RouteIndex();
@@ -79,11 +85,9 @@ export function* compileSteps(
   for (const [name, headers] of authHeadersByService(routes.values(), serviceOf))
     services.set(name, { ...serviceOf(name), authHeaders: [...headers].toSorted() });
   const findBypassed = yield* compileBypassCheck(routes.values());
-  const configured = [...routes.values()];
-  const builtIn = configured.splice(settings.routes?.length ?? 0);
   const table: RouteTable = {
     revision,
-    find: yield* compileGuardPrecedence(index, configured, settings.shop === true ? [] : builtIn),
+    find: (request) => index.find(request),
     ...(findBypassed !== undefined && { findBypassed }),
     routes: Array.from(routes.values(), ({ route }) => route),
     findWarnings: () => settingsWarnings(settings, table),
@@ -91,7 +95,7 @@ export function* compileSteps(
     serviceOf,
     trustedProxies: settings.trustedProxies ?? [],
     ...(settings.proxyProtocol !== undefined && { proxyProtocol: new AddressList(settings.proxyProtocol) }),
-    ...withoutUndefined({ errorPages, transfersMax: settings.maxTransfers, sharedKey: settings.sharedKey }),
+    ...withoutUndefined({ errorPages, transfersMax: settings.maxTransfers }),
     ...(settings.https !== undefined && { https: compileHttps(settings.https) }),
     issuers: settings.issuers ?? {},
     consumers: settings.consumers ?? {},
@@ -135,8 +139,8 @@ function compileOne(
   return { match, route: compileRoute(route, match, name, settings, serviceOf) };
 }
 
-/** Returns the configured routes, plus the shop's routes that they do not override. */
-export function allRoutes({ routes = [], shop = true }: GatewaySettings): readonly RouteSettings[] {
+/** Returns the configured routes, and with `shop` those of the shop's routes that they do not override. */
+export function allRoutes({ routes = [], shop = false }: GatewaySettings): readonly RouteSettings[] {
   if (!shop) return routes;
   const taken = new Set(routes.filter(matchesPathOnly).map(({ path }) => path));
   return [...routes, ...SHOP_ROUTES.filter(({ path }) => !taken.has(path))];

@@ -1,6 +1,6 @@
 import type { RouteSettings } from '../gateway-settings.ts';
 
-/** The shop's routes, enabled unless the configuration says `shop: false`. Its services authenticate callers themselves. */
+/** The shop's routes, which `shop: true` adds. Its services authenticate callers themselves. */
 export const SHOP_ROUTES: readonly RouteSettings[] = [
   { path: '/v1/users/*', to: 'users' },
   { path: '/v1/sessions/*', to: 'users' },

@@ -111,23 +111,24 @@ test('a page that cannot set headers sends its token in a cookie or the query', 
   expect(String(log.read())).not.toContain(KEY);
 });
 
-test('`hideKeys` stops the gateway from forwarding API keys to services', async () => {
+test("no route forwards a consumer's API key to its service", async () => {
   const { client } = await setUp(1);
   const service = await startInstance(({ headers }, response) =>
     response.end(`${headers.authorization} ${String(headers['x-api-key'])}`),
   );
   const url = await startShop(client, {
     routes: [
-      { path: '/a/*', to: 'a', use: ['program', 'hidden'] },
-      { path: '/b/*', to: 'a', use: 'program' },
+      { path: '/a/*', to: 'a', use: 'program' },
+      { path: '/b/*', to: 'a' },
     ],
-    policies: { program: { auth: 'key' }, hidden: { hideKeys: true } },
+    policies: { program: { auth: 'key' } },
     consumers: { import: { key: hashOf(KEY) } },
     services: { a: { urls: [service] } },
   });
   const ask = async (path: string, headers: Readonly<Record<string, string>>): Promise<string> =>
     (await fetch(`${url}${path}`, { headers })).text();
-  expect(await ask('/b', bearer(KEY))).toBe(`Bearer ${KEY} undefined`);
+  expect(await ask('/b', bearer(KEY))).toBe('undefined undefined');
+  expect(await ask('/b', { ...bearer('own'), 'x-api-key': 'other' })).toBe('Bearer own other');
   expect(await ask('/a', bearer(KEY))).toBe('undefined undefined');
   expect(await ask('/a', { authorization: 'Basic YTpi', 'x-api-key': KEY })).toBe('Basic YTpi undefined');
 });

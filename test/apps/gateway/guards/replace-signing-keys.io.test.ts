@@ -33,6 +33,6 @@ test('a rotation names each registered gateway that has neither confirmed nor de
     for (const id of ['stopping', 'expiring']) await registry.deregister(GATEWAY_NAME, id);
     return first;
   };
-  const unconfirmed = await replaceSigningKeys(client, { isShared: false }, {});
+  const unconfirmed = await replaceSigningKeys(client, {});
   expect(unconfirmed.map(({ id }) => id).toSorted()).toEqual(['cut-off', 'draining', 'expiring', 'failing']);
 });

@@ -13,7 +13,6 @@ import {
   ServerCredentials,
 } from '@grpc/grpc-js';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { CallerSettings } from '../../../../src/apps/gateway/guards/caller-authenticator.ts';
 import { signCallerHeaders } from '../../../../src/service/caller.ts';
 import { callerOf, type GatewayCaller, join as joinRegistry } from '../../../../src/service/join.ts';
 import { readKeys, SharedKeys } from '../../../../src/service/shared-keys.ts';
@@ -31,20 +30,15 @@ const PRIVATE_KEYS = 'kvorum/gateway/secrets/keys';
 
 type Sealed = Readonly<Record<string, string>>;
 
-async function startKeyGate(peer?: TestGate, keep?: string, rest: CallerSettings = {}): Promise<TestGate> {
+async function startKeyGate(peer?: TestGate, keep?: string): Promise<TestGate> {
   const sha256 = createHash('sha256').update(KEY).digest('hex');
   const consumers = { billing: { key: `sha256:${sha256}`, roles: ['staff'] } };
-  return startGate({ auth: ['key'] }, { consumers, ...rest }, peer, keep);
+  return startGate({ auth: ['key'] }, { consumers }, peer, keep);
 }
 
 /** Returns the signed headers with which a gateway identifies the caller. */
 async function sealedBy(gate: TestGate): Promise<Sealed> {
   return (await gate.ask(bearer(KEY))).body.forwarded;
-}
-
-/** Returns the header that gateways of earlier releases send. */
-async function sealedOnceBy(gate: TestGate): Promise<Sealed> {
-  return { [HEADER]: (await sealedBy(gate))[HEADER] ?? '' };
 }
 
 /** Starts a service that responds with the caller that it sees. */
@@ -134,7 +128,7 @@ test('handlers of @grpc/grpc-js can read the caller too', async () => {
   const caller = { kind: 'consumer', id: 'billing', roles: [] } as const;
   for (const { path } of methods) {
     const ask = (url: string): Promise<unknown> => {
-      const sealed = signCallerHeaders({ private: own, shared: undefined }, caller, { method: 'POST', url });
+      const sealed = signCallerHeaders(own, caller, { method: 'POST', url });
       const metadata = Metadata.fromHttp2Headers({ ...sealed });
       return new Promise((resolve) =>
         client.makeUnaryRequest(path, text.serialize, text.deserialize, 'x', metadata, (error, response) =>
@@ -166,23 +160,21 @@ test('clients cannot forge the caller header, or replay it for another request',
     '',
   ].flatMap((header): Sealed[] => [{ [HEADER]: header }, { ...both, [HEADER]: header }]);
   const signatures = ['', 'none', `${id}.AAAA`, `${signature}A`, `${signature}, ${signature}`];
-  // The HMAC for services of earlier releases does not make up for an invalid signature.
   for (const each of signatures) forged.push({ ...both, [SIGNATURE]: each });
   forged.push({}, { [SIGNATURE]: signature }, { ...both, ...(await sealedBy(otherGate)), [HEADER]: sealed });
   for (const headers of forged) {
     const isRight = headers[SIGNATURE] === signature && headers[HEADER]?.split('.')[1] === payload;
     if (!isRight) expect([headers, await ask('/orders/1', headers)]).toEqual([headers, 'nobody']);
   }
-  for (const headers of [both, { [HEADER]: sealed }]) {
-    expect(await ask('/orders/1', headers)).toMatchObject({ id: 'billing' });
-    expect(await ask('/orders/2', headers)).toBe('nobody');
-    expect(await ask('/orders/1?all=1', headers)).toBe('nobody');
-    expect(await ask('/orders/1', headers, 'DELETE')).toBe('nobody');
-  }
+  expect(await ask('/orders/1', both)).toMatchObject({ id: 'billing' });
+  expect(await ask('/orders/1', { [HEADER]: sealed })).toBe('nobody');
+  expect(await ask('/orders/2', both)).toBe('nobody');
+  expect(await ask('/orders/1?all=1', both)).toBe('nobody');
+  expect(await ask('/orders/1', both, 'DELETE')).toBe('nobody');
 });
 
 test('a service cannot impersonate a gateway with the keys that services know', async () => {
-  const gate = await startKeyGate(undefined, undefined, { sharedKey: false });
+  const gate = await startKeyGate();
   const ask = await startOrders(gate);
   expect(await ask('/orders/1', await sealedBy(gate))).toMatchObject({ id: 'billing' });
   const { kv } = gate.client;
@@ -190,42 +182,25 @@ test('a service cannot impersonate a gateway with the keys that services know', 
   const admin: GatewayCaller = { kind: 'consumer', id: 'billing', roles: ['admin'] };
   if (known === undefined) throw new Error('the store has no public key');
   const line = { method: 'GET', url: '/orders/1' };
-  const forged = signCallerHeaders({ private: known, shared: known }, admin, line);
+  const forged = signCallerHeaders(known, admin, line);
   expect(await ask('/orders/1', forged)).toBe('nobody');
   expect(await ask('/orders/1', { [HEADER]: forged[HEADER] ?? '' })).toBe('nobody');
   expect((await kv.get(PRIVATE_KEYS))?.text()).not.toContain(Buffer.from(known.secret).toString('base64url'));
 });
 
-test('services and gateways of earlier releases interoperate until `sharedKey` is turned off', async () => {
+test('a shared secret in the store proves no caller, and a gateway deletes it', async () => {
   const gate = await startKeyGate();
-  const before = await sealedOnceBy(gate);
-  const [id, payload = '', proof] = before[HEADER]?.split('.') ?? [];
-  const [shared] = readKeys((await gate.client.kv.get(KEYS))?.text());
-  expect(id).toBe(shared?.id);
-  // This is how services of release 0.7 verify it.
-  const text = `caller\nGET\n/orders/1\n${payload}`;
-  expect(proof).toBe(
-    createHmac('sha256', shared?.secret ?? '')
-      .update(text)
-      .digest('base64url'),
+  const [, payload = ''] = (await sealedBy(gate))[HEADER]?.split('.') ?? [];
+  const secret = 'A'.repeat(43);
+  await gate.client.kv.put(KEYS, `old ${Date.now()} ${secret}`);
+  const hmac = createHmac('sha256', Buffer.from(secret, 'base64url')).update(
+    `caller\nGET\n/orders/1\n${payload}`,
   );
-  expect(await (await startOrders(gate))('/orders/1', before)).toMatchObject({ id: 'billing' });
-  const later = await startKeyGate(gate, undefined, { sharedKey: false });
-  const sealed = await sealedBy(later);
+  const ask = await startOrders(gate);
+  expect(await ask('/orders/1', { [HEADER]: `old.${payload}.${hmac.digest('base64url')}` })).toBe('nobody');
+  const sealed = await sealedBy(await startKeyGate(gate));
+  expect(sealed[HEADER]).toMatch(/^none\.[\w-]+\.none$/);
   expect(await gate.client.kv.get(KEYS)).toBe(undefined);
-  const ask = await startOrders(gate);
-  expect(await ask('/orders/1', before)).toBe('nobody');
-  expect(await ask('/orders/1', sealed)).toMatchObject({ id: 'billing' });
-});
-
-test('a service without permission to read the shared key trusts only signed callers', async () => {
-  const gate = await startKeyGate();
-  const sealed = await sealedBy(gate);
-  const old = await sealedOnceBy(gate);
-  gate.cluster.fault = (frame) => (JSON.stringify(frame).includes(`"${KEYS}"`) ? 'DENIED' : undefined);
-  const ask = await startOrders(gate);
-  expect(await ask('/orders/1', old)).toBe('nobody');
-  expect(await ask('/orders/1', sealed)).toMatchObject({ id: 'billing' });
 });
 
 test('a service stops accepting a revoked key after a minute', async () => {
@@ -261,8 +236,8 @@ test('signing keys that were deleted or corrupted in the store are replaced', as
   const gate = await startKeyGate();
   await sealedBy(gate);
   const { kv } = gate.client;
-  expect((await kv.get(KEYS))?.text()).toMatch(/^[\w-]{8} \d+ [\w-]{43}$/);
-  await kv.put(KEYS, 'no key');
+  expect((await kv.get(PRIVATE_KEYS))?.text()).toMatch(/^[\w-]{8} \d+ [\w-]{43}$/);
+  await kv.put(PRIVATE_KEYS, 'no key');
   const other = await startKeyGate(gate);
   const ask = await startOrders(gate);
   expect(await ask('/orders/1', await sealedBy(other))).toMatchObject({ id: 'billing' });
@@ -285,7 +260,7 @@ test('a service accepts callers from a gateway that started while the store was 
   const ask = await startOrders(gate);
   let looks = 0;
   gate.cluster.fault = (frame) => {
-    if (!JSON.stringify(frame).includes(KEYS)) return undefined;
+    if (!JSON.stringify(frame).includes(PUBLIC_KEYS)) return undefined;
     looks++;
     return 'ignore';
   };
@@ -307,10 +282,10 @@ test('a service accepts a new signing key as soon as it is in the store', async 
 test('an old signing key is rotated, but remains valid', async () => {
   const gate = await startGate({});
   const secret = 'A'.repeat(43);
-  await gate.client.kv.put(KEYS, `old 5 ${secret}`);
+  await gate.client.kv.put(PRIVATE_KEYS, `old 5 ${secret}`);
   const later = await startKeyGate(gate);
   await sealedBy(later);
-  const lines = (await gate.client.kv.get(KEYS))?.text().split('\n');
+  const lines = (await gate.client.kv.get(PRIVATE_KEYS))?.text().split('\n');
   expect([lines?.length, lines?.[1]]).toEqual([2, `old 5 ${secret}`]);
 });
 

@@ -105,7 +105,6 @@ const SETTING_CHANGES: {
   trustedProxies: [['10.0.0.0/8'], 'field trustedProxies'],
   proxyProtocol: [['10.0.0.0/8'], 'field proxyProtocol'],
   maxTransfers: [10, 'field maxTransfers'],
-  sharedKey: [false, 'field sharedKey'],
   shop: [true, 'field shop'],
   samples: [[{ request: 'GET /a/1', reaches: 'b' }], 'sample GET /a/1'],
 };

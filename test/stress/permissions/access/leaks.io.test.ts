@@ -2,17 +2,14 @@ import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { createGunzip } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../../../src/client/client.ts';
-import {
-  PRIVATE_KEYS_STORE_KEY,
-  SHARED_SECRETS_STORE_KEY,
-} from '../../../../src/lib/base/gateway-store-keys.ts';
+import { PRIVATE_KEYS_STORE_KEY } from '../../../../src/lib/base/gateway-store-keys.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { readClaims } from '../../../../src/lib/passwords/login-claims.ts';
 import { loginToken, operatorToken, searchToken } from '../../../../src/node/auth/login-tokens.ts';
 import { readBackup } from '../../../../src/node/backup/backup-file.ts';
 import { fetchWelcomeFrame } from '../../../../src/node/transport/fetch-welcome-frame.ts';
-import { CALLER_HEADER, callerOf, signCallerHeaders } from '../../../../src/service/caller.ts';
+import { callerOf, signCallerHeaders } from '../../../../src/service/caller.ts';
 import { readKeys } from '../../../../src/service/shared-keys.ts';
 import { run } from '../../../cli/run-cli.ts';
 import { clientOf } from '../../../client/fixture.ts';
@@ -78,18 +75,12 @@ async function secretIn(file: string): Promise<Uint8Array> {
   return secret;
 }
 
-/** Returns the headers with which a reader of the keys poses as a caller: with the private key, and with the shared one. */
+/** Returns the headers with which a reader of the keys poses as a caller. */
 async function forgeIdentities({ kv }: Client) {
-  const read = (key: string) => until(key, async () => readKeys((await kv.get(key))?.text())[0]);
-  const keys = { private: await read(PRIVATE_KEYS_STORE_KEY), shared: await read(SHARED_SECRETS_STORE_KEY) };
-  return () => {
-    const headers = signCallerHeaders(
-      keys,
-      { kind: 'user', id: 'forged', roles: [] },
-      { method: 'GET', url: '/' },
-    );
-    return [headers, { [CALLER_HEADER]: headers[CALLER_HEADER] }];
-  };
+  const key = await until('a key', async () => readKeys((await kv.get(PRIVATE_KEYS_STORE_KEY))?.text())[0]);
+  return () => [
+    signCallerHeaders(key, { kind: 'user', id: 'forged', roles: [] }, { method: 'GET', url: '/' }),
+  ];
 }
 
 test.each([PROTOCOL_VERSION_MIN, PROTOCOL_VERSION])(
@@ -151,10 +142,7 @@ test("after the manual's steps, a leaked backup opens nothing, and no entitled c
     loginToken(secret, readClaims(await logIn(addresses[0]!))!),
     searchToken(secret, Date.now()),
   ];
-  expect([await opens(addresses[0]!, leaked), await forgedIds()]).toEqual([
-    [true, true, false],
-    ['forged', 'forged'],
-  ]);
+  expect([await opens(addresses[0]!, leaked), await forgedIds()]).toEqual([[true, true, false], ['forged']]);
 
   await nodes[2]!.stop();
   await leaderOf(nodes.slice(0, 2));
@@ -187,5 +175,5 @@ test("after the manual's steps, a leaked backup opens nothing, and no entitled c
   const unknown = { [CALLER_HEADER]: 'unknown.a.a' };
   for (const headers of [unknown, { ...unknown, [`${CALLER_HEADER}-signature`]: 'unknown.a' }])
     await identify(urlOf(service), headers);
-  expect(await forgedIds()).toEqual(['', '']);
+  expect(await forgedIds()).toEqual(['']);
 });

@@ -183,7 +183,7 @@ async function serve({ connect, token, timeoutMs }: AppAccess) {
     const signed =
       roles &&
       signCallerHeaders(
-        { private: { ...GATEWAY_KEY, ...(isForged && { secret: randomBytes(32) }) }, shared: undefined },
+        { ...GATEWAY_KEY, ...(isForged && { secret: randomBytes(32) }) },
         { kind: 'consumer', id, roles },
         { method, url },
       );

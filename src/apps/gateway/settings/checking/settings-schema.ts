@@ -145,7 +145,6 @@ const policy = {
   timeout: form.time,
   maxBody: form.size,
   tokenIn: oneOrMore(form.tokenLocation, 'a location such as `query:access_token`, or a list of them'),
-  hideKeys: flag,
   ...filters,
 } satisfies FieldsOf<PolicySettings>;
 
@@ -226,7 +225,6 @@ const settings = {
   trustedProxies: Type.Array(form.network),
   proxyProtocol: Type.Array(form.network),
   maxTransfers: Type.Integer({ minimum: 1, description: 'a number of transfers, such as 5000' }),
-  sharedKey: flag,
   https: optional(https),
   errorPages,
   maintenance: flag,

@@ -1,14 +1,16 @@
 import { readYesNo } from '../../../../lib/text/read-yes-no.ts';
 import { pointerSegments } from '../../../shared/json-pointer.ts';
 import { schemaFindings } from '../checking/settings-schema.ts';
+import { withoutFixedFields } from '../stored-document.ts';
 
 /**
  * Coerces configuration values to the expected type where the intent is unambiguous, such as `yes` to true, `95%` to a
  * number, and a single string to a list.
  */
 export function coerceSettings(value: unknown): unknown {
-  const meant = structuredClone(value);
-  for (const { finding } of schemaFindings(value)) {
+  const current = withoutFixedFields(value);
+  const meant = structuredClone(current);
+  for (const { finding } of schemaFindings(current)) {
     if (finding.keyword !== 'type') continue;
     const isChoice = /\/anyOf\/\d+$/.test(finding.schemaPath);
     replaceAt(meant, finding.instancePath, (original) => {

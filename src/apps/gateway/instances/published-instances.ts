@@ -1,0 +1,10 @@
+import { SHOP_MARK } from '../../shared/shop-mark.ts';
+import type { GatewayInstance, GatewayService } from '../gateway-route.ts';
+
+/** Returns those of a service's registered instances that the gateway may publish. */
+export function publishedInstances<Instance extends Pick<GatewayInstance, 'meta'>>(
+  { isShopOnly = false }: GatewayService,
+  instances: readonly Instance[],
+): readonly Instance[] {
+  return isShopOnly ? instances.filter(({ meta }) => meta[SHOP_MARK] === 'true') : instances;
+}
