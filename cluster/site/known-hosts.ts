@@ -6,12 +6,12 @@ import { resolve } from 'node:path';
 import { type Client, connect } from '../../src/client/client.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { readRelease } from '../../src/lib/process/release.ts';
-import { hostOf } from '../../src/operations/node/hosts.ts';
-import { programFile } from './host-certificates.ts';
+import { DEFAULT_CLUSTER_ID, hostOf } from '../../src/operations/node/hosts.ts';
+import { type HostCertificates, programFile } from './host-certificates.ts';
 import { plainName } from './resolve-fields.ts';
 import type { LoadedSite } from './resolve-site.ts';
 import type { SiteFile } from './site-file.ts';
-import { hostsOf } from './site-hosts.ts';
+import { hostsOf, topFields } from './site-hosts.ts';
 
 /** Service whose instances are the hosts of a site. */
 const HOST_SERVICE = 'kvorum-host';
@@ -27,15 +27,37 @@ export interface DriftedHost {
   readonly fields: readonly string[];
 }
 
-/** Connects to a site's cluster with the credentials of its processes. Without `hosts`, it uses their endpoints. */
-export function connectToSite({ site, certificates, programs }: LoadedSite): Client {
+/** Returns the endpoints of a site's cluster. Without `hosts`, they are those of its processes. */
+function endpointsOf({ site, programs }: LoadedSite): readonly string[] | string | undefined {
   const { nodes } = hostsOf(site);
   const setting = (name: string): string | undefined =>
     programs.flatMap(({ settings }) => settings.find(({ field }) => field === name)?.texts ?? [])[0];
   const local = programs
     .find(({ kind }) => kind === 'node')
     ?.settings.find(({ field }) => field === 'address');
-  const endpoints = nodes.length > 0 ? nodes : (setting('endpoints') ?? local?.texts[0]);
+  return nodes.length > 0 ? nodes : (setting('endpoints') ?? local?.texts[0]);
+}
+
+/** Connects to a site's cluster with every permission, by a certificate that only this client gets. */
+export async function connectAsNode(loaded: LoadedSite, { ca, caKey }: HostCertificates): Promise<Client> {
+  const { accessAsNode } = await import('../../src/operations/node/tls-options.ts');
+  const settings = loaded.programs.flatMap((program) => program.settings);
+  const named =
+    settings.find(({ field }) => field === 'cluster-id')?.texts[0] ??
+    topFields(loaded.site).get('cluster-id')?.value;
+  const clusterId = typeof named === 'string' ? named : DEFAULT_CLUSTER_ID;
+  const tls = await accessAsNode({ dir: '', tlsCa: ca, caKey, clusterId });
+  return connect(endpointsOf(loaded), {
+    name: 'kvorum up',
+    tls,
+    anonymous: true,
+    onConnection: () => undefined,
+  });
+}
+
+/** Connects to a site's cluster with the credentials of its processes. */
+export function connectToSite(loaded: LoadedSite): Client {
+  const { site, certificates } = loaded;
   const path = (name: string): string | undefined => {
     const value = Object.entries(site.fields).find(([each]) => plainName(each) === name)?.[1];
     return typeof value === 'string' ? resolve(site.directory, value) : undefined;
@@ -45,7 +67,7 @@ export function connectToSite({ site, certificates, programs }: LoadedSite): Cli
   // The client certificate may be missing: `kvorum config check` may run on another host, or as a user who cannot see it.
   const own = existsSync(made) ? made : undefined;
   const [ca, cert = own, key = own] = ['ca', 'cert', 'key'].map(path);
-  return connect(endpoints, {
+  return connect(endpointsOf(loaded), {
     name: 'kvorum up',
     onConnection: () => undefined,
     ...(ca !== undefined && { tls: { ca, cert, key } }),

@@ -6,6 +6,7 @@ import type { ProgramKind } from '../supervisor/program-kinds.ts';
 import { type HostCertificates, programFile, serverFile, SITE_USER, userFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
 import { type Derived, plainName, USER_FIELD } from './resolve-fields.ts';
+import { ADMIN_USER } from './site-authentication.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
 
@@ -70,12 +71,12 @@ export function certificateFields(
 /**
  * Returns the flags that make a service authenticate as its `cluster-user`, and with none of the site's credentials.
  * The default is the service's name, unless it has credentials of its own or the site has no CA key.
- * Adds the user to `users`, for whom the host issues certificates.
+ * Adds the service to its user's in `users`, for whom the host issues certificates.
  */
 export function userFields(
   certificates: HostCertificates | undefined,
   { name, fields, path }: { readonly name: string; readonly fields: Fields; readonly path: FieldPath },
-  { users, issues }: { readonly users: Set<string>; readonly issues: SettingsIssue[] },
+  { users, issues }: { readonly users: Map<string, readonly string[]>; readonly issues: SettingsIssue[] },
 ): Readonly<Record<string, Derived | undefined>> {
   const field = Object.keys(fields).find((each) => plainName(each) === USER_FIELD);
   const other = Object.keys(fields).find((each) => CREDENTIAL_FIELDS.includes(plainName(each)));
@@ -86,11 +87,13 @@ export function userFields(
   if (typeof user !== 'string' || !SERVICE_NAME.test(user)) addIssue(SERVICE_NAME_RULE);
   else if (field === undefined && user === SITE_USER)
     addIssue(`needs \`${USER_FIELD}\`, since Kvorum's own processes are the user ${SITE_USER}`);
+  else if (field === undefined && user === ADMIN_USER)
+    addIssue(`needs \`${USER_FIELD}\`, since the user ${ADMIN_USER} is an administrator`);
   else if (other !== undefined) addIssue(`cannot be used with \`${other}\``);
   else if (certificates === undefined)
     addIssue('needs the top-level field `ca-key`, to issue its certificate');
   else {
-    users.add(user);
+    users.set(user, [...(users.get(user) ?? []), name]);
     const file = { value: userFile(certificates.directory, user), from: USER_FIELD };
     return { cert: file, key: file, 'token-file': undefined };
   }

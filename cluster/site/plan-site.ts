@@ -20,6 +20,7 @@ import {
   resolveFields,
   USER_FIELD,
 } from './resolve-fields.ts';
+import { PASSWORD_FIELD, readAdminPassword, type SiteAuthentication } from './site-authentication.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import { dataDirectoryOf, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
 import { advertisedHost, readVariables, variablesOf } from './site-variables.ts';
@@ -35,6 +36,8 @@ export interface SitePlan {
   readonly programs: readonly PlannedProgram[];
   /** Certificates that this host issues for its processes; undefined if the configuration file has no `ca-key`. */
   readonly certificates: HostCertificates | undefined;
+  /** Undefined if the configuration file does not ask for authentication. */
+  readonly authentication: SiteAuthentication | undefined;
   readonly issues: readonly SettingsIssue[];
 }
 
@@ -47,6 +50,7 @@ const SHARED_FIELDS: readonly string[] = [
   'key',
   'token-file',
   'timeout',
+  'trusted-network',
 ];
 const SECTIONS: readonly ProgramKind[] = [
   'node',
@@ -63,6 +67,7 @@ const SECTIONS: readonly ProgramKind[] = [
 export const TOP_LEVEL_FIELDS: readonly string[] = [
   ...SHARED_FIELDS,
   'ca-key',
+  PASSWORD_FIELD,
   'names',
   'hosts',
   'dir',
@@ -89,8 +94,8 @@ interface Planning extends SiteSources {
   readonly nodes: readonly string[];
   readonly placement: LocalPlacement | undefined;
   readonly certificates: HostCertificates | undefined;
-  /** Users that the services on this host authenticate as. */
-  readonly users: Set<string>;
+  /** The services on this host, by the user as which they authenticate. */
+  readonly users: Map<string, readonly string[]>;
   readonly issues: SettingsIssue[];
 }
 
@@ -134,7 +139,7 @@ export async function planSite(
     certificates,
     environment: { ...shared, ...environment },
     loadProgram,
-    users: new Set(),
+    users: new Map(),
     issues,
   };
   const programs = [
@@ -145,9 +150,11 @@ export async function planSite(
   issues.push(...findProgramConflicts(programs));
   if (programs.length === 0 && issues.length === 0)
     issues.push({ path: [], detail: 'defines no process for this host; add a section such as `node:`' });
+  const adminPassword = readAdminPassword(site, top, issues);
   return {
     programs,
-    certificates: certificates && { ...certificates, users: [...planning.users] },
+    authentication: adminPassword === undefined ? undefined : { adminPassword, services: planning.users },
+    certificates: certificates && { ...certificates, users: [...planning.users.keys()] },
     issues,
   };
 }

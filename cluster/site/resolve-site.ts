@@ -9,6 +9,7 @@ import type { HostCertificates } from './host-certificates.ts';
 import { findLocalPlacement, namedPlacement, type LocalPlacement } from './local-placement.ts';
 import { planSite, type SiteSources } from './plan-site.ts';
 import type { Origin, Setting } from './resolve-fields.ts';
+import { PASSWORD_FIELD, type SiteAuthentication } from './site-authentication.ts';
 import { readSiteFile, siteError, type SiteFile } from './site-file.ts';
 import { dataDirectoryOf, hostsOf, topFields } from './site-hosts.ts';
 import { isWorldReadable, worldReadableWarning } from './site-variables.ts';
@@ -31,6 +32,8 @@ export interface LoadedSite {
   readonly programs: readonly PlannedProgram[];
   /** Certificates that this host issues for its processes. */
   readonly certificates: HostCertificates | undefined;
+  /** Undefined if the configuration file does not ask for authentication. */
+  readonly authentication: SiteAuthentication | undefined;
 }
 
 export interface LoadOptions {
@@ -56,7 +59,7 @@ export async function resolveSite(
   { host, onWait, isForStart = false }: LoadOptions,
 ): Promise<LoadedSite> {
   const { site, placement } = await findLocalHost(file, host, onWait);
-  const { programs, certificates, issues } = await planSite(site, placement, sources);
+  const { programs, certificates, authentication, issues } = await planSite(site, placement, sources);
   const files = programs
     .flatMap(({ settings }) => settings)
     .flatMap((setting) => fileErrors(host === undefined || isForStart ? setting : sharedPart(setting, site)));
@@ -68,7 +71,15 @@ export async function resolveSite(
   );
   if (all.length > 0) throw siteError(site, all);
   const entries = placement?.nodes.length === 0 ? [placement.host] : (placement?.nodes ?? []);
-  return { site, host: placement?.host, node: placement?.nodes.at(0), entries, programs, certificates };
+  return {
+    site,
+    host: placement?.host,
+    node: placement?.nodes.at(0),
+    entries,
+    programs,
+    certificates,
+    authentication,
+  };
 }
 
 /**
@@ -97,7 +108,7 @@ export async function checkAllHosts(file: string, sources: SiteSources): Promise
 /** Returns the absolute paths of the files that a host's configuration names, and that must exist before it starts. */
 export function namedFiles({ site, programs }: LoadedSite): readonly string[] {
   const fields = topFields(site);
-  const top = ['ca', 'ca-key', 'environment-file']
+  const top = ['ca', 'ca-key', PASSWORD_FIELD, 'environment-file']
     .map((name) => fields.get(name)?.value)
     .filter((value) => typeof value === 'string');
   const settings = programs

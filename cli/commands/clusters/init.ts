@@ -2,6 +2,7 @@ import { isAbsolute, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { type Command, InvalidArgumentError } from 'commander';
 import { SITE_USER } from '../../../cluster/site/host-certificates.ts';
+import { ADMIN_USER, PASSWORD_FILE } from '../../../cluster/site/site-authentication.ts';
 import type { SiteChoices } from '../../../cluster/site/site-files.ts';
 import { PROGRAM_KINDS } from '../../../cluster/supervisor/program-kinds.ts';
 import { BUILT_IN_ROLE_NAMES } from '../../../src/core/machine/store/auth/auth-requests.ts';
@@ -37,6 +38,7 @@ const TAKEN_NAMES: readonly string[] = [
   ...BUILT_IN_ROLE_NAMES,
   ...Object.keys(PROGRAM_KINDS),
   SITE_USER,
+  ADMIN_USER,
   'anonymous',
 ];
 
@@ -197,8 +199,8 @@ function printNextSteps(
     note(`\nCopy the directory to each host, for example: scp -r ${out} ${machines[1]}:`);
     note(`Then start each host: sudo sh ${out}/install.sh`);
   } else note(`\nStart it: sudo sh ${out}/install.sh`);
+  note(`Log in: kvorum login ${ADMIN_USER} --password-file ${join(out, PASSWORD_FILE)}`);
   const routes = files.find((file) => file.endsWith('gateway.yaml'));
   if (routes !== undefined) note(`Add the routes: kvorum gateway apply ${routes}`);
-  note(`Enable access control: sh ${out}/roles.sh && kvorum auth enable --admin NAME`);
   note('The directory contains secret keys. Keep one copy in a safe place, and delete the others.');
 }

@@ -16,7 +16,7 @@ import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import type { EventLog } from '../../node/event-log.ts';
 import type { RunningNode } from '../../node/running-node.ts';
 import { readIdentity } from '../../node/storage/identity.ts';
-import { hostOf, findLocalHosts, localHostInfo } from './hosts.ts';
+import { DEFAULT_CLUSTER_ID, hostOf, findLocalHosts, localHostInfo } from './hosts.ts';
 import type { LaunchOptions } from './launch-options.ts';
 import { addressFrom } from './settings.ts';
 import { accessAsNode } from './tls-options.ts';
@@ -29,7 +29,6 @@ const REQUEST_TIMEOUT_MS = 2_000;
  */
 const EXISTING_CLUSTER_CHECK_MS = 5_000;
 const POLL_INTERVAL_MS = 200;
-const DEFAULT_CLUSTER_ID = 'kvorum';
 
 /** An existing cluster, as discovered by a new node. */
 interface FoundCluster {

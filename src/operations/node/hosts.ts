@@ -7,6 +7,9 @@ import { isLoopback } from '../../lib/text/is-loopback.ts';
 import { splitList } from '../../lib/text/split-list.ts';
 import { parseHostPort } from '../../service/registry/reachable-address.ts';
 
+/** Name of a cluster that is formed from a list of hosts, unless it is given one. */
+export const DEFAULT_CLUSTER_ID = 'kvorum';
+
 /** Default port for a host that is given without one. */
 export const NODE_PORT = 7_401;
 const PORT_MAX = 65_535;

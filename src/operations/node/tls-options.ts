@@ -11,6 +11,11 @@ import {
 import type { TlsSettings } from '../../node/tls/tls-settings.ts';
 import type { LaunchOptions } from './launch-options.ts';
 
+type NodeTlsOptions = Pick<
+  LaunchOptions,
+  'dir' | 'clusterId' | 'join' | 'tls' | 'tlsCa' | 'tlsCert' | 'tlsKey' | 'caKey'
+>;
+
 /** Advice for a node that cannot join the cluster with its current certificates and permissions. */
 export const TOKEN_ADVICE =
   'Get a token with `npx kvorum member invite`, and pass its file with --token-file.';
@@ -25,7 +30,7 @@ const PLACEHOLDER_NODE_ID: NodeId = 2_000_000_000;
  *
  * @throws StoreError CONFIG_INVALID if the CA, the certificate or the key is missing
  */
-export function tlsFrom(options: LaunchOptions): TlsSettings | undefined {
+export function tlsFrom(options: NodeTlsOptions): TlsSettings | undefined {
   const { tlsCa, tlsCert, tlsKey, tls, caKey } = options;
   const own = storedCertificateFiles(options);
   const files = { ca: tlsCa ?? own?.ca, cert: tlsCert ?? own?.cert, key: tlsKey ?? own?.key };
@@ -55,7 +60,7 @@ export function tlsFrom(options: LaunchOptions): TlsSettings | undefined {
  *
  * @throws StoreError CONFIG_INVALID
  */
-export async function accessAsNode(options: LaunchOptions): Promise<TlsOptions | undefined> {
+export async function accessAsNode(options: NodeTlsOptions): Promise<TlsOptions | undefined> {
   const { tlsCa, caKey, clusterId } = options;
   if (!issuesOwnCertificate(options) || tlsCa === undefined || caKey === undefined)
     return clientTlsOf(tlsFrom(options));
@@ -74,7 +79,7 @@ export function clientTlsOf(settings: TlsSettings | undefined): TlsOptions | und
 }
 
 /** Whether the node issues its own certificate with the CA key. */
-export function issuesOwnCertificate({ tlsCa, caKey, tlsCert, tlsKey }: LaunchOptions): boolean {
+export function issuesOwnCertificate({ tlsCa, caKey, tlsCert, tlsKey }: NodeTlsOptions): boolean {
   return caKey !== undefined && tlsCa !== undefined && (tlsCert ?? tlsKey) === undefined;
 }
 
@@ -131,6 +136,6 @@ function storedCertificateFiles({
   tlsCert,
   tlsKey,
   dir,
-}: LaunchOptions): ReturnType<typeof storedTlsSettings> {
+}: NodeTlsOptions): ReturnType<typeof storedTlsSettings> {
   return (tlsCert ?? tlsKey) === undefined ? storedTlsSettings(resolve(dir)) : undefined;
 }

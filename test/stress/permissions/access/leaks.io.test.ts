@@ -9,7 +9,7 @@ import { readClaims } from '../../../../src/lib/passwords/login-claims.ts';
 import { loginToken, operatorToken, searchToken } from '../../../../src/node/auth/login-tokens.ts';
 import { readBackup } from '../../../../src/node/backup/backup-file.ts';
 import { fetchWelcomeFrame } from '../../../../src/node/transport/fetch-welcome-frame.ts';
-import { callerOf, signCallerHeaders } from '../../../../src/service/caller.ts';
+import { callerOf, CALLER_HEADER, signCallerHeaders } from '../../../../src/service/caller.ts';
 import { readKeys } from '../../../../src/service/shared-keys.ts';
 import { run } from '../../../cli/run-cli.ts';
 import { clientOf } from '../../../client/fixture.ts';

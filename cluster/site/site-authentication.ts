@@ -1,0 +1,81 @@
+/** A site whose file has `admin-password-file` runs with authentication. Each host sees to that when it loads the file. */
+
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { AuthReply, RolePermissions } from '../../src/client/auth/auth-client.ts';
+import type { Client } from '../../src/client/client.ts';
+import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
+import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import { systemCode } from '../../src/lib/files/disk-error.ts';
+import { SITE_USER } from './host-certificates.ts';
+import type { SiteFile } from './site-file.ts';
+import type { TopFields } from './site-hosts.ts';
+import { serviceRole, SITE_ROLE } from './site-roles.ts';
+import { isWorldReadable, worldReadableWarning } from './site-variables.ts';
+
+export const PASSWORD_FIELD = 'admin-password-file';
+/** The first administrator of a site. */
+export const ADMIN_USER = 'operator';
+/** Name of the file with that user's password, as `kvorum init` generates it. */
+export const PASSWORD_FILE: string = `${ADMIN_USER}.password`;
+
+/** What a host needs to set up authentication. */
+export interface SiteAuthentication {
+  readonly adminPassword: string;
+  /** The names of this host's services, by their users. */
+  readonly services: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Reads the administrator's password. Returns undefined if the file does not ask for authentication, or has an issue. */
+export function readAdminPassword(
+  site: SiteFile,
+  top: TopFields,
+  issues: SettingsIssue[],
+): string | undefined {
+  const field = top.get(PASSWORD_FIELD);
+  if (field === undefined) return undefined;
+  const addIssue = (detail: string, code?: string): undefined =>
+    void issues.push({ path: [field.name], detail, code });
+  if (!top.has('ca-key'))
+    return addIssue('needs the top-level field `ca-key`, for the certificates of the processes');
+  const path = resolve(site.directory, String(field.value));
+  try {
+    if (isWorldReadable(path)) return addIssue(worldReadableWarning(path));
+    return readFileSync(path, 'utf8').replace(/\r?\n$/, '') || addIssue('names an empty file');
+  } catch (error) {
+    return addIssue(`cannot be read: ${errorMessage(error)}`, systemCode(error));
+  }
+}
+
+/**
+ * Creates the users that this host's processes lack, and enables authentication. It changes no user or role that
+ * exists, so all hosts may run it at once, and an administrator's changes stay.
+ *
+ * @param client - has every permission
+ * @throws StoreError
+ */
+export async function setUpAuthentication(
+  { auth }: Client,
+  { adminPassword, services }: SiteAuthentication,
+  signal: AbortSignal,
+): Promise<void> {
+  // The nodes may only just have been started.
+  const call = { timeoutMs: Infinity, signal };
+  const addUser = async (user: string, role: string, permissions: RolePermissions): Promise<void> => {
+    if ((await auth.user(user, call)) !== undefined) return;
+    checkAdded(await auth.addRole(role, permissions, call));
+    checkAdded(await auth.addUser(user, { roles: [role] }, call));
+  };
+  await addUser(SITE_USER, SITE_USER, SITE_ROLE);
+  // A role with the user's own name may exist already, with other permissions: a service may be named `admin`.
+  for (const [user, names] of services) await addUser(user, `${SITE_USER}-${user}`, serviceRole(user, names));
+  if ((await auth.mode(call)) === 'on') return;
+  checkAdded(await auth.addUser(ADMIN_USER, { roles: ['admin'], password: adminPassword }, call));
+  checkAdded(await auth.setMode('on', call));
+}
+
+/** Accepts that another host was faster. */
+function checkAdded(reply: AuthReply<'done'>): void {
+  if (reply.kind === 'refused' && reply.reason !== 'user-exists' && reply.reason !== 'role-exists')
+    throw new StoreError('BAD_REQUEST', reply.message);
+}
