@@ -6,7 +6,6 @@ import type { ProgramKind } from '../supervisor/program-kinds.ts';
 import { type HostCertificates, programFile, serverFile, SITE_USER, userFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
 import { type Derived, plainName, USER_FIELD } from './resolve-fields.ts';
-import { ADMIN_USER } from './site-authentication.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
 
@@ -87,8 +86,6 @@ export function userFields(
   if (typeof user !== 'string' || !SERVICE_NAME.test(user)) addIssue(SERVICE_NAME_RULE);
   else if (field === undefined && user === SITE_USER)
     addIssue(`needs \`${USER_FIELD}\`, since Kvorum's own processes are the user ${SITE_USER}`);
-  else if (field === undefined && user === ADMIN_USER)
-    addIssue(`needs \`${USER_FIELD}\`, since the user ${ADMIN_USER} is an administrator`);
   else if (other !== undefined) addIssue(`cannot be used with \`${other}\``);
   else if (certificates === undefined)
     addIssue('needs the top-level field `ca-key`, to issue its certificate');

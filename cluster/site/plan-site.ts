@@ -20,7 +20,7 @@ import {
   resolveFields,
   USER_FIELD,
 } from './resolve-fields.ts';
-import { PASSWORD_FIELD, readAdminPassword, type SiteAuthentication } from './site-authentication.ts';
+import { PASSWORD_FIELD, planAuthentication, type SiteAuthentication } from './site-authentication.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import { dataDirectoryOf, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
 import { advertisedHost, readVariables, variablesOf } from './site-variables.ts';
@@ -150,10 +150,10 @@ export async function planSite(
   issues.push(...findProgramConflicts(programs));
   if (programs.length === 0 && issues.length === 0)
     issues.push({ path: [], detail: 'defines no process for this host; add a section such as `node:`' });
-  const adminPassword = readAdminPassword(site, top, issues);
+  const authentication = planAuthentication(site, top, planning);
   return {
     programs,
-    authentication: adminPassword === undefined ? undefined : { adminPassword, services: planning.users },
+    authentication,
     certificates: certificates && { ...certificates, users: [...planning.users.keys()] },
     issues,
   };

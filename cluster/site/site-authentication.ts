@@ -4,9 +4,11 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { AuthReply, RolePermissions } from '../../src/client/auth/auth-client.ts';
 import type { Client } from '../../src/client/client.ts';
+import { ANONYMOUS } from '../../src/core/machine/store/auth/auth-types.ts';
 import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../src/lib/files/disk-error.ts';
+import { firstLine } from '../../src/lib/text/first-line.ts';
 import { SITE_USER } from './host-certificates.ts';
 import type { SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
@@ -26,12 +28,24 @@ export interface SiteAuthentication {
   readonly services: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Reads the administrator's password. Returns undefined if the file does not ask for authentication, or has an issue. */
-export function readAdminPassword(
+/** Reads what a host needs to set up authentication; undefined if the file does not ask for it, or has an issue. */
+export function planAuthentication(
   site: SiteFile,
   top: TopFields,
-  issues: SettingsIssue[],
-): string | undefined {
+  { users, issues }: { readonly users: SiteAuthentication['services']; readonly issues: SettingsIssue[] },
+): SiteAuthentication | undefined {
+  const adminPassword = readAdminPassword(site, top, issues);
+  if (adminPassword === undefined) return undefined;
+  for (const user of [ADMIN_USER, ANONYMOUS])
+    for (const name of users.get(user) ?? [])
+      issues.push({
+        path: ['services', name],
+        detail: `needs another \`cluster-user\`, since the user ${user} is reserved`,
+      });
+  return { adminPassword, services: users };
+}
+
+function readAdminPassword(site: SiteFile, top: TopFields, issues: SettingsIssue[]): string | undefined {
   const field = top.get(PASSWORD_FIELD);
   if (field === undefined) return undefined;
   const addIssue = (detail: string, code?: string): undefined =>
@@ -41,7 +55,7 @@ export function readAdminPassword(
   const path = resolve(site.directory, String(field.value));
   try {
     if (isWorldReadable(path)) return addIssue(worldReadableWarning(path));
-    return readFileSync(path, 'utf8').replace(/\r?\n$/, '') || addIssue('names an empty file');
+    return firstLine(readFileSync(path)) || addIssue('names a file whose first line is empty, or not UTF-8');
   } catch (error) {
     return addIssue(`cannot be read: ${errorMessage(error)}`, systemCode(error));
   }

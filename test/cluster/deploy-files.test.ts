@@ -42,7 +42,7 @@ test('a node in a container has the same memory settings as elsewhere', () => {
 test.each([
   ['Dockerfile', [{ variables: preset.map(([name]) => name) }]],
   ['compose.yaml', composeStarts()],
-  ['kubernetes-tls', podStarts()],
+  ['kubernetes', podStarts()],
 ])('the commands, flags and variables in %s exist', (_, starts) => {
   const known = variablesOf(program);
   expect(known).toContain('KVORUM_HOSTS');
@@ -56,7 +56,7 @@ test.each([
 });
 
 test('scaling deletes no volume, and every pod has temporary space', () => {
-  const manifests = readManifests(join(DEPLOY_DIRECTORY, 'kubernetes-tls'));
+  const manifests = readManifests(join(DEPLOY_DIRECTORY, 'kubernetes'));
   expect(manifests.find(({ kind }) => kind === 'StatefulSet')?.spec).toMatchObject({
     persistentVolumeClaimRetentionPolicy: { whenScaled: 'Retain', whenDeleted: 'Retain' },
   });
@@ -96,7 +96,7 @@ function composeStarts(): readonly ContainerCommand[] {
 }
 
 function podStarts(): readonly ContainerCommand[] {
-  return readManifests(join(DEPLOY_DIRECTORY, 'kubernetes-tls'))
+  return readManifests(join(DEPLOY_DIRECTORY, 'kubernetes'))
     .flatMap(({ spec }) => spec?.template?.spec.containers ?? [])
     .map(({ args, env = [] }) => ({ command: args, variables: env.map(({ name }) => name) }));
 }

@@ -18,7 +18,7 @@ import { CONNECTION_GROUP } from '../../output/help-page.ts';
 import { print, printJson } from '../../output/output.ts';
 
 export const API_PORT = 7460;
-const SERVICE = 'kvorum-api';
+export const API_SERVICE = 'kvorum-api';
 
 interface ApiFlags extends DataFlags, HttpServerFlags, TrustedNetworkFlags {
   readonly definitions?: string | undefined;
@@ -47,7 +47,7 @@ export function addApiCommand(parent: Command): void {
     .option('--definitions <file>', 'module that exports the collections, jobs and workflows to serve')
     .option('--allow-host <name>', 'host name at which clients reach this server, besides localhost', collect)
     .addOption(trustedNetworkOption())
-    .option('--service <name>', 'name under which the server registers', SERVICE)
+    .option('--service <name>', 'name under which the server registers', API_SERVICE)
     .addOption(
       timeOption('--idempotency-ttl <time>', 'how long the store keeps the response to an Idempotency-Key', {
         parse: timeParser({ min: 1_000, max: TTL_MAX_MS }),
@@ -63,9 +63,9 @@ export async function apiOptions(flags: ApiFlags): Promise<Omit<ApiServerOptions
   const { connectCallers } = await import('../../connection/connect-callers.ts');
   return {
     ...httpServerOptions(flags),
-    service: flags.service ?? SERVICE,
+    service: flags.service ?? API_SERVICE,
     definitions: await Definitions.load(flags.definitions),
-    connect: await connectCallers(flags, { name: `${SERVICE} caller` }),
+    connect: await connectCallers(flags, { name: `${API_SERVICE} caller` }),
     names: flags.allowHost,
     trustedNetwork: flags.trustedNetwork,
     limits: { storeMs: flags.timeout, idempotencyMs: flags.idempotencyTtl ?? API_LIMITS.idempotencyMs },
@@ -75,7 +75,7 @@ export async function apiOptions(flags: ApiFlags): Promise<Omit<ApiServerOptions
 async function serve(flags: ApiFlags): Promise<void> {
   const { serveApi } = await import('../../../src/apps/api/serve-api.ts');
   const options = await apiOptions(flags);
-  await withClient({ ...flags, server: { name: SERVICE } }, async ({ client }) => {
+  await withClient({ ...flags, server: { name: API_SERVICE } }, async ({ client }) => {
     await untilReady(client);
     const { url, closed } = await serveApi({ ...options, client });
     if (flags.json === true) printJson({ url });

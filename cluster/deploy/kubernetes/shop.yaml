@@ -26,6 +26,9 @@ spec:
           args: [kvorum, shop, serve, --port, '7450']
           env:
             - { name: KVORUM_ENDPOINTS, value: 'kvorum:7401' }
+            - { name: KVORUM_CA, value: /etc/kvorum/ca.pem }
+            - { name: KVORUM_CERT, value: /etc/kvorum/shop.pem }
+            - { name: KVORUM_KEY, value: /etc/kvorum/shop-key.pem }
             # Applications with this key act as staff of the shop. Without the secret, there are none.
             - name: KVORUM_SHOP_KEY
               valueFrom: { secretKeyRef: { name: shop, key: key, optional: true } }
@@ -51,6 +54,8 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
+            - { name: tls, mountPath: /etc/kvorum }
       volumes:
         - { name: data, emptyDir: {} }
         - { name: tmp, emptyDir: {} }
+        - { name: tls, secret: { secretName: kvorum-shop, defaultMode: 0440 } }

@@ -6,9 +6,9 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { isTrustedCaller } from '../../lib/process/is-trusted-caller.ts';
 import {
   isEnforcedByDenial,
-  refusalOfUntrusted,
   type TrustedNetworkOptions,
 } from '../shared/caller-guard.ts';
+import { isForwarded } from '../../service/server/is-forwarded.ts';
 import type { Vouching } from '../shared/caller-pool.ts';
 import { isAllowedHost } from '../shared/origin-checks.ts';
 import { Refusal } from '../shared/refusal.ts';
@@ -93,15 +93,17 @@ export class Viewers {
   async checkOrigin(request: IncomingMessage): Promise<boolean> {
     const needsLogin = await this.#needsLogin();
     if (needsLogin === true) return true;
-    const isTrusted = isTrustedCaller(request, { trustedNetwork: this.#trustedNetwork });
-    const refusal = isTrusted ? undefined : refusalOfUntrusted(needsLogin);
-    if (refusal !== undefined)
-      throw new Refusal(refusal.status, `The dashboard refuses this browser: ${refusal.message}.`);
-    // DNS rebinding protection. With TLS, the certificate has verified the name.
-    if (request.socket instanceof TLSSocket || isAllowedHost(request.headers.host ?? '', [])) return false;
+    const trustedNetwork = this.#trustedNetwork === true;
+    // DNS rebinding protection: a certificate verifies the name, and a proxy may have replaced it.
+    const hasOwnName = request.socket instanceof TLSSocket || isAllowedHost(request.headers.host ?? '', []);
+    const isDirect = trustedNetwork || !isForwarded(request);
+    if (isTrustedCaller(request, { trustedNetwork }) && hasOwnName && isDirect) return false;
+    if (needsLogin === undefined)
+      throw new Refusal(503, 'No node responds, so the dashboard cannot check a login now. Try again later.');
     throw new Refusal(
       403,
-      'While authentication is off, open the dashboard at localhost or at an IP address.',
+      'While authentication is off, the dashboard serves only browsers on its own host, at localhost. ' +
+        'Enable authentication, or start it with --trusted-network and open it at an IP address.',
     );
   }
 

@@ -94,7 +94,7 @@ export class CallerGuard {
 }
 
 /** Returns the response to a caller that `isTrustedCaller` does not accept; undefined if its roles decide. */
-export function refusalOfUntrusted(isEnforced: boolean | undefined): CallerRefusal | undefined {
+function refusalOfUntrusted(isEnforced: boolean | undefined): CallerRefusal | undefined {
   if (isEnforced === true) return undefined;
   if (isEnforced === undefined)
     return { status: 503, message: 'this server cannot learn from the cluster whether authentication is on' };

@@ -9,7 +9,7 @@ import type { ConnectedClient } from '../../../../src/wire/admin-frames.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { listNames, type UpgradeCheck } from './upgrade-checks.ts';
 
-type StatusReport = Extract<NodeReport, { readonly status: unknown }>;
+export type StatusReport = Extract<NodeReport, { readonly status: unknown }>;
 
 const CLIENTS_SHOWN_MAX = 10;
 
@@ -48,26 +48,35 @@ function countEarlier(nodes: readonly StatusReport[]): number {
 
 /** A node lists its clients without their releases, so this names all clients of these nodes. */
 async function nameClients(
-  { client, call }: Pick<CliContext, 'client' | 'call'>,
+  cli: Pick<CliContext, 'client' | 'call'>,
   nodes: readonly StatusReport[],
 ): Promise<string> {
   const where = nodes.map(({ status }) => `n${status.nodeId}`).join(', ');
-  const readPage = async ({ endpoint, status }: StatusReport): Promise<readonly ConnectedClient[]> => {
-    const signal = eitherSignal([call.signal, AbortSignal.timeout(call.timeoutMs)]);
-    const request = { method: 'GET', path: '/clients', signal, member: status.nodeId } as const;
-    return JSON.parse(await text(await expectOk(await client.requestNode(endpoint, request))));
-  };
   try {
-    const clients = (await Promise.all(nodes.map(readPage))).flat();
-    const names = [...new Set(clients.map(describeClient))].sort();
-    return `They are among the clients of ${where}: ${listNames(names.slice(0, CLIENTS_SHOWN_MAX), names.length)}`;
+    return `They are among the clients of ${where}: ${describeClients(await listClients(cli, nodes))}`;
   } catch (error) {
-    call.signal.throwIfAborted();
+    cli.call.signal.throwIfAborted();
     const isDenied = error instanceof StoreError && error.code === 'DENIED';
     return `They use ${where}, whose clients ${isDenied ? 'only an administrator may list' : 'could not be listed'}`;
   }
 }
 
-function describeClient({ name, user, address }: ConnectedClient): string {
-  return `${JSON.stringify(name)} (${user} at ${address})`;
+/** Returns the clients that are connected to these nodes. */
+export async function listClients(
+  { client, call }: Pick<CliContext, 'client' | 'call'>,
+  nodes: readonly StatusReport[],
+): Promise<readonly ConnectedClient[]> {
+  const readPage = async ({ endpoint, status }: StatusReport): Promise<readonly ConnectedClient[]> => {
+    const signal = eitherSignal([call.signal, AbortSignal.timeout(call.timeoutMs)]);
+    const request = { method: 'GET', path: '/clients', signal, member: status.nodeId } as const;
+    return JSON.parse(await text(await expectOk(await client.requestNode(endpoint, request))));
+  };
+  return (await Promise.all(nodes.map(readPage))).flat();
+}
+
+/** Names the first of these clients, and counts the rest. */
+export function describeClients(clients: readonly ConnectedClient[]): string {
+  const all = clients.map(({ name, user, address }) => `${JSON.stringify(name)} (${user} at ${address})`);
+  const names = [...new Set(all)].sort();
+  return listNames(names.slice(0, CLIENTS_SHOWN_MAX), names.length);
 }

@@ -183,7 +183,7 @@ test("one page describes both the shop and a user's own service", async () => {
   const shop = await serveShop({ client, signals: false, noticeMs: 1 });
   onTestFinished(() => shop.close());
   await describeService(client, 'reports', JSON.stringify(REPORTS));
-  const url = await startDocs(client, { routes: [{ path: '/api/*', to: 'reports' }] });
+  const url = await startDocs(client, { routes: [{ path: '/api/*', to: 'reports' }], shop: true });
   const api = await readApi(url);
   const own = (await (await fetch(`${shop.url}/openapi.json`)).json()) as {
     readonly paths: Readonly<Record<string, object>>;

@@ -44,7 +44,7 @@ test('a consumer with a known API key and the staff role acts as shop staff', as
 
 test("a client cannot become staff by sending the gateway's header", async () => {
   const { client } = await setUp(1);
-  const url = await startShop(client, {});
+  const url = await startShop(client, { shop: true });
   const forged = Buffer.from('{"kind":"consumer","id":"import","roles":["staff"],"endMs":9e15}');
   const headers = { 'x-kvorum-caller': `a.${forged.toString('base64url')}.AAAA` };
   expect((await fetch(`${url}/v1/users/1`, { headers })).status).toBe(401);
@@ -155,30 +155,18 @@ test('a sticky session keeps a client on its instance, and the cookie does not r
 
 test('the gateway shows one API page, unless a route uses the same path', async () => {
   const { client } = await setUp(1);
-  const url = await startShop(client, {});
+  const url = await startShop(client, { shop: true });
   const api = (await (await fetch(`${url}/openapi.json`)).json()) as { readonly paths: object };
   expect(Object.keys(api.paths)).toContain('/v1/orders/{id}');
   expect((await fetch(`${url}/docs`)).headers.get('content-type')).toContain('text/html');
   expect((await fetch(`${url}/else`)).status).toBe(404);
-  const other = await startShop(client, { routes: [{ path: '/*', to: 'products' }] });
+  const other = await startShop(client, { routes: [{ path: '/*', to: 'products' }], shop: true });
   const title = async (path: string): Promise<string | undefined> =>
     /<title>(.*)<\/title>/.exec(await (await fetch(`${other}${path}`)).text())?.[1];
   expect([await title('/docs'), await title('/_kvorum/docs')]).toEqual([
     'Kvorum shop API',
     'Gateway API reference',
   ]);
-});
-
-test("the built-in routes override a guarded route only while all instances are Kvorum's shop", async () => {
-  const { client } = await setUp(1);
-  const url = await startShop(client, {
-    routes: [{ path: '/v1/*', to: 'products', use: 'known' }],
-    policies: { known: { auth: 'key' } },
-  });
-  const status = async () => (await fetch(`${url}/v1/products`)).status;
-  await expect.poll(status).toBe(200);
-  await startService({ service: 'products', store: client }, (_, response) => response.end());
-  await expect.poll(status).toBe(401);
 });
 
 test("the shop accepts a token of `tokenIn` only by the private key's signature, until its logout", async () => {

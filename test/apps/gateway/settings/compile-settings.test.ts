@@ -82,8 +82,10 @@ test('a cookie can select a route, for a canary release', () => {
   expect(matchedRouteName(routes, 'GET any/a/1?page=2', { cookie: 'beta=yes' })).toBe('1');
   expect(matchedRouteName(routes, 'GET any/a/1', { cookie: 'beta=yes', 'x-beta': 'yes' })).toBe('3');
   const canary = { path: '/v1/orders/*', to: 'next', cookies: { beta: 'yes' } };
-  expect(table({ routes: [canary] }).find(request('GET any/v1/orders/1'))?.name).toBe('/v1/orders/* (2)');
-  expect(planSettings({}, { routes: [canary] }, []).shadowed).toEqual([]);
+  expect(table({ routes: [canary], shop: true }).find(request('GET any/v1/orders/1'))?.name).toBe(
+    '/v1/orders/* (2)',
+  );
+  expect(planSettings({}, { routes: [canary], shop: true }, []).shadowed).toEqual([]);
 });
 
 test('HEAD matches the GET route, and a preflight request matches the route of the requested method', () => {
@@ -212,17 +214,17 @@ test('route paths are normalized like request paths', () => {
   ]);
 });
 
-test("the shop's default routes apply unless the configuration replaces or disables them", () => {
+test("`shop` adds the shop's routes that the configuration does not replace", () => {
   const service = (settings: GatewaySettings, text: string): string | undefined =>
     table(settings).find(request(text))?.targets[0]?.service;
   expect(
     ['users/me', 'sessions', 'password-resets', 'products/1', 'orders', 'events'].map((path) =>
-      service({}, `GET any/v1/${path}`),
+      service({ shop: true }, `GET any/v1/${path}`),
     ),
   ).toEqual(['users', 'users', 'users', 'products', 'orders', 'orders']);
-  expect(service({}, 'GET any/v1/carts')).toBeUndefined();
-  expect(service({ shop: false }, 'GET any/v1/orders')).toBeUndefined();
-  const own: GatewaySettings = { routes: [{ path: '/v1/orders/*', to: 'my-orders' }] };
+  expect(service({ shop: true }, 'GET any/v1/carts')).toBeUndefined();
+  expect(service({}, 'GET any/v1/orders')).toBeUndefined();
+  const own: GatewaySettings = { routes: [{ path: '/v1/orders/*', to: 'my-orders' }], shop: true };
   expect(service(own, 'GET any/v1/orders')).toBe('my-orders');
   expect(table(own).routes).toHaveLength(6);
 });

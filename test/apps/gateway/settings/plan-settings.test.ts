@@ -13,6 +13,7 @@ const LIVE: GatewaySettings = {
     { path: '/c/*', to: 'c' },
   ],
   policies: { customer: { auth: 'session', rateLimit: '20/s per user' } },
+  shop: true,
 };
 
 test('a plan lists the changes, and warns about suspicious configuration', () => {
@@ -28,6 +29,7 @@ test('a plan lists the changes, and warns about suspicious configuration', () =>
       customer: { auth: 'session', rateLimit: '100/m per user' },
       web: { cors: ['https://*.example.com', 'https://shop-*.example.com'] },
     },
+    shop: true,
     services: { f: { urls: ['http://127.0.0.1:1'] } },
     samples: [
       { request: 'GET /v1/orders/1', reaches: 'orders' },
@@ -79,11 +81,12 @@ test('a plan shows HTTPS changes', () => {
   ]);
 });
 
-test('a plan shows `shop: true`, which changes no route but overrides guarded ones', () => {
-  const forced = { field: 'shop', detail: 'true' };
-  expect(planSettings({}, { shop: true }, []).fields).toEqual([{ change: 'added', ...forced }]);
-  expect(planSettings({ shop: true }, {}, []).fields).toEqual([{ change: 'removed', ...forced }]);
-  expect(planSettings({}, { shop: false }, []).fields).toEqual([]);
+test("a plan lists the shop's routes as open, and warns of forward authentication without urls", () => {
+  const settings = { routes: [{ to: 'web', forwardAuth: { to: 'sso' } }], shop: true };
+  expect(planSettings({}, settings, [])).toMatchObject({
+    open: expect.arrayContaining(['/v1/orders/*']),
+    warnings: [expect.stringContaining('services.sso.urls')],
+  });
 });
 
 /** A change of each setting of `LIVE`, and what the plan then names. The compiler requires a row for a new setting. */
@@ -105,7 +108,7 @@ const SETTING_CHANGES: {
   trustedProxies: [['10.0.0.0/8'], 'field trustedProxies'],
   proxyProtocol: [['10.0.0.0/8'], 'field proxyProtocol'],
   maxTransfers: [10, 'field maxTransfers'],
-  shop: [true, 'field shop'],
+  shop: [false, ...SHOP_ROUTES.map(({ path }) => `route ${path}`)],
   samples: [[{ request: 'GET /a/1', reaches: 'b' }], 'sample GET /a/1'],
 };
 
@@ -219,7 +222,7 @@ test('a plan shows even a very small change to a traffic split', () => {
 test('the routes that match a request are listed by priority', () => {
   const request = sampleRequest('get', 'http://Shop.example.com:80/v1/orders/7?x=1');
   if (typeof request === 'string') throw new Error(request);
-  const settings: GatewaySettings = { routes: [{ to: 'all' }, { path: '/v1/*', to: 'v1' }] };
+  const settings: GatewaySettings = { routes: [{ to: 'all' }, { path: '/v1/*', to: 'v1' }], shop: true };
   expect(matchingRoutes(settings, request).map(({ name }) => name)).toEqual(['/v1/orders/*', '/v1/*', '/*']);
   expect(sampleRequest('GET', '/a%')).toContain('hexadecimal');
 });

@@ -5,14 +5,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, type TestContext } from 'vitest';
 import { parse } from 'yaml';
 import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
-import { run } from '../../../cli/run-cli.ts';
 import { shell } from '../../../support/shell.ts';
 import { until } from '../../../support/until.ts';
 import { ROOT } from '../../manual/pages.ts';
 import { SiteNetwork } from '../site/site-network.ts';
 import { Sweeper } from '../sweeper.ts';
 import { buildImage, type Image } from './image.ts';
-import { readManifests } from './manifests.ts';
+import { createCertificates, readManifests } from './manifests.ts';
 import { Names } from './names.ts';
 import { Pods, type PodsOptions } from './pods.ts';
 
@@ -31,13 +30,15 @@ beforeAll(async () => {
 
 afterAll(() => sweeper[Symbol.asyncDispose]());
 
-/** Returns the pods for a directory of manifests, running in their own network. */
+/** Returns the pods of the manifests, running in their own network. */
 async function podsOf(
-  manifestsDirectory: string,
   { onTestFinished }: TestContext,
   family: PodsOptions['family'] = 'IPv4',
 ): Promise<Pods> {
   const files = mkdtempSync(join(directory, 'pods-'));
+  const manifestsDirectory = join(files, 'manifests');
+  cpSync(join(ROOT, 'cluster/deploy/kubernetes'), manifestsDirectory, { recursive: true });
+  await createCertificates(manifestsDirectory);
   const network = new SiteNetwork(sweeper.name);
   const names = new Names(join(files, 'names'));
   const pods = new Pods({
@@ -71,7 +72,7 @@ test('the image holds no build tools', () => {
 
 // These tests mostly wait, so they run concurrently.
 test.concurrent('nodes survive an upgrade, new addresses, and the loss of a volume', async (context) => {
-  const pods = await podsOf(join(ROOT, 'cluster/deploy/kubernetes'), context);
+  const pods = await podsOf(context);
   await pods.apply(['kvorum']);
   await pods.ready();
   for (const [name, other] of [
@@ -97,12 +98,7 @@ test.concurrent('nodes survive an upgrade, new addresses, and the loss of a volu
 test.concurrent.for(['IPv4', 'IPv6'] as const)(
   'a site with TLS and only %s serves its shop through the gateway, and every health check passes',
   async (family, context) => {
-    const manifestsDirectory = join(directory, family);
-    cpSync(join(ROOT, 'cluster/deploy'), manifestsDirectory, { recursive: true });
-    expect(await run(['cert', 'ca'], { cwd: join(manifestsDirectory, 'kubernetes-tls') })).toMatchObject({
-      status: 0,
-    });
-    const pods = await podsOf(join(manifestsDirectory, 'kubernetes-tls'), context, family);
+    const pods = await podsOf(context, family);
     await pods.apply(['kvorum']);
     await pods.start('shop-0');
     await pods.start('gateway-0');
@@ -129,13 +125,23 @@ test.concurrent.for(['IPv4', 'IPv6'] as const)(
       await pods.run(name, 'mktemp');
     }
     await pods.run('kvorum-0', 'node /srv/kvorum/healthy.mjs');
+    expect(await pods.call(`https://${formatHostPort(pods.pod('kvorum-0').address, 7401)}/status`)).toMatch(
+      /^401 /,
+    );
+    expect(
+      await pods.run(
+        'gateway-0',
+        'node --eval',
+        `fetch('http://127.0.0.1:9090/_kvorum/events').then(async ({ body }) => { for await (const part of body) if (Buffer.from(part).includes('is the leader')) process.exit(); process.exit(1); })`,
+      ),
+    ).toBe('');
     expect(await pods.run('kvorum-0', 'kvorum status')).toContain('leader');
     for (const name of ['gateway-0', 'shop-0', 'kvorum-0']) expect(await pods.stop(name)).toBe(0);
   },
 );
 
 test("the manual's steps recover from a lost quorum, and restore a piped backup", async (context) => {
-  const pods = await podsOf(join(ROOT, 'cluster/deploy/kubernetes'), context);
+  const pods = await podsOf(context);
   await pods.apply(['kvorum']);
   await pods.ready();
   await pods.run('kvorum-0', 'kvorum put --timeout 1m state saved');

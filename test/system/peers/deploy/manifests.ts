@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { run } from '../../../cli/run-cli.ts';
+import { codeBlocks } from '../../manual/pages.ts';
 
 /** Kubernetes parses YAML 1.1, in which 0440 is octal. */
 const YAML = { version: '1.1' } as const;
@@ -65,26 +68,15 @@ export interface Manifest {
   };
 }
 
-/** Returns a directory's manifests with its kustomization's patches applied, as `kubectl kustomize` does. */
+/** Returns a directory's manifests with its kustomization's secrets, as `kubectl kustomize` does. */
 export function readManifests(directory: string): readonly Manifest[] {
-  const {
-    resources,
-    secretGenerator = [],
-    patches = [],
-  } = parse(readFileSync(join(directory, 'kustomization.yaml'), 'utf8')) as Kustomization;
+  const { resources, secretGenerator = [] } = parse(
+    readFileSync(join(directory, 'kustomization.yaml'), 'utf8'),
+  ) as Kustomization;
   const manifests = resources.flatMap((name) => {
     const path = join(directory, name);
-    if (!name.endsWith('.yaml')) return readManifests(path);
     return parseAllDocuments(readFileSync(path, 'utf8'), YAML).map((document) => document.toJS() as Manifest);
   });
-  for (const { target, patch } of patches) {
-    const targets = manifests.filter(
-      ({ kind, metadata }) => kind === target.kind && metadata.name === (target.name ?? metadata.name),
-    );
-    if (targets.length === 0) throw new Error(`there is no ${target.kind} to patch`);
-    for (const each of targets)
-      for (const addition of parse(patch, YAML) as readonly Addition[]) add(each, addition);
-  }
   const secrets = secretGenerator.map(({ name, files }) => {
     return { kind: 'Secret', metadata: { name }, files: files.map((each) => join(directory, each)) };
   });
@@ -94,28 +86,6 @@ export function readManifests(directory: string): readonly Manifest[] {
 interface Kustomization {
   readonly resources: readonly string[];
   readonly secretGenerator?: readonly { readonly name: string; readonly files: readonly string[] }[];
-  readonly patches?: readonly {
-    readonly target: { readonly kind: string; readonly name?: string };
-    readonly patch: string;
-  }[];
-}
-
-/** The only JSON Patch (RFC 6902) operation that the files use. */
-interface Addition {
-  readonly op: 'add';
-  readonly path: string;
-  readonly value: unknown;
-}
-
-function add(manifest: Manifest, { op, path, value }: Addition): void {
-  if (op !== 'add') throw new Error(`the test does not know the operation ${String(op)}`);
-  const names = path.split('/').slice(1);
-  const last = names.pop() ?? '';
-  let nested: unknown = manifest;
-  for (const name of names) nested = (nested as Record<string, unknown>)[name];
-  if (typeof nested !== 'object' || nested === null) throw new Error(`there is nothing at ${path}`);
-  if (last === '-') (nested as unknown[]).push(value);
-  else (nested as Record<string, unknown>)[last] = value;
 }
 
 /** Returns a container's environment variables. `$(…)` refers to an earlier variable. */
@@ -131,4 +101,12 @@ export function variablesOf(
     variables[name] = given.replaceAll(/\$\((\w+)\)/g, (all, other: string) => variables[other] ?? all);
   }
   return variables;
+}
+
+/** Runs the manual's command that creates the certificates, in a copy of `cluster/deploy/kubernetes`. */
+export async function createCertificates(cwd: string): Promise<void> {
+  const line =
+    codeBlocks('src/docs/operations/kubernetes.md').find(({ text }) => text.includes('cert ca'))?.text ?? '';
+  for (const [, words = ''] of line.matchAll(/npx kvorum (cert [\w ]*\w)/g))
+    expect(await run(words.split(' '), { cwd })).toMatchObject({ status: 0 });
 }

@@ -3,10 +3,10 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../../cli/run-cli.ts';
 import { shell } from '../../../support/shell.ts';
 import { until } from '../../../support/until.ts';
 import { ROOT } from '../../manual/pages.ts';
+import { createCertificates } from '../deploy/manifests.ts';
 import { ControlPlane } from './control-plane.ts';
 import { KvorumStore } from './kvorum-store.ts';
 
@@ -104,6 +104,7 @@ test('scaling and upgrading keep every claim, and stop no majority unasked', asy
   await using store = await KvorumStore.start();
   await using plane = await ControlPlane.start(store.urls, { controllers: true });
   const site = new Deployment(plane);
+  await createCertificates(join(site.directory, 'kubernetes'));
   // The StatefulSet begins with the policy of earlier releases, which the present manifests must replace.
   site.edit('nodes.yaml', 'whenScaled: Retain', 'whenScaled: Delete');
   await site.rollOut(3, 'old');
@@ -133,7 +134,4 @@ test('scaling and upgrading keep every claim, and stop no majority unasked', asy
   expect(await site.claims()).toEqual(claims);
   await site.follow('kubectl delete pvc data-kvorum-3 data-kvorum-4');
   expect(await site.claims()).toEqual(first);
-
-  await run(['cert', 'ca'], { cwd: join(site.directory, 'kubernetes-tls') });
-  expect(await site.run(`${APPLY}-tls --dry-run=server`)).toContain('statefulset.apps/kvorum configured');
 });

@@ -28,7 +28,6 @@ test('`kvorum init` creates one directory for all hosts, and only its owner can 
     'clusters.json',
     'kvorum.service',
     'install.sh',
-    'roles.sh',
   ]);
   const { programs, certificates } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv2' });
   expect(programs.map(({ name }) => name)).toEqual(['node', 'gateway', 'shop', 'backups', 'alerts']);
@@ -64,17 +63,17 @@ test('`kvorum init` creates one directory for all hosts, and only its owner can 
 test('`kvorum init` generates a site with a service of its own user, and without the shop', async () => {
   const cwd = temporaryDirectory();
   const args = ['init', '--hosts', 'kv1', '--names', '', '--backups', '', '--no-shop', '--service'];
-  for (const name of ['admin', 'site', 'node', 'kvorum', 'a.b', "a'b"])
+  for (const name of ['admin', 'operator', 'site', 'node', 'kvorum', 'a.b', "a'b"])
     expect({ name, ...(await run([...args, name], { cwd })) }).toMatchObject({ name, status: 2 });
   expect(await run([...args, 'tasks'], { cwd })).toMatchObject({ status: 0 });
-  const { programs, certificates } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv1' });
+  const { programs, certificates, authentication } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv1' });
   expect(programs.map(({ name }) => name)).toEqual(['node', 'gateway', 'alerts', 'tasks']);
   expect(programs.at(-1)?.words).toContain('--cert=/var/lib/kvorum/certificates/user-tasks.pem');
   expect(programs.at(-1)?.words).toContain('--health=/');
   expect(await run([...args, 'tasks', '--health', '/a: b'], { cwd })).toMatchObject({ status: 2 });
   const other = await run([...args, 'tasks', '--health', 'healthz', '--out', 'other'], { cwd });
   expect(other.stderr).toContain('only while /healthz responds with 2xx');
-  expect(readFileSync(join(cwd, 'other/roles.sh'), 'utf8')).toContain("--write 'collection:auth.*'");
+  expect(authentication).toEqual({ adminPassword: expect.stringMatching(/^[\w-]{32}$/), services: new Map([['tasks', ['tasks']]]) });
   expect(certificates?.users).toEqual(['tasks']);
   expect(readFileSync(join(cwd, 'kvorum-site/secrets.env'), 'utf8')).toBe('');
 });
