@@ -4,11 +4,8 @@ import { TLSSocket } from 'node:tls';
 import type { Client } from '../../client/client.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isTrustedCaller } from '../../lib/process/is-trusted-caller.ts';
-import {
-  isEnforcedByDenial,
-  type TrustedNetworkOptions,
-} from '../shared/caller-guard.ts';
 import { isForwarded } from '../../service/server/is-forwarded.ts';
+import { isEnforcedByDenial, type TrustedNetworkOptions } from '../shared/caller-guard.ts';
 import type { Vouching } from '../shared/caller-pool.ts';
 import { isAllowedHost } from '../shared/origin-checks.ts';
 import { Refusal } from '../shared/refusal.ts';

@@ -118,7 +118,7 @@ test('on three hosts with TLS and RBAC, the application has least privilege, and
   const nodes = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
   const [gateways, services] = [ports.slice(3, 6), ports.slice(6)];
   const access = { KVORUM_ENDPOINTS: nodes.join(','), KVORUM_CA: 'kvorum-site/ca.pem' };
-  const type = shellIn(cwd, { ...access, KVORUM_PASSWORD: 'correct horse' });
+  const type = shellIn(cwd, access);
   await type(DEPLOY, '--hosts this', (lines) =>
     lines.replace(/^export .*\n|^for [^]*/gm, '').replace('--hosts this', `--hosts ${nodes.join(',')}`),
   );
@@ -129,9 +129,8 @@ test('on three hosts with TLS and RBAC, the application has least privilege, and
     return startParent(['up', '--config', `host${at}/kvorum.yaml`, '--host', node], { cwd, env });
   };
   const hosts = nodes.map(startHost);
-  await type(DEPLOY, 'auth enable');
-  // The script can run again.
-  await type(DEPLOY, 'auth enable', () => 'sh kvorum-site/roles.sh');
+  await until('authentication', () => hosts.every((host) => host.stderr().includes('authentication is on')));
+  await type(DEPLOY, 'gateway apply');
 
   const ca = readFileSync(join(cwd, 'kvorum-site/ca.pem'));
   const send = (at: number, method: string, path: string, body = ''): Promise<IncomingMessage> =>

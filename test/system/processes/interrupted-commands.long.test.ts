@@ -63,7 +63,7 @@ test('`auth enable` leaves an existing user unchanged, and its advice names the 
   await using space = new Workspace();
   writeFileSync(space.pathOf('password'), 'correct horse');
   await space.run(SINGLE, 'user add ann --password-file password');
-  const enable = `auth enable --endpoints 127.0.0.1:${space.cluster.firstPort} --trusted-network`;
+  const enable = `auth enable --endpoints 127.0.0.1:${space.cluster.firstPort}`;
   await expect(space.run(`${enable} --admin ann --password-file password`)).rejects.toThrow(
     `\`npx kvorum ${enable}\``,
   );

@@ -1,5 +1,6 @@
 import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import type { SettingsPlan } from '../../../../src/apps/gateway/plan/plan-settings.ts';
+import { SHOP_ROUTES } from '../../../../src/apps/gateway/routes/shop-route-settings.ts';
 import { DOCUMENT_LENGTH_MAX } from '../../../../src/core/machine/features/gateway/gateway-requests.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { EXIT } from '../../../output/exit-status.ts';
@@ -25,7 +26,9 @@ export async function readDraft(cli: CliContext, file: string): Promise<Draft> {
   const { planSettings } = await import('../../../../src/apps/gateway/plan/plan-settings.ts');
   const { servicesOf } = await import('../../../../src/apps/gateway/settings/checking/name-errors.ts');
   const [services, live] = await Promise.all([cli.client.registry.services(cli.call), readLive(cli)]);
-  const before = await comparableSettings(live);
+  // Until the first `apply`, the shop's routes are worth showing as removed only if there is a shop.
+  const hasShop = services.some(({ service }) => SHOP_ROUTES.some(({ to }) => to === service));
+  const before = live.revision > 0 || hasShop ? await comparableSettings(live) : {};
   // Services in live routes count as known, so that they are not reported as typos while they have no instances.
   const known = [...services.map(({ service }) => service), ...(before.routes ?? []).flatMap(servicesOf)];
   const settings = await loadFile(file, { services: known });

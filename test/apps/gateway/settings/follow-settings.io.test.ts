@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { followSettings, readCachedSettings } from '../../../../src/apps/gateway/settings/follow-settings.ts';
+import { serveShop } from '../../../../src/apps/shop/serve-shop.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
+import { startService } from '../../../service/fixture.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { ALLOW_ALL } from '../allow-all.ts';
@@ -132,4 +134,30 @@ test('a gateway that rejects the only configuration uses its cached one, but nev
   for (const file of [keep, `${keep}.other`])
     await until(WAIT, async () => (await readCachedSettings(file))?.revision === 2);
   for (const each of all) each.close();
+});
+
+test("without a configuration, a gateway publishes only Kvorum's own shop, and with one only what it names", async () => {
+  const settings = await followSettings(client);
+  const gateway = await serveGateway({
+    client,
+    settings,
+    guard: ALLOW_ALL,
+    signals: false,
+    limits: { noticeMs: 0 },
+  });
+  const shop = await serveShop({ client, signals: false, noticeMs: 1, services: ['products'] });
+  const api = { openapi: '3.1.0', paths: { '/v1/users/internal': { get: {} } } };
+  await startService({ service: 'users', store: client, openapi: '/openapi.json' }, (_, response) =>
+    response.end(JSON.stringify(api)),
+  );
+  const statuses = () =>
+    Promise.all(['users', 'products'].map(async (name) => (await fetch(`${gateway.url}/v1/${name}`)).status));
+  await expect.poll(statuses).toEqual([503, 200]);
+  expect(await (await fetch(`${gateway.url}/openapi.json`)).text()).not.toContain('/internal');
+  await client.gateway.apply({ routes: [], sharedKey: true }, { base: 0 });
+  await expect.poll(statuses).toEqual([404, 404]);
+  await client.gateway.apply({ shop: true }, { base: 1 });
+  await expect.poll(statuses).toEqual([200, 200]);
+  await Promise.all([gateway.close(), shop.close()]);
+  settings.close();
 });

@@ -6,7 +6,6 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
-import { setUp } from '../../../client/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { TestAuthority } from '../../../node/test-authority.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
@@ -98,20 +97,6 @@ test('a login waits for a slow node as long as --timeout says', async () => {
   await once(proxy, 'listening');
   const endpoints = [`127.0.0.1:${(proxy.address() as AddressInfo).port}`];
   expect(await kvorum('login ann --timeout 1m', { endpoints, input })).toMatchObject({ status: 0 });
-});
-
-test('auth cannot be enabled while unauthenticated nodes may join, unless the operator accepts this', async () => {
-  const { cluster } = await setUp(1);
-  const { endpoints } = cluster;
-  cluster.counts = { openPorts: 1 };
-  const enable = ['auth', 'enable', '--admin', 'ann'];
-  expect(await run(enable, { endpoints, input: 'open\n' })).toMatchObject({
-    status: 6,
-    stderr: expect.stringMatching(/could join as a node.*--trusted-network/s),
-  });
-  expect(await run(['user', 'list', '--json'], { endpoints })).toMatchObject({ status: 0, stdout: '' });
-  const accepted = await run([...enable, '--trusted-network'], { endpoints, input: 'open\n' });
-  expect(accepted).toMatchObject({ status: 0 });
 });
 
 test('a rejected change of a user explains the error, and changes nothing', async () => {

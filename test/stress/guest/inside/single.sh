@@ -27,7 +27,7 @@ check 'all its writes are in the second' client verify 127.0.0.1:7500 two
 client fill 127.0.0.1:7401 262144 1
 check 'a backup of the second succeeds' kvorum backup save /root/two.backup --endpoints 127.0.0.1:7500
 check 'it lacks the data of the first' test "$(stat -c %s /root/two.backup)" -lt 262144
-check 'a second container on one volume is refused' prints DIRECTORY_LOCKED timeout 60 docker run --rm --env KVORUM_HOSTS=localhost --volume two:/data kvorum
+check 'a second container on one volume is refused' prints DIRECTORY_LOCKED timeout 60 docker run --rm --env KVORUM_HOSTS=localhost --env KVORUM_TRUSTED_NETWORK=true --volume two:/data kvorum
 docker rm --force "$one" "$two" >/dev/null
 
 line=$(manual_line operations/docker KVORUM_LISTEN=0.0.0.0)
@@ -36,7 +36,7 @@ check 'a node that waits for its address names KVORUM_LISTEN' within 60 eval 'do
 docker rm --force "$id" >/dev/null
 id=$($line)
 install -d -o ann /srv/data
-hosted=$(docker run --detach --network host --user 1500 --volume /srv/data:/data --env KVORUM_HOSTS=10.0.0.1:7600 kvorum)
+hosted=$(docker run --detach --network host --user 1500 --volume /srv/data:/data --env KVORUM_HOSTS=10.0.0.1:7600 --env KVORUM_TRUSTED_NETWORK=true kvorum)
 check "the manual's line with the host's address starts a node" within 60 is_ready 10.0.0.1:7401
 check "a node in the host's network is healthy, with another port and user" within 90 is_healthy "$hosted"
 check 'it binds only its address' eval '! is_ready 127.0.0.1:7600'

@@ -8,6 +8,7 @@ echo '10.0.0.1 expenses.example.org' >>/etc/hosts
 check 'init succeeds' as_ann "${init/,10.0.0.2,10.0.0.3/} >/dev/null 2>&1"
 check 'install.sh succeeds' as_ann "$install"
 check 'the node is ready' within 120 site_ready
+check 'the administrator logs in' within 60 as_ann "$(manual_line start/deploy 'kvorum login')"
 check 'the route is applied' as_ann "$(manual_line start/deploy 'gateway apply')"
 check 'the application serves through port 443' within 60 site_serves
 check 'it runs in its directory' test "$(readlink "/proc/$(pgrep -u kvorum -f '^node /srv')/cwd")" = /srv/expenses

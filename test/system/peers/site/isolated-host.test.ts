@@ -72,7 +72,9 @@ test("`install.sh` accepts and keeps the operator's files in /etc/kvorum", () =>
     gateway 'tls-cert: site.pem'; gateway 'tls-key: /etc/kvorum/site.pem'; sed -i 's|^dir: .*|dir: data|' kvorum.yaml
     sh install.sh
     echo /etc/kvorum* $(ls -F /etc/kvorum)`);
-  expect(output).toContain('/etc/kvorum ca-key.pem ca.pem data/ kvorum.yaml secrets.env site.pem\n');
+  expect(output).toContain(
+    '/etc/kvorum ca-key.pem ca.pem data/ kvorum.yaml operator.password secrets.env site.pem\n',
+  );
 });
 
 test('`install.sh` checks and installs the files that the configuration names', async () => {
@@ -105,7 +107,7 @@ test.for(['10.0.0.1:7500', '[::1]:7500', '0.0.0.0:7500', '[::]:7500'])(
   'the health check finds a node at %s',
   (listen) => {
     const output = runOnHost(`${ADD_ADDRESS}; export KVORUM_LISTEN_FILE=listen-address
-    kvorum node --dir node --hosts 10.0.0.1 --listen '${listen}' 2>/dev/null &
+    kvorum node --dir node --hosts 10.0.0.1 --listen '${listen}' --trusted-network 2>/dev/null &
     until [ -e listen-address ]; do sleep 0.1; done
     node clone/cluster/deploy/healthy.mjs; echo healthy`);
     expect(output).toBe('healthy\n');

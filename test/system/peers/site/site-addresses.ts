@@ -63,6 +63,7 @@ export class SiteAddresses {
       KVORUM_GATEWAY_HOST: host,
       KVORUM_GATEWAY_PORT: String(address.gateway),
       KVORUM_GATEWAY_HTTP_PORT: String(address.http),
+      KVORUM_GATEWAY_METRICS_PORT: '0',
       // The test's clients fail over to the next gateway themselves, so no load balancer needs the usual notice period.
       KVORUM_GATEWAY_NOTICE: '1s',
       KVORUM_SHOP_HOST: host,

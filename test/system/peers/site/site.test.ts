@@ -20,7 +20,7 @@ afterAll(() => site[Symbol.asyncDispose]());
 test('three empty hosts serve a service over TLS after at most ten commands', async () => {
   expect(await site.serve()).toMatch(/shoes$/);
   expect(JSON.parse((await site.sell()).trim().split('\n').at(-1) ?? '')).toMatchObject({ state: 'paid' });
-  const [first = ''] = page.text.split('## Enable authentication');
+  const [first = ''] = page.text.split('## Users and roles');
   const blocks = Array.from(first.matchAll(/^```sh\n([^]*?)^```$/gm), ([, code = '']) => code);
   const commands = blocks.join('').replaceAll('\\\n', '').trim().split('\n');
   expect(commands.length).toBeLessThanOrEqual(10);
@@ -45,12 +45,8 @@ test.each([1, 2, 3])(`${FULL_DISK}, on host %i: clients see what the manual guar
   await expectGuarantee(page.table('event').get(FULL_DISK), () => fillDisk(site, number));
 });
 
-test('permissions are enabled without downtime', async () => {
-  await site.command('user add load --role admin --no-password');
-  await expectGuarantee(['1 s', '1 s', 'nothing'], async () => {
-    await site.type(page.commands('auth enable'));
-    await site.load.calls(40);
-  });
+test('a user of another host needs a login, and an administrator can add one', async () => {
+  await site.type(page.commands('user add ann'));
   const { host } = machines.host(2);
   expect(await host.type('kvorum get load 2>&1 || true')).toContain('DENIED');
 });

@@ -35,7 +35,13 @@ export class Site implements AsyncDisposable {
   async serve(): Promise<string> {
     await this.type(this.page.commands('kvorum init').replace(' --no-shop', ''));
     await this.install();
-    await this.machines.until('a leader', async () => / leader /.test(await this.command('status')));
+    const [logIn = ''] = this.page.commands('gateway apply').split('\n');
+    await this.machines.until('a login', () =>
+      this.type(logIn).then(
+        () => true,
+        () => false,
+      ),
+    );
     await this.#untilRegistered(['kvorum-gateway', 'search', 'users', 'products', 'orders']);
     return this.type(this.page.commands('gateway apply'));
   }
@@ -47,6 +53,7 @@ export class Site implements AsyncDisposable {
 
   /** Starts clients that use everything that the site serves. */
   async grow(): Promise<void> {
+    await this.type('kvorum user add load --role admin --no-password');
     await this.type('kvorum cert client load --ca kvorum-site/ca.pem --ca-key kvorum-site/ca-key.pem');
     const product = JSON.parse(await this.type('kvorum shop product list --json')).products[0];
     const file = (name: string): string =>

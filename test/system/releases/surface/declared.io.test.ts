@@ -75,6 +75,7 @@ const REMOVED_EXPORTS: readonly string[] = [
 ];
 const REMOVED_COMMANDS: readonly string[] = [
   'kvorum alert events: --last=',
+  'kvorum auth enable: --trusted-network',
   'kvorum events: --last=',
   'kvorum gateway apply: --if-revision=',
   'kvorum gateway apply: --message=',

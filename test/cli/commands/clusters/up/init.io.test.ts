@@ -66,14 +66,19 @@ test('`kvorum init` generates a site with a service of its own user, and without
   for (const name of ['admin', 'operator', 'site', 'node', 'kvorum', 'a.b', "a'b"])
     expect({ name, ...(await run([...args, name], { cwd })) }).toMatchObject({ name, status: 2 });
   expect(await run([...args, 'tasks'], { cwd })).toMatchObject({ status: 0 });
-  const { programs, certificates, authentication } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv1' });
+  const { programs, certificates, authentication } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), {
+    host: 'kv1',
+  });
   expect(programs.map(({ name }) => name)).toEqual(['node', 'gateway', 'alerts', 'tasks']);
   expect(programs.at(-1)?.words).toContain('--cert=/var/lib/kvorum/certificates/user-tasks.pem');
   expect(programs.at(-1)?.words).toContain('--health=/');
   expect(await run([...args, 'tasks', '--health', '/a: b'], { cwd })).toMatchObject({ status: 2 });
   const other = await run([...args, 'tasks', '--health', 'healthz', '--out', 'other'], { cwd });
   expect(other.stderr).toContain('only while /healthz responds with 2xx');
-  expect(authentication).toEqual({ adminPassword: expect.stringMatching(/^[\w-]{32}$/), services: new Map([['tasks', ['tasks']]]) });
+  expect(authentication).toEqual({
+    adminPassword: expect.stringMatching(/^[\w-]{32}$/),
+    services: new Map([['tasks', ['tasks']]]),
+  });
   expect(certificates?.users).toEqual(['tasks']);
   expect(readFileSync(join(cwd, 'kvorum-site/secrets.env'), 'utf8')).toBe('');
 });
