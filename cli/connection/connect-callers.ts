@@ -2,7 +2,7 @@ import type { Vouching } from '../../src/apps/shared/caller-pool.ts';
 import type { AccessOptions } from '../../src/client/access/access-options.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
-import { ANONYMOUS } from '../../src/core/machine/store/auth/auth-types.ts';
+import { ANONYMOUS } from '../../src/core/machine/store/auth/auth-requests.ts';
 import { type AccessFlags, accessOf } from './access-flags.ts';
 import { connectTo } from './connect-to.ts';
 import type { DataFlags } from './data-command.ts';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { AuthReply, RolePermissions } from '../../src/client/auth/auth-client.ts';
 import type { Client } from '../../src/client/client.ts';
-import { ANONYMOUS } from '../../src/core/machine/store/auth/auth-types.ts';
+import { ANONYMOUS } from '../../src/core/machine/store/auth/auth-requests.ts';
 import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../src/lib/files/disk-error.ts';

@@ -106,11 +106,7 @@ export async function serveEtcd(options: EtcdOptions): Promise<RunningServer> {
   const running = new RunningCalls(callers, node, limits, onBug);
   const dependencies: DispatchDependencies = { calls, running, counts: new CallCounts(calls) };
   const shut = async (): Promise<void> => {
-    running.close();
-    node.close();
-    guard.close();
-    certificates?.close();
-    revocations?.close();
+    for (const part of [running, node, guard, certificates, revocations]) part?.close();
     await callers.close();
   };
   const server = await openServer(httpHandler(dependencies, node), {

@@ -74,11 +74,13 @@ function commandTable(
   return table([heading, 'Description'], rows);
 }
 
+function flags(name: string, values: readonly string[]): string {
+  return values.map((value) => ` --${name} ${value}`).join('');
+}
+
 /** Renders the commands that create the role of one of Kvorum's processes, and a user and a token for the process. */
 function roleCommands(role: keyof typeof PROCESS_ROLES): string {
   const { roles, read, write } = PROCESS_ROLES[role];
-  const flags = (name: string, values: readonly string[]): string =>
-    values.map((value) => ` --${name} ${value}`).join('');
   const commands = [
     `npx kvorum role add ${role}${flags('include', roles)}${flags('read', read)} \\\n ${flags('write', write)}`,
     `npx kvorum user add ${role} --role ${role} --no-password`,

@@ -58,7 +58,7 @@ async function findUnnamedShopServices(
   lookup: Lookup,
 ): Promise<readonly string[]> {
   if (settings?.shop !== undefined) return [];
-  const names = [...new Set(SHOP_ROUTES.map(({ to }) => String(to)))];
+  const names = [...new Set(SHOP_ROUTES.map(({ to }) => to))];
   const instances = (await Promise.all(names.map(lookup))).flat();
   const registered = instances.filter(({ meta }) => settings !== undefined || meta[SHOP_MARK] !== 'true');
   const fixed = names.filter((name) => settings?.services?.[name]?.urls !== undefined);

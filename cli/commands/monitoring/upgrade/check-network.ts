@@ -2,7 +2,7 @@
 
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { EDGE_SERVICE } from '../../../../src/core/machine/features/registry/registry-requests.ts';
-import { ANONYMOUS } from '../../../../src/core/machine/store/auth/auth-types.ts';
+import { ANONYMOUS } from '../../../../src/core/machine/store/auth/auth-requests.ts';
 import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
 import { isLoopback } from '../../../../src/lib/text/is-loopback.ts';
 import type { CliContext } from '../../../connection/data-command.ts';

@@ -96,14 +96,9 @@ function served(responses: Responses): readonly string[] {
 }
 
 test('the manual starts each kind of server where other hosts reach it', () => {
-  expect([...new Set(EXAMPLES.map((line) => line.split(' ')[0]))].toSorted()).toEqual([
-    'api',
-    'consul',
-    'dashboard',
-    'etcd',
-    'gateway',
-    'node',
-  ]);
+  expect(new Set(EXAMPLES.map((line) => line.split(' ')[0]))).toEqual(
+    new Set(['api', 'consul', 'dashboard', 'etcd', 'gateway', 'node']),
+  );
 });
 
 test.for(EXAMPLES)('`%s` gives an anonymous caller on another host no data', async (line) => {

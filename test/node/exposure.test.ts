@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkNetworkChoice, checkPeerAccess, isUnprotected } from '../../../src/node/auth/exposure.ts';
+import { checkNetworkChoice, checkPeerAccess, isUnprotected } from '../../src/node/exposure.ts';
 
 const listen = { host: '10.0.0.1', port: 7401 };
 const required = { mode: 'require' } as const;

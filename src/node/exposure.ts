@@ -1,11 +1,11 @@
 /** What a node that other hosts can reach needs in order to start. */
 
-import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { formatHostPort } from '../../lib/text/format-host-port.ts';
-import { isLoopback } from '../../lib/text/is-loopback.ts';
-import type { Address } from '../address.ts';
-import type { TlsSettings } from '../tls/tls-settings.ts';
+import type { AuthMode } from '../core/machine/store/auth/auth-types.ts';
+import { StoreError } from '../lib/base/errors.ts';
+import { formatHostPort } from '../lib/text/format-host-port.ts';
+import { isLoopback } from '../lib/text/is-loopback.ts';
+import type { Address } from './address.ts';
+import type { TlsSettings } from './tls/tls-settings.ts';
 
 /** The part of a node's configuration that decides who can connect. */
 export interface Exposure {
@@ -23,8 +23,8 @@ export interface Exposure {
  */
 export function checkPeerAccess({ listen, tls, trustedNetwork }: Exposure): void {
   if (isLocalOnly(listen) || tls?.mode === 'require' || trustedNetwork === true) return;
-  const lack = tls === undefined ? 'without TLS' : 'with `--tls accept`';
-  const message = `${describe(listen)}, and ${lack}, each of them could join as a node, with every permission`;
+  const missing = tls === undefined ? 'without TLS' : 'with `--tls accept`';
+  const message = `${describe(listen)}, and ${missing}, each of them could join as a node, with every permission`;
   throw new StoreError('CONFIG_INVALID', message, {
     advice:
       'Require TLS (`npx kvorum cert --help`), or listen only on 127.0.0.1. ' +
