@@ -8,6 +8,11 @@ export const PRIVATE_KEYS_STORE_KEY: string = `${GATEWAY_SECRETS}keys`;
 export const PUBLIC_KEYS_STORE_KEY: string = `${GATEWAY_KEY_PREFIX}public-keys`;
 /** Store key of secrets that older data may hold, with which services verified an HMAC. Gateways delete it. */
 export const SHARED_SECRETS_STORE_KEY: string = `${GATEWAY_KEY_PREFIX}keys`;
+/** The store keys with which a caller's identity can be signed. */
+export const SIGNING_SECRET_STORE_KEYS: readonly string[] = [
+  PRIVATE_KEYS_STORE_KEY,
+  SHARED_SECRETS_STORE_KEY,
+];
 /** All store keys on which a service's trust in a gateway depends. */
 export const TRUST_STORE_KEYS: readonly string[] = [
   PRIVATE_KEYS_STORE_KEY,

@@ -13,6 +13,7 @@ import { isObject } from '../../lib/base/is-object.ts';
 import { parseJsonOr } from '../../lib/base/parse-json.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { snapshotPadding } from '../../lib/files/snapshot-padding.ts';
+import { recordRedactor } from './redact-secrets.ts';
 
 /** Origin of a backup. */
 export interface BackupHeader extends Lineage {
@@ -77,6 +78,7 @@ const PART_BYTES_MAX = 1024 * 1024 * 1024;
 /**
  * Encodes a backup: a header line, then length-prefixed parts, then a length of 0. Each of these is followed by the SHA-256
  * hash of all preceding contents. Holds one part in memory at a time, and yields to the event loop between parts.
+ * The secrets that a restore discards are removed.
  *
  * @param begin - called when the first bytes are requested
  */
@@ -97,6 +99,7 @@ export async function* encodeBackup(begin: () => BackupState): AsyncGenerator<Ui
       codec,
       digest: () => NO_DIGEST,
       chunkBytes: PART_BYTES,
+      rewrite: recordRedactor(view),
       onPrefetched,
     });
     while (!reader.atEnd) {

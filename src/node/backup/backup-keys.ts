@@ -1,5 +1,5 @@
 import { fromKvRow, type KvRow } from '../../core/machine/store/keys/kv-records.ts';
-import { GATEWAY_KEY_PREFIX } from '../../lib/base/gateway-store-keys.ts';
+import { GATEWAY_KEY_PREFIX, TRUST_STORE_KEYS } from '../../lib/base/gateway-store-keys.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { Backup, BackupRecord } from './backup-file.ts';
 
@@ -17,7 +17,8 @@ const SPACE = 'kv/';
 
 /**
  * Returns the keys with this prefix among the records of a backup. Gateway keys are omitted unless the prefix selects
- * them explicitly, since running gateways have newer values. Leased keys are omitted too, since their applications
+ * them explicitly, since running gateways have newer values. Their signing keys are always omitted.
+ * Leased keys are omitted too, since their applications
  * write them again.
  *
  * @param timeMs - the cluster's log time when the backup was taken, from which remaining TTLs are computed
@@ -32,7 +33,7 @@ export function keysAmong(
   const isWanted = (key: string): boolean =>
     key.startsWith(wanted) && (wanted.startsWith(ofGateways) || !key.startsWith(ofGateways));
   return records
-    .filter(({ key }) => isWanted(key))
+    .filter(({ key }) => isWanted(key) && !TRUST_STORE_KEYS.includes(key.slice(SPACE.length)))
     .map((record) => toKey(record, timeMs))
     .filter(({ isLeased }) => isLeased !== true);
 }

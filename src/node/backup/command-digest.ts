@@ -8,13 +8,14 @@ import type { Replica } from '../../core/replica/replica.ts';
 import type { Index } from '../../lib/base/flavor.ts';
 import { crc32 } from '../../lib/codec/crc32.ts';
 import type { LogChunk } from './log-chunk.ts';
+import { redactEntry } from './redact-secrets.ts';
 
-/** Returns the digest of the last command up to an index; undefined if the log no longer has it. */
+/** Returns the digest of the last command up to an index, as it is shipped; undefined if the log no longer has it. */
 export function digestInLog(replica: Replica, upTo: Index): string | undefined {
   const log = replica.inspect();
   for (let index = upTo; index > log.base.index; index--) {
     const entry = log.entryAt(index);
-    if (entry?.kind === 'command') return digestOf(entry);
+    if (entry?.kind === 'command') return digestOf(redactEntry(entry));
   }
   return undefined;
 }

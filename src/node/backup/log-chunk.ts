@@ -1,6 +1,7 @@
 /**
  * A chunk is a run of applied log entries as a node sends it for continuous backup: a header line, the entries, and a
- * CRC-32 of both. A log segment is a file of consecutive chunks. Entries stay the bytes that the leader encoded.
+ * CRC-32 of both. A log segment is a file of consecutive chunks. Entries stay the bytes that the leader encoded,
+ * except that secrets are overwritten.
  */
 
 import type { Erasure } from '../../core/machine/store/history/mvcc-requests.ts';

@@ -12,6 +12,7 @@ import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { type HttpRoute, type NodeHttpResponse, refusal } from '../http/http.ts';
 import { digestInLog } from './command-digest.ts';
 import { encodeLogChunk, type LogChunkHeader } from './log-chunk.ts';
+import { mayContainSecret, redactEntry } from './redact-secrets.ts';
 
 /** What the log route needs from the node. */
 export interface LogSource {
@@ -82,7 +83,8 @@ export function readLogChunk(
     erasure: readErasures(replica.records.space(MVCC))[0],
     isLeader: log.role === 'leader',
   };
-  return encodeLogChunk(header, entries);
+  const chunk = encodeLogChunk(header, entries);
+  return mayContainSecret(chunk) ? encodeLogChunk(header, entries.map(redactEntry)) : chunk;
 }
 
 function skippedAmong(replica: Replica, after: Index, entries: readonly Entry[]): LogChunkHeader['skipped'] {

@@ -77,8 +77,8 @@ test('a compressed backup is rejected with advice on how to unpack it', async ()
   await expect(read([compressed])).rejects.toMatchObject({ message: expect.stringContaining('gunzip') });
 });
 
-test("the gateways' signing keys in a backup are restored only on request", () => {
-  const records = ['a', SHARED_SECRETS_STORE_KEY].map((key) => ({
+test("the gateways' keys in a backup are restored only on request, and their signing keys never", () => {
+  const records = ['a', 'kvorum/gateway/secrets/acme/account', SHARED_SECRETS_STORE_KEY].map((key) => ({
     key: `kv/${key}`,
     encoded: msgpackCodec.encode([1, 1, 1, Buffer.from('value')]),
     bytes: 1,
@@ -86,7 +86,7 @@ test("the gateways' signing keys in a backup are restored only on request", () =
   const found = (prefix: string): readonly string[] =>
     keysAmong(records, Buffer.from(prefix), 0).map(({ key }) => Buffer.from(key).toString());
   expect(found('')).toEqual(['a']);
-  expect(found(SHARED_SECRETS_STORE_KEY)).toEqual([SHARED_SECRETS_STORE_KEY]);
+  expect(found('kvorum/gateway/')).toEqual(['kvorum/gateway/secrets/acme/account']);
 });
 
 test('restored keys keep their remaining TTL', () => {

@@ -13,6 +13,8 @@ export interface RangeReaderOptions {
   readonly codec: Codec;
   readonly digest: Digest;
   readonly chunkBytes: number;
+  /** Changes the records of each range before they are encoded. */
+  readonly rewrite?: (records: readonly SizedRecord[]) => readonly SizedRecord[];
   /** Called when `isReady` may have become true. */
   readonly onPrefetched?: () => void;
 }
@@ -89,8 +91,8 @@ export class RangeReader {
     const isEnd = this.#ahead.done === true;
     const upTo = isEnd ? undefined : this.#upTo(cut, records);
     const bounds = { after: this.#after, upTo };
-    const { codec, digest } = this.#options;
-    const data = encodeRecords(codec, records);
+    const { codec, digest, rewrite } = this.#options;
+    const data = encodeRecords(codec, rewrite?.(records) ?? records);
     const range = { ...bounds, digest: digestRange(codec, digest, bounds, data) };
     const isHeld = aligned !== undefined && aligned.upTo === upTo && equalBytes(aligned.digest, range.digest);
     this.#atEnd = isEnd;

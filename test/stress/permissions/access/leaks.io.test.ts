@@ -1,13 +1,10 @@
-import { createReadStream, existsSync, readFileSync } from 'node:fs';
-import { createGunzip } from 'node:zlib';
+import { existsSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../../../src/client/client.ts';
 import { PRIVATE_KEYS_STORE_KEY } from '../../../../src/lib/base/gateway-store-keys.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
-import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { readClaims } from '../../../../src/lib/passwords/login-claims.ts';
 import { loginToken, operatorToken, searchToken } from '../../../../src/node/auth/login-tokens.ts';
-import { readBackup } from '../../../../src/node/backup/backup-file.ts';
 import { fetchWelcomeFrame } from '../../../../src/node/transport/fetch-welcome-frame.ts';
 import { callerOf, CALLER_HEADER, signCallerHeaders } from '../../../../src/service/caller.ts';
 import { readKeys } from '../../../../src/service/shared-keys.ts';
@@ -67,14 +64,6 @@ function opens(address: string, tokens: readonly string[]): Promise<boolean[]> {
 const identify = async (url: string, headers: object) =>
   (await new OpenRequest(url, 'GET /', { headers: { ...headers } }).finish()).text;
 
-async function secretIn(file: string): Promise<Uint8Array> {
-  let secret = new Uint8Array();
-  for await (const part of (await readBackup(createReadStream(file).pipe(createGunzip()))).records())
-    for (const { key, encoded } of part)
-      if (key === 'kvorum-auth/secret') secret = Uint8Array.from(msgpackCodec.decode(encoded) as Uint8Array);
-  return secret;
-}
-
 /** Returns the headers with which a reader of the keys poses as a caller. */
 async function forgeIdentities({ kv }: Client) {
   const key = await until('a key', async () => readKeys((await kv.get(PRIVATE_KEYS_STORE_KEY))?.text())[0]);
@@ -117,7 +106,7 @@ test.each([PROTOCOL_VERSION_MIN, PROTOCOL_VERSION])(
   },
 );
 
-test("after the manual's steps, a leaked backup opens nothing, and no entitled caller has failed", async () => {
+test("after the manual's steps, leaked secrets open nothing, and no entitled caller has failed", async () => {
   const { disks, nodes, kvorum, token } = await setUp(3);
   const { addresses } = disks;
   const admin = clientOf(addresses, { token, ...QUIET });
@@ -136,7 +125,9 @@ test("after the manual's steps, a leaked backup opens nothing, and no entitled c
   const gateway = await startGuardedGateway(clientOf(addresses, { ...LOGIN, ...QUIET }));
   const forge = await forgeIdentities(admin);
   const forgedIds = () => Promise.all(forge().map((headers) => identify(urlOf(service), headers)));
-  const secret = await secretIn(`${disks.path}/monday.backup`);
+  const secret = new Uint8Array(32).fill(7);
+  await admin.machine('kvorum-auth').command({ kind: 'rotate-secret', secret });
+  await kvorum('login ann');
   const leaked = [
     operatorToken(secret),
     loginToken(secret, readClaims(await logIn(addresses[0]!))!),
