@@ -12,6 +12,7 @@ const EXIT_STATUS: Readonly<Record<AuthRefusal, ExitStatus>> = {
   'role-fixed': EXIT.conflict,
   'role-used': EXIT.conflict,
   'role-cycle': EXIT.conflict,
+  'unknown-permission': EXIT.notFoundOrFalse,
   'unknown-token': EXIT.notFoundOrFalse,
   'token-exists': EXIT.conflict,
   'token-used': EXIT.conflict,
@@ -23,9 +24,10 @@ const EXIT_STATUS: Readonly<Record<AuthRefusal, ExitStatus>> = {
 const ADVICE: Partial<Readonly<Record<AuthRefusal, string>>> = {
   'unknown-user': '`npx kvorum user list` shows the users.',
   'unknown-role': '`npx kvorum role list` shows the roles.',
+  'unknown-permission': '`npx kvorum role show NAME` lists the entries that you can revoke.',
   'unknown-token': '`npx kvorum token list` shows the tokens.',
   'role-exists':
-    '--replace revokes every permission that you do not repeat. `npx kvorum role show NAME` lists them.',
+    '`npx kvorum role grant` adds permissions. --replace revokes every permission that you do not repeat.',
   'nobody-left': 'Add an administrator: `npx kvorum user add NAME --role admin`.',
 };
 

@@ -2,7 +2,6 @@ import type { Client } from '../../src/client/client.ts';
 import { ifAllowed } from '../../src/client/if-allowed.ts';
 import type { CallOptions } from '../../src/client/options.ts';
 import { INTERNAL_KEY_PREFIX } from '../../src/core/machine/store/keys/kv-limits.ts';
-import { GATEWAY_SECRETS, SHARED_SECRETS_STORE_KEY } from '../../src/lib/base/gateway-store-keys.ts';
 
 /** The first key after all keys with the internal prefix. */
 const INTERNAL_KEYS_END = 'kvorum0';
@@ -29,17 +28,6 @@ export function deletedParts(range: TextRange): readonly (TextRange | { readonly
   return withoutInternalKeys(range).map((part) =>
     'from' in part && part.from === '' && part.to !== undefined ? { to: part.to } : part,
   );
-}
-
-/** Whether the value of a key is one of Kvorum's own secrets. */
-export function isSecretKey(key: string): boolean {
-  return key.startsWith(GATEWAY_SECRETS) || key === SHARED_SECRETS_STORE_KEY;
-}
-
-/** Returns what a text listing of a range shows as the value of a key. A secret needs a range that names `kvorum/`. */
-export function listedValue(range: TextRange, key: string, value: Uint8Array): Uint8Array {
-  const start = 'prefix' in range ? range.prefix : range.from;
-  return isSecretKey(key) && !start.startsWith(INTERNAL_KEY_PREFIX) ? Buffer.from('(secret)') : value;
 }
 
 /** Counts the internal keys; undefined if the user may not read them. */

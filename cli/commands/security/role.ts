@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { ListedRole, RolePermissions } from '../../../src/client/auth/auth-client.ts';
 import { parsePermissionText } from '../../../src/client/auth/permission-text.ts';
 import { ifAllowed } from '../../../src/client/if-allowed.ts';
+import { AUTH_REQUESTS } from '../../../src/core/machine/store/auth/auth-requests.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { checkDryRun, runChange } from '../../connection/run-change.ts';
@@ -14,22 +15,26 @@ import {
 import { addLimitFlag, collect, type LimitFlag } from '../../input/parsers.ts';
 import { badUsage, notFound } from '../../output/failure.ts';
 import { note, printDone, printJson, printTable, printWarning } from '../../output/output.ts';
-import { warnOfSecretReaders } from './secret-readers.ts';
 
 /** Adds `kvorum role`, the commands for RBAC roles: lists of permissions that can be granted to users. */
 export function addRoleCommand(program: Command): void {
   const role = program.command('role').description('Manage roles: sets of permissions for users');
   addAddRoleCommand(role);
+  addGrantCommand(role);
+  addRevokeCommand(role);
   addListRolesCommand(role);
   addShowRoleCommand(role);
   addDeleteRoleCommand(role);
 }
 
-interface AddFlags extends DataFlags, ConfirmFlags {
+interface PermissionFlags extends DataFlags, ConfirmFlags {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
   readonly own?: readonly string[];
   readonly include?: readonly string[];
+}
+
+interface AddFlags extends PermissionFlags {
   readonly replace?: boolean;
 }
 
@@ -38,7 +43,7 @@ A permission names a resource:
   kv:orders/          all keys with the prefix orders/; any name that ends
                       in / or * is a prefix
   kv:greeting         only this key
-  kv                  all keys, including the gateways' private keys
+  kv                  all keys; the gateways' own also need --own gateway
   registry:billing    a service
   collection:tickets  a collection; only an owner may drop it or an index
   lock:... queue:...  locks and queues, by name; reading a queue consumes it
@@ -58,24 +63,14 @@ function addAddRoleCommand(parent: Command): void {
   const command = dataCommand(parent, 'add <name>', 'Add a role', [
     'npx kvorum role add orders --read kv:orders/ --write kv:orders/',
     'npx kvorum role add billing --write registry:billing --read registry --include orders',
-  ])
-    .option('--read <resource>', 'allow reading this resource; may be given more than once', collect)
-    .option('--write <resource>', 'allow writing this resource; may be given more than once', collect)
-    .option('--own <resource>', 'allow reading and writing this resource, and granting access to it', collect)
-    .option('--include <role>', 'include all permissions of this role', collect)
+  ]);
+  addPermissionFlags(command, 'allow')
     .option('--replace', 'replace all permissions of an existing role')
     .addHelpText('after', ADD_HELP);
   addConfirmFlags(command);
   onCluster(command, async (cli, name: string, flags: AddFlags) => {
-    const { read = [], write = [], own = [], include: roles = [], replace } = flags;
-    const granted = { read, write, own, roles };
-    if (Object.values(granted).every((each) => each.length === 0))
-      throw badUsage('a role needs --read, --write, --own or --include');
-    const unnamed = [...read, ...write, ...own].find((resource) => /^[^:]*:$/.test(resource));
-    if (unnamed !== undefined)
-      throw badUsage(
-        `${unnamed} has an empty name; is a variable unset? To grant all of it, write ${unnamed.slice(0, -1)}`,
-      );
+    const { replace } = flags;
+    const granted = readPermissionFlags(flags);
     const put = async ({ client: { auth }, call }: CliContext) =>
       accepted(
         await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),
@@ -84,14 +79,89 @@ function addAddRoleCommand(parent: Command): void {
     const loss = await ifAllowed(lostBy(cli, name, granted, flags));
     if (!(await isConfirmed(flags, () => loss))) return;
     await put(cli);
-    const permissions = [...read, ...own].map((text) => parsePermissionText('read', text));
-    await warnOfSecretReaders(cli, [name], [{ name, rights: permissions, roles }]);
     if (loss !== undefined)
       printWarning(`the role ${name} has lost these permissions: ${loss.gone.join(', ')}`);
     if (flags.json === true) return printJson({ name, ...granted });
     note(`${replace === true ? 'replaced' : 'added'} the role ${name}`);
     if (replace !== true) note(`Next, grant it to a user: npx kvorum user grant NAME ${name}`);
   });
+}
+
+function addPermissionFlags(command: Command, verb: 'allow' | 'revoke'): Command {
+  return command
+    .option('--read <resource>', `${verb} reading this resource; may be given more than once`, collect)
+    .option('--write <resource>', `${verb} writing this resource; may be given more than once`, collect)
+    .option(
+      '--own <resource>',
+      `${verb} reading and writing this resource, and granting access to it`,
+      collect,
+    )
+    .option(
+      '--include <role>',
+      `${verb === 'allow' ? 'include all' : 'no longer include the'} permissions of this role`,
+      collect,
+    );
+}
+
+function readPermissionFlags(flags: PermissionFlags): Required<RolePermissions> {
+  const { read = [], write = [], own = [], include: roles = [] } = flags;
+  const permissions = { read, write, own, roles };
+  if (Object.values(permissions).every((each) => each.length === 0))
+    throw badUsage('a role needs --read, --write, --own or --include');
+  const unnamed = [...read, ...write, ...own].find((resource) => /^[^:]*:$/.test(resource));
+  if (unnamed !== undefined)
+    throw badUsage(
+      `${unnamed} has an empty name; is a variable unset? To grant all of it, write ${unnamed.slice(0, -1)}`,
+    );
+  return permissions;
+}
+
+const RESOURCES_HELP = '\n`npx kvorum role add --help` lists the resources.';
+
+function addGrantCommand(parent: Command): void {
+  const command = dataCommand(parent, 'grant <name>', 'Add permissions to a role', [
+    'npx kvorum role grant billing --write registry:invoices',
+  ]).addHelpText('after', RESOURCES_HELP);
+  onCluster(addPermissionFlags(command, 'allow'), async (cli, name: string, flags: PermissionFlags) => {
+    const granted = readPermissionFlags(flags);
+    await changeRole(cli, 'extend-role', name, granted);
+    printDone(
+      flags,
+      { name, granted },
+      `the role ${name} now has ${describePermissions(granted).join(', ')}`,
+    );
+  });
+}
+
+function addRevokeCommand(parent: Command): void {
+  const command = dataCommand(parent, 'revoke <name>', 'Remove permissions from a role', [
+    'npx kvorum role revoke billing --write registry:invoices',
+  ]).addHelpText('after', '\nName each permission as `npx kvorum role show` lists it.');
+  addConfirmFlags(addPermissionFlags(command, 'revoke'));
+  onCluster(command, async (cli, name: string, flags: PermissionFlags) => {
+    const revoked = readPermissionFlags(flags);
+    const gone = describePermissions(revoked);
+    await runChange(cli, flags, {
+      look: () => ({ question: `Revoke these permissions from the role ${name}?`, gone }),
+      change: (connected) => changeRole(connected, 'narrow-role', name, revoked),
+      report: () => printDone(flags, { name, revoked }, `the role ${name} no longer has ${gone.join(', ')}`),
+    });
+  });
+}
+
+/** Changes a role in one command, so that a concurrent change of its other permissions is not undone. */
+async function changeRole(
+  { client, call }: CliContext,
+  kind: 'extend-role' | 'narrow-role',
+  name: string,
+  { roles, ...byVerb }: Required<RolePermissions>,
+): Promise<void> {
+  const permissions = (['read', 'write', 'own'] as const).flatMap((may) =>
+    byVerb[may].map((text) => parsePermissionText(may, text)),
+  );
+  accepted(
+    (await client.machine(AUTH_REQUESTS).command({ kind, name, rights: permissions, roles }, call)).result,
+  );
 }
 
 /** Builds the confirmation prompt that lists the permissions that a role would lose with `--replace`, if any. */
@@ -117,8 +187,6 @@ function addListRolesCommand(parent: Command): void {
   addLimitFlag(command);
   onCluster(command, async (cli, flags: DataFlags & LimitFlag) => {
     const roles = (await cli.client.auth.roles(cli.call)).slice(0, flags.limit);
-    const names = roles.map(({ name }) => name);
-    await warnOfSecretReaders(cli, names);
     if (flags.json === true) return roles.forEach((role) => printJson(role));
     printTable(
       ['ROLE', 'RIGHTS'],

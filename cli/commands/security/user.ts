@@ -9,7 +9,6 @@ import { addLimitFlag, collect, type LimitFlag } from '../../input/parsers.ts';
 import { PASSWORD_FLAG, PASSWORD_HELP, readNewPassword } from '../../input/password.ts';
 import { notFound } from '../../output/failure.ts';
 import { note, print, printDone, printJson, printTable } from '../../output/output.ts';
-import { warnOfSecretReaders } from './secret-readers.ts';
 import { describeToken, printTokens } from './token.ts';
 
 /** Adds `kvorum user`, the commands for users of the cluster. */
@@ -45,7 +44,6 @@ function addAddUserCommand(parent: Command): void {
     const { role: roles = [], passwordFile } = flags;
     const password = flags.password && (await readNewPassword(passwordFile, `password for ${name}: `));
     accepted(await client.auth.addUser(name, { roles, ...(password !== false && { password }) }, call));
-    await warnOfSecretReaders({ client, call }, roles);
     if (flags.json === true) return printJson({ added: name, roles });
     note(`added the user ${name}`);
     if (roles.length === 0) note(`Next, grant it a role: npx kvorum user grant ${name} ROLE`);
@@ -118,7 +116,6 @@ function addGrantCommand(parent: Command): void {
   ]);
   onCluster(command, async ({ client, call }, user: string, role: string, flags: DataFlags) => {
     accepted(await client.auth.grant(user, role, call));
-    await warnOfSecretReaders({ client, call }, [role]);
     printDone(flags, { user, granted: role }, `${user} has the role ${role} now`);
   });
 }

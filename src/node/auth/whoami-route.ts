@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Permission } from '../../core/machine/framework/requests.ts';
-import { getUser, permissionsOfRoles, readAuth } from '../../core/machine/store/auth/auth-records.ts';
+import { getUser, permissionsWithRoles, readAuth } from '../../core/machine/store/auth/auth-records.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
@@ -46,7 +46,7 @@ export function whoamiRoute({ clusterId, records, admit }: WhoamiSource): HttpRo
       const { user } = authentication.principal;
       const { mode } = readAuth(space);
       const roles = getUser(space, user)?.roles ?? [];
-      const permissions = permissionsOfRoles(space, roles);
+      const permissions = permissionsWithRoles(space, user, roles);
       const body: Whoami = { user, by: meansOf(request, user), roles, permissions, mode, clusterId };
       return { status: 200, body };
     },

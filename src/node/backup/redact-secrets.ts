@@ -11,7 +11,10 @@ import { TXN } from '../../core/machine/root/txn/txn-requests.ts';
 import { commandsIn } from '../../core/machine/root/txn/txn.ts';
 import { SECRET_BYTES } from '../../core/machine/store/auth/auth-limits.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
-import { MvccHistoryReader, recentChangeSource } from '../../core/machine/store/history/mvcc-history-reader.ts';
+import {
+  MvccHistoryReader,
+  recentChangeSource,
+} from '../../core/machine/store/history/mvcc-history-reader.ts';
 import { DELETED_RECORDS } from '../../core/machine/store/history/mvcc-requests.ts';
 import { HISTORY } from '../../core/machine/store/history/open-record.ts';
 import { KV } from '../../core/machine/store/keys/kv-types.ts';

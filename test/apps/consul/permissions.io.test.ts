@@ -11,7 +11,11 @@ test('an agent needs few permissions, and its callers do not inherit them', asyn
   const { auth } = fixture.client;
   // The manual lists these permissions.
   const keys = ['kv:.consul/', 'kv:app/'];
-  const permissions = { read: [...keys, 'cluster:members'], write: keys, roles: ['service'] };
+  const permissions = {
+    read: [...keys, 'cluster:members'],
+    write: [...keys, 'registry'],
+    roles: ['service'],
+  };
   await auth.addRole('consul-agent', permissions);
   await auth.addUser('agent', { roles: ['consul-agent'] });
   await auth.addUser('ann', { password: 'open sesame', roles: ['admin'] });

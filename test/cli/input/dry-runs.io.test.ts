@@ -71,6 +71,8 @@ const ACCESS: readonly Row[] = [
   ['role add admin --read kv:a --replace', 'ROLE_FIXED'],
   ['role add new --include missing', 'UNKNOWN_ROLE'],
   ['role add new --read kv:a', OK],
+  ['role revoke clerk --read kv:a', OK],
+  ['role revoke clerk --read kv:missing', 'UNKNOWN_PERMISSION'],
   ['role delete clerk', 'ROLE_USED'],
   ['role delete missing', 'UNKNOWN_ROLE'],
   ['role delete new', OK],

@@ -24,9 +24,9 @@ const ISSUED_MS = 1_000_000;
 
 test.each([
   // The refusals are for: neither listed nor denied, only listed, only denied, and both.
-  ['unknown', 'pending', [undefined, REVOKED, UNCHECKED, REVOKED]],
-  ['unknown', 'stale', [undefined, REVOKED, UNCHECKED, REVOKED]],
-  ['unknown', 'current', [undefined, undefined, UNCHECKED, UNCHECKED]],
+  ['unknown', 'pending', [UNCHECKED, REVOKED, UNCHECKED, REVOKED]],
+  ['unknown', 'stale', [UNCHECKED, REVOKED, UNCHECKED, REVOKED]],
+  ['unknown', 'current', [UNCHECKED, undefined, UNCHECKED, UNCHECKED]],
   ['valid', 'stale', [undefined, REVOKED, UNCHECKED, REVOKED]],
   ['valid', 'current', [undefined, undefined, UNCHECKED, UNCHECKED]],
   ['revoked', 'stale', [REVOKED, REVOKED, REVOKED, REVOKED]],
@@ -42,6 +42,15 @@ test.each([
     ]).toEqual(refusals);
   },
 );
+
+test('a saved list that does not cover a certificate admits it during an outage', async () => {
+  const client = scriptedClient({ status: 'unknown', freshness: 'stale', isListed: false, isDenied: false });
+  const revocations = new CertificateRevocations(client, { onProblem: () => undefined });
+  revocations.restore([]);
+  const presented = annsCertificate();
+  await revocations.track(new Socket(), presented);
+  expect(presented.refusal).toBeUndefined();
+});
 
 /** Brings a server into a situation, and returns why it then refuses the certificate of a new connection. */
 async function refusalIn(situation: Situation): Promise<PresentedCertificate['refusal']> {

@@ -22,17 +22,9 @@ export const AUTH_COMMANDS: RequestGenerators<AuthCommand['kind']> = {
     return { body: { name, ...fields }, need: isOwn && !isMore ? () => true : administer };
   },
   'delete-user': (draw) => ({ body: { name: draw.user }, need: administer }),
-  'put-role': (draw) => {
-    const name = draw.chance(0.5) ? 'new-role' : draw.role();
-    const owned = draw.content.users.get(draw.user)?.filter(({ may }) => may === 'own') ?? [];
-    const permissions = Array.from({ length: draw.random.integer(0, 2) }, () =>
-      owned.length > 0 && draw.chance(0.7) ? draw.pick(owned) : drawPermission(draw.random),
-    );
-    const roles = draw.chance(0.3) ? [draw.role()] : [];
-    const { content } = draw;
-    const all = [...permissions, ...[name, ...roles].flatMap((role) => content.roles.get(role) ?? [])];
-    return { body: { name, rights: permissions, roles }, need: (may) => mayPassOn(may, all) };
-  },
+  'put-role': changeRole,
+  'extend-role': changeRole,
+  'narrow-role': changeRole,
   'delete-role': (draw) => aboutRole(draw, 'name', {}),
   grant: (draw) => aboutRole(draw, 'role', { user: draw.user }),
   revoke: (draw) => aboutRole(draw, 'role', { user: draw.user }),
@@ -72,4 +64,16 @@ function aboutRole(draw: Draw, field: string, fields: object): GeneratedRequest 
   const role = draw.role();
   const permissions = draw.content.roles.get(role) ?? [];
   return { body: { ...fields, [field]: role }, need: (may) => mayPassOn(may, permissions) };
+}
+
+function changeRole(draw: Draw): GeneratedRequest {
+  const name = draw.chance(0.5) ? 'new-role' : draw.role();
+  const owned = draw.content.users.get(draw.user)?.filter(({ may }) => may === 'own') ?? [];
+  const permissions = Array.from({ length: draw.random.integer(0, 2) }, () =>
+    owned.length > 0 && draw.chance(0.7) ? draw.pick(owned) : drawPermission(draw.random),
+  );
+  const roles = draw.chance(0.3) ? [draw.role()] : [];
+  const { content } = draw;
+  const all = [...permissions, ...[name, ...roles].flatMap((role) => content.roles.get(role) ?? [])];
+  return { body: { name, rights: permissions, roles }, need: (may) => mayPassOn(may, all) };
 }

@@ -49,8 +49,12 @@ const BASE: readonly string[] = [
   ...SHOP_PARTS,
   'settings',
   'caller-keys',
+  'kvorum-gateway',
   'kvorum/',
   'kvorum/x',
+  'kvorum/gateway/',
+  'kvorum/restart/',
+  'kvorum/restart-logs/',
   'kvorum/gateway/public-keys',
 ];
 

@@ -4,7 +4,7 @@ import type { Permission, Verb } from '../../../src/core/machine/framework/reque
 import { EDGES } from './edges.ts';
 
 /** A set of keys, as a predicate. */
-export type Keys = (key: string) => boolean;
+export type Keys = ((key: string) => boolean) & { readonly start?: string };
 
 /** Whether a user may perform this action on all of these keys. */
 export type May = (verb: Verb, machine: string, keys: Keys) => boolean;
@@ -17,16 +17,16 @@ export const only =
   (found) =>
     found === key;
 
-export const startsWith =
-  (prefix: string): Keys =>
-  (found) =>
-    found.startsWith(prefix);
+export const startsWith = (prefix: string): Keys =>
+  Object.assign((found: string) => found.startsWith(prefix), { start: prefix });
 
 /** An empty range is treated as containing only its start key. */
-export const between =
-  (from: string, to: string | undefined): Keys =>
-  (found) =>
-    found === from || (found >= from && (to === undefined || found < to));
+export const between = (from: string, to: string | undefined): Keys =>
+  Object.assign((found: string) => found === from || (found >= from && (to === undefined || found < to)), {
+    start: from,
+  });
+
+const isGatewayKey: Keys = startsWith('kvorum/gateway/');
 
 export const every: Keys = () => true;
 
@@ -39,6 +39,17 @@ export function mayOf(permissions: readonly Permission[]): May {
     // Any user who may write something may use leases.
     if (machine === 'kvorum-lease' && verb === 'write' && permissions.some(({ may }) => may !== 'read'))
       return true;
+    // Writing a key of the gateways, or a range that starts among them, also needs the ownership of `gateway`.
+    const isReserved =
+      keys.start === undefined ? EDGES.filter(isGatewayKey).some(keys) : isGatewayKey(keys.start);
+    if (
+      machine === 'kv' &&
+      verb === 'write' &&
+      keys !== every &&
+      isReserved &&
+      !mayOf(permissions)('own', 'kvorum-gateway', every)
+    )
+      return false;
     const counting = permissions.filter(
       (right) => (right.machine === machine || right.machine === '*') && includes(right.may, verb),
     );

@@ -40,10 +40,14 @@ const one = (machine: string, may: Verb, key: string): Permission => ({
   from: key,
   to: `${key}\0`,
 });
-const inKvorum = (machine: string): Permission => ({ machine, may: 'own', from: 'kvorum/', to: 'kvorum0' });
+const ownKeys = (name: string): Permission => ({
+  machine: 'kv',
+  may: 'own',
+  from: `kvorum/${name}/`,
+  to: `kvorum/${name}0`,
+});
 const SERVICE: readonly Permission[] = [
   { machine: 'registry', may: 'read', from: '' },
-  { machine: 'registry', may: 'write', from: '' },
   one('kvorum-gateway', 'read', 'caller-keys'),
   one('kv', 'read', 'kvorum/gateway/public-keys'),
 ];
@@ -57,15 +61,22 @@ const BUILT_IN_ROLES: ReadonlyMap<string, readonly Permission[]> = new Map([
     [
       ...SERVICE,
       { machine: 'kvorum-gateway', may: 'own', from: '' },
-      inKvorum('kv'),
-      inKvorum('kvorum-lock'),
+      ...['gateway', 'restart', 'restart-logs'].map(ownKeys),
+      one('registry', 'write', 'kvorum-gateway'),
       one('shop', 'read', 'sessions'),
       one('shop', 'read', 'users'),
       one('shop', 'read', 'settings'),
       one('shop', 'write', 'sessions'),
     ],
   ],
-  ['shop', [...SERVICE, { machine: 'shop', may: 'own', from: '' }]],
+  [
+    'shop',
+    [
+      ...SERVICE,
+      { machine: 'shop', may: 'own', from: '' },
+      ...['users', 'products', 'orders'].map((name) => one('registry', 'write', name)),
+    ],
+  ],
 ]);
 
 export const PASSWORD: object = {
@@ -110,10 +121,9 @@ export function createWorld(random: SeededRandom): World {
       roles: given,
       ...(isPerson && { password: PASSWORD }),
     });
-    users.set(
-      name,
-      given.flatMap((role) => roles.get(role) ?? []),
-    );
+    const permissions = given.flatMap((role) => roles.get(role) ?? []);
+    const isService = SERVICE.every((each) => permissions.includes(each));
+    users.set(name, isService ? [...permissions, one('registry', 'write', name)] : permissions);
   }
   return { store, content: { leases, roles, users, granted, withPassword } };
 }

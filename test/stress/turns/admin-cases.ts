@@ -37,6 +37,12 @@ export const AUTH_CASES: readonly TurnCase[] = [
     return { id: tokens[copy]?.id };
   }),
   auth.command('delete-user', '100,000 tokens', (copy) => ({ name: user(copy) })),
+  ...(['extend-role', 'narrow-role'] as const).map((kind) =>
+    auth.command(kind, '1,000 permissions', (copy) => ({
+      name: `role-${100 + 10 * copy}`,
+      rights: createPermissions(1_000),
+    })),
+  ),
   auth.command('delete-role', '100,000 users', (copy) => ({ name: `role-${copy}` })),
   auth.command('rotate-secret', '100,000 users', { secret: new Uint8Array(32) }),
   auth.command('set-mode', '100,000 users', { mode: 'off' }),

@@ -1,13 +1,11 @@
-import { randomBytes } from 'node:crypto';
 import type { Client } from '../../../client/client.ts';
 import type { CallOptions } from '../../../client/options.ts';
 import { DAY_MS } from '../../../lib/base/time-units.ts';
-import { keysText, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
+import { keysText, newKey, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
 
 const ROTATION_INTERVAL_MS = DAY_MS;
 /** Maximum number of retained keys. One is created per day, so sticky cookies stay valid for this many days. */
 const KEYS_MAX = 7;
-const SECRET_BYTES = 32;
 
 /**
  * Key rotation: secret keys that all gateways share, stored together in one entry of the store.
@@ -64,8 +62,4 @@ export class KeyRing {
       entry = put.kind === 'put' ? await kv.get(this.#storeKey, call) : put.current;
     }
   }
-}
-
-export function newKey(): SharedKey {
-  return { id: randomBytes(6).toString('base64url'), madeMs: Date.now(), secret: randomBytes(SECRET_BYTES) };
 }

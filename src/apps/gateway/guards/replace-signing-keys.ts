@@ -9,8 +9,7 @@ import {
 import { poll, sleep } from '../../../lib/process/retry.ts';
 import { publicKeyOf } from '../../../service/caller.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
-import { keysText, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
-import { newKey } from './key-ring.ts';
+import { keysText, newKey, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
 import { POLL_INTERVAL_MS, PROPAGATION_MS } from './key-rotator.ts';
 
 /** Maximum wait for the gateways, in ms. One that misses the change switches at its next poll. */

@@ -101,5 +101,9 @@ export const SINCE = {
   documentTimeToLive: 22,
   earlyUniqueness: 22,
   keptHistory: 22,
+  gatewaySecrets: 22,
+  leaseGrantees: 22,
+  narrowRoles: 22,
+  roleChanges: 22,
   wholeCounts: 22,
 } as const;

@@ -71,7 +71,7 @@ function isAsSent({ machine, body }: Command, sent: unknown): boolean {
 
 /** Body of a command as its client sent it, without the id and the user that the leader may have added. */
 function asSent(body: unknown): unknown {
-  if (!isObject(body) || !('drawnId' in body)) return body;
-  const { drawnId: _, by: __, ...sent } = body as { readonly drawnId: unknown; readonly by?: unknown };
+  if (!isObject(body) || !('drawnId' in body || 'grantee' in body)) return body;
+  const { drawnId: _, by: __, grantee: ___, ...sent } = body;
   return sent;
 }

@@ -176,6 +176,8 @@ export const LINES: Readonly<Record<string, readonly string[]>> = {
   'user enable': ['ann'],
   'user delete': ['ann'],
   'role add': ['new --read kv:a'],
+  'role grant': ['clerk --read kv:a'],
+  'role revoke': ['clerk --read kv:k/'],
   'role show': ['clerk'],
   'role delete': ['spare'],
   'token add': ['ann'],

@@ -49,6 +49,16 @@ const CALLS: Readonly<Record<string, Call>> = {
   'KV/Put': { body: { key, prev_kv: true } },
   'KV/DeleteRange': { body: { key: btoa('deletable'), prev_kv: true } },
   'KV/Txn': { body: { success: [{ request_put: { key: btoa('other/key') } }, { request_range: { key } }] } },
+  'KV/Txn on a prefix': { body: { success: [{ request_range: PREFIX }] } },
+  'KV/Txn that compares a prefix': {
+    body: {
+      compare: [{ ...PREFIX, target: 'VERSION' }],
+      success: [{ request_put: { key: btoa('other/key') } }],
+    },
+  },
+  'KV/DeleteRange of a prefix': {
+    body: { key: btoa('deletabl'), range_end: btoa('deletabm'), prev_kv: true },
+  },
   'KV/Compact': { body: { revision: 2 } },
   'Lock/Lock': { body: { name: btoa('lock'), lease: 7 } },
   'Lock/Unlock': { body: { key } },
@@ -96,7 +106,7 @@ const CALLS: Readonly<Record<string, Call>> = {
   'Health/Watch': HEALTH,
 };
 const NEAR: NearEntitlements = {
-  reader: /KV\/Range|Watch|\/Leader|Observe|HashKV/,
+  reader: /KV\/Range|Txn on|Watch|\/Leader|Observe|HashKV/,
   writer: /LeaseRevoke|Unlock/,
   backup: /Snapshot/,
   // The first two only read the mode, since they have nothing to change.

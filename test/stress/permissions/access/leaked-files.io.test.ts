@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../../../src/client/client.ts';
-import { GATEWAY_KEY_PREFIX } from '../../../../src/lib/base/gateway-store-keys.ts';
+import { GATEWAY_KEY_PREFIX, GATEWAY_SECRETS } from '../../../../src/lib/base/gateway-store-keys.ts';
 import { renewalOf } from '../../../../src/lib/tls/signing-request.ts';
 import { storedTlsSettings, storeNodeCertificate } from '../../../../src/node/tls/issued-node-certificate.ts';
 import { TestAuthority as AcmeAuthority } from '../../../apps/gateway/https/test-authority.ts';
@@ -107,7 +107,11 @@ function secretsIn(directory: string): ReadonlyMap<string, string> {
 }
 
 async function readGatewayKeys({ kv }: Client): Promise<readonly string[]> {
-  return (await kv.range({ prefix: GATEWAY_KEY_PREFIX })).entries
+  const pages = await Promise.all(
+    [GATEWAY_KEY_PREFIX, GATEWAY_SECRETS].map((prefix) => kv.range({ prefix })),
+  );
+  return pages
+    .flatMap(({ entries }) => entries)
     .map((entry) => entry.text())
     .filter((text) => SECRET.test(text));
 }

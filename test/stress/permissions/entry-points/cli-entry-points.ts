@@ -71,6 +71,8 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'user enable': ['root'],
   'user delete': ['root'],
   'role add': ['mine', '--read', 'kv:x'],
+  'role grant': ['anonymous', '--read', 'kv:x'],
+  'role revoke': ['anonymous', '--read', 'kv:x'],
   'role list': [],
   'role show': ['anonymous'],
   'role delete': ['anonymous'],

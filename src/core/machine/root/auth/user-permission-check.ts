@@ -1,4 +1,5 @@
 import { present } from '../../../../lib/base/assert.ts';
+import { GATEWAY_KEY_PREFIX } from '../../../../lib/base/gateway-store-keys.ts';
 import type { KeySelection } from '../../../../lib/base/key-selection.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
 import { prefixEnd } from '../../../records/records.ts';
@@ -10,15 +11,21 @@ import type {
   WithKind,
 } from '../../framework/requests.ts';
 import { readVersion } from '../../framework/root-records.ts';
+import { SINCE } from '../../framework/since.ts';
 import { type AuthState, getUser, permissionsOfRoles } from '../../store/auth/auth-records.ts';
 import { AUTH } from '../../store/auth/auth-requests.ts';
 import { CLUSTER, EVERYTHING } from '../../store/auth/auth-types.ts';
 import type { PermissionSet } from '../../store/auth/permission-set.ts';
+import { countParts, coveredParts, isGatewaySecret } from '../../store/keys/gateway-secrets.ts';
+import { KV } from '../../store/keys/kv-types.ts';
 import { getLease, keysOf } from '../../store/keys/lease-records.ts';
 import { LEASES } from '../../store/keys/lease-requests.ts';
 import { attachedTo } from '../../store/lock/lock-records.ts';
 import { LOCKS } from '../../store/lock/lock-requests.ts';
 import { BUILT_IN_REQUESTS, COMPARING, isBuiltIn } from '../built-in-requests.ts';
+
+const OWN_GATEWAY: Permission = { machine: 'kvorum-gateway', may: 'own', from: '' };
+const GATEWAY_KEYS_END = `${GATEWAY_KEY_PREFIX.slice(0, -1)}0`;
 
 /**
  * Checks each permission that a request requires, and records the first one that its user lacks. The methods do not
@@ -45,15 +52,40 @@ export class UserPermissionCheck implements PermissionCheck {
   }
 
   key(machine: string, may: Verb, key: string): void {
+    if (machine === KV && isReserved(may, key)) this.#requireGateway();
     if (this.#isReadEnough && this.#permissions.hasKey(machine, 'read', key)) return;
     if (this.missing === undefined && !this.#permissions.hasKey(machine, may, key))
       this.missing = { machine, may, from: key, to: `${key}\0` };
   }
 
   range(machine: string, may: Verb, from: string, to: string | undefined): void {
+    if (machine === KV && isReserved(may, from)) this.#requireGateway();
     if (this.#isReadEnough && this.#permissions.hasRange(machine, 'read', from, to)) return;
     if (this.missing === undefined && !this.#permissions.hasRange(machine, may, from, to))
       this.missing = to === undefined ? { machine, may, from } : { machine, may, from, to };
+  }
+
+  deletion(from: string, to: string | undefined): void {
+    this.range(KV, 'write', from, to);
+    if (from >= GATEWAY_KEY_PREFIX || (to !== undefined && to <= GATEWAY_KEY_PREFIX)) return;
+    // A wider range needs the gateways' permission only if it would really delete one of their keys.
+    const end = to === undefined || to > GATEWAY_KEYS_END ? GATEWAY_KEYS_END : to;
+    if (countParts(this.#spaces.space(KV), coveredParts([GATEWAY_KEY_PREFIX, end])) > 0)
+      this.#requireGateway();
+  }
+
+  prefixDeletion(prefix: string): void {
+    this.deletion(prefix, prefixEnd(prefix));
+  }
+
+  /** Even a dry run needs this permission, since its result can contain the key's value. */
+  #requireGateway(): void {
+    const { machine, may, from } = OWN_GATEWAY;
+    if (
+      this.clusterVersion >= SINCE.gatewaySecrets &&
+      !this.#permissions.hasRange(machine, may, from, undefined)
+    )
+      this.missing ??= OWN_GATEWAY;
   }
 
   prefix(machine: string, may: Verb, prefix: string): void {
@@ -96,6 +128,14 @@ export class UserPermissionCheck implements PermissionCheck {
 
   permissionsOf(roles: readonly string[]): readonly Permission[] {
     return permissionsOfRoles(this.#spaces.space(AUTH), roles);
+  }
+
+  hasPart(may: Verb, part: string): boolean {
+    return this.#permissions.hasKey(CLUSTER, may, part);
+  }
+
+  hasLease(lease: string): boolean {
+    return getLease(this.#spaces.space(LEASES), lease)?.grantee === this.user;
   }
 
   hasPassword(user: string): boolean {
@@ -157,4 +197,9 @@ export class UserPermissionCheck implements PermissionCheck {
     else if (prefix) this.prefix(machine, 'read', key);
     else this.key(machine, 'read', key);
   }
+}
+
+/** Whether permissions for keys do not suffice for this key, or for a range that starts with it. */
+function isReserved(may: Verb, key: string): boolean {
+  return key.startsWith(GATEWAY_KEY_PREFIX) && (may === 'write' || (may === 'read' && isGatewaySecret(key)));
 }

@@ -1,6 +1,7 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
 import type { CountedRecords } from '../../../records/records.ts';
 import { everyInSteps, type Steps } from '../../framework/steps.ts';
+import { countParts, coveredParts, type KeyBounds, readParts } from '../../store/keys/gateway-secrets.ts';
 import { compareBytes, getKv, rangeKv } from '../../store/keys/kv-records.ts';
 import type { KvRecord } from '../../store/keys/kv-types.ts';
 import type { Comparator, KeyComparison } from './txn-requests.ts';
@@ -18,12 +19,16 @@ export function evaluateComparison(
   comparison: KeyComparison,
   records: CountedRecords,
   onKey: () => void,
+  { includesSecrets }: { readonly includesSecrets: boolean },
 ): boolean | Steps<boolean> {
   if ('key' in comparison) return meets(comparison, getKv(records, comparison.key));
   const { from, to, target, is, than } = comparison;
-  if (target === 'count') return isOrdered(is, records.count(from, to) - than);
-  if (records.count(from, to) === 0) return meets(comparison, undefined);
-  return everyInSteps(rangeKv(records, from, to, {}), ([, record]) => {
+  const parts: readonly KeyBounds[] = includesSecrets ? [[from, to]] : coveredParts([from, to]);
+  const count = countParts(records, parts);
+  if (target === 'count') return isOrdered(is, count - than);
+  if (count === 0) return meets(comparison, undefined);
+  const entries = readParts(parts, (first, end) => rangeKv(records, first, end, {}));
+  return everyInSteps(entries, ([, record]) => {
     onKey();
     return meets(comparison, record);
   });

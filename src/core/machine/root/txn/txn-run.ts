@@ -9,6 +9,7 @@ import { SINCE } from '../../framework/since.ts';
 import { complete, isSteps, type Steps } from '../../framework/steps.ts';
 import { type CrossMachineEvent, newRevision } from '../../store/history/revision-record.ts';
 import type { KvQueryResult, KvCommand, KvRead, KvResult } from '../../store/keys/kv-types.ts';
+import type { WholeRange } from '../../store/kv/kv-query.ts';
 import { boundsOf } from '../../store/kv/kv.ts';
 import { isHeld } from '../../store/lock/lock-records.ts';
 import { LOCKS } from '../../store/lock/lock-requests.ts';
@@ -138,10 +139,18 @@ class TxnRun {
 
   #compare(comparison: TxnComparison): boolean | Steps<boolean> {
     const visit = (keys = 1): void => this.#countRangeKeys('compared', keys);
-    if ('is' in comparison) return evaluateComparison(comparison, this.#spaces.space('kv'), visit);
+    if ('is' in comparison)
+      return evaluateComparison(comparison, this.#spaces.space('kv'), visit, {
+        includesSecrets: this.#includesSecrets,
+      });
     if (comparison.target === 'fence') return isHeld(this.#spaces.space(LOCKS), comparison);
     const { name } = present(COMPARING.get(comparison.target), 'a parsed comparison is declared');
     return this.#machine(name).compare?.(this.#spaces.space(name), comparison, visit) ?? false;
+  }
+
+  /** Whether ranges include the gateways' secrets, as they did when an earlier log entry was written. */
+  get #includesSecrets(): boolean {
+    return this.#at !== undefined && this.#at.clusterVersion < SINCE.gatewaySecrets;
   }
 
   /** Path of the current operation or comparison, such as `success[2]`. Built only when needed, for example on a refusal. */
@@ -165,7 +174,9 @@ class TxnRun {
    * key is not in the result.
    */
   #read(read: KvRead): unknown {
-    const result = this.#kv.query(this.#spaces.space('kv'), read, this.#spaces);
+    const query: KvRead | WholeRange =
+      read.kind === 'range' && this.#includesSecrets ? { ...read, includesSecrets: true } : read;
+    const result = this.#kv.query(this.#spaces.space('kv'), query, this.#spaces);
     if (!isSteps(result))
       return this.#at !== undefined && this.#at.clusterVersion < SINCE.wholeCounts
         ? capCount(result as KvQueryResult)

@@ -18,14 +18,13 @@
 
 import { binaryText, displayText, orderedKey, textKey } from '../../../../lib/base/binary-string.ts';
 import { isIssuedBefore } from '../../../../lib/base/certificate-revocation.ts';
-import { PUBLIC_KEYS_STORE_KEY } from '../../../../lib/base/gateway-store-keys.ts';
 import { isSystemUser } from '../../../../lib/base/is-system-user.ts';
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
 import { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { DeadlineIndex } from '../../framework/deadline-index.ts';
 import type { Permission } from '../../framework/requests.ts';
-import { ADMIN, type BUILT_IN_ROLE_NAMES } from './auth-requests.ts';
+import { SINCE } from '../../framework/since.ts';
 import {
   type AuthMode,
   type AuthToken,
@@ -35,17 +34,14 @@ import {
   EMPTY_SUBJECT_HASH,
   EVERYTHING,
 } from './auth-types.ts';
+import { BUILT_IN_ROLES, onlyKey, type RoleRecord, SERVICE_ROLE } from './built-in-roles.ts';
+import { FIRST_ROLES, LATER_ROLES } from './earlier/wide-roles.ts';
 import { PermissionSet } from './permission-set.ts';
 
 export interface UserRecord extends Pick<AuthUser, 'roles' | 'active' | 'createdWallMs'> {
   readonly password?: PasswordHash;
   /** Index of the last command that invalidated all of the user's logins, such as a password change. */
   readonly since: number;
-}
-
-export interface RoleRecord {
-  readonly rights: readonly Permission[];
-  readonly roles: readonly string[];
 }
 
 export interface TokenRecord extends Omit<AuthToken, 'used'> {
@@ -60,66 +56,8 @@ export interface EarlierSecret {
   readonly replacedWallMs: number;
 }
 
-/** The built-in roles. They are not stored as records, so adding a permission requires a new cluster version. */
-export const BUILT_IN_ROLES: ReadonlyMap<string, RoleRecord> = new Map<
-  (typeof BUILT_IN_ROLE_NAMES)[number],
-  RoleRecord
->([
-  [ADMIN, { rights: [{ machine: EVERYTHING, may: 'own', from: '' }], roles: [] }],
-  [
-    'observer',
-    {
-      rights: ['members', 'metrics', 'status'].map((part) => onlyKey('cluster', 'read', part)),
-      roles: [],
-    },
-  ],
-  [
-    'service',
-    {
-      rights: [
-        { machine: 'registry', may: 'read', from: '' },
-        { machine: 'registry', may: 'write', from: '' },
-        onlyKey('kvorum-gateway', 'read', 'caller-keys'),
-      ],
-      roles: [],
-    },
-  ],
-  [
-    'gateway',
-    {
-      rights: [
-        { machine: 'kvorum-gateway', may: 'own', from: '' },
-        { machine: 'kv', may: 'own', from: 'kvorum/', to: 'kvorum0' },
-        { machine: 'kvorum-lock', may: 'own', from: 'kvorum/', to: 'kvorum0' },
-        onlyKey('shop', 'read', 'sessions'),
-        onlyKey('shop', 'read', 'users'),
-      ],
-      roles: ['service'],
-    },
-  ],
-  ['shop', { rights: [{ machine: 'shop', may: 'own', from: '' }], roles: ['service'] }],
-]);
-
-/** Additional permissions that built-in roles have from cluster version 12. */
-const LATER_PERMISSIONS: ReadonlyMap<string, readonly Permission[]> = new Map([
-  // A service uses these public keys to identify its callers.
-  ['service', [onlyKey('kv', 'read', PUBLIC_KEYS_STORE_KEY)]],
-  // A gateway watches the sessions that it verifies, and renews those in use.
-  ['gateway', [onlyKey('shop', 'read', 'settings'), onlyKey('shop', 'write', 'sessions')]],
-]);
-
-const LATER_ROLES: ReadonlyMap<string, RoleRecord> = new Map(
-  Array.from(BUILT_IN_ROLES, ([name, { rights, roles }]) => {
-    return [name, { rights: [...rights, ...(LATER_PERMISSIONS.get(name) ?? [])], roles }];
-  }),
-);
-
 /** Expiry times of the tokens. An item is the hash of a token. */
 export const TOKEN_DEADLINES: DeadlineIndex = new DeadlineIndex('d');
-
-export function onlyKey(machine: string, may: Permission['may'], key: string): Permission {
-  return { machine, may, from: key, to: `${key}\0` };
-}
 
 export const userKey = (name: string): string => `u${textKey(name)}`;
 export const roleKey = (name: string): string => `r${textKey(name)}`;
@@ -131,13 +69,18 @@ export const getUser = (records: ReadRecords, name: string): UserRecord | undefi
   records.get(userKey(name));
 export const getRole = (records: ReadRecords, name: string): RoleRecord | undefined =>
   builtInRoles(records).get(name) ?? records.get(roleKey(name));
-export const builtInRoles = (records: ReadRecords): ReadonlyMap<string, RoleRecord> =>
-  records.get('version') === undefined ? BUILT_IN_ROLES : LATER_ROLES;
 export const getToken = (records: ReadRecords, hash: string): TokenRecord | undefined =>
   records.get(`t${hash}`);
 export const getSecret = (records: ReadRecords): Uint8Array | undefined => records.get('secret');
 export const getEarlierSecrets = (records: ReadRecords): readonly EarlierSecret[] =>
   records.get('earlier-secrets') ?? [];
+
+/** Returns the built-in roles of the cluster's version. */
+export function builtInRoles(records: ReadRecords): ReadonlyMap<string, RoleRecord> {
+  const version = records.get<number>('version');
+  if (version === undefined) return FIRST_ROLES;
+  return version < SINCE.narrowRoles ? LATER_ROLES : BUILT_IN_ROLES;
+}
 
 /** Returns the user that a certificate authenticates, and whether `end-certificates` or a deletion has revoked it. */
 export function certificateStatus(records: ReadRecords, claims: CertificateClaims): CertificateStatus {
@@ -196,7 +139,10 @@ export class AuthState {
     const known = this.#permissions.get(user);
     if (known !== undefined) return known;
     const found = getUser(this.#records, user);
-    const permissions = found?.active === true ? this.permissionSetFor(found.roles) : NO_PERMISSIONS;
+    const permissions =
+      found?.active === true
+        ? new PermissionSet(permissionsWithRoles(this.#records, user, found.roles))
+        : NO_PERMISSIONS;
     this.#permissions.set(user, permissions);
     return permissions;
   }
@@ -220,6 +166,17 @@ export function rolesWithin(records: ReadRecords, roles: readonly string[]): Rea
 /** Returns the permissions of the given roles, including inherited permissions. */
 export function permissionsOfRoles(records: ReadRecords, roles: readonly string[]): readonly Permission[] {
   return [...rolesWithin(records, roles)].flatMap((name) => getRole(records, name)?.rights ?? []);
+}
+
+/** Returns the permissions that a user has through these roles. With the role `service`, it may register its own name. */
+export function permissionsWithRoles(
+  records: ReadRecords,
+  user: string,
+  roles: readonly string[],
+): readonly Permission[] {
+  const permissions = permissionsOfRoles(records, roles);
+  if (!rolesWithin(records, roles).has(SERVICE_ROLE)) return permissions;
+  return [...permissions, onlyKey('registry', 'write', textKey(user))];
 }
 
 /** Returns a description of a user or role that has the role; undefined if there is none. */

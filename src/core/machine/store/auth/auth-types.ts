@@ -63,6 +63,13 @@ export type AuthCommand =
       /** True: the role must not exist yet. False: the role must exist. */
       readonly isNew?: boolean;
     }
+  /** Adds permissions and included roles to a role, or removes them. The role keeps its others. */
+  | {
+      readonly kind: 'extend-role' | 'narrow-role';
+      readonly name: string;
+      readonly rights: readonly Permission[];
+      readonly roles?: readonly string[];
+    }
   | { readonly kind: 'delete-role'; readonly name: string }
   /** Grants a role to a user, or revokes it. */
   | { readonly kind: 'grant' | 'revoke'; readonly user: string; readonly role: string }
@@ -108,6 +115,8 @@ export type AuthRefusal =
   | 'role-used'
   /** The role would include itself. */
   | 'role-cycle'
+  /** The role does not have exactly the permission that is to be removed. */
+  | 'unknown-permission'
   | 'unknown-token'
   | 'token-exists'
   /** Another node has already joined with the token. */

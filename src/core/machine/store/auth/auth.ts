@@ -6,6 +6,7 @@ import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-m
 import { describeExpiryAt } from '../../framework/credential-expiry.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import type { OfKind, Permission } from '../../framework/requests.ts';
 import { SINCE } from '../../framework/since.ts';
 import * as limits from './auth-limits.ts';
 import { queryAuth } from './auth-query.ts';
@@ -20,8 +21,11 @@ import {
   CLUSTER,
   EMPTY_SUBJECT_HASH,
 } from './auth-types.ts';
+import { BUILT_IN_ROLES } from './built-in-roles.ts';
+import { keepRegistrations } from './keep-registrations.ts';
+import { formatPermission } from './permission-names.ts';
 
-type CommandOf<Kind extends AuthCommand['kind']> = Extract<AuthCommand, { readonly kind: Kind }>;
+type CommandOf<Kind extends AuthCommand['kind']> = OfKind<AuthCommand, Kind>;
 
 /**
  * The state machine `kvorum-auth` stores the RBAC data: who may do what. Nodes and the other machines authorize
@@ -38,8 +42,9 @@ export const auth: MachineOf<typeof AUTH_REQUESTS> = defineBuiltInMachine(AUTH_R
   expire,
   nextDeadlineMs: (records) => table.TOKEN_DEADLINES.firstMs(records),
   mayGrow: () => false,
-  upgrade: (records, _, { clusterVersion }) => {
+  upgrade: (records, before, { clusterVersion }) => {
     if (clusterVersion >= SINCE.extendedRoles) records.put('version', clusterVersion);
+    if (before < SINCE.narrowRoles && clusterVersion >= SINCE.narrowRoles) keepRegistrations(records);
   },
 });
 
@@ -56,6 +61,9 @@ function applyAuth(records: Records, command: AuthCommand, at: At): Applied<Auth
       return deleteUser(records, command.name, at);
     case 'put-role':
       return putRole(records, command, at);
+    case 'extend-role':
+    case 'narrow-role':
+      return changeRole(records, command, at);
     case 'delete-role':
       return deleteRole(records, command.name);
     case 'grant':
@@ -146,7 +154,7 @@ function putRole(
   { name, rights, roles = [], isNew }: CommandOf<'put-role'>,
   at: At,
 ): Applied<AuthResult> {
-  if (table.BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
+  if (BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
   const before = table.getRole(records, name);
   if (before !== undefined && isNew === true)
     return createRefusal('role-exists', `there is a role ${name} already`);
@@ -161,8 +169,51 @@ function putRole(
   return done('role', name);
 }
 
+function changeRole(
+  records: Records,
+  { kind, name, rights, roles = [] }: CommandOf<'extend-role' | 'narrow-role'>,
+  at: At,
+): Applied<AuthResult> {
+  if (BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
+  const before = table.getRole(records, name);
+  if (before === undefined) return createRefusal('unknown-role', `there is no role ${name}`);
+  const permissions = new Map(before.rights.map((each) => [identify(each), each]));
+  const included = new Set(before.roles);
+  if (kind === 'extend-role') {
+    for (const each of rights) permissions.set(identify(each), each);
+    for (const role of roles) included.add(role);
+  } else {
+    // Without a refusal, the caller would believe that a part of a wider permission has been revoked.
+    const [absent] = [
+      ...rights
+        .filter((each) => !permissions.has(identify(each)))
+        .map((each) => `${each.may} ${formatPermission(each)}`),
+      ...roles.filter((role) => !included.has(role)).map((role) => `include ${role}`),
+    ];
+    if (absent !== undefined)
+      return createRefusal('unknown-permission', `the role ${name} has no entry \`${absent}\``);
+    for (const each of rights) permissions.delete(identify(each));
+    for (const role of roles) included.delete(role);
+  }
+  if (permissions.size > limits.PERMISSIONS_EACH_MAX || included.size > limits.ROLES_EACH_MAX)
+    return createRefusal(
+      'too-many',
+      `a role has at most ${limits.PERMISSIONS_EACH_MAX} permissions and ${limits.ROLES_EACH_MAX} roles`,
+    );
+  return putRole(
+    records,
+    { kind: 'put-role', name, rights: [...permissions.values()], roles: [...included] },
+    at,
+  );
+}
+
+/** Returns a text that is equal for equal permissions. */
+function identify({ machine, may, from, to }: Permission): string {
+  return JSON.stringify([machine, may, from, to]);
+}
+
 function deleteRole(records: Records, name: string): Applied<AuthResult> {
-  if (table.BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
+  if (BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
   if (table.getRole(records, name) === undefined)
     return createRefusal('unknown-role', `there is no role ${name}`);
   const holder = table.holderOf(records, name);

@@ -1,6 +1,6 @@
 import type { Codec, EntryList, EntryNames } from '../../../../lib/base/codec.ts';
 import type { Revision } from '../../../../lib/base/flavor.ts';
-import type { CountedRecords, StoredRecord } from '../../../records/records.ts';
+import type { StoredRecord } from '../../../records/records.ts';
 import type { Steps } from '../../framework/steps.ts';
 import type { MvccHistoryReader } from '../history/mvcc-history-reader.ts';
 import { RANGE_BYTES_MAX } from '../keys/kv-limits.ts';
@@ -28,15 +28,15 @@ export interface EarlierRevision {
  *   read the current records
  */
 export function* encodedRange(
-  records: Required<Pick<CountedRecords, 'stored'>>,
-  { from, to, limit }: KvRange,
+  records: Iterable<StoredRecord>,
+  { limit }: KvRange,
   codec: Codec,
   earlier?: EarlierRevision,
 ): Steps<KvQueryResult> {
   const list = codec.list(NAMES);
   let bytes = 0;
   let steps = 0;
-  for (const record of records.stored(from, to)) {
+  for (const record of records) {
     const added = addStored(list, record, earlier) ?? (yield* addOther(list, record, earlier));
     bytes += added ?? 0;
     if (added !== undefined && (list.length > limit || (list.length > 1 && bytes > RANGE_BYTES_MAX))) {

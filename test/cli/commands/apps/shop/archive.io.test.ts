@@ -6,7 +6,7 @@ import { archiveOrders, type ArchiveReport } from '../../../../../src/apps/shop/
 import type { Client } from '../../../../../src/client/client.ts';
 import type { ShopOrders } from '../../../../../src/client/shop/shop-orders.ts';
 import type { Order } from '../../../../../src/core/machine/features/shop/shop-types.ts';
-import { onlyKey } from '../../../../../src/core/machine/store/auth/auth-records.ts';
+import { onlyKey } from '../../../../../src/core/machine/store/auth/built-in-roles.ts';
 import { DESTINATION_MARKER } from '../../../../../src/lib/files/mounted-disk.ts';
 import type { NodeLimits } from '../../../../../src/node/config.ts';
 import { clientOf } from '../../../../client/fixture.ts';

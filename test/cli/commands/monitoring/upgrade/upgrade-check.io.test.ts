@@ -62,7 +62,7 @@ test('the upgrade check names the command that gives a stored alerts role what i
   await client.auth.addUser('site', { roles: ['gateway', 'shop', 'service', 'alerts'] });
   const { status, stdout } = await run(['upgrade', 'check'], { endpoints });
   expect(status).toBe(1);
-  const [, repair = ''] = /the role alerts needs --read queue: `npx kvorum (.*)`/.exec(stdout) ?? [];
+  const [, repair = ''] = /the role alerts needs --read queue-inspect: `npx kvorum (.*)`/.exec(stdout) ?? [];
   expect(await run(repair.split(' '), { endpoints })).toMatchObject({ status: 0 });
   expect(await run(['upgrade', 'check'], { endpoints })).toMatchObject({ status: 0 });
 });
