@@ -9,6 +9,7 @@ import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../src/lib/files/disk-error.ts';
 import { firstLine } from '../../src/lib/text/first-line.ts';
+import { enableAuthentication } from '../../src/service/enable-authentication.ts';
 import { SITE_USER } from './host-certificates.ts';
 import type { SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
@@ -69,10 +70,11 @@ function readAdminPassword(site: SiteFile, top: TopFields, issues: SettingsIssue
  * @throws StoreError
  */
 export async function setUpAuthentication(
-  { auth }: Client,
+  client: Client,
   { adminPassword, services }: SiteAuthentication,
   signal: AbortSignal,
 ): Promise<void> {
+  const { auth } = client;
   // The nodes may only just have been started.
   const call = { timeoutMs: Infinity, signal };
   const addUser = async (user: string, role: string, permissions: RolePermissions): Promise<void> => {
@@ -85,7 +87,7 @@ export async function setUpAuthentication(
   for (const [user, names] of services) await addUser(user, `${SITE_USER}-${user}`, serviceRole(user, names));
   if ((await auth.mode(call)) === 'on') return;
   checkAdded(await auth.addUser(ADMIN_USER, { roles: ['admin'], password: adminPassword }, call));
-  checkAdded(await auth.setMode('on', call));
+  checkAdded(await enableAuthentication(client, call));
 }
 
 /** Accepts that another host was faster. */

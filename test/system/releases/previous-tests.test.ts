@@ -201,6 +201,27 @@ const CHANGES: readonly Change[] = [
     failure: 'samples.io.test.ts:107:',
     entry: '`ready()`, while stored documents lack',
   },
+  {
+    test: 'a certificate names its user with --client-cert-auth, and its revocation counts either way',
+    failure: 'etcd-identity.io.test.ts:66:',
+    entry: 'a client certificate acts as its user',
+  },
+  ...[
+    [
+      "listings mask Kvorum's secrets unless they name its prefix, and an export with them is private",
+      'secret-keys.io.test.ts:23:',
+    ],
+    [
+      "commands warn of custom roles that can read or replace the gateways' keys",
+      'secret-readers.io.test.ts:48:',
+    ],
+    ['a caller who may not list the roles still adds one, and is warned', 'secret-readers.io.test.ts:62:'],
+  ].map(([test = '', failure = '']) => ({ test, failure, entry: 'Ranges, watches and exports omit' })),
+  {
+    test: 'the upgrade check names the command that gives the alerts role of release 0.11 what it lacks',
+    failure: 'upgrade-check.io.test.ts:80:',
+    entry: 'roles `alerts` and `eraser`',
+  },
 ];
 
 /**
