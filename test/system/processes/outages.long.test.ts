@@ -94,7 +94,7 @@ class Site {
     const { auth, gateway, kv } = this.#client('root', this.direct);
     // The mirror needs this value, and on a busy host the probe's put may time out while its get succeeds.
     await kv.put('key', 'value');
-    await auth.addRole('keys', { read: ['kv', 'lock'], write: ['kv', 'lock'] });
+    await auth.addRole('keys', { read: ['kv', 'lock'], write: ['kv', 'lock', 'registry'] });
     for (const [user, roles] of Object.entries(ROLES)) {
       expect(
         await auth.addUser(user, { roles, ...(user === 'root' && { password: 'correct horse' }) }),

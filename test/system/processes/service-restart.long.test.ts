@@ -77,7 +77,8 @@ services:
   await using open = connect(endpoints, options);
   const prefix = ['kv:kvorum/restart/search/'];
   await open.auth.addRole('release', { read: prefix, write: prefix });
-  const roles = { ann: 'admin', site: 'gateway', search: 'service', pipeline: 'release' };
+  await open.auth.addRole('search', { roles: ['service'], write: ['registry:lists'] });
+  const roles = { ann: 'admin', site: 'gateway', search: 'search', pipeline: 'release' };
   for (const [user, role] of Object.entries(roles)) {
     await open.auth.addUser(user, { roles: [role] });
     const made = await open.auth.createToken(user);

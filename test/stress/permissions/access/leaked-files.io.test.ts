@@ -206,8 +206,8 @@ test("after the manual's steps, a leaked data directory and a leaked cache open 
     const after = await callGateway(gateway.port, pem).catch(() => before);
     return after.status === 401 && !after.publicKey.equals(hostKey);
   });
-  // The account key, a host's key, and the private, public and shared signing keys.
-  expect(stored).toHaveLength(5);
+  // The account key, a host's key, and the private and public signing keys.
+  expect(stored).toHaveLength(4);
   const current = (await readGatewayKeys(connectAsServer())).join('\n');
   const leaked = [...stored, cache.get('keys')!].flatMap(
     (text) => text.match(/(?<= \d{13} )[\w-]{43}|(?<=KEY-----\\?n?\s?)[\w+/]{64}/g) ?? [],
