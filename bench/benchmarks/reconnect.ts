@@ -71,7 +71,8 @@ async function measure(
   const access = { tls: { ca }, user: 'root', password: 'root' };
   await using admin = connect(endpoints, { ...access, timeoutMs: TIMEOUT_MS, onConnection: () => undefined });
   const users = Array.from({ length: userCount }, (_, at) => `user-${at}`);
-  for (const user of users) await admin.auth.addUser(user, { roles: ['writer', 'service'], password: user });
+  await admin.auth.addRole('fleet', { roles: ['writer', 'service'], write: ['registry'] });
+  for (const user of users) await admin.auth.addUser(user, { roles: ['fleet'], password: user });
   const options: FleetOptions = { library, endpoints, ca, users, count: clients / PROCESSES, key: KEY };
   const fleet = Array.from({ length: PROCESSES }, () =>
     fork(resolve('dist/bench/measure/client-fleet.js'), [JSON.stringify(options)]),
