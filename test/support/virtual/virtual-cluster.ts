@@ -21,6 +21,7 @@ export const VIRTUAL_SETTINGS: Omit<NodeSettings, 'id'> = {
   directory: '/nonexistent/virtual',
   memoryBytes: 2 ** 33,
   version: 'virtual',
+  trustedNetwork: true,
 };
 
 /** Real nodes in a virtual world. They start as soon as the world runs. */

@@ -71,6 +71,8 @@ const REMOVED_EXPORTS: readonly string[] = [
   'kvorum type Wish',
   'kvorum type WorkOptions: errors',
   'kvorum value PastClient',
+  'kvorum/gateway type GatewaySettings: sharedKey',
+  'kvorum/gateway type PolicySettings: hideKeys',
   'kvorum/service type Instance: isIll',
 ];
 const REMOVED_COMMANDS: readonly string[] = [
