@@ -1,4 +1,5 @@
 import { BATCH_WRITES_MAX, packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
+import { MVCC_REQUESTS } from '../../src/core/machine/store/history/mvcc-requests.ts';
 import type { KvPut } from '../../src/core/machine/store/keys/kv-types.ts';
 import { LEASES } from '../../src/core/machine/store/keys/lease-requests.ts';
 import { PASSWORD_HASH } from '../../src/testing/simulation/workloads/shop/login-traffic.ts';
@@ -29,21 +30,27 @@ const HOUR_MS = 3_600_000;
 const SERIAL = { steps: 2_000, warmUpRounds: 7, perStep: 1, stepMs: 1 } as const;
 const BATCHED = { steps: 40, warmUpRounds: 5, perStep: BATCHES * BATCH_WRITES_MAX, stepMs: 5 } as const;
 
+const SINGLE_PUT: Operation = {
+  description: 'a put, one at a time',
+  ...SERIAL,
+  prepare: (client) => (step) => client.commands('kv', putOf(step)),
+  countDone: countResults(({ kind }) => kind === 'put'),
+};
+
+const BATCHED_PUT: Operation = {
+  description: `a put, ${BATCHED.perStep} at a time`,
+  ...BATCHED,
+  prepare: prepareBatches,
+  // Each plain put has three numbers in the result of its batch.
+  countDone: (frame) =>
+    frame.kind === 'result' ? (frame.result as unknown[]).filter(Number.isInteger).length / 3 : 0,
+};
+
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
-  'single-put': {
-    description: 'a put, one at a time',
-    ...SERIAL,
-    prepare: (client) => (step) => client.commands('kv', putOf(step)),
-    countDone: countResults(({ kind }) => kind === 'put'),
-  },
-  'batched-put': {
-    description: `a put, ${BATCHED.perStep} at a time`,
-    ...BATCHED,
-    prepare: prepareBatches,
-    // Each plain put has three numbers in the result of its batch.
-    countDone: (frame) =>
-      frame.kind === 'result' ? (frame.result as unknown[]).filter(Number.isInteger).length / 3 : 0,
-  },
+  'single-put': SINGLE_PUT,
+  'batched-put': BATCHED_PUT,
+  'single-put-beside-rules': besideRules(SINGLE_PUT),
+  'batched-put-beside-rules': besideRules(BATCHED_PUT),
   get: {
     description: 'a linearizable get, one at a time',
     ...SERIAL,
@@ -100,6 +107,17 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     countDone: countResults(({ keys }) => keys === KEYS),
   },
 };
+
+/** Keeps the history of other prefixes, if the counted release can. One begins like the keys that are put. */
+function besideRules(operation: Operation): Operation {
+  const prepare: Operation['prepare'] = (client) => {
+    if ('keep-prefix' in MVCC_REQUESTS.commands)
+      for (const prefix of ['bench/config/', 'config/', 'flags/'])
+        client.run(MVCC_REQUESTS.name, { kind: 'keep-prefix', prefix, revisionsMax: 100 });
+    return operation.prepare(client);
+  };
+  return { ...operation, description: `${operation.description}, outside three kept prefixes`, prepare };
+}
 
 function putOf(sequence: number): KvPut {
   return { kind: 'put', key: keyOf(sequence, KEYS), value: VALUE };

@@ -7,36 +7,45 @@ import type { RecordTree } from '../../../records/record-tree.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import { KEPT } from './mvcc-requests.ts';
 
-/** Finds the kept prefix of a key. Every put asks, so a search allocates nothing. */
+/**
+ * Finds the kept prefix of a key. Every put asks, so a search allocates nothing, and usually reads two bytes of the key:
+ * the first selects the candidates, and the last candidate is compared from its end, since neighbours begin alike.
+ */
 export class KeptPrefixes {
   readonly #sorted: readonly string[];
+  /** For each byte, the number of prefixes that begin with a lower one. */
+  readonly #starts = new Uint16Array(257);
 
   constructor(rules: ReadRecords) {
     this.#sorted = Array.from(rules.range('', undefined), ([prefix]) => prefix);
+    for (const [at, prefix] of this.#sorted.entries()) this.#starts.fill(at + 1, prefix.charCodeAt(0) + 1);
   }
 
   /** Returns the kept prefix of a key; undefined if it has none. */
   prefixOf(key: string): string | undefined {
-    const sorted = this.#sorted;
-    for (let low = 0, high = sorted.length; low < high;) {
+    const first = key.charCodeAt(0);
+    let low = this.#starts[first] as number;
+    let high = this.#starts[first + 1] as number;
+    if (low === high) return undefined;
+    while (high - low > 1) {
       const middle = (low + high) >>> 1;
-      const prefix = sorted[middle] as string;
-      let at = 0;
-      while (at < prefix.length && at < key.length && key.charCodeAt(at) === prefix.charCodeAt(at)) at++;
-      if (at === prefix.length) return prefix;
-      if (at === key.length || key.charCodeAt(at) < prefix.charCodeAt(at)) high = middle;
-      else low = middle + 1;
+      if ((this.#sorted[middle] as string) <= key) low = middle;
+      else high = middle;
     }
-    return undefined;
+    const prefix = this.#sorted[low] as string;
+    if (prefix.length > key.length) return undefined;
+    for (let at = prefix.length - 1; at > 0; at--)
+      if (key.charCodeAt(at) !== prefix.charCodeAt(at)) return undefined;
+    return prefix;
   }
 
   /** Whether the key in `bytes`, from `from` up to `to`, has a kept prefix. */
   covers(bytes: Uint8Array, from: number, to: number): boolean {
-    const sorted = this.#sorted;
-    for (let low = 0, high = sorted.length; low < high;) {
+    const first = bytes[from] as number;
+    for (let low = this.#starts[first] as number, high = this.#starts[first + 1] as number; low < high;) {
       const middle = (low + high) >>> 1;
-      const prefix = sorted[middle] as string;
-      let at = 0;
+      const prefix = this.#sorted[middle] as string;
+      let at = 1;
       while (at < prefix.length && from + at < to && bytes[from + at] === prefix.charCodeAt(at)) at++;
       if (at === prefix.length) return true;
       if (from + at === to || (bytes[from + at] as number) < prefix.charCodeAt(at)) high = middle;
