@@ -158,7 +158,7 @@ test('of concurrent imports, each is applied whole or not at all, and a watch se
 
 test('export writes a prefix to a directory, keeps modes and hidden files, and checks all keys first', async () => {
   const { client, kvorum, publish } = await setUp();
-  await publish({ 'run.sh': 'new', 'was-file/a': '1', 'was-directory': '2' });
+  await publish({ 'a.yaml': 'a: 1\rb: 2\r', 'run.sh': 'new', 'was-file/a': '1', 'was-directory': '2' });
   await client.kv.put('config/../outside', '');
   const directory = directoryOf({ 'run.sh': 'old', 'was-file': '', 'was-directory/a': '', '.git/HEAD': '' });
   chmodSync(join(directory, 'run.sh'), 0o775);
@@ -173,7 +173,13 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
   expect(await kvorum('export --prefix typo/ --force --prune', directory)).toMatchObject({ status: 1 });
   expect(readFileSync(join(directory, 'run.sh'), 'utf8')).toBe('old');
   expect(await exporting('--force', '--prune')).toMatchObject({ status: 0 });
-  expect(readdirSync(directory).toSorted()).toEqual(['.git', 'run.sh', 'was-directory', 'was-file']);
+  expect(readdirSync(directory).toSorted()).toEqual([
+    '.git',
+    'a.yaml',
+    'run.sh',
+    'was-directory',
+    'was-file',
+  ]);
   expect(statSync(join(directory, 'run.sh')).mode & 0o777).toBe(0o775);
   expect((await kvorum('import --prefix config/ --prune', directory)).stderr).toBe('nothing differs\n');
 });
