@@ -55,11 +55,15 @@ export function addAuditCommand(parent: Command): void {
     if (flags.summary === true) return summarize(cli, changes, flags);
     const { json = false, limit = json ? Infinity : DEFAULT_TABLE_LIMIT } = flags;
     if (json && limit === Infinity) {
-      for await (const change of changes) printJson(change);
-      return;
+      let isEmpty = true;
+      for await (const change of changes) {
+        printJson(change);
+        isEmpty = false;
+      }
+      return isEmpty ? noteCoverage(cli, flags, { isEmpty }) : undefined;
     }
     const { newest, total } = await lastOf(changes, limit);
-    if (json) return newest.forEach(printJson);
+    if (json && total > 0) return newest.forEach(printJson);
     if (newest.length > 0)
       printTable(['TIME', 'REVISION', 'USER', 'ADDRESS', 'CHANGE'], newest.flatMap(rowsOf));
     if (newest.length < total) note(`${total - newest.length} earlier changes: add --limit ${total}`);
@@ -81,7 +85,7 @@ async function summarize(
     for (const [at, text] of (texts.length === 0 ? [command] : texts).entries())
       bursts.add([user, text], revision, Date.parse(time), at === texts.length - 1 ? 1 + more : 1);
   }
-  if (flags.json === true) return burstsJson(bursts, BURST_HEADINGS).forEach(printJson);
+  if (flags.json === true && bursts.count > 0) return burstsJson(bursts, BURST_HEADINGS).forEach(printJson);
   if (bursts.count > 0) printBursts(bursts, BURST_HEADINGS);
   await noteCoverage(cli, flags, { isEmpty: bursts.count === 0 });
 }
