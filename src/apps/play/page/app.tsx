@@ -3,7 +3,7 @@ import { useCallback, useMemo, useState } from 'preact/hooks';
 import type { PlayView } from '../../../testing/simulation/play/play-view.ts';
 import { Brand } from '../../shared/page/brand.tsx';
 import type { PlayGuide } from '../play-protocol.ts';
-import { ClusterControls } from './cluster-controls.tsx';
+import { ClusterControls, splitOf } from './cluster-controls.tsx';
 import { headlineOf } from './headline.ts';
 import { InvariantStatus, InvariantCheckCard } from './invariant-status.tsx';
 import { LessonStep, Lessons } from './lessons.tsx';
@@ -98,9 +98,18 @@ function Board({ snapshot, view, time, send, textOf }: BoardProps): JSX.Element 
   );
   const runs = useMemo(() => <SavedRun setup={setup} textOf={textOf} send={send} />, [setup, textOf, send]);
   const still = clock.isPlaying ? NO_MESSAGES : view.messages;
+  const split = splitOf(nodes);
   const clusterControls = useMemo(
-    () => <ClusterControls guide={guide} actions={actions.slice(0, done)} messages={still} onAction={doIt} />,
-    [guide, actions, done, still, doIt],
+    () => (
+      <ClusterControls
+        guide={guide}
+        split={split}
+        actions={actions.slice(0, done)}
+        messages={still}
+        onAction={doIt}
+      />
+    ),
+    [guide, split, actions, done, still, doIt],
   );
   const judge = useMemo(() => <InvariantCheckCard send={send} />, [send]);
   const typed = useMemo(() => <ActionInput guide={guide} onAction={onAction} />, [guide, onAction]);

@@ -1,10 +1,12 @@
 import type { JSX } from 'preact';
-import type { MessageView } from '../../../testing/simulation/play/play-view.ts';
+import type { MessageView, NodeView } from '../../../testing/simulation/play/play-view.ts';
 import type { PlayAction } from '../../../testing/simulation/play/saved-run.ts';
 import type { PlayGuide } from '../play-protocol.ts';
 
 export interface ClusterControlsProps {
   readonly guide: PlayGuide;
+  /** Sides of the split that a button makes, such as `1,2/3,4,5`; undefined for a single node. */
+  readonly split: string | undefined;
   /** Actions applied so far. The latest action of each kind determines the current setting. */
   readonly actions: readonly PlayAction[];
   /** In-flight messages that the user can drop or delay. */
@@ -18,7 +20,13 @@ const MESSAGES_MAX = 30;
 const HOLD_MS = 1_000;
 
 /** Controls for all actions that affect the whole cluster. */
-export function ClusterControls({ guide, actions, messages, onAction }: ClusterControlsProps): JSX.Element {
+export function ClusterControls({
+  guide,
+  split,
+  actions,
+  messages,
+  onAction,
+}: ClusterControlsProps): JSX.Element {
   const button = (label: string, action: string): JSX.Element => (
     <button type="button" onClick={() => onAction(action)}>
       {label}
@@ -28,6 +36,7 @@ export function ClusterControls({ guide, actions, messages, onAction }: ClusterC
     <section class="card" aria-label="Whole cluster">
       <h2>Whole cluster</h2>
       <div class="hands">
+        {split !== undefined && button(`Split ${split}`, `cut ${split}`)}
         {button('Restore all links', 'heal')}
         {button('Add a node', 'add')}
         {button('Cut the power', 'power')}
@@ -89,6 +98,13 @@ interface AmountSelectProps extends Pick<ClusterControlsProps, 'actions' | 'onAc
   readonly verb: string;
   readonly amounts: readonly number[];
   readonly unit: string;
+}
+
+/** Divides the nodes into a smaller and a larger side. */
+export function splitOf(nodes: readonly NodeView[]): string | undefined {
+  const ids = nodes.filter(({ state }) => state !== 'gone').map(({ id }) => id);
+  const half = Math.floor(ids.length / 2);
+  return half === 0 ? undefined : `${ids.slice(0, half).join()}/${ids.slice(half).join()}`;
 }
 
 function AmountSelect({ label, verb, amounts, unit, actions, onAction }: AmountSelectProps): JSX.Element {

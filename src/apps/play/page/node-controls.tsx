@@ -127,6 +127,7 @@ function ClientForm({
           maxLength={100}
           required
           pattern="\S+"
+          title="A key without spaces"
           onInput={(event) => setKey(event.currentTarget.value)}
         />
       </label>
@@ -138,7 +139,13 @@ function ClientForm({
           Put
         </button>
         {Object.entries(calls).map(([verb, label]) => (
-          <button key={verb} type="button" onClick={() => onAction(`${verb} ${node} ${key}`)}>
+          <button
+            key={verb}
+            type="button"
+            onClick={({ currentTarget }) =>
+              currentTarget.form?.reportValidity() && onAction(`${verb} ${node} ${key}`)
+            }
+          >
             {label}
           </button>
         ))}

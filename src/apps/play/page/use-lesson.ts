@@ -34,7 +34,10 @@ export function useLesson(send: Send): FollowedLesson {
     (lesson: Lesson): void => {
       const text = writeRun({ setup: lesson.setup, actions: [], endUs: 0, trace: undefined });
       void send({ kind: 'open', text }).then(async ({ isDone }) => {
-        if (isDone) await show(lesson, 0, 0);
+        if (!isDone) return;
+        // The list of lessons is far below the lesson's text and the diagram.
+        scrollTo(0, 0);
+        await show(lesson, 0, 0);
       });
     },
     [send],

@@ -35,11 +35,24 @@ export function keyOf(word: string | undefined): string {
   return textKey(word);
 }
 
-/** Parses `A B`, `A>B`, or a single node, which means all of its links. */
+/** Parses `A B`, `A>B`, sides such as `1,2/3,4,5`, or a single node, which means all of its links. */
 export function parseLinks(stage: Stage, args: readonly string[]): readonly NodeLink[] {
+  if (args.some((word) => word.includes('/'))) return parseSides(stage, args.join(' '));
   const [from, to] = args.join(' ').split(/[\s>]+/);
   const one = nodeOf(stage, from).id;
   if (to === undefined || to === '') return linksWhere(stage.ids, (a, b) => a === one || b === one);
   const other = nodeOf(stage, to).id;
   return args.join(' ').includes('>') ? [[one, other]] : linksBetween(one, other);
+}
+
+/** Returns the links between nodes on different sides. */
+function parseSides(stage: Stage, text: string): readonly NodeLink[] {
+  const sides = new Map<number, number>();
+  for (const [side, words] of text.split('/').entries())
+    for (const word of words.split(',')) {
+      const { id } = nodeOf(stage, word.trim());
+      if (sides.has(id)) refuse(`node ${id} is named twice`);
+      sides.set(id, side);
+    }
+  return linksWhere([...sides.keys()], (one, other) => sides.get(one) !== sides.get(other));
 }

@@ -110,15 +110,15 @@ export const PLAY_ACTIONS: Readonly<Record<string, PlayActionKind>> = {
     act: (stage, [node]) => nodeOf(stage, node).resume({ bunched: false }),
   },
   cut: {
-    words: 'A B, or A>B, or NODE',
-    does: 'cuts the link between two nodes, one direction of it, or all links of one node',
+    words: 'A B, or A>B, or NODE, or 1,2/3,4,5',
+    does: 'cuts the link between two nodes, one direction of it, all links of one node, or those between sides',
     act: (stage, args) => {
       for (const [from, to] of parseLinks(stage, args))
         if (!stage.world.network.isCut(from, to)) stage.world.network.cut(from, to);
     },
   },
   join: {
-    words: 'A B, or A>B, or NODE',
+    words: 'A B, or A>B, or NODE, or 1,2/3,4,5',
     does: 'restores cut links',
     act: (stage, args) => joinLinks(stage, parseLinks(stage, args)),
   },
@@ -225,6 +225,9 @@ export function perform(stage: Stage, text: string): string {
   const kind = Object.hasOwn(PLAY_ACTIONS, verb) ? PLAY_ACTIONS[verb] : undefined;
   if (kind === undefined)
     return refuse(`there is no command ${JSON.stringify(verb)}: use ${Object.keys(PLAY_ACTIONS).join(', ')}`);
+  // Only the actions with free text or several forms take any number of words.
+  if (!/VALUE|JSON|,/.test(kind.words) && given.length > (kind.words.match(/\S+/g)?.length ?? 0))
+    refuse(`too many words: write ${`${verb} ${kind.words}`.trim()}, without spaces in a key or name`);
   const args = withLeader(stage, kind, given);
   stage.attempt(() => kind.act(stage, args));
   // Runs the events that are already due, so that they precede the next action both now and on replay.

@@ -234,6 +234,27 @@ test('on a phone, the first hint can be followed without scrolling', async () =>
   await browser.send('Emulation.clearDeviceMetricsOverride');
 });
 
+test.each([390, 1280])('at %i px, a lesson starts in the visible part of the page', async (width) => {
+  await browser.send('Emulation.setDeviceMetricsOverride', {
+    width,
+    height: 800,
+    deviceScaleFactor: 1,
+    mobile: false,
+  });
+  await browser.evaluate(`${TO_THE_END}; document.querySelector('.lessons li button').click()`);
+  await untilText('.step', /step 1 of/);
+  expect(Math.floor((await topOf('.step')) / 400)).toBe(0);
+  await press('Leave the lesson');
+  await browser.send('Emulation.clearDeviceMetricsOverride');
+});
+
+test('one button splits five nodes', async () => {
+  await open('kvorum-run 1\nseed 4\nnodes 5\n4.0 end\n');
+  await untilText('.side', /Split 1,2\/3,4,5/);
+  await press('Split');
+  await untilText('.lists', /cut 1,2\/3,4,5/);
+});
+
 /** Returns a run with many messages in flight, since each message is delayed. */
 function crowdedRun(): string {
   const run = new PlayedRun({ seed: 4, nodes: 5 });

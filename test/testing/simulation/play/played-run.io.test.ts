@@ -27,6 +27,15 @@ function pass(run: PlayedRun, seconds: number): void {
   run.goTo(run.nowUs + seconds * SECOND_US);
 }
 
+test('one action splits the nodes into sides, and a key with a space is refused', () => {
+  const run = new PlayedRun({ seed: 1, nodes: 5 });
+  run.do('cut 1,2/3,4,5');
+  const cuts = viewOf(run).cuts.filter(([from, to]) => from < to);
+  expect(cuts.map((link) => link.join('')).toSorted()).toEqual(['13', '14', '15', '23', '24', '25']);
+  expect(() => run.do('cut 1,2/2,3')).toThrow('named twice');
+  expect(() => run.do('get 1 my key')).toThrow('too many words');
+});
+
 test('an isolated leader cannot write, and the other nodes can', () => {
   const run = new PlayedRun({ seed: 1, nodes: 5 });
   const old = leaderOf(run);
