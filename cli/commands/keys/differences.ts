@@ -1,9 +1,7 @@
 /** Prints differences between keys, and the result of writing them. */
 
-import { isUtf8 } from 'node:buffer';
-import { bytesText } from '../../../src/client/bytes.ts';
 import type { KeyDifference, Replacement } from '../../../src/client/mvcc/replace-keys.ts';
-import { diffValues } from '../../../src/lib/text/diff-values.ts';
+import { diffValues, textOrSize } from '../../../src/lib/text/diff-values.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import type { DataFlags } from '../../connection/data-command.ts';
 import type { ConfirmationPrompt } from '../../input/confirm.ts';
@@ -19,10 +17,6 @@ export function differenceLines(differences: readonly KeyDifference[]): readonly
     `${kind} ${toWord(keyBytes)}`,
     ...diffValues(textOrSize(before), textOrSize(after)),
   ]);
-}
-
-function textOrSize(value: Uint8Array | undefined): string | number | undefined {
-  return value && (isUtf8(value) ? bytesText(value) : value.length);
 }
 
 /** Converts a difference to its JSON output. */

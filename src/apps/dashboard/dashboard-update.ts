@@ -57,6 +57,8 @@ export interface Summary {
   readonly text: string;
   /** What the viewer has no permission to see. The text says nothing about these. */
   readonly denied?: readonly ('nodes' | 'services')[];
+  /** Set while no node responds, so that nothing else on the page is known to be current. */
+  readonly isUnreachable?: true;
   /** Id of the cluster; absent while no node responds. */
   readonly cluster?: string;
   /** Index of the last committed entry, from which the page computes writes per second. */

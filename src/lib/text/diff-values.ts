@@ -1,3 +1,4 @@
+import { tryOr } from '../base/try-or.ts';
 import { diffLines } from './diff-lines.ts';
 import { plural } from './plural.ts';
 
@@ -15,6 +16,17 @@ export function diffValues(
   if (before === undefined || after === undefined || before.endsWith('\n') === after.endsWith('\n'))
     return lines;
   return [...lines, `\\ the final line break is ${after.endsWith('\n') ? 'added' : 'removed'}`];
+}
+
+/** Returns a value in the form that `diffValues` takes. */
+export function textOrSize(value: Uint8Array | undefined): string | number | undefined {
+  return (
+    value &&
+    tryOr<string | number>(
+      () => new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value),
+      value.length,
+    )
+  );
 }
 
 function linesOf(value: string | number | undefined): readonly string[] {

@@ -16,6 +16,7 @@ test('a local viewer can drain, edit, roll back, silence and manage queues, and 
   await client.registry.registerOnce({ service: 'web', id: '1', address: 'h', port: 1, ttlMs: 600_000 });
   await client.gateway.apply({ shop: false }, { base: 0 });
   await client.gateway.apply({}, { base: 1 });
+  await client.kv.put('b', '');
   const mails = client.queue('mails');
   await mails.send('welcome');
   for (const message of await mails.receive()) await message.giveBack({ isFinal: true });
@@ -24,7 +25,10 @@ test('a local viewer can drain, edit, roll back, silence and manage queues, and 
     { kind: 'drain', service: 'web', id: '1', undo: false },
     { kind: 'drain', service: 'web', id: '2', undo: false },
     PUT,
+    // The response to the first attempt may have been lost.
     PUT,
+    { ...PUT, value: '2' },
+    { kind: 'restore', key: 'b', revision: 1, ifRevision: 1 },
     { kind: 'delete', key: 'a', ifRevision: 1 },
     { kind: 'delete', key: 'hex:ff', ifRevision: (await client.kv.put(Uint8Array.of(255), '')).revision },
     { kind: 'rollback', revision: 1, base: 2, reason: 'slow' },
@@ -40,7 +44,23 @@ test('a local viewer can drain, edit, roll back, silence and manage queues, and 
     const [status, text] = await send(url, action);
     done.push([status, (JSON.parse(text) as { readonly isDone: boolean }).isDone]);
   }
-  const wanted = [true, false, true, false, false, true, true, false, true, true, true, true, true];
+  const wanted = [
+    true,
+    false,
+    true,
+    true,
+    false,
+    false,
+    false,
+    true,
+    true,
+    false,
+    true,
+    true,
+    true,
+    true,
+    true,
+  ];
   expect(done).toEqual(wanted.map((isDone) => [200, isDone]));
   expect(await client.registry.lookup('web')).toMatchObject([{ status: 'draining' }]);
   expect((await client.kv.get('a'))?.version).toBe(1);

@@ -50,6 +50,10 @@ test.each<readonly [DashboardAction, string | undefined]>([
     'npx kvorum alert silence --endpoints h:1,h:2 --for 4h -- node-down n1',
   ],
   [{ kind: 'delete', key: '-a', ifRevision: 7 }, 'npx kvorum delete --endpoints h:1,h:2 --if-rev 7 -- -a'],
+  [
+    { kind: 'restore', key: '-a', revision: 5, ifRevision: 7 },
+    'npx kvorum history rollback --endpoints h:1,h:2 --if-rev 7 -- -a 5',
+  ],
   [{ kind: 'delete', key: 'hex:ff', ifRevision: 7 }, undefined],
   [{ kind: 'queue', queue: 'mails', verb: 'return' }, 'npx kvorum queue return --endpoints h:1,h:2 -- mails'],
   [{ kind: 'queue', queue: '-report', verb: 'run' }, 'npx kvorum queue run --endpoints h:1,h:2 -- -report'],

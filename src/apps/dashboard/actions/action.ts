@@ -48,6 +48,8 @@ export type DashboardAction =
     }
   /** Deletes a key if it was last changed at `ifRevision`. A binary key is named `hex:` and its digits. */
   | { readonly kind: 'delete'; readonly key: string; readonly ifRevision: number }
+  /** Restores a key, named as for `delete`, to `revision`, unless it has changed after `ifRevision`. */
+  | { readonly kind: 'restore'; readonly key: string; readonly revision: number; readonly ifRevision: number }
   /** Rolls the gateway configuration back to `revision`, provided that `base` is still the live revision. */
   | {
       readonly kind: 'rollback';

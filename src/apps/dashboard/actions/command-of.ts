@@ -2,6 +2,7 @@ import { SERVICE_DOWN } from '../../../client/alerts/dismissal-names.ts';
 import { DEFAULT_ENDPOINTS } from '../../../client/default-endpoints.ts';
 import { shellQuote } from '../../../lib/text/shell-quote.ts';
 import { fieldJson } from '../document-field.ts';
+import { HEX } from '../key-name.ts';
 import type { DashboardAction, DocumentAction, RunAction } from './action.ts';
 
 /** Control characters that a terminal interprets, and invisible characters that can disguise a text. */
@@ -30,10 +31,8 @@ export function commandOf(action: DashboardAction, endpoints: readonly string[])
     case 'put':
       return putCommand(action, flags);
     case 'delete':
-      if (action.key.startsWith('hex:')) return undefined;
-      return ['npx kvorum delete', ...flags, '--if-rev', action.ifRevision, '--', shellWord(action.key)].join(
-        ' ',
-      );
+    case 'restore':
+      return keyCommand(action, flags);
     case 'rollback':
       return [
         'npx kvorum gateway rollback',
@@ -100,6 +99,19 @@ function documentCommand(action: DocumentAction, flags: readonly string[]): stri
   const patch = action.set.map((field) => `${JSON.stringify(field.name)}:${fieldJson(field)}`);
   const force = action.force === true ? ['--force'] : [];
   return ['npx kvorum collection update', ...force, ...args, shellWord(`{${patch.join(',')}}`)].join(' ');
+}
+
+function keyCommand(
+  action: Extract<DashboardAction, { kind: 'delete' | 'restore' }>,
+  flags: readonly string[],
+): string | undefined {
+  if (action.key.startsWith(HEX)) return undefined;
+  const args = [...flags, '--if-rev', action.ifRevision, '--', shellWord(action.key)];
+  return (
+    action.kind === 'delete'
+      ? ['npx kvorum delete', ...args]
+      : ['npx kvorum history rollback', ...args, action.revision]
+  ).join(' ');
 }
 
 function putCommand(

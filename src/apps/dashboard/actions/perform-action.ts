@@ -43,6 +43,8 @@ function perform(action: DashboardAction, context: ActionContext): Promise<Comma
       return put(action, context);
     case 'delete':
       return deleteKey(action, context);
+    case 'restore':
+      return restoreKey(action, context);
     case 'rollback':
       return rollBack(action, context);
     case 'silence':
@@ -86,6 +88,10 @@ async function put(
   if (result.kind === 'put') return done(`The key was changed at revision ${result.revision}.`);
   const { current } = result;
   if (current === undefined) return refused('The key was deleted in the meantime, so nothing was changed.');
+  // The viewer saves again if the response to the first attempt was lost.
+  if (Buffer.from(value).equals(current.value))
+    return done(`This value is saved, since revision ${current.modRevision}.`);
+  if (ifRevision === 0) return refused('A key with this name exists, so this value was not saved.');
   return refused(
     `The key was changed in the meantime, at revision ${current.modRevision}, so this value was not saved.`,
   );
@@ -97,7 +103,20 @@ async function deleteKey(
 ): Promise<CommandResult> {
   const result = await client.kv.compareAndDelete(keyOfName(key), { modRevision: ifRevision });
   if (result.kind !== 'condition-failed') return done('The key was deleted.');
-  return refused('The key was changed or deleted in the meantime, so nothing was deleted.');
+  if (result.current === undefined) return done('The key is already deleted.');
+  return refused('The key was changed in the meantime, so nothing was deleted.');
+}
+
+async function restoreKey(
+  { key, revision, ifRevision }: Extract<DashboardAction, { kind: 'restore' }>,
+  { client: { past } }: ActionContext,
+): Promise<CommandResult> {
+  const result = await past.rollback(keyOfName(key), revision, { ifRevision });
+  const isRestored =
+    result.kind === 'replaced' || (await past.diff(keyOfName(key), revision)).differences.length === 0;
+  return isRestored
+    ? done(`The key is restored to revision ${revision}.`)
+    : refused('The key was changed in the meantime, so nothing was restored.');
 }
 
 async function rollBack(

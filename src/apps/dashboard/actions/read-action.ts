@@ -32,6 +32,7 @@ const ACTION_SCHEMA = Compile(
       keepTtl: Type.Boolean(),
     }),
     Type.Object({ kind: Type.Literal('delete'), key: Type.String(), ifRevision: revision }),
+    Type.Object({ kind: Type.Literal('restore'), key: Type.String(), revision, ifRevision: revision }),
     Type.Object({ kind: Type.Literal('dismiss'), service: text, reason: text }),
     Type.Object({ kind: Type.Literal('rollback'), revision, base: revision, reason: text }),
     Type.Object({

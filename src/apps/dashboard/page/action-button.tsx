@@ -5,6 +5,7 @@ import type { DashboardAction } from '../actions/action.ts';
 import { commandOf } from '../actions/command-of.ts';
 
 const NO_RESPONSE = 'The dashboard is not responding. The change may still have taken effect.';
+const PENDING = 'The request was sent, and can no longer be cancelled. Waiting for the cluster…';
 
 /** Addresses of the nodes, used for `--endpoints` in the CLI commands that the page displays. */
 export const Endpoints: Context<readonly string[]> = createContext<readonly string[]>([]);
@@ -71,12 +72,15 @@ function ConfirmDialog({
   const action = buildAction(reason);
   const command = commandOf(action, endpoints);
   const run = async (): Promise<void> => {
+    setResult(undefined);
     setPending(true);
     const response = await postCommand('act', action, NO_RESPONSE);
     setPending(false);
     setResult(response);
   };
   const close = (): void => {
+    // Escape closes any dialog, but the viewer must learn the outcome.
+    if (isPending) return dialog.current?.showModal();
     if (result?.isDone === true) onDone?.();
     onClose();
   };
@@ -105,7 +109,7 @@ function ConfirmDialog({
         </>
       )}
       <div role="status" class={result?.isDone === false ? 'sick' : ''}>
-        {result?.text}
+        {isPending ? PENDING : result?.text}
       </div>
       <div class="controls">
         {result?.isDone !== true && (
@@ -113,9 +117,11 @@ function ConfirmDialog({
             {label}
           </button>
         )}
-        <button type="button" onClick={() => dialog.current?.close()}>
-          {result?.isDone === true ? 'Close' : 'Cancel'}
-        </button>
+        {!isPending && (
+          <button type="button" onClick={() => dialog.current?.close()}>
+            {result?.isDone === true ? 'Close' : 'Cancel'}
+          </button>
+        )}
       </div>
     </dialog>
   );

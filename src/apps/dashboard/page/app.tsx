@@ -1,12 +1,14 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { Brand } from '../../shared/page/brand.tsx';
 import { Endpoints } from './action-button.tsx';
+import { IsKnown } from './data-table.tsx';
 import { HealthMark } from './health-mark.tsx';
 import type { PageState } from './live-state.ts';
 import { filterIn } from './page-filter.ts';
 import { urlWith, type PageLocation, serverQueryOf } from './page-location.ts';
 import { SearchControls } from './search-controls.tsx';
+import { timeText } from './time-text.ts';
 import type { View } from './views/view.ts';
 import { VIEW_GROUPS, viewNamed } from './views/views.ts';
 
@@ -20,6 +22,7 @@ export interface AppProps {
 interface Pause {
   readonly pageState: PageState;
   readonly query: string;
+  readonly sinceMs: number;
 }
 
 const MISSING_PERMISSIONS = {
@@ -33,12 +36,15 @@ export function App({ pageState: live, location, isConnected }: AppProps): JSX.E
   const query = serverQueryOf(location);
   // A pause applies only to the view in which it started.
   const isPaused = pause?.query === query;
+  useLayoutEffect(() => setPause(undefined), [query]);
   const page = isPaused ? pause.pageState : live;
   const cluster = live.summary?.cluster;
   useEffect(() => {
     document.title = [view.title, cluster, 'Kvorum'].filter(Boolean).join(' – ');
   }, [view, cluster]);
   const { problem, isDenied } = page.parts;
+  // The SQL page has no data source, and shows only the results of its own requests.
+  const isKnown = view.name === 'sql' || (problem === '' && page.summary?.isUnreachable !== true);
   const isOneItem = location.has('run') || (location.has('collection') && location.has('key'));
   return (
     <>
@@ -52,25 +58,30 @@ export function App({ pageState: live, location, isConnected }: AppProps): JSX.E
         <Navigation current={view} hasSql={live.hasSql === true} />
       </header>
       <main>
-        <Headline summary={page.summary} isConnected={isConnected} />
+        <Headline summary={live.summary} isConnected={isConnected} />
         <div class="controls toolbar">
           <h2>{view.title}</h2>
           {!isOneItem && <SearchControls view={view} location={location} />}
           <button
             type="button"
             aria-pressed={isPaused}
-            onClick={() => setPause(isPaused ? undefined : { pageState: live, query })}
+            onClick={() => setPause(isPaused ? undefined : { pageState: live, query, sinceMs: Date.now() })}
           >
             Pause
           </button>
         </div>
+        {isPaused && (
+          <p class="warning">Paused since {timeText(pause.sinceMs)}. Only the headline is current.</p>
+        )}
         {typeof problem === 'string' && problem !== '' && (
           <p class={isDenied ? 'card denied' : 'sick'}>
             {isDenied ? 'Permission denied' : 'This view is currently unavailable'}: {problem}
           </p>
         )}
         <Endpoints.Provider value={endpointsOf(page)}>
-          <view.Content key={view.name} pageState={page} location={location} filter={filterIn(location)} />
+          <IsKnown.Provider value={isKnown}>
+            <view.Content key={view.name} pageState={page} location={location} filter={filterIn(location)} />
+          </IsKnown.Provider>
         </Endpoints.Provider>
       </main>
     </>
@@ -100,6 +111,7 @@ function Headline({
       {summary?.denied?.map((part) => (
         <p class="dim">{MISSING_PERMISSIONS[part]}</p>
       ))}
+      {summary?.isUnreachable && <p>Any values below are the last known ones.</p>}
       {!isConnected && summary !== undefined && (
         <p class="sick">The dashboard is not responding. This is the last known state.</p>
       )}

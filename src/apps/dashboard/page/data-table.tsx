@@ -1,5 +1,5 @@
-import type { ComponentChildren, JSX } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { type ComponentChildren, type Context, createContext, type JSX } from 'preact';
+import { useContext, useMemo, useState } from 'preact/hooks';
 import type { Health } from '../dashboard-update.ts';
 import { HealthMark } from './health-mark.tsx';
 import { countText, rowCountText, type PageFilter, passesFilter } from './page-filter.ts';
@@ -9,6 +9,9 @@ import { RowOrder } from './row-order.ts';
 const INITIAL_ROWS = 40;
 /** Number of rows that each press of the "Show more" button adds. */
 const ROWS_PER_STEP = 100;
+
+/** Whether the view's data has arrived from a reachable cluster. Otherwise, a table without rows is not known to be empty. */
+export const IsKnown: Context<boolean> = createContext(true);
 
 export interface Column<Row> {
   /** Heading of the column; empty for a column of buttons. */
@@ -70,10 +73,13 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
     () => rows.filter((row) => passesFilter({ text, onlyWrong }, row.health ?? 'fine', wordsOf(row))),
     [rows, text, onlyWrong],
   );
+  const isUnknown = !useContext(IsKnown) && rows.length === 0;
   const more = matching.length - limit;
   const isFiltered = text.trim() !== '' || onlyWrong;
   const covered =
-    isFiltered && scope !== '' ? `Searched only ${countText(rows.length)} rows: ${scope}.` : coverage;
+    isFiltered && scope !== '' && !isUnknown
+      ? `Searched only ${countText(rows.length)} ${rows.length === 1 ? 'row' : 'rows'}: ${scope}.`
+      : coverage;
   return (
     <div
       class={`panel ${tableKind ?? ''}`}
@@ -83,7 +89,9 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
       <table>
         <caption>
           {title}{' '}
-          <span class="count">({rowCountText(matching.length, isFiltered ? rows.length : total)})</span>
+          <span class="count">
+            ({isUnknown ? 'unknown' : rowCountText(matching.length, isFiltered ? rows.length : total)})
+          </span>
           {covered !== '' && <span class="coverage"> {covered}</span>}
         </caption>
         <TableHead columns={columns} />
@@ -99,7 +107,7 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
           ))}
         </tbody>
       </table>
-      {matching.length === 0 && (
+      {matching.length === 0 && !isUnknown && (
         <p class="empty">{rows.length === 0 ? empty : 'Nothing matches the filter.'}</p>
       )}
       {more > 0 && (

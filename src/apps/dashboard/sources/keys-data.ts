@@ -38,6 +38,32 @@ export interface KeyChange {
   readonly kind: 'put' | 'deleted' | 'expired';
   /** Value of the key after a put. */
   readonly value?: ShownValue;
+  /** Time of the change, in wall-clock ms since 1970. Like `user`, it is known only under a kept prefix. */
+  readonly atMs?: number;
+  readonly user?: string;
+}
+
+/** A key at one revision, compared with another revision. */
+export interface KeyVersion {
+  readonly revision: number;
+  readonly against: number;
+  /** False if the key did not exist. */
+  readonly value: ShownValue | false;
+  /** The diff of the whole values, from `against` to `revision`. */
+  readonly lines: readonly string[];
+  readonly isSame: boolean;
+}
+
+export interface KeyHistory {
+  /** Revision of the key's latest change; 0 if none is known. */
+  readonly latest: number;
+  /** One page of changes, newest first. */
+  readonly changes: readonly KeyChange[];
+  readonly hasOlder: boolean;
+  /** The revision at which the history begins. */
+  readonly oldestRevision: number;
+  /** The version that the viewer has opened; false if there is none. */
+  readonly opened: KeyVersion | 'unreadable' | false;
 }
 
 export interface KeysData {
@@ -50,6 +76,6 @@ export interface KeysData {
   readonly key: string;
   /** The selected key, or false if none is selected or it does not exist (JSON cannot carry `undefined`). */
   readonly entry: ShownEntry | false;
-  /** Changes of the selected key, newest first. */
-  readonly changes: readonly KeyChange[];
+  /** History of the selected key; false if none is selected. */
+  readonly history: KeyHistory | false;
 }

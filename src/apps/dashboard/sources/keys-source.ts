@@ -1,18 +1,16 @@
 import { isUtf8 } from 'node:buffer';
 import type { Client } from '../../../client/client.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
-import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
+import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
-import type { KeyChange, KeyRow, KeysData, ShownEntry, ShownValue } from './keys-data.ts';
+import { HEX, nameOfText } from '../key-name.ts';
+import { keyHistoryReader } from './key-history.ts';
+import type { KeyRow, KeysData, ShownEntry } from './keys-data.ts';
+import { shownValue, VALUE_BYTES_MAX } from './shown-value.ts';
 import { polled, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const KEYS_MAX = 1_000;
-/** Maximum number of changes of a key sent to a page. */
-const CHANGES_MAX = 20;
-/** Maximum bytes of the selected value sent to a page. `FORMER_BYTES_MAX` applies to each earlier value. */
-const VALUE_BYTES_MAX = 65_536;
-const FORMER_BYTES_MAX = 200;
 /** Maximum bytes of each value in the list. */
 const PREVIEW_BYTES_MAX = 120;
 /** Maximum number of listed values that one poll reads, and the bytes after which it stops. Later polls read the others. */
@@ -28,27 +26,37 @@ export const followKeys: ViewSource = (context) => {
   const key = keyOfName(query.get('key') ?? '');
   const ttlTracker = new KeyTtlTracker(client, signal);
   const previews = new ValuePreviews(client, signal);
-  let changes: readonly KeyChange[] = [];
-  let changedAt = -1;
+  const readHistory = keyHistoryReader(context, key);
   return polled(POLL_INTERVAL_MS, async (): Promise<KeysData> => {
     const entry = key.length === 0 ? undefined : await client.kv.get(key, call);
-    const revision = entry?.modRevision ?? 0;
-    if (key.length > 0 && revision !== changedAt) changes = await readChanges(client, key, signal);
-    changedAt = revision;
-    const { keys, more } = await readLevel(client, prefix, signal);
+    const history = key.length > 0 && (await readHistory(entry));
+    const { keys, more } = await searchLevel(client, prefix, query.get('q') ?? '', signal);
     return {
       prefix: nameOfKey(prefix),
       keys: await previews.addTo(keys),
       more,
       key: query.get('key') ?? '',
       entry: entry !== undefined && { ...shownEntry(entry), ...(await ttlTracker.of(entry)) },
-      changes,
+      history,
     };
-  })(context);
+    // The search reads one more page at most, so it needs no longer interval.
+  })({ ...context, query: new URLSearchParams() });
 };
 
-/** Prefix of a hex-encoded key name, used for keys that are not printable text. */
-const HEX = 'hex:';
+/** Lists the first names of a level. If it has more, it adds those that begin with the searched text. */
+async function searchLevel(
+  client: Client,
+  prefix: Uint8Array,
+  searched: string,
+  signal: AbortSignal,
+): Promise<Pick<KeysData, 'keys' | 'more'>> {
+  const level = await readLevel(client, prefix, signal);
+  if (!level.more || searched === '') return level;
+  const { keys } = await readLevel(client, Buffer.concat([prefix, Buffer.from(searched)]), signal);
+  const listed = new Set(level.keys.map(({ name }) => name));
+  // The matches come first, so that their values are read first.
+  return { keys: [...keys.filter(({ name }) => !listed.has(name)), ...level.keys], more: true };
+}
 
 async function readLevel(
   client: Client,
@@ -65,28 +73,6 @@ async function readLevel(
   return { keys, more: false };
 }
 
-async function readChanges(
-  client: Client,
-  key: Uint8Array,
-  signal: AbortSignal,
-): Promise<readonly KeyChange[]> {
-  const changes: KeyChange[] = [];
-  for await (const event of client.past.history(key, {
-    pageSize: CHANGES_MAX,
-    consistency: 'stale',
-    signal,
-  })) {
-    changes.push(changeOf(event));
-    if (changes.length === CHANGES_MAX) break;
-  }
-  return changes;
-}
-
-function changeOf({ revision, expired, value }: KvEvent): KeyChange {
-  if (value === undefined) return { revision, kind: expired ? 'expired' : 'deleted' };
-  return { revision, kind: 'put', value: shownValue(value, FORMER_BYTES_MAX) };
-}
-
 function shownEntry(entry: KeyValue): ShownEntry {
   const { keyBytes, value, createRevision, modRevision, version, expires, lease } = entry;
   return {
@@ -97,18 +83,6 @@ function shownEntry(entry: KeyValue): ShownEntry {
     version,
     expires,
     ...(lease !== undefined && { lease: String(lease) }),
-  };
-}
-
-/** @param bytesMax - maximum number of bytes to show; a UTF-8 character split by this limit is dropped */
-function shownValue(value: Uint8Array, bytesMax: number): ShownValue {
-  const isText = isUtf8(value);
-  const start = Buffer.from(value.subarray(0, bytesMax));
-  return {
-    form: isText ? 'text' : 'hex',
-    shown: isText ? start.toString('utf8').replace(/\uFFFD+$/, '') : start.toString('hex'),
-    bytes: value.length,
-    isCut: value.length > bytesMax,
   };
 }
 
@@ -187,8 +161,7 @@ class KeyTtlTracker {
 /** Encodes a key or prefix for use in a URL: as text if possible, otherwise in hex. */
 function nameOfKey(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes);
-  const text = buffer.toString('utf8');
-  return isUtf8(bytes) && !/^hex:|\p{Cc}/u.test(text) ? text : `${HEX}${buffer.toString('hex')}`;
+  return isUtf8(bytes) ? nameOfText(buffer.toString('utf8')) : `${HEX}${buffer.toString('hex')}`;
 }
 
 export function keyOfName(name: string): Uint8Array {

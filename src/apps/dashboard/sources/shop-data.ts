@@ -83,4 +83,6 @@ export interface ShopData extends FoundUsers {
   readonly products: number;
   /** Whether there are more products than were scanned. */
   readonly hasMoreProducts: boolean;
+  /** When the stock of a large catalogue was read, in wall-clock ms since 1970; false if every poll reads it. */
+  readonly stockAtMs: number | false;
 }

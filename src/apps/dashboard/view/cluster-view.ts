@@ -175,6 +175,7 @@ export class ClusterView {
         probe: this.#probe,
       }),
       ...(denied.length > 0 && { denied }),
+      ...(state.fault?.code === 'UNREACHABLE' && { isUnreachable: true as const }),
       ...(cluster !== undefined && { cluster }),
       commitIndex: lastCommit(state),
     });

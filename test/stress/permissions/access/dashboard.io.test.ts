@@ -59,6 +59,7 @@ const ACTIONS: Readonly<Record<DashboardAction['kind'], object>> = {
   drain: { service: 'web', id: '1', undo: false },
   put: { key: 'new', value: '', ifRevision: 0, keepTtl: false },
   delete: { key: 'deletable', ifRevision: 2 },
+  restore: { key: 'restorable', revision: 1 },
   rollback: { revision: 1, base: 1, reason: 'test' },
   silence: { name: 'node-down', subject: '1', hours: 1, reason: 'test' },
   dismiss: { service: 'web', reason: 'test' },
@@ -111,7 +112,8 @@ async function addReporter({ admin }: DisturbedCluster): Promise<void> {
   });
 }
 
-async function start(access: AppAccess): Promise<RunningApp> {
+/** @param ifRevision - a revision at which the restored key exists, since a restore without a difference only reads */
+async function start(access: AppAccess, ifRevision: number): Promise<RunningApp> {
   const open = await serve(access);
   const sampleOf = (line: string, isServed: (text: string) => boolean, body?: object): Sample => ({
     name: `${line} ${JSON.stringify(body) ?? ''}`,
@@ -127,7 +129,11 @@ async function start(access: AppAccess): Promise<RunningApp> {
     sampleOf('POST /sql', (text) => text.includes('"result"'), { statement: 'select * from items' }),
     // A result without an error code means that the store has accepted the request.
     ...Object.entries(ACTIONS).map(([kind, fields]) =>
-      sampleOf('POST /act', (text) => !/\([A-Z_]+\)/.test(text), { kind, ...fields }),
+      sampleOf('POST /act', (text) => !/\([A-Z_]+\)/.test(text), {
+        kind,
+        ...(kind === 'restore' && { ifRevision }),
+        ...fields,
+      }),
     ),
     ...Array.from(readPageFiles('dashboard').keys(), (file) => ({
       ...sampleOf(`GET /${file}`, () => true),
@@ -139,9 +145,10 @@ async function start(access: AppAccess): Promise<RunningApp> {
 
 async function prepare(cluster: DisturbedCluster): Promise<App> {
   await addReporter(cluster);
+  const { revision } = await cluster.admin.kv.put('restorable', '');
   return {
     callers: await createTokenCallers(cluster),
-    start,
+    start: (access) => start(access, revision),
     near: NEAR,
     statusesOf: STATUSES,
     // It shows the outage to browsers on its own host, and calls the nodes for them without credentials.

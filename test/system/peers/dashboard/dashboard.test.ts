@@ -334,3 +334,13 @@ test('the page sends requests only to its own server, and writes nothing to the 
   expect(browser.requests.filter((url) => !url.startsWith(dashboard.url))).toEqual([]);
   expect(browser.messages).toEqual([]);
 });
+
+test('while no node responds, unknown values are shown as unknown', async () => {
+  await browser.goTo(dashboard.url);
+  await untilText('.tiles', /Healthy services/);
+  await Promise.all([1, 2, 3].map((id) => cluster.stop(id)));
+  await untilText('.tiles', /Healthy services\s*unknown.*Open alerts\s*unknown/s);
+  await browser.goTo(new URL('?view=keys', dashboard.url).href);
+  await untilText('h1', /No node responds/);
+  await untilText('caption', /All keys\s+\(unknown\)/);
+});

@@ -423,6 +423,83 @@ test('one field filters keys, enters a level and opens a key, and a new key neve
   expect([(await client.kv.get('flags/dark'))?.text(), browser.dialogs]).toEqual(['on', dialogs]);
 });
 
+test('the page of a key names its authors, compares two long versions, and restores one', async () => {
+  await client.past.keepPrefix('config/', { revisionsMax: 100 });
+  const revisions: number[] = [];
+  for (const mode of ['safe', 'fast', 'wild'])
+    revisions.push(
+      (await client.kv.put('config/app', `${'# comment\n'.repeat(7_000)}mode: ${mode}\n`)).revision,
+    );
+  await client.past.compact(revisions[2]!);
+  await open('root', '?view=keys&in=config/&key=config/app');
+  expect(await see('Changes of this key')).toMatch(/\d\d:\d\d:\d\d\s+root/);
+  await see('its value is too large for this page');
+  await click(String(revisions[0]));
+  expect(await see('+ mode: safe')).toContain('- mode: wild');
+  await on('//select', `(element.value = '${revisions[1]}', element.dispatchEvent(new Event('change')))`);
+  await see('- mode: fast');
+  await checkPage();
+  await click('Restore');
+  await click('Restore', '//dialog');
+  await see('The key is restored');
+  expect((await client.kv.get('config/app'))?.text()).toMatch(/mode: safe\n$/);
+});
+
+test('an edit keeps every other character, and its text survives a conflict', async () => {
+  await client.kv.put('note', 'a\ufffd');
+  await open('root', '?view=keys&key=note');
+  await click('Edit');
+  await on('//textarea', '(element.focus(), element.setSelectionRange(0, 0), true)');
+  await browser.send('Input.insertText', { text: 'mine ' });
+  await client.kv.put('note', 'theirs');
+  await see('while you were editing it');
+  await checkPage();
+  await click('Continue with my text');
+  await on('//main[not(contains(., "while you were editing it"))]', 'true');
+  await click('Save');
+  await click('Save', '//dialog');
+  await see('The key was changed at revision');
+  expect((await client.kv.get('note'))?.text()).toBe('mine a\ufffd');
+  await click('Close');
+  await on('//body[not(.//textarea)]', 'true');
+});
+
+test('a dialog says that its request was sent, and stays open until the response arrives', async () => {
+  await client.kv.put('slow', '');
+  await open('root', '?view=keys&key=slow');
+  await click('Delete');
+  await browser.evaluate(`{
+    const send = fetch;
+    window.fetch = (...request) => new Promise((resolve) => (window.resume = () => resolve(send(...request))));
+  }`);
+  await click('Delete', '//dialog');
+  expect(await see('The request was sent')).not.toContain('Cancel');
+  await on('//dialog', '(element.close(), true)');
+  await on('//dialog[@open]', '(resume(), true)');
+  await see('The key was deleted.');
+});
+
+test('the search finds a late key of a large level, and a new key opens whatever its name', async () => {
+  await Promise.all(Array.from({ length: 1_100 }, (_, at) => client.kv.put(`many/${1_000 + at}`, '')));
+  await open('root', '?view=keys&in=many/&q=2099');
+  await on('//tbody//a[.="2099"]', 'true');
+  await click('New key');
+  await enter('Name', 'hex:abcd');
+  await click('Create', '//dialog');
+  await click('Close');
+  await see('0 bytes');
+});
+
+test('a pause shows its time, and ends when the viewer leaves the view', async () => {
+  await open('root');
+  await click('Pause');
+  await see('Paused since');
+  await click('Keys');
+  await see('All keys');
+  await click('Overview');
+  expect(await see('Healthy nodes')).not.toContain('Paused since');
+});
+
 test.each([
   [1366, '?view=collections&collection=users'],
   [390, '?view=collections&collection=users'],

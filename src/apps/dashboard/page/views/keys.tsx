@@ -1,16 +1,22 @@
 import type { JSX } from 'preact';
 import { bytesText } from '../../../../lib/metrics/format-metric.ts';
+import { nameOfText } from '../../key-name.ts';
 import type { KeyRow, KeysData } from '../../sources/keys-data.ts';
 import { type Column, DataTable } from '../data-table.tsx';
 import { GettingStarted } from '../getting-started.tsx';
 import { urlWith, goTo, type PageLocation } from '../page-location.ts';
+import { KeyChanges } from './key-changes.tsx';
+import { ValuePreview } from './key-value.tsx';
 import { NewKey } from './new-key.tsx';
 import { SelectedKey } from './selected-key.tsx';
 import type { Search, ViewProps } from './view.ts';
 
+/** Clears the parameters that belong to the history of the previously selected key. */
+const NO_VERSION = { revision: undefined, against: undefined, before: undefined };
+
 /** Shows the keys as a tree with `/` as the separator, and the selected key. */
 export function Keys({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
-  const { keys, more = false, key: known, entry, changes = [] } = parts as Partial<KeysData>;
+  const { keys, more = false, key: known, entry, history } = parts as Partial<KeysData>;
   const prefix = location.get('in') ?? '';
   const key = location.get('key') ?? '';
   const isUnused = keys?.length === 0 && parts['prefix'] === '' && key === '';
@@ -18,7 +24,10 @@ export function Keys({ pageState: { parts }, location, filter }: ViewProps): JSX
     <>
       <NewKey prefix={prefix} onCreated={(name) => goTo(urlOfKey(location, name))} />
       {key !== '' && key === known && entry !== undefined && (
-        <SelectedKey name={key} entry={entry} changes={changes} />
+        <>
+          <SelectedKey name={key} entry={entry} />
+          {history && <KeyChanges name={key} history={history} location={location} />}
+        </>
       )}
       {isUnused ? (
         <GettingStarted area="keys" />
@@ -30,14 +39,16 @@ export function Keys({ pageState: { parts }, location, filter }: ViewProps): JSX
           keyOf={({ name }) => name}
           columns={columnsAt(prefix, location)}
           filter={filter}
-          scope={`the ${more ? 'first ' : ''}names at this level, without values or the contents of folders`}
+          scope={
+            more
+              ? 'the first names at this level, and those that begin with the text'
+              : 'the names at this level, without values or the contents of folders'
+          }
           wordsOf={({ name }) => [nameBelow(prefix, name)]}
           isChosen={({ name }) => name === key}
         />
       )}
-      {more && (
-        <p class="dim">Only the first keys are shown. Type a key's whole name, and press Enter to open it.</p>
-      )}
+      {more && <p class="dim">Only the first keys are shown. Type the start of a name to find others.</p>}
     </>
   );
 }
@@ -49,7 +60,8 @@ export function keySearch(location: PageLocation): Search {
     placeholder: 'Key or prefix; Enter opens the key',
     text: (location.get('in') ?? '') + (location.get('q') ?? ''),
     urlOnInput: (text) => urlWith(location, parametersOf(text)),
-    urlOnSubmit: (text) => urlWith(location, { ...parametersOf(text), key: text.endsWith('/') ? '' : text }),
+    urlOnSubmit: (text) =>
+      urlWith(location, { ...parametersOf(text), ...NO_VERSION, key: text.endsWith('/') ? '' : text }),
   };
 }
 
@@ -60,7 +72,12 @@ function parametersOf(path: string): Readonly<Record<string, string>> {
 }
 
 function urlOfKey(location: PageLocation, key: string): string {
-  return urlWith(location, { in: levelOf(key), key, q: undefined });
+  return urlWith(location, {
+    ...NO_VERSION,
+    in: nameOfText(levelOf(key)),
+    key: nameOfText(key),
+    q: undefined,
+  });
 }
 
 /** Returns a name as the list of a level shows it: without that level's prefix. */
@@ -75,24 +92,14 @@ function columnsAt(prefix: string, location: PageLocation): readonly Column<KeyR
       title: 'Key',
       cellOf: ({ name, isFolder }) => {
         const address = isFolder ? { in: name, key: undefined, q: undefined } : { key: name };
-        return <a href={urlWith(location, address)}>{nameBelow(prefix, name)}</a>;
+        return <a href={urlWith(location, { ...address, ...NO_VERSION })}>{nameBelow(prefix, name)}</a>;
       },
     },
     {
       title: 'Value',
       kind: 'preview',
       cellOf: ({ isFolder, value }) =>
-        isFolder ? (
-          <span class="dim">folder</span>
-        ) : (
-          value && (
-            <code>
-              {value.form === 'hex' && 'hex:'}
-              {value.shown}
-              {value.isCut && '…'}
-            </code>
-          )
-        ),
+        isFolder ? <span class="dim">folder</span> : value && <ValuePreview value={value} />,
     },
     { title: 'Size', kind: 'number optional', cellOf: ({ value }) => value && bytesText(value.bytes) },
     { title: 'Changed at revision', kind: 'number optional', cellOf: ({ modRevision }) => modRevision },

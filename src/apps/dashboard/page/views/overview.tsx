@@ -1,11 +1,12 @@
 import type { JSX } from 'preact';
+import { useContext } from 'preact/hooks';
 import { SERVICE_DOWN } from '../../../../client/alerts/dismissal-names.ts';
 import { bytesText, latencyText, rateText } from '../../../../lib/metrics/format-metric.ts';
 import type { NodeTraffic } from '../../../../service/metrics/traffic-report.ts';
 import type { Health, NodeRow, UnservedRow } from '../../dashboard-update.ts';
 import type { AlertRow, ChangeRow, OverviewData } from '../../sources/overview-data.ts';
 import { ActionButton } from '../action-button.tsx';
-import { type Column, DataTable } from '../data-table.tsx';
+import { type Column, DataTable, IsKnown } from '../data-table.tsx';
 import { HealthMark } from '../health-mark.tsx';
 import { HourLine, Sparkline } from '../hour-line.tsx';
 import type { PageState } from '../live-state.ts';
@@ -157,22 +158,26 @@ function Tiles({
   alerts,
   more,
 }: AlertsProps): JSX.Element {
-  const { denied = [] } = summary ?? {};
+  const { denied = [], isUnreachable = false } = summary ?? {};
+  const knowsAlerts = useContext(IsKnown);
   return (
     <ul class="tiles">
       {!denied.includes('nodes') && <HealthTile title="Healthy nodes" rows={nodes} />}
-      {services.length > 0 && <HealthTile title="Healthy services" rows={services} />}
+      {services.length > 0 && (
+        <HealthTile title="Healthy services" rows={services} isUnknown={isUnreachable} />
+      )}
       {parts['knowsAlerts'] !== false && (
         <li>
           Open alerts
           <strong class={alerts.length === 0 ? '' : alerts[0]?.severity === 'critical' ? 'sick' : 'warning'}>
-            {alerts.length + more}
+            {knowsAlerts ? alerts.length + more : 'unknown'}
           </strong>
         </li>
       )}
       {!denied.includes('nodes') && (
         <li>
-          Writes per second <strong>{rates.at(-1)?.toLocaleString('en') ?? '–'}</strong>
+          Writes per second{' '}
+          <strong>{isUnreachable ? 'unknown' : (rates.at(-1)?.toLocaleString('en') ?? '–')}</strong>
           <Sparkline line={rates} />
         </li>
       )}
@@ -183,8 +188,10 @@ function Tiles({
 function HealthTile({
   title,
   rows,
+  isUnknown = false,
 }: {
   readonly title: string;
+  readonly isUnknown?: boolean;
   readonly rows: readonly { readonly health: Health }[];
 }): JSX.Element {
   const healthy = rows.filter(({ health }) => health === 'fine').length;
@@ -192,9 +199,13 @@ function HealthTile({
   return (
     <li>
       {title}
-      <strong class={worst}>
-        {healthy} <small>of {rows.length}</small>
-      </strong>
+      {isUnknown ? (
+        <strong>unknown</strong>
+      ) : (
+        <strong class={worst}>
+          {healthy} <small>of {rows.length}</small>
+        </strong>
+      )}
     </li>
   );
 }

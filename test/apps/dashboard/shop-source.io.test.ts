@@ -3,7 +3,7 @@ import type { ShopData } from '../../../src/apps/dashboard/sources/shop-data.ts'
 import { followShop } from '../../../src/apps/dashboard/sources/shop-source.ts';
 import { expectKind } from '../../../src/client/machine-client.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { firstData } from './source-data.ts';
+import { dataWhen, firstData } from './source-data.ts';
 
 test('all unsettled money needs attention, with its amount, whichever orders are shown', async () => {
   await using client = memoryStore();
@@ -42,4 +42,13 @@ test('all unsettled money needs attention, with its amount, whichever orders are
     'a refund is pending: 10',
     'a capture has failed, so the customer owes money: 100',
   ]);
+});
+
+test('the next poll shows a change of the stock', async () => {
+  await using client = memoryStore();
+  const add = (sku: string) => client.shop.products.add({ sku, name: sku, priceMinor: 100, stock: 1 });
+  await add('mug');
+  let polls = 0;
+  const data = await dataWhen<ShopData>(followShop, client, '', () => (void add('pot'), ++polls === 2));
+  expect(data).toMatchObject({ products: 2, stockAtMs: false });
 });
