@@ -74,9 +74,8 @@ function ConfirmDialog({
   const run = async (): Promise<void> => {
     setResult(undefined);
     setPending(true);
-    const response = await postCommand('act', action, NO_RESPONSE);
+    setResult(await postCommand('act', action, NO_RESPONSE));
     setPending(false);
-    setResult(response);
   };
   const close = (): void => {
     // Escape closes any dialog, but the viewer must learn the outcome.

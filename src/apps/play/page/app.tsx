@@ -99,17 +99,10 @@ function Board({ snapshot, view, time, send, textOf }: BoardProps): JSX.Element 
   const runs = useMemo(() => <SavedRun setup={setup} textOf={textOf} send={send} />, [setup, textOf, send]);
   const still = clock.isPlaying ? NO_MESSAGES : view.messages;
   const split = splitOf(nodes);
+  const applied = useMemo(() => actions.slice(0, done), [actions, done]);
   const clusterControls = useMemo(
-    () => (
-      <ClusterControls
-        guide={guide}
-        split={split}
-        actions={actions.slice(0, done)}
-        messages={still}
-        onAction={doIt}
-      />
-    ),
-    [guide, split, actions, done, still, doIt],
+    () => <ClusterControls guide={guide} split={split} actions={applied} messages={still} onAction={doIt} />,
+    [guide, split, applied, still, doIt],
   );
   const judge = useMemo(() => <InvariantCheckCard send={send} />, [send]);
   const typed = useMemo(() => <ActionInput guide={guide} onAction={onAction} />, [guide, onAction]);

@@ -20,13 +20,8 @@ const MESSAGES_MAX = 30;
 const HOLD_MS = 1_000;
 
 /** Controls for all actions that affect the whole cluster. */
-export function ClusterControls({
-  guide,
-  split,
-  actions,
-  messages,
-  onAction,
-}: ClusterControlsProps): JSX.Element {
+export function ClusterControls(props: ClusterControlsProps): JSX.Element {
+  const { guide, split, actions, messages, onAction } = props;
   const button = (label: string, action: string): JSX.Element => (
     <button type="button" onClick={() => onAction(action)}>
       {label}
