@@ -21,6 +21,8 @@ export const PASSWORD_FIELD = 'admin-password-file';
 export const ADMIN_USER = 'operator';
 /** Name of the file with that user's password, as `kvorum init` generates it. */
 export const PASSWORD_FILE: string = `${ADMIN_USER}.password`;
+/** Names that no service's user may have. The role of a user `kvorum` would cover Kvorum's own keys and locks. */
+const RESERVED_USERS: readonly string[] = [ADMIN_USER, ANONYMOUS, 'kvorum'];
 
 /** What a host needs to set up authentication. */
 export interface SiteAuthentication {
@@ -37,7 +39,7 @@ export function planAuthentication(
 ): SiteAuthentication | undefined {
   const adminPassword = readAdminPassword(site, top, issues);
   if (adminPassword === undefined) return undefined;
-  for (const user of [ADMIN_USER, ANONYMOUS])
+  for (const user of RESERVED_USERS)
     for (const name of users.get(user) ?? [])
       issues.push({
         path: ['services', name],

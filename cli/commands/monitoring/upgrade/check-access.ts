@@ -42,12 +42,7 @@ export async function checkAccess(
   if (mode === 'on') {
     const services = await findDefaultUsers(site);
     const tasks = [
-      ...(services ?? [])
-        .filter((name) => !users.some((user) => user.name === name && user.active && user.roles.length > 0))
-        .map(
-          (name) =>
-            `the service ${name} acts as the user ${name}: create it with a role, or set \`${USER_FIELD}\``,
-        ),
+      ...(services ?? []).flatMap((name) => checkDefaultUser(name, users) ?? []),
       ...(isPending ? findGatewayKeyUsers(users, roles) : []),
     ];
     if (tasks.length > 0) return { check, state: 'wait', detail: tasks.join('; ') };
@@ -79,6 +74,18 @@ async function findDefaultUsers(file: string): Promise<readonly string[] | undef
       return undefined;
     throw error;
   }
+}
+
+/** Returns what to do before a service can act as the user with its name; undefined if nothing. */
+function checkDefaultUser(name: string, users: readonly AuthUser[]): string | undefined {
+  const user = users.find((each) => each.name === name);
+  const acts = `the service ${name} acts as the user ${name}`;
+  if (user?.active !== true || user.roles.length === 0)
+    return `${acts}: create it with a role, or set \`${USER_FIELD}\``;
+  // A service named `admin` must not get a person's permissions unnoticed.
+  return user.hasPassword
+    ? `${acts}, who has a password and may be a person: name the intended user in \`${USER_FIELD}\``
+    : undefined;
 }
 
 /** Describes the users whose roles name the gateways' keys, and lack the permission that those now need. */

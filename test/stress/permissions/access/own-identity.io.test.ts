@@ -71,7 +71,7 @@ test('after the switch, the users of `service` keep registering until their stor
   expect((await kvorum('upgrade check')).stdout).toMatch(/access +ready/);
 });
 
-test("the upgrade check fails until a site's service has its user", async () => {
+test("the upgrade check fails until a site's service has a user that is not a person's", async () => {
   const { admin } = await secure();
   const directory = temporaryDirectory();
   const file = join(directory, 'kvorum.yaml');
@@ -86,6 +86,9 @@ test("the upgrade check fails until a site's service has its user", async () => 
   });
   await admin.auth.addUser('mailer', { roles: ['service'] });
   expect(await check()).toMatchObject({ state: 'ready' });
+  await admin.auth.deleteUser('mailer');
+  await admin.auth.addUser('mailer', { roles: ['admin'], password: 'correct horse' });
+  expect(await check()).toMatchObject({ state: 'wait', detail: expect.stringContaining('has a password') });
 });
 
 test("a lease's grantee revokes it despite another user's key, and nobody else does", async () => {

@@ -296,6 +296,12 @@ test('a service acts as the user with its name, unless it has credentials of its
   await expect(checkHosts(named)).rejects.toThrow('needs `cluster-user`');
 });
 
+test.each(['operator', 'anonymous', 'kvorum'])('a site creates no service user named %s', async (name) => {
+  const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\nadmin-password-file: password\n';
+  const file = site(`${top}services: { ${name}: { command: app } }`, { password: 'correct horse' });
+  await expect(checkHosts(file)).rejects.toThrow(`the user ${name} is reserved`);
+});
+
 test("a service with a `cluster-user` gets none of the site's credentials, and needs the CA's key", async () => {
   const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\ntoken-file: site.token\n';
   const { app } = await commandLines(site(top + service('cluster-user: ann')), 'kv1');
