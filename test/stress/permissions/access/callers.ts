@@ -15,7 +15,16 @@ export interface Caller {
   readonly certificate?: KeyedCertificate;
 }
 
-export type NearRole = 'reader' | 'writer' | 'status' | 'metrics' | 'members' | 'backup' | 'audit' | 'auth';
+export type NearRole =
+  | 'reader'
+  | 'inspector'
+  | 'writer'
+  | 'status'
+  | 'metrics'
+  | 'members'
+  | 'backup'
+  | 'audit'
+  | 'auth';
 
 export interface Callers {
   readonly all: readonly Caller[];
@@ -37,6 +46,7 @@ const DATA = ['kv', 'registry', 'queue', 'collection', 'lock', 'gateway'];
 /** Roles with nearly the right permission: only one verb for all data, or only one area of administration. */
 const NEAR_ROLES: Readonly<Record<NearRole, RolePermissions>> = {
   reader: { read: DATA },
+  inspector: { read: ['queue-inspect'] },
   writer: { write: DATA },
   status: { read: ['cluster:status'] },
   metrics: { read: ['cluster:metrics'] },

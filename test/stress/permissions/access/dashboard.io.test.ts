@@ -75,6 +75,7 @@ const ACTIONS: Readonly<Record<DashboardAction['kind'], object>> = {
 
 const NEAR: NearEntitlements = {
   reader: /^GET (?!.*view=shop)|\/sql/,
+  inspector: /view=jobs/,
   writer: /drain|cancel-run|signal-run/,
   // Without a matching alert, this action only reads the alerts.
   status: /dismiss/,

@@ -33,6 +33,7 @@ const PARAMETERS: Readonly<Record<string, string>> = {
 const NEAR: NearEntitlements = {
   // Reading a queue consumes it.
   reader: /^GET|\/(query|count|receive|extend|fail)$/,
+  inspector: /^GET \/v1\/(jobs|workflows)\//,
   writer: /^(PUT|DELETE) \/v1\/keys|^POST .*\/(documents|transactions|double|approval|cancel|decided)$/,
 };
 
