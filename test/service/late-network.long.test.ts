@@ -67,7 +67,7 @@ test('services, gateways and shops wait for the network, and follow address chan
   await storage.ip('addr', 'add', `${STORE}/24`, 'dev', 'lan');
   await storage.ip('link', 'set', 'lan', 'up');
   const node = ['node', '--id', '1', '--cluster-id', 'late', '--members', `1=${STORE}:7401`];
-  storage.start(PROGRAM, ...node, '--dir', join(directory, 'n1'));
+  storage.start(PROGRAM, ...node, '--dir', join(directory, 'n1'), '--trusted-network');
 
   const addresses = async (): Promise<readonly string[]> => {
     const found = NAMES.map(async (name) => {

@@ -92,6 +92,8 @@ export class Arena {
       nodeFlags,
       openFilesMax,
       environment: (id) => ({
+        // In a private network namespace, the nodes listen beyond loopback.
+        KVORUM_TRUSTED_NETWORK: String(options.has.has('own-network')),
         ...arena.authority?.settingsOf(id),
         // Members differ, unless the variable is set for all.
         ...(id % 3 !== 0 && { KVORUM_VALUES_ON_DISK: '1' }),

@@ -15,7 +15,7 @@ test('a configuration can be planned, applied, compared and rolled back', async 
   const file = await write(FIRST);
   expect(await gateway('plan', file)).toMatchObject({
     status: 0,
-    stdout: expect.stringContaining('added    /a/*                   a\n'),
+    stdout: 'CHANGE  ROUTE  DETAIL\nadded   /a/*   a\n',
     stderr: 'open without authentication: /a/*\nno running instance of: a\n',
   });
   expect(await gateway('show')).toMatchObject({ status: 1 });
@@ -126,10 +126,11 @@ test('plan rejects a configuration that is too large, and long lists and message
 test("explain shows a request's route, and failing samples and invalid configurations are rejected", async () => {
   const { gateway, write } = await createSettingsFixture();
   expect((await gateway('explain', 'GET', '/v1/orders/7?x=1')).stdout).toBe(
-    'RULE     VALUE\nroute    /v1/orders/*\nto       orders\nauth     none\ntimeout  15s\ninstances that take requests: none\n',
+    'RULE     VALUE\nroute    /v1/orders/*\nto       orders\nauth     none\ntimeout  15s\n' +
+      "only     Kvorum's own shop, until a configuration is applied\ninstances that take requests: none\n",
   );
   expect(await gateway('explain', '/a')).toMatchObject({ status: 1 });
-  const file = await write('samples: [{ request: GET /v1/orders, reaches: users }]');
+  const file = await write('shop: true\nsamples: [{ request: GET /v1/orders, reaches: users }]');
   expect(await gateway('apply', file)).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('GET /v1/orders must reach users, not orders (SAMPLE_FAILED)'),

@@ -52,8 +52,8 @@ beforeAll(async () => {
   await client.registry.heartbeat('api', API, { status: 'critical', checks });
   const change = { author: MARKUP, message: MARKUP };
   const route = { path: '/search', to: 'web' };
-  await client.gateway.apply({ routes: [route] }, { base: 0, ...change });
-  await client.gateway.apply({ routes: [{ ...route, timeout: '3s' }] }, { base: 1, ...change });
+  await client.gateway.apply({ shop: true, routes: [route] }, { base: 0, ...change });
+  await client.gateway.apply({ shop: true, routes: [{ ...route, timeout: '3s' }] }, { base: 1, ...change });
   await client.kv.put('config/app', '{"on":true}', { ttlMs: 600_000 });
   await client.kv.put(`config/${MARKUP}`, MARKUP);
   await client.kv.put(Uint8Array.of(0, 255), Uint8Array.of(255, 0));

@@ -108,7 +108,8 @@ test.for(EXAMPLES)('`%s` gives an anonymous caller on another host no data', asy
   writeFileSync(join(cwd, 'gateway.yaml'), 'routes: []');
   for (const [, name] of line.matchAll(/--tls-cert (\w+)\.pem/g)) await server.must(`cert server ${name}`);
   const isNode = kind === 'node';
-  server.start(isNode ? line : LOCAL_NODE);
+  // The manual's data directory would be the real one of this host.
+  server.start(isNode ? line.replace(/--dir \S+/, '--dir data') : LOCAL_NODE);
   await server.must(`put secret hunter2 --timeout 1m${isNode ? ` ${TO_TLS_NODE}` : ''}`);
   const port = /(?:--port |\d:)(\d+)/.exec(line)?.[1] ?? { api: 7460, dashboard: 7490 }[kind];
   const url = `${line.includes('--tls-') ? 'https' : 'http'}://${SERVER}:${port}`;
@@ -130,7 +131,7 @@ test("a Consul agent's DNS refuses another host until authentication is on, and 
   const { cwd, server, other } = await twoHosts();
   writeFileSync(join(cwd, 'password'), 'correct horse');
   server.start(LOCAL_NODE);
-  await server.must('service add secret 10.9.9.9:80 --timeout 1m');
+  await server.must('service add secret 10.9.9.9:80 --ttl 1h --timeout 1m');
   for (const line of ['role add dns --read registry', 'user add anonymous --no-password --role dns'])
     await server.must(line);
   await server.start('consul --dns 0.0.0.0:8600').printed(/DNS on/);
