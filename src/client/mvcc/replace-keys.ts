@@ -107,7 +107,7 @@ export async function replaceKeys(
   options: CallOptions & Pick<WriteOptions, 'fence'>,
 ): Promise<Replacement> {
   const differences = compareValues(entries, wanted);
-  checkDifferences(differences, [entries, wanted]);
+  checkDifferences(differences, entries, wanted);
   const writes = differences.map(({ keyBytes, after }) =>
     after === undefined ? op.delete(keyBytes) : op.put(keyBytes, after),
   );
@@ -125,19 +125,25 @@ export async function replaceKeys(
     : { kind: 'conflict', since: revision };
 }
 
-function checkDifferences(differences: readonly KeyDifference[], states: readonly KeyValues[]): void {
+function checkDifferences(
+  differences: readonly KeyDifference[],
+  current: KeyValues,
+  wanted: KeyValues,
+): void {
   if (differences.length > REPLACED_KEYS_MAX)
     throw badRequest(
       `${differences.length} keys differ, and one transaction changes at most ${REPLACED_KEYS_MAX}; nothing was changed`,
       'Repeat this for each of several longer prefixes.',
     );
-  const expiring = differences.find(({ keyBytes }) => {
-    const key = toBinary(keyBytes);
-    return states.some((values) => values.get(key)?.expires === true);
-  });
+  const changed = differences.map(({ keyBytes }) => toBinary(keyBytes));
+  const expires = (values: KeyValues, key: string): boolean => values.get(key)?.expires === true;
+  // A key that has the wanted value still differs if it would expire, and should not.
+  const expiring =
+    changed.find((key) => expires(current, key) || expires(wanted, key)) ??
+    [...current.keys()].find((key) => expires(current, key) && !expires(wanted, key));
   if (expiring !== undefined)
     throw badRequest(
-      `the key ${JSON.stringify(expiring.key)} has or had a TTL or lease; nothing was changed`,
+      `the key ${JSON.stringify(binaryText(expiring))} has or had a TTL or lease; nothing was changed`,
       'Keep keys that expire under another prefix.',
     );
 }

@@ -85,6 +85,16 @@ test('a rollback refuses expiring keys, internal keys and unset arguments', asyn
   expect((await store.kv.read('other')).revision).toBe(revision);
 });
 
+test('a rollback refuses a key that has the wanted value, but would expire', async () => {
+  await using store = memoryStore();
+  const good = await publish(store, { 'config/a': '1' });
+  const { revision: expiring } = await store.kv.put('config/a', '1', { ttlMs: 60_000 });
+  for (const keys of [CONFIG, 'config/a'])
+    await expect(store.past.rollback(keys, good)).rejects.toThrow('"config/a" has or had a TTL');
+  await store.kv.put('config/b', '');
+  expect(await store.past.rollback(CONFIG, expiring)).toMatchObject({ differences: [{ key: 'config/b' }] });
+});
+
 test('get reads every put that the history lists, and a refusal names the oldest revision', async () => {
   await using store = memoryStore();
   const { revision: good } = await store.kv.put('a', 'good');
