@@ -96,12 +96,13 @@ async function readKeyLog(cli: CliContext, key: string, flags: LogFlags): Promis
 }
 
 /** Explains an empty listing. It claims that there was no change only for what the records cover. */
-function noChange(key: string, { end }: KeyLog, oldestRevision: number, { since }: LogFlags): CommandFailure {
+function noChange(key: string, { end }: KeyLog, oldestRevision: number, flags: LogFlags): CommandFailure {
+  const { since } = flags;
   if (end === 'untimed') {
     const message = 'the cluster has not recorded when changes were made';
     return new CommandFailure('TIMES_UNKNOWN', EXIT.notFoundOrFalse, message, TIMES_ADVICE);
   }
-  const absent = `the history has no change to ${JSON.stringify(key)}`;
+  const absent = `the history has no change to ${JSON.stringify(key)}${beforeText(flags)}`;
   if (end === 'history' && oldestRevision > 1)
     return notFound(
       `${absent}, but it begins at revision ${oldestRevision}: earlier changes are compacted`,
@@ -109,6 +110,10 @@ function noChange(key: string, { end }: KeyLog, oldestRevision: number, { since 
     );
   if (since === undefined) return notFound(absent);
   return notFound(`${absent} since ${formatTimestamp(since)}`, end === 'history' ? TIMES_ADVICE : '');
+}
+
+function beforeText({ before }: LogFlags): string {
+  return before === undefined ? '' : ` before revision ${before}`;
 }
 
 /** Returns a row for a change, and one for each further line of its value. */
@@ -153,7 +158,7 @@ async function printPrefixLog(cli: CliContext, prefix: string, flags: LogFlags):
   if (rows.length > 0) printTable(['REVISION', 'TIME', 'BY', 'CHANGES'], rows);
   if (isWhole) note(`The kept history begins after revision ${floor}, which can still be read and restored.`);
   else if (rows.length === 0 && limit > 0)
-    note(`No key with this prefix has changed since ${formatTimestamp(since)}.`);
+    note(`No key with this prefix has changed${beforeText(flags)} since ${formatTimestamp(since)}.`);
 }
 
 function revisionRow(

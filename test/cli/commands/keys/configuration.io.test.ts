@@ -74,6 +74,11 @@ test('a directory is published in one revision, compared, and rolled back after 
     /TIME +BY\n.*delete.*Z +anonymous\n.*put.*Z +anonymous\n$/,
   );
   expect((await kvorum('log config/old.yaml --since 2099-01-01')).stderr).toContain('no change');
+  for (const keys of ['config/logo', '--prefix config/'])
+    expect((await kvorum(`log ${keys} --since 2099-01-01 --before ${good + 2}`)).stderr).toContain(
+      `before revision ${good + 2}`,
+    );
+  expect((await kvorum(`log config/logo --before ${good}`)).stderr).toContain(`before revision ${good}`);
   expect((await kvorum('history show')).stdout).toMatch(
     /last 10000 revisions[^]*from revision \d+\n[^]*config\/ +3 of 9/,
   );
