@@ -22,7 +22,7 @@ async function start(...flags: string[]): Promise<void> {
 
 const roles = async () => (await status()).nodes.map(({ member }) => member).join();
 
-test('a cluster grows from 1 to 3 to 5 nodes, running or stopped, and loses no write', async () => {
+test('a cluster grows from 1 to 3 to 5 nodes, running or stopped, shrinks, and loses no write', async () => {
   await start('--nodes', '1');
   await using client = connect((await status()).endpoints, { timeoutMs: 120_000 });
   const writer = { count: 0, isFinished: false };
@@ -43,8 +43,17 @@ test('a cluster grows from 1 to 3 to 5 nodes, running or stopped, and loses no w
   expect(await client.kv.count({ prefix: 'key/' })).toBe(writer.count);
   expect(await cluster('start', '--nodes', '3')).toMatchObject({
     status: 2,
-    stderr: expect.stringMatching(/delete 4.*delete 5/),
+    stderr: expect.stringContaining('delete 4 5'),
   });
+  expect((await cluster('delete', '4', '9', '--yes')).stderr).toContain("no node '9'");
+  expect((await status()).nodes).toHaveLength(5);
+  const leaving = (await status()).nodes.slice(3);
+  expect(leaving.map(isAlive)).toEqual([true, true]);
+  expect(await cluster('delete', '4', '5', '--yes')).toMatchObject({ status: 0 });
+  expect((await client.members.list()).members.map(({ id }) => id)).toEqual([1, 2, 3]);
+  expect(await roles()).toBe('voter,voter,voter');
+  expect(leaving.map(isAlive)).toEqual([false, false]);
+  expect(await client.kv.count({ prefix: 'key/' })).toBe(writer.count);
 });
 
 test('the next start finishes a growth that was interrupted after a member had been added', async () => {
