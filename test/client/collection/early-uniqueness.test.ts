@@ -66,6 +66,15 @@ test.each(Object.keys(WRITES).flatMap((name) => [false, true].map((fails) => [na
   },
 );
 
+test('a running writer enforces its index after the index was dropped', async () => {
+  await using client = await openWithUsers({ hasDuplicate: false });
+  const writer = client.collection(users);
+  await writer.ready();
+  await writer.insert(fresh);
+  await client.collections.dropIndex('users', 'byEmail');
+  await expect(writer.insert({ id: -1, email: LAST })).rejects.toMatchObject({ code: 'DUPLICATE' });
+});
+
 test('the documents of a failed index can be corrected through its definition', async () => {
   await using client = await openWithUsers({ hasDuplicate: true });
   const collection = client.collection(users);

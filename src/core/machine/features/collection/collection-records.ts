@@ -23,6 +23,8 @@ export interface CollectionRecord {
   readonly id: number;
   readonly key: string;
   readonly indexes: readonly IndexRecord[];
+  /** Takes the place of `id` in writes once a unique index was dropped, so that writers send their definitions again. */
+  readonly writeId?: number;
 }
 
 export interface IndexRecord extends Omit<IndexStatus, 'backfilled' | 'entries'> {
@@ -82,6 +84,11 @@ export function collectionsIn(records: ReadRecords, limit: number = Infinity): r
 
 export function writeCollection(records: Records, collection: CollectionRecord): void {
   records.put(COLLECTION_PREFIX + collection.name, collection);
+}
+
+/** Returns the id that a write may send in place of its definition. */
+export function writeIdOf({ writeId, id }: CollectionRecord): number {
+  return writeId ?? id;
 }
 
 /** Returns the collection with one index replaced. */

@@ -25,6 +25,7 @@ import {
   taskKey,
   withIndex,
   writeCollection,
+  writeIdOf,
 } from './collection-records.ts';
 import type {
   CollectionDefinition,
@@ -155,7 +156,7 @@ export function declare(
     )
     .map(({ name }) => name);
   AppliedAt.uniqueIndexes(at).set(collection.name, names);
-  return names.length === 0 || at.clusterVersion < SINCE.earlyUniqueness ? { id: collection.id } : {};
+  return names.length === 0 || at.clusterVersion < SINCE.earlyUniqueness ? { id: writeIdOf(collection) } : {};
 }
 
 /** Continues the backfill of these indexes by one step, which they share. */

@@ -183,14 +183,14 @@ function followRecords(
   const at = `after entry ${entry.index}`;
   claim(stored.length === model.collections.size, NAME, () => `${at}, ${stored.length} collections exist`);
   const isRetry = (entry.logged.body as { readonly retry?: boolean } | null)?.retry === true;
-  for (const { name, id, documents, indexes } of stored) {
+  for (const { name, id, writeId = id, documents, indexes } of stored) {
     const collection = model.collections.get(name);
     claim(
       collection?.documents.size === documents.size && collection.indexes.size === indexes.length,
       NAME,
       () => `${at}, ${name} has ${documents.size} documents and ${indexes.length} indexes`,
     );
-    collection.id = id;
+    collection.id = writeId;
     for (const document of documents.values()) {
       const due = collection.documents.get(document.ticket.id);
       claim(

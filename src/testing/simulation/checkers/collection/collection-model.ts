@@ -100,6 +100,7 @@ export class CollectionModel {
       case 'drop':
         return { kind: 'done', existed: this.collections.delete(command.collection) };
       case 'drop-index':
+        if (collection?.indexes.get(command.index)?.definition.unique === true) collection.id = undefined;
         return { kind: 'done', existed: collection?.indexes.delete(command.index) ?? false };
       case 'limit':
       case 'publish':
