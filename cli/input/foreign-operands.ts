@@ -61,13 +61,11 @@ function consulKeyIn(line: readonly string[]): number {
  */
 export function adaptKeyWords(command: Command, words: readonly Word[]): readonly Word[] {
   const name = command.name();
-  const has = (pattern: RegExp): boolean =>
-    words.some(({ flag, typed }) => flag !== undefined && pattern.test(typed.join('=')));
+  const has = (pattern: RegExp): boolean => hasFlag(words, pattern);
   if (has(/^--?cas(?:=true)?$/) && !has(/^--?(?:modify-index|if-rev)\b/))
     throw badUsage('-cas needs -modify-index; with 0, a put succeeds only if the key does not exist');
   const operands = words.flatMap(({ flag, typed }) => (flag === undefined ? typed : []));
-  const isEtcdctl = has(ETCDCTL_FLAG) || (name === 'watch' && has(/^--rev\b/));
-  if (!isEtcdctl) return words;
+  if (!hasEtcdctlFlag(name, words)) return words;
   if (['get', 'delete'].includes(name) && operands.length === 2 && !has(/^--prefix/))
     throw badUsage(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(operands, name)}`);
   if (name === 'put' && words.at(-2)?.flag !== '--' && /^(?:@|-$)/.test(operands[1] ?? ''))
@@ -75,6 +73,15 @@ export function adaptKeyWords(command: Command, words: readonly Word[]): readonl
       `etcdctl stores ${operands[1]} literally, but Kvorum reads from it: use put with Kvorum's flags, or -- before a literal value`,
     );
   return withoutZeroFlags(words);
+}
+
+/** Whether the words of a key command have a flag that only etcdctl has. */
+export function hasEtcdctlFlag(command: string, words: readonly Word[]): boolean {
+  return hasFlag(words, ETCDCTL_FLAG) || (command === 'watch' && hasFlag(words, /^--rev\b/));
+}
+
+function hasFlag(words: readonly Word[], pattern: RegExp): boolean {
+  return words.some(({ flag, typed }) => flag !== undefined && pattern.test(typed.join('=')));
 }
 
 /** Removes etcdctl's `--limit 0` and `--rev 0`. */

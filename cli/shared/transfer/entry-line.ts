@@ -1,3 +1,4 @@
+import { readFlags } from '../../../src/apps/consul/keys/key-json.ts';
 import { toKey } from '../../../src/client/bytes.ts';
 import { TTL_MAX_MS } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { isRecord } from '../../../src/lib/base/is-object.ts';
@@ -16,9 +17,11 @@ export interface EntryLine {
   readonly lease?: string;
   /** TTL of that lease, in ms. */
   readonly leaseTtlMs?: number;
+  /** The key's flags and lock in the Consul API. */
+  readonly consul?: Readonly<Record<string, unknown>>;
 }
 
-const FIELDS: readonly string[] = ['key', 'value', 'created', 'leftMs', 'lease', 'leaseTtlMs'];
+const FIELDS: readonly string[] = ['key', 'value', 'created', 'leftMs', 'lease', 'leaseTtlMs', 'consul'];
 
 /**
  * Validates the contents of a line.
@@ -30,7 +33,7 @@ export function checkEntryLine(line: unknown): EntryLine {
   const unknown = Object.keys(line).find((name) => !FIELDS.includes(name));
   if (unknown !== undefined)
     throw new Error(`it has a field ${JSON.stringify(unknown)}, which export never writes`);
-  const { key, value, created = 0, leftMs, lease, leaseTtlMs } = line;
+  const { key, value, created = 0, leftMs, lease, leaseTtlMs, consul } = line;
   if (!isBytes(key) || key === '') throw new Error('its key is neither a string nor { base64 }');
   toKey(fromJsonBytes(key));
   if (!isBytes(value)) throw new Error('its value is neither a string nor { base64 }');
@@ -39,7 +42,9 @@ export function checkEntryLine(line: unknown): EntryLine {
   if (leaseTtlMs !== undefined && !isTime(leaseTtlMs)) throw new Error('`leaseTtlMs` is not a time in ms');
   if (lease !== undefined && !(typeof lease === 'string' && /^[\da-f]{1,16}$/.test(lease)))
     throw new Error('`lease` is not a hexadecimal id');
-  return { key, value, created, ...withoutUndefined({ leftMs, lease, leaseTtlMs }) };
+  if (consul !== undefined && !isConsulMetadata(consul))
+    throw new Error('`consul` is not an object with `flags` and `lockIndex`');
+  return { key, value, created, ...withoutUndefined({ leftMs, lease, leaseTtlMs, consul }) };
 }
 
 /** Converts the JSON representation back to a string or bytes. */
@@ -51,6 +56,12 @@ function isBytes(value: unknown): value is JsonBytes {
   if (typeof value === 'string') return true;
   const { base64 } = (value ?? {}) as { readonly base64?: unknown };
   return typeof base64 === 'string' && Buffer.from(base64, 'base64').toString('base64') === base64;
+}
+
+function isConsulMetadata(value: unknown): value is Readonly<Record<string, unknown>> {
+  if (!isRecord(value)) return false;
+  const { flags, lockIndex } = value;
+  return typeof flags === 'string' && readFlags(flags) !== undefined && isCount(lockIndex);
 }
 
 function isTime(value: unknown): value is number {

@@ -10,8 +10,6 @@ export interface JsonChunk {
   readonly text: string;
 }
 
-const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
-
 /**
  * Yields the objects of a file as text.
  *
@@ -41,11 +39,6 @@ export function parseChunk(text: string, expected: string): readonly unknown[] {
   }
 }
 
-/** Removes the strings from JSON text. */
-function withoutStrings(text: string): string {
-  return text.replaceAll(STRING, '');
-}
-
 /** Joins the lines of each pretty-printed JSON object, as from `jq`. Strips the brackets and commas of an outer array. */
 async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChunk, void, undefined> {
   let number = 0;
@@ -73,7 +66,10 @@ async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChun
 }
 
 function withoutList(text: string): string {
-  return text.replace(/^[\s[,]+/, '').replace(/[\s\],]+$/, '');
+  // A pattern for the end would start again at each character of a long run, which takes quadratic time.
+  let end = text.length;
+  while (end > 0 && /[\s\],]/.test(text.charAt(end - 1))) end--;
+  return text.slice(0, end).replace(/^[\s[,]+/, '');
 }
 
 /**
@@ -82,7 +78,13 @@ function withoutList(text: string): string {
  */
 function openIn(line: string): number {
   if (line.startsWith('{') && line.endsWith('}')) return 0;
-  const signs = withoutStrings(line);
-  if (signs.includes('"')) return -Infinity;
-  return signs.split('{').length - signs.split('}').length;
+  let open = 0;
+  let isInString = false;
+  for (let at = 0; at < line.length; at++) {
+    const sign = line[at];
+    if (sign === '"') isInString = !isInString;
+    else if (isInString && sign === '\\') at++;
+    else if (!isInString && (sign === '{' || sign === '}')) open += sign === '{' ? 1 : -1;
+  }
+  return isInString ? -Infinity : open;
 }

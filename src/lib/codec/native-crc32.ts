@@ -17,3 +17,8 @@ export function loadNativeCrc32(): NativeCrc32 {
     return (bytes, before) => crc32(bytes, before ?? 0);
   }
 }
+
+/** Loads the native CRC-32C, which has the Castagnoli polynomial. */
+export function loadCrc32c(): NativeCrc32 {
+  return (createRequire(import.meta.url)('@node-rs/crc32') as { readonly crc32c: NativeCrc32 }).crc32c;
+}

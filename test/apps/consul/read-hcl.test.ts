@@ -42,7 +42,7 @@ test('a Consul service definition file is converted to requests with all of its 
     },
   });
   const json = { services: [{ name: 'a' }, { name: 'b' }], check: { name: 'disk', ttl: '1m' } };
-  expect(readExport(JSON.stringify(json)).services).toEqual([
+  expect(readExport(JSON.stringify(json)).services).toMatchObject([
     { path: '/v1/agent/service/register', body: { name: 'a' } },
     { path: '/v1/agent/service/register', body: { name: 'b' } },
     { path: '/v1/agent/check/register', body: { name: 'disk', ttl: '1m' } },

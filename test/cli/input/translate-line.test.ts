@@ -29,6 +29,7 @@ test.each([
   ['SET a -b NX', 'set a --if-rev 0 -- -b'],
   ['kv get -keys a/', 'ls --delimiter=/ a/'],
   ['watch a --rev 0', 'watch a'],
+  ['watch a/ --prefix -- run --prefix', 'watch --prefix=a/ --etcd-variables -- run --prefix'],
   ['get a --prefix --limit 2 --keys-only', 'get --prefix=a --limit 2 --keys'],
 ])('"%s" means "%s"', (typed, meant) => {
   expect(translated(typed)).toBe(meant);

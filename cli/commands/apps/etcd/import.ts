@@ -1,30 +1,40 @@
 import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import type { EtcdSource } from '../../../../src/apps/etcd/import/etcd-source.ts';
 import { EtcdFollower } from '../../../../src/apps/etcd/import/follow-etcd.ts';
 import { importEtcd } from '../../../../src/apps/etcd/import/import-etcd.ts';
 import { ImportedLeases } from '../../../../src/apps/etcd/import/imported-leases.ts';
 import { KeyWriter } from '../../../../src/apps/etcd/import/key-writer.ts';
-import { readSnapshot } from '../../../../src/apps/etcd/import/read-snapshot.ts';
+import { readDump } from '../../../../src/apps/etcd/import/read-dump.ts';
+import { isDatabase, readSnapshot } from '../../../../src/apps/etcd/import/read-snapshot.ts';
 import { type EtcdAccess, EtcdRefusal, RunningEtcd } from '../../../../src/apps/etcd/import/running-etcd.ts';
 import { clusterIdOf } from '../../../../src/apps/etcd/server/node-view.ts';
+import { KEY_BYTES_MAX } from '../../../../src/core/machine/store/keys/kv-limits.ts';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
+import { textOf } from '../../../../src/lib/text/decode-text.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { checkDryRun } from '../../../connection/run-change.ts';
+import { context } from '../../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
-import { badUsage } from '../../../output/failure.ts';
-import { note, printDone, printWarning } from '../../../output/output.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
+import { note, printDone, printWarning, shorten, toWord } from '../../../output/output.ts';
 import { withoutInternalKeys } from '../../../shared/internal-keys.ts';
+import { checkLargestValue, type ImportedValue } from '../../../shared/transfer/check-largest-value.ts';
+import { wrongSource } from '../../../shared/transfer/wrong-source.ts';
 
 interface ImportFlags extends DataFlags, ConfirmFlags {
   readonly follow?: boolean;
   readonly keep?: boolean;
+  readonly continue?: boolean;
   readonly etcdCa?: string;
   readonly etcdCert?: string;
   readonly etcdKey?: string;
@@ -33,10 +43,13 @@ interface ImportFlags extends DataFlags, ConfirmFlags {
 
 const PROGRESS_INTERVAL_MS = 2_000;
 const REFUSED_SHOWN = 10;
+const KEY_LENGTH_SHOWN = 100;
+const CONTINUE_ADVICE = 'To import the rest, add --continue.';
 
 const HELP = `
-The source is a file from \`etcdctl snapshot save\`, the data directory of a stopped member, or the address of a
-running etcd. With --follow, later changes are imported too: stop the applications that write to etcd, wait until no changes are
+The source is a file from \`etcdctl snapshot save\` or \`etcdctl get -w json\`, the data directory of a stopped member, or the address of a
+running etcd. If a part cannot be imported, such as etcd's users, nothing is, unless --continue is given.
+With --follow, later changes are imported too: stop the applications that write to etcd, wait until no changes are
 pending, press Ctrl-C, and start the applications with the new address. Leases keep their ids, and are renewed meanwhile.
 Keys keep their revisions if the cluster has no user keys. After an interruption, run the same command again.`;
 
@@ -48,6 +61,7 @@ export function addEtcdImportCommand(parent: Command): void {
   ])
     .option('--follow', 'keep importing new changes until Ctrl-C')
     .option('--keep', 'do not overwrite existing keys')
+    .option('--continue', 'skip what cannot be imported')
     .option('--etcd-ca <file>', "CA that signed etcd's certificates")
     .option('--etcd-cert <file>', 'client certificate for etcd')
     .option('--etcd-key <file>', 'private key of that certificate')
@@ -62,7 +76,7 @@ export function addEtcdImportCommand(parent: Command): void {
       throw badUsage('--follow overwrites keys that change in etcd, so it cannot be used with --keep');
     try {
       if (isRunning) await importFrom(cli, await openSourceEtcd(cli, accessOf(source, flags)), flags);
-      else await importSnapshot(cli, source, flags);
+      else await importFile(cli, source, flags);
     } catch (error) {
       throw error instanceof EtcdRefusal ? badUsage(`etcd rejected the request: ${error.message}`) : error;
     }
@@ -107,15 +121,50 @@ async function lossOf({ client, call }: CliContext): Promise<ConfirmationPrompt 
   return undefined;
 }
 
-async function importSnapshot(cli: CliContext, path: string, flags: ImportFlags): Promise<void> {
-  await using snapshot = await readSnapshot(path).catch((error: unknown) => {
-    const why = errorMessage(error);
-    throw badUsage(`nothing was imported from ${path}: ${why}`);
-  });
-  await importFrom(cli, snapshot, flags);
+async function importFile(cli: CliContext, path: string, flags: ImportFlags): Promise<void> {
+  await using source = await openFile(path);
+  await importFrom(cli, source, flags);
+}
+
+async function openFile(path: string): Promise<EtcdSource & AsyncDisposable> {
+  let text = '';
+  try {
+    if (path !== '-' && (await isDatabase(path))) return await readSnapshot(path);
+    text = textOf(await (path === '-' ? buffer(context().stdin) : readFile(path)), 'it');
+    return { ...readDump(text), [Symbol.asyncDispose]: () => Promise.resolve() };
+  } catch (error) {
+    throw await wrongSource(
+      'etcd import',
+      path,
+      `nothing was imported from ${path}: ${errorMessage(error)}`,
+      text,
+    );
+  }
+}
+
+/** Fails before the first write if a part of the source would be skipped. */
+async function checkWhole(cli: CliContext, source: EtcdSource): Promise<void> {
+  const refuse = (what: string): CommandFailure =>
+    new CommandFailure(
+      'BAD_USAGE',
+      EXIT.badUsage,
+      `nothing was imported. It would lack ${what}`,
+      CONTINUE_ADVICE,
+    );
+  if (source.leftOut.length > 0) throw refuse(source.leftOut.join(', '));
+  async function* values(): AsyncGenerator<ImportedValue> {
+    for await (const { key, value } of source.entries()) {
+      const place = shorten(toWord(key), KEY_LENGTH_SHOWN);
+      if (key.length === 0 || key.length > KEY_BYTES_MAX)
+        throw refuse(`${place}, since a key must have 1 to ${KEY_BYTES_MAX} bytes`);
+      yield { key, value, place };
+    }
+  }
+  await checkLargestValue(cli, values(), CONTINUE_ADVICE);
 }
 
 async function importFrom(cli: CliContext, source: EtcdSource, flags: ImportFlags): Promise<void> {
+  if (flags.continue !== true) await checkWhole(cli, source);
   const writer = await KeyWriter.open(cli.client, source, { isDryRun: flags.dryRun === true });
   const warnings: string[] = [];
   const warn = (message: string): void => {
@@ -138,14 +187,23 @@ async function importFrom(cli: CliContext, source: EtcdSource, flags: ImportFlag
   await leases.check(etcd);
   const revision =
     etcd !== undefined && flags.follow === true
-      ? await follow(cli, etcd, { leases, writer }, warn)
+      ? await follow(cli, etcd, { leases, writer }, flags.continue === true ? warn : failIncomplete)
       : source.revision;
   if (writer.renumbered > 0)
     warn(
       `${plural(writer.renumbered, 'change')} got a new mod revision, because this cluster also wrote to the key`,
     );
   const keptRevisions = writer.obstacle === undefined;
+  for (const line of copied.refused.slice(0, REFUSED_SHOWN)) note(`skipped: ${line}`);
+  if (copied.refused.length > REFUSED_SHOWN) note(`and ${copied.refused.length - REFUSED_SHOWN} more keys`);
+  if (copied.refused.length > 0 && flags.continue !== true)
+    failIncomplete(`the cluster refused ${plural(copied.refused.length, 'key')}`);
   report(copied, { revision, leftOut: source.leftOut }, { keptRevisions, warnings }, flags);
+}
+
+function failIncomplete(cause: string): never {
+  const message = `the import is incomplete: ${cause}`;
+  throw new CommandFailure('INCOMPLETE', EXIT.conflict, message, 'Run the same command again.', 'applied');
 }
 
 type Copied = Awaited<ReturnType<typeof importEtcd>>;
@@ -209,8 +267,6 @@ function report(
   more: { readonly keptRevisions: boolean; readonly warnings: readonly string[] },
   flags: ImportFlags,
 ): void {
-  for (const line of refused.slice(0, REFUSED_SHOWN)) note(`skipped: ${line}`);
-  if (refused.length > REFUSED_SHOWN) note(`and ${refused.length - REFUSED_SHOWN} more keys`);
   const missing = [
     ...(refused.length === 0 ? [] : [plural(refused.length, 'key')]),
     ...leftOut,

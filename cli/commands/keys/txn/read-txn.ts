@@ -62,7 +62,7 @@ export function readTxn(lines: readonly string[]): TypedTxn {
 }
 
 /** Matches text in double quotes, with escapes, or in single quotes, as in a shell. */
-const QUOTED = `"(?:[^"\\\\]|\\\\.)*"|'[^']*'`;
+const QUOTED = `"[^"\\\\]*(?:\\\\.[^"\\\\]*)*"|'[^']*'`;
 const WORD = new RegExp(`${QUOTED}|[^\\s"'][^\\s"]*`, 'y');
 const CONDITION = new RegExp(
   `^(\\w+)\\s*\\(\\s*(${QUOTED}|[^"'\\s)][^"\\s)]*)\\s*\\)(?:\\s*(!=|=|<|>)\\s*(${QUOTED}|[^\\s"'][^\\s"]*))?$`,

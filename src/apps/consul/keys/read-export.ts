@@ -1,4 +1,8 @@
+import { toKey } from '../../../client/bytes.ts';
+import { errorMessage } from '../../../lib/base/errors.ts';
 import { isObject, isRecord } from '../../../lib/base/is-object.ts';
+import { readService } from '../agent/service-definition.ts';
+import { type CheckDefinition, readCheck } from '../checks/check-definition.ts';
 import { inLowerCase, parseConsulJson } from '../http/consul-request.ts';
 import { bytesIn, type LowerFields, listIn, numberIn, objectIn, textIn } from '../http/lower-fields.ts';
 import { requireKey } from './internal-keys.ts';
@@ -15,6 +19,9 @@ export interface ExportedKey {
 export interface AgentRequest {
   readonly path: string;
   readonly body: object;
+  /** Such as `the service "web"`. */
+  readonly what: string;
+  readonly checks: readonly CheckDefinition[];
 }
 
 /** Keys, and requests that register services. */
@@ -27,7 +34,7 @@ export interface ConsulExport {
  * Parses the output of `consul kv export`, a saved response about keys or services, or a service definition file of a
  * Consul agent.
  *
- * @throws Error if the text is none of these
+ * @throws Error if the text is none of these, or has an item that no agent would accept
  */
 export function readExport(text: string): ConsulExport {
   const json = JSON_BEGINS.test(text) ? parseJson(text) : readHcl(text);
@@ -37,10 +44,7 @@ export function readExport(text: string): ConsulExport {
   const keys = items.filter((item) => 'key' in item).map(keyOf);
   const services = items
     .filter((item) => !('key' in item) && !isServer(item))
-    .map((item) => ({
-      path: '/v1/catalog/register',
-      body: registrationOf(item),
-    }));
+    .map((item) => catalogRequest(registrationOf(item)));
   return { keys, services };
 }
 
@@ -68,18 +72,49 @@ function definitionsIn(json: unknown): readonly AgentRequest[] | undefined {
   const fields = fieldsOf(json);
   if ('node' in fields || !DEFINED.some((name) => name in fields)) return undefined;
   const all = (name: string): readonly LowerFields[] => [fields[name] ?? []].flat().map(fieldsOf);
-  const services = [...all('service'), ...all('services')].map((service) => ({
-    path: '/v1/agent/service/register',
-    // Repeated HCL blocks of the same name form a list.
-    body: Array.isArray(service['check'])
-      ? { ...service, check: undefined, checks: [service['check'], service['checks'] ?? []].flat() }
-      : service,
-  }));
-  const checks = [...all('check'), ...all('checks')].map((body) => ({
-    path: '/v1/agent/check/register',
-    body,
-  }));
+  const services = [...all('service'), ...all('services')].map((service) => {
+    // In HCL, a block is one item of a list, and so is each of several blocks.
+    const checks = [service['check'] ?? [], service['checks'] ?? []].flat().map(fieldsOf);
+    const body = {
+      ...service,
+      check: undefined,
+      checks: checks.filter((each) => Object.keys(each).length > 0),
+    };
+    return checked('service', body, '/v1/agent/service/register', () => readService(body, '').checks);
+  });
+  const checks = [...all('check'), ...all('checks')].map((body) =>
+    checked('check', body, '/v1/agent/check/register', () => {
+      if (textIn(body, 'name') === '') throw new TypeError('Missing check name');
+      return [readCheck(body, '')];
+    }),
+  );
   return [...services, ...checks];
+}
+
+function catalogRequest(body: object): AgentRequest {
+  const fields = fieldsOf(body);
+  const service = objectIn(fields, 'service');
+  const request = checked('service', service, '/v1/catalog/register', () => {
+    if (textIn(fields, 'node') === '' || textIn(fields, 'address') === '')
+      throw new TypeError('Must provide node and address');
+    return readService({ ...service, check: {}, checks: [] }, '').checks;
+  });
+  return { ...request, body };
+}
+
+/** Passes an item through the agent's own parser, so that the import fails before its first write. */
+function checked(
+  kind: string,
+  body: LowerFields,
+  path: string,
+  parse: () => readonly CheckDefinition[],
+): AgentRequest {
+  const what = `the ${kind} ${JSON.stringify(body['id'] ?? body['name'] ?? body['service'] ?? '')}`;
+  try {
+    return { path, body, what, checks: parse() };
+  } catch (cause) {
+    throw new TypeError(`${what}: ${errorMessage(cause)}`, { cause });
+  }
 }
 
 const DEFINED: readonly string[] = ['service', 'services', 'check', 'checks'];
@@ -100,9 +135,12 @@ function servicesOf(response: LowerFields): readonly LowerFields[] {
 }
 
 function keyOf(item: LowerFields): ExportedKey {
+  if ('created' in item) throw new TypeError('its keys are not those of Consul');
   const flags = readFlags(textIn(item, 'flags') || '0');
   if (flags === undefined) throw new TypeError('flags must be a 64-bit integer');
-  return { key: requireKey(textIn(item, 'key')), value: bytesIn(item, 'value'), flags };
+  const key = requireKey(textIn(item, 'key'));
+  toKey(key);
+  return { key, value: bytesIn(item, 'value'), flags };
 }
 
 /** Whether an item is Consul's own `consul` service, which the import skips because Kvorum does not need it. */

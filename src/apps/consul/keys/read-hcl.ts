@@ -66,7 +66,9 @@ class HclReader {
       const value = this.#value(depth + 1);
       const before = fields.get(text);
       if (before !== undefined && !isBlock) throw syntaxError(line, `${text} is set twice`);
-      fields.set(text, before === undefined ? value : [before, value].flat());
+      if (before === undefined) fields.set(text, value);
+      else if (Array.isArray(before)) before.push(value);
+      else fields.set(text, [before, value]);
       this.#accept(',');
     }
     return Object.fromEntries(fields);
@@ -120,7 +122,7 @@ function dedent(text: string, indent: string | undefined): string {
   const depths = text
     .split('\n')
     .flatMap((line) => (line.trim() === '' ? [] : [/^\s*/.exec(line)?.[0].length ?? 0]));
-  const depth = Math.min(...depths);
+  const depth = depths.reduce((least, each) => Math.min(least, each), Infinity);
   return text
     .split('\n')
     .map((line) => line.slice(depth))

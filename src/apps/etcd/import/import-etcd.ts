@@ -42,7 +42,11 @@ export async function importEtcd(
   source: EtcdSource,
   options: EtcdImportOptions,
 ): Promise<EtcdImportResult> {
-  for (const [id, seconds] of source.leases) await options.leases.add(id, seconds);
+  const leases = source.leases.entries();
+  const grant = async (): Promise<void> => {
+    for (const [id, seconds] of leases) await options.leases.add(id, seconds);
+  };
+  await Promise.all(Array.from({ length: CONCURRENCY }, grant));
   const counts: Counts = { keys: 0, kept: 0, refused: [] };
   const copy = options.writer.obstacle === undefined ? copyWithRevisions : copyValues;
   await copy(client, source, options, counts);

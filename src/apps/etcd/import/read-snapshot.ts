@@ -1,9 +1,12 @@
 import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve, sep } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { toBinary } from '../../../client/bytes.ts';
 import { type Message, MESSAGES } from '../messages/messages.ts';
 import { BoltError, BoltFile } from './bolt-file.ts';
+import { checkLog } from './check-log.ts';
 import { type EtcdSource, leftOutOf } from './etcd-source.ts';
 
 /** Path of the database inside a member's data directory. */
@@ -11,24 +14,40 @@ const DATABASE_PATH = join('member', 'snap', 'db');
 /** Length of the bbolt key that records a deletion: the encoded revision (`PUT_BYTES`) plus one tombstone byte. */
 const DELETION_BYTES = 18;
 const PUT_BYTES = 17;
+/** A database has whole sectors. A snapshot is a database, followed by its SHA-256. */
+const SECTOR_BYTES = 512;
+const HASH_BYTES = 32;
 
 /** An etcd snapshot whose file is open. */
 export interface Snapshot extends EtcdSource, AsyncDisposable {}
 
+/** Whether a path is a data directory, or begins as a database does: with the number of its first page, 0. */
+export async function isDatabase(path: string): Promise<boolean> {
+  if ((await stat(path)).isDirectory()) return true;
+  return (await buffer(createReadStream(path, { end: 3 }))).every((byte) => byte === 0);
+}
+
 /**
  * Opens a file written by `etcdctl snapshot save`, or the data directory of a stopped member.
  *
- * @throws BoltError if the path is neither
+ * @throws BoltError if the path is neither, or may lack data that etcd has acknowledged
  */
 export async function readSnapshot(path: string): Promise<Snapshot> {
-  const isDirectory = (await stat(path)).isDirectory();
-  const file = await BoltFile.open(isDirectory ? join(path, DATABASE_PATH) : path);
+  const database = (await stat(path)).isDirectory() ? resolve(path, DATABASE_PATH) : resolve(path);
+  const file = await BoltFile.open(database);
   try {
+    const hasHash = await verifyHash(database);
     const latest = await latestPuts(file);
+    const leases = await readLeases(file);
+    if (!hasHash && database.endsWith(sep + DATABASE_PATH))
+      await checkLog(resolve(database, '../../wal'), {
+        index: await appliedIndexOf(file),
+        leases: leases.keys(),
+      });
     return {
       name: latest.name,
       revision: latest.revision,
-      leases: await readLeases(file),
+      leases,
       leftOut: await readLeftOut(file),
       entries: () => entriesOf(file, latest.puts),
       [Symbol.asyncDispose]: () => file[Symbol.asyncDispose](),
@@ -37,6 +56,23 @@ export async function readSnapshot(path: string): Promise<Snapshot> {
     await file[Symbol.asyncDispose]();
     throw error;
   }
+}
+
+/** Returns false for a plain database, which has no hash. */
+async function verifyHash(path: string): Promise<boolean> {
+  const { size } = await stat(path);
+  if (size % SECTOR_BYTES === 0) return false;
+  const end = size - HASH_BYTES;
+  const hash = createHash('sha256');
+  for await (const part of createReadStream(path, { end: end - 1 })) hash.update(part as Buffer);
+  if (hash.digest().equals(await buffer(createReadStream(path, { start: end })))) return true;
+  throw new BoltError('its SHA-256 does not match: the file is damaged or truncated');
+}
+
+async function appliedIndexOf(file: BoltFile): Promise<number> {
+  for await (const { key, value } of file.entries('meta'))
+    if (key.toString() === 'consistent_index') return Number(value.readBigUInt64BE(0));
+  return 0;
 }
 
 interface Latest {

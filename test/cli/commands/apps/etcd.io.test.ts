@@ -45,7 +45,8 @@ test('kvorum etcd import --follow warns that changes may be pending while the so
     following.stderr().includes(`changes may still be pending: ${problem}`),
   );
   following.process.kill('SIGINT');
-  expect(await following.ended).toMatchObject({ status: 0 });
+  const { status, stderr } = await following.ended;
+  expect([status === 0, stderr]).toEqual([false, expect.stringContaining('the import is incomplete')]);
 
   const late = await run(['etcd', 'import', server.url], { endpoints });
   expect(late).toMatchObject({ status: 3, stderr: expect.stringContaining(`error: ${problem}`) });

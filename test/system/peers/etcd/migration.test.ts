@@ -5,7 +5,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { start } from '../../../cli/run-cli.ts';
+import { run, start } from '../../../cli/run-cli.ts';
+import { setUp } from '../../../client/fixture.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
@@ -94,4 +95,33 @@ test('keys keep their revisions through an import, a large deletion, restarts, a
   expect((await kvorum('backup', 'restore', file, join(directory, 'damaged'))).stderr).toContain(
     'trailing data',
   );
+});
+
+test.each([
+  ['SIGTERM', 0, 100],
+  ['SIGKILL', 2, 0],
+] as const)(
+  "a member's directory after %s is imported whole, or not at all",
+  async (signal, status, count) => {
+    await using etcd = await RealEtcd.start(['--backend-batch-interval=1h']);
+    const { cluster, client } = await setUp(1);
+    const url = `http://${etcd.address}`;
+    await fill(url, 'k/', 100);
+    await etcdctl(url, 'lease', 'grant', '600');
+    await etcd.stop(signal);
+    expect(await run(['etcd', 'import', etcd.directory], cluster)).toMatchObject({ status });
+    expect(await client.kv.count({ prefix: 'k/' })).toBe(count);
+  },
+);
+
+test('the output of `etcdctl get -w json` is imported', async () => {
+  await using etcd = await RealEtcd.start();
+  const { cluster, client } = await setUp(1);
+  const url = `http://${etcd.address}`;
+  await fill(url, 'k/', 100);
+  await etcdctl(url, 'put', 'k/empty', '');
+  const input = await etcdctl(url, 'get', 'k/', '--prefix', '-w', 'json');
+  const { endpoints } = cluster;
+  expect(await run(['etcd', 'import', '-'], { endpoints, input })).toMatchObject({ status: 0 });
+  expect(await client.kv.count({ prefix: 'k/' })).toBe(101);
 });

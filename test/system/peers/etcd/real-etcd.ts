@@ -12,15 +12,15 @@ export class RealEtcd implements AsyncDisposable {
   /** `host:port` for clients. */
   readonly address: string;
   readonly #process: ChildProcess;
-  readonly #directory: string;
+  readonly directory: string;
 
   private constructor(address: string, process: ChildProcess, directory: string) {
     this.address = address;
     this.#process = process;
-    this.#directory = directory;
+    this.directory = directory;
   }
 
-  static async start(): Promise<RealEtcd> {
+  static async start(moreFlags: readonly string[] = ['--unsafe-no-fsync']): Promise<RealEtcd> {
     const [clients = 0, peers = 0] = await freePorts(2);
     const directory = temporaryDirectory();
     const [client, peer] = [`http://127.0.0.1:${clients}`, `http://127.0.0.1:${peers}`];
@@ -33,7 +33,7 @@ export class RealEtcd implements AsyncDisposable {
       'initial-advertise-peer-urls': peer,
       'initial-cluster': `default=${peer}`,
     });
-    const running = spawn('etcd', [...flags, '--unsafe-no-fsync'], { stdio: 'ignore' });
+    const running = spawn('etcd', [...flags, ...moreFlags], { stdio: 'ignore' });
     const etcd = new RealEtcd(`127.0.0.1:${clients}`, running, directory);
     await until('etcd', async () => {
       const health = await probe(`${client}/health`).catch(() => undefined);
@@ -42,9 +42,12 @@ export class RealEtcd implements AsyncDisposable {
     return etcd;
   }
 
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    if (this.#process.kill(signal)) await once(this.#process, 'exit');
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#process.kill();
-    await once(this.#process, 'exit');
-    rmSync(this.#directory, { recursive: true, force: true });
+    await this.stop('SIGTERM');
+    rmSync(this.directory, { recursive: true, force: true });
   }
 }
