@@ -62,7 +62,7 @@ export class DrillCluster implements AsyncDisposable {
     const directory = createTemporaryDirectory('kvorum-drill-');
     try {
       const counts = new BackupCounts();
-      const restored = await restoreBackup(backup, directory.path, (part) => counts.add(part));
+      const restored = await restoreBackup(backup, directory.path, { onRecords: (part) => counts.add(part) });
       const address = `${HOST}:${await freePort()}`;
       const { nodeId: id, clusterId } = restored;
       const { valuesOnDisk = false } = restored.header;

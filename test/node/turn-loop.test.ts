@@ -50,6 +50,7 @@ async function startLoop(): Promise<(...inputs: readonly Input[]) => Promise<rea
     isLowOnSpace: () => false,
     sendProbe: () => undefined,
     beforeStateWrite: () => Promise.resolve(),
+    eraseAudit: () => Promise.resolve(true),
     onDiskFailure: (error) => expect.fail(String(error)),
   });
   const turn = vi.spyOn(replica, 'turn');

@@ -25,21 +25,28 @@ export interface RestoredBackup extends NewClusterIdentity {
   readonly authMode: AuthMode;
 }
 
+export interface RestoreOptions {
+  /** Called before anything is written. It may throw. */
+  readonly checkHeader?: (header: BackupHeader) => Promise<void>;
+  /** Called with all records of the backup, part by part. */
+  readonly onRecords?: (part: readonly BackupRecord[]) => void;
+}
+
 /**
  * Restores a backup into the data directory of a new cluster's first node. The directory must be empty, or hold an
  * interrupted restore. The node's identity file is written last, and only if a node can start from the backup. After an
  * error, the directory is empty again.
  *
- * @param onRecords - called with all records of the backup, part by part
  * @throws StoreError BACKUP_CORRUPT, DIRECTORY_MISMATCH, DIRECTORY_LOCKED, DISK_FULL, DISK_FAILED
  */
 export async function restoreBackup(
   bytes: AsyncIterable<Uint8Array>,
   directory: string,
-  onRecords: (part: readonly BackupRecord[]) => void = () => undefined,
+  { checkHeader, onRecords = () => undefined }: RestoreOptions = {},
 ): Promise<RestoredBackup> {
   await requireFree(directory);
   const backup = await readTested(bytes);
+  await checkHeader?.(backup.header);
   const lock = await acquireDirectoryLock(directory);
   const clear = async (): Promise<void> => {
     for (const name of ['log', 'state', RESTORING_FILE])

@@ -95,6 +95,13 @@ export class BackupsClient {
     await this.#machine.command({ kind: 'report', ...report }, options);
   }
 
+  /** Records that the files of these runs are gone. Below protocol 22, that is left to a later pruning. */
+  async markDeleted(ids: readonly number[], options: CallOptions = {}): Promise<void> {
+    await this.#machine.command({ kind: 'mark-deleted', ids }, options).catch((error: unknown) => {
+      if (!(error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED')) throw error;
+    });
+  }
+
   /** Begins a new range of shipped log entries, and closes the plan's previous one. */
   async beginLog(range: FieldsOf<'begin-log'>, options: CallOptions = {}): Promise<LogRange> {
     const { result } = await this.#machine.command({ kind: 'begin-log', ...range }, options);

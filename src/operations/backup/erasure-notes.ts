@@ -1,5 +1,5 @@
 /**
- * A restore must warn if it brings back erased data, but a backup cannot know of a later erasure. So `backup run`
+ * A restore must know if it brings back erased data, but a backup cannot know of a later erasure. So `backup run`
  * records the latest erasure in a file beside the backups, which is still there if the cluster is lost.
  */
 

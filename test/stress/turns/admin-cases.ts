@@ -85,6 +85,7 @@ export const OPERATION_CASES: readonly TurnCase[] = [
     revision: 1,
   })),
   backup.fill('record-lost', 2_000, (at) => ({ ...backupFields, file: `lost-${at}` })),
+  backup.command('mark-deleted', '200 backups', { ids: list(200, (at) => at + 1) }),
   backup.query('list', '200 backups'),
   backup.query('history', '2,000 lost files'),
   backup.command('forget-lost', '2,000 lost files', { place: backupFields.place, files: 'lost-' }),

@@ -128,7 +128,7 @@ test('an erasure removes deleted data from every member, also one that is down o
     (await run(['backup', 'restore', join(backups, file), join(directory, to)], { endpoints })).stderr;
   expect(await restore(report.newBackups[0]?.file ?? '', 'new')).toMatch(/^restored revision/);
   await cluster.killAll();
-  const point = ['--revision', String(base.revision)];
+  const point = ['--revision', String(base.revision), '--restore-erased'];
   const replayed = await run(['backup', 'restore', backups, join(directory, 'point'), ...point], {
     endpoints,
   });
@@ -136,5 +136,5 @@ test('an erasure removes deleted data from every member, also one that is down o
     status: 0,
     stderr: expect.stringContaining('before the erasure') as unknown,
   });
-  expect(await restore(old, 'old')).toMatch(/^warning: this state is from before the erasure of /);
+  expect(await restore(old, 'old')).toMatch(/^error: this state is from before the erasure of /);
 });

@@ -29,7 +29,8 @@ import { context } from '../../../context.ts';
 import { collect, parseWhole } from '../../../input/parsers.ts';
 import { parseStart } from '../../../input/period.ts';
 import { refuseIfUnused } from '../../../input/unused-input.ts';
-import { badUsage } from '../../../output/failure.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note, printJson, printWarning } from '../../../output/output.ts';
 
 /** Flags that select the moment of a point-in-time restore. */
@@ -111,18 +112,29 @@ export class RestoreSource {
   }
 
   /**
-   * Warns if the state predates an erasure that the shipped log, the note beside it or its cluster knows of. A restore as
+   * Fails, or with `restoreErased` warns, if the state predates an erasure that the shipped log, the note beside it or its cluster knows of. A restore as
    * a new cluster asks only at endpoints that the user has given.
    *
    * @param client - the cluster into which keys are restored, if any
    */
-  async warnOfErasure(header: BackupHeader, client?: Client): Promise<void> {
+  async checkErasure(
+    header: BackupHeader,
+    { restoreErased = false }: { readonly restoreErased?: boolean },
+    client?: Client,
+  ): Promise<void> {
     const { base = this.#source, erasure: logged } = (await this.#replayed) ?? {};
-    let erasure = logged !== undefined && logged.revision > header.revision ? logged : undefined;
+    let erasure: KnownErasure | undefined =
+      logged !== undefined && logged.revision > header.revision ? logged : undefined;
     erasure ??= await findNotedErasure(await openStorage(base), dirname(base), header, note);
     if (client !== undefined || this.#flags.target.source !== 'default')
       erasure ??= await askCluster(header, this.#flags, client).catch(() => undefined);
-    if (erasure !== undefined) warn(erasure);
+    if (erasure === undefined) return;
+    const message =
+      `this state is from before the erasure of ${formatTimestamp(erasure.wallMs)} (revision ` +
+      `${erasure.revision}), and may contain erased data`;
+    if (restoreErased) return printWarning(`${message}. Delete and erase that data again after the restore.`);
+    const advice = 'Add --restore-erased, and afterwards delete and erase that data again.';
+    throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, message, advice);
   }
 
   async #replay(): Promise<Replayed> {
@@ -166,13 +178,6 @@ export async function readingOf(
 ): Promise<BackupReading> {
   const storage = await openStorage(source);
   return { storage, identities, notify: note, onProgress: json === true ? () => undefined : note };
-}
-
-function warn({ revision, wallMs }: KnownErasure): void {
-  printWarning(
-    `this state is from before the erasure of ${formatTimestamp(wallMs)} (revision ` +
-      `${revision}), and may contain erased data. Delete and erase that data again after the restore.`,
-  );
 }
 
 /** Returns the running cluster's latest erasure, if restoring the backup undoes it. */

@@ -113,7 +113,7 @@ async function drill(
     lineage,
   );
   await using cluster = await DrillCluster.start(source.bytes(), machine);
-  await source.warnOfErasure(cluster.header);
+  await source.checkErasure(cluster.header, { restoreErased: true });
   const keys = await cluster.check();
   printDrillResult(file, cluster, {
     keys,

@@ -119,7 +119,7 @@ function describePlanRetention({ plan, retention }: PlanRetention): string {
 }
 
 function toCells(run: BackupRun): readonly string[] {
-  const { wallMs, plan, host, place, file, bytes, revision, tookMs, fault } = run;
+  const { wallMs, plan, host, place, file, bytes, revision, tookMs, fault, isDeleted = false } = run;
   return [
     formatTimestamp(wallMs),
     plan,
@@ -129,7 +129,7 @@ function toCells(run: BackupRun): readonly string[] {
     String(bytes),
     String(revision),
     formatTime(tookMs),
-    fault === undefined ? 'good' : `bad: ${fault}`,
+    fault === undefined ? (isDeleted ? 'deleted' : 'good') : `bad: ${fault}`,
   ];
 }
 
@@ -190,13 +190,14 @@ function planJson(plan: BackupPlan, good: readonly BackupRun[]): object {
   };
 }
 
-function runJson({ wallMs, slotMs, tookMs, timeMs: _, fault, ...run }: BackupRun): object {
+function runJson({ wallMs, slotMs, tookMs, timeMs: _, fault, isDeleted = false, ...run }: BackupRun): object {
   return {
     ...run,
     due: formatTimestamp(slotMs),
     taken: formatTimestamp(wallMs),
     seconds: tookMs / 1_000,
-    good: fault === undefined,
+    good: fault === undefined && !isDeleted,
+    ...(isDeleted && { deleted: true }),
     ...(fault !== undefined && { fault }),
   };
 }

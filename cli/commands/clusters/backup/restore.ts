@@ -30,7 +30,7 @@ With --exact, the prefix becomes as it was: later keys are removed and changed v
 a preview and asks; a script needs --yes. Keys that others write meanwhile are kept, and the exit status is then 6.`;
 
 const COLLECTIONS_NOTE =
-  '--prefix restores only keys, not the collections in this backup. To restore one, use ' +
+  'this restores only keys, not the collections in this backup. To restore one, use ' +
   '`npx kvorum backup undo`, or start `npx kvorum backup drill` and copy it with `npx kvorum collection export`.';
 
 interface RestoreFlags extends PointFlags, ConfirmFlags, IdentityFlags {
@@ -38,6 +38,7 @@ interface RestoreFlags extends PointFlags, ConfirmFlags, IdentityFlags {
   readonly all?: boolean;
   readonly overwrite?: boolean;
   readonly exact?: boolean;
+  readonly restoreErased?: boolean;
 }
 
 /** Adds `kvorum backup restore`, which creates a new cluster from a backup, or restores deleted keys. */
@@ -61,6 +62,7 @@ export function addRestoreBackupCommand(parent: Command): void {
     .addOption(new Option('--all', 'restore all keys, into the running cluster').conflicts('prefix'))
     .option('--overwrite', 'with --prefix or --all: also overwrite existing keys')
     .option('--exact', 'with --prefix or --all: also overwrite keys, and remove those that the backup lacks')
+    .option('--restore-erased', 'allow a state from before an erasure, which may bring erased data back')
     .addHelpText('after', HELP)
     .action(async (file: string, directory: string | undefined, flags: RestoreFlags) => {
       const prefix = flags.all === true ? '' : flags.prefix;
@@ -83,14 +85,15 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
   const { restoreBackup, testRestore } = await import('../../../../src/node/backup/restore-backup.ts');
   if (dryRun) {
     const header = await testRestore(source.bytes(), directory);
-    await source.warnOfErasure(header);
+    await source.checkErasure(header, flags);
     if (!json)
       note(`revision ${header.revision} of cluster ${header.clusterId} can be restored to ${directory}`);
     // A dry run reports no losses, because a full restore accepts only an empty directory.
     return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
   }
-  const { header, clusterId, nodeId, authMode } = await restoreBackup(source.bytes(), directory);
-  await source.warnOfErasure(header);
+  const { header, clusterId, nodeId, authMode } = await restoreBackup(source.bytes(), directory, {
+    checkHeader: (each) => source.checkErasure(each, flags),
+  });
   if (json) return printJson({ clusterId, node: nodeId, revision: header.revision, authMode });
   note(`restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`);
   for (const line of describeRestoredAccess(authMode)) note(line);
@@ -118,7 +121,7 @@ async function restorePrefix(
   const counting = { add: counts.add.bind(counts), run: () => Promise.resolve() };
   const { header, times } = await checkBackup(source.bytes(), counting);
   if (counts.collections > 0) noteWarning(COLLECTIONS_NOTE);
-  await source.warnOfErasure(header, client);
+  await source.checkErasure(header, flags, client);
   const open = async (): Promise<Backup> => {
     const backup = await readBackup(source.bytes());
     if (backup.header.takenMs === header.takenMs) return backup;

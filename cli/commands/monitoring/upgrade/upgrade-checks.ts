@@ -118,9 +118,11 @@ function checkMachines(statuses: readonly NodeStatus[]): UpgradeCheck {
 function checkBackup(statuses: readonly NodeStatus[]): UpgradeCheck {
   const ages = statuses.flatMap(({ counts }) => counts['backupAgeMs'] ?? []);
   const ageMs = ages.length === 0 ? undefined : Math.min(...ages);
+  // Retention would delete a scheduled backup, which may be the only way back.
+  const save = 'take one that retention does not delete: `npx kvorum backup save before-upgrade.backup`';
   if (ageMs !== undefined && ageMs < BACKUP_AGE_MS)
-    return { check: 'backup', state: 'ready', detail: `${formatTime(ageMs)} old` };
+    return { check: 'backup', state: 'ready', detail: `${formatTime(ageMs)} old; ${save}` };
   const detail =
     ageMs === undefined ? 'the cluster knows of none' : `the last good one is ${formatTime(ageMs)} old`;
-  return { check: 'backup', state: 'note', detail: `${detail}: \`npx kvorum backup run --once --to DIR\`` };
+  return { check: 'backup', state: 'note', detail: `${detail}; ${save}` };
 }

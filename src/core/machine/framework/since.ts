@@ -105,5 +105,7 @@ export const SINCE = {
   leaseGrantees: 22,
   narrowRoles: 22,
   roleChanges: 22,
+  placedReports: 22,
+  prunedBackups: 22,
   wholeCounts: 22,
 } as const;

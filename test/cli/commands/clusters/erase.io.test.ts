@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DrillCluster } from '../../../../cluster/drill-cluster.ts';
 import { connect } from '../../../../src/client/client.ts';
+import { defineCollection, field } from '../../../../src/index.ts';
 import { nodeConfig } from '../../../../src/node/config.ts';
 import { startNode } from '../../../../src/node/node.ts';
 import { LogStore } from '../../../../src/node/storage/log/log-store.ts';
@@ -42,11 +43,14 @@ test('erase reports its end, and restoring keys from an earlier backup then warn
     /There is no backup plan.*\n.*\nThe erasure at revision \d+ is complete on every member\.\n$/,
   );
   await expect(client.kv.get('person/1', { revision })).rejects.toMatchObject({ code: 'REVISION_COMPACTED' });
-  const restored = await kvorum('backup', 'restore', backup, '--prefix', 'person/');
+  const refused = await kvorum('backup', 'restore', backup, '--prefix', 'person/');
+  expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('Add --restore-erased') });
+  expect(await client.kv.get('person/1')).toBeUndefined();
+  const restored = await kvorum('backup', 'restore', backup, '--prefix', 'person/', '--restore-erased');
   expect(restored.stderr).toMatch(/^warning: this state is from before the erasure of .*\nrestored 1 keys/);
 });
 
-test('a restore also warns of an erasure in a cluster that was restored from the same one', async () => {
+test('a restore also knows of an erasure in a cluster that was restored from the same one', async () => {
   const { client } = await openCluster(1);
   const [backupDirectory, directory] = [temporaryDirectory(), temporaryDirectory()];
   await client.kv.put('person/1', 'ann');
@@ -60,12 +64,12 @@ test('a restore also warns of an erasure in a cluster that was restored from the
   await later.kv.delete('person/1');
   await later.past.erase();
   await until('the erasure', async () => (await later.past.erasures()).erasures[0]);
-  const warned = {
-    status: 0,
-    stderr: expect.stringMatching(/^warning: this state is from before the erasure/),
+  const refused = {
+    status: 2,
+    stderr: expect.stringMatching(/^error: this state is from before the erasure/),
   };
   const endpoints = [successor.address];
-  expect(await run(['backup', 'restore', backup, '--prefix', 'none/'], { endpoints })).toMatchObject(warned);
+  expect(await run(['backup', 'restore', backup, '--prefix', 'none/'], { endpoints })).toMatchObject(refused);
 
   const clean = await createScheduler(later, backupDirectory, clock).scheduler.runOnce(
     new AbortController().signal,
@@ -75,7 +79,7 @@ test('a restore also warns of an erasure in a cluster that was restored from the
       run(['backup', 'restore', backup, join(directory, 'old')]),
       run(['backup', 'restore', join(backupDirectory, clean!.file), join(directory, 'new')]),
     ]),
-  ).toMatchObject([warned, { status: 0, stderr: expect.stringMatching(/^restored revision/) }]);
+  ).toMatchObject([refused, { status: 0, stderr: expect.stringMatching(/^restored revision/) }]);
 });
 
 test('erase completes on an idle cluster in which the log of a member was truncated', async () => {
@@ -125,4 +129,50 @@ test('erase completes on an idle cluster in which the log of a member was trunca
     status: 0,
     stderr: expect.stringContaining('n3 (waits for further log entries)'),
   });
+});
+
+test('an erasure removes the names of deleted keys and documents from the audit log, and no others', async () => {
+  await using cluster = await InProcessCluster.create(1);
+  const settings = { id: 1, clusterId: 'test', members: cluster.members, directory: temporaryDirectory() };
+  cluster.nodes.set(1, await startNode(nodeConfig(settings), { log: { info() {}, warn() {}, error() {} } }));
+  await using client = connect(cluster.endpoints, { timeoutMs: 60_000 });
+  await client.auth.setMode('observe');
+  const schema = { id: field.text({ max: 400 }) };
+  const people = client.collection(defineCollection('people', { schema, key: 'id' }));
+  const numbered = client.collection(
+    defineCollection('numbered', { schema: { id: field.integer() }, key: 'id' }),
+  );
+  const names = ['ä@example.com', `long${'x'.repeat(300)}`];
+  for (const name of [...names.map((each) => `gone-${each}`), ...names]) {
+    await client.kv.put(name, '');
+    await people.insert({ id: name });
+  }
+  await numbered.insertMany([{ id: 7 }]);
+  await client.kv.deleteRange({ prefix: 'gone-' });
+  for (const name of names) await people.delete(`gone-${name}`);
+  expect(await run(['erase', '--yes', '--wait', '60s'], cluster)).toMatchObject({ status: 0 });
+  const text = await (await fetch(`http://${cluster.address(1)}/audit`)).text();
+  expect(text).not.toContain('gone-');
+  for (const kept of [
+    '"people/(erased)"',
+    '"(erased)"',
+    '"numbered/7"',
+    '"ä@',
+    '"people/ä@',
+    '"longx',
+    '"people/longx',
+  ])
+    expect(text).toContain(kept);
+});
+
+test('a pruned backup is listed as deleted', async () => {
+  const { cluster, client } = await openCluster(1);
+  const directory = temporaryDirectory();
+  for (const time of ['2026-01-01T12:00Z', '2026-01-02T12:00Z'])
+    await createScheduler(client, directory, new FastForwardClock(time)).scheduler.runOnce(
+      new AbortController().signal,
+    );
+  const keeps = ['--keep-last=1', '--keep-daily=0', '--keep-weekly=0', '--keep-monthly=0'];
+  expect(await run(['backup', 'prune', directory, ...keeps, '--yes'], cluster)).toMatchObject({ status: 0 });
+  expect((await run(['backup', 'list'], cluster)).stdout).toMatch(/ good\n.* deleted\n$/);
 });

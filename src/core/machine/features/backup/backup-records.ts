@@ -64,6 +64,12 @@ export function addRun(records: Records, run: BackupRun): void {
   for (const key of keys.slice(BACKUP_RUNS_MAX)) records.delete(key);
 }
 
+/** Notes that the files of these runs no longer exist. */
+export function markDeleted(records: Records, ids: readonly number[]): void {
+  const runs = [...records.range<BackupRun>('g', 'h'), ...records.range<BackupRun>('r', 's')];
+  for (const [key, run] of runs) if (ids.includes(run.id)) records.put(key, { ...run, isDeleted: true });
+}
+
 /** The age of the last successful backup, and the overdue plans. */
 export interface BackupAges {
   /** Age of the last successful backup of any plan. Undefined if there is none. */

@@ -8,6 +8,7 @@ import {
   deletePlan,
   getPlan,
   goodRunsIn,
+  markDeleted,
   plansIn,
   putPlan,
   putRetention,
@@ -77,6 +78,9 @@ function applyBackup(records: Records, command: BackupCommand, at: At): BackupRe
       return recordLost(records, command);
     case 'forget-lost':
       return forgetLost(records, command);
+    case 'mark-deleted':
+      markDeleted(records, command.ids);
+      return { kind: 'recorded' };
     case 'report': {
       const { kind: _, ...report } = command;
       const { tookMs } = report;

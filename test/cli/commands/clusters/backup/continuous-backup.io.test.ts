@@ -304,7 +304,7 @@ test('a restore names a truncated segment, skips a damaged backup, and warns of 
   await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
   await shipping.put('later');
   await shipping.stop();
-  const ended = await restore(directory, '--revision', revision);
+  const ended = await restore(directory, '--revision', revision, '--restore-erased');
   expect(ended).toMatchObject(restored(revision));
   expect(ended.stderr).toMatch(/starting from an older backup[^]*from before the erasure/);
   const { path } = (await segmentsIn(directory)).find((each) => contains(each.path, 'user/ann'))!;
@@ -355,7 +355,8 @@ test('a dry run, a restore and a drill refuse and warn alike, and an interrupted
   for (const [words, outcome] of [
     [[cut], failure(5, 'BACKUP_CORRUPT')],
     [[join(directory, 'none')], failure(2, 'there is no file')],
-    [[good], failure(0, 'from before the erasure')],
+    [[good], failure(2, 'Add --restore-erased')],
+    [[good, '--restore-erased'], failure(0, 'from before the erasure')],
     [[directory, '--latest'], failure(0, 'there is no shipped log after')],
   ] as const)
     expect(await inAllWays(...words)).toMatchObject([outcome, outcome, outcome]);
