@@ -79,7 +79,12 @@ export interface ResolvedFields {
 /** Fields of a section that are not flags. */
 const OTHER_FIELDS: readonly string[] = ['on', 'environment'];
 /** Fields in generated files that ask for what a process always does. They load, and have no effect. */
-const IMPLIED_FIELDS: Partial<Record<ProgramKind, readonly string[]>> = { etcd: ['client-cert-auth'] };
+const IMPLIED_FIELDS: Partial<Record<ProgramKind, readonly string[]>> = {
+  etcd: ['client-cert-auth'],
+  shop: ['require-current-password'],
+};
+/** Fields that stored files may have under another name. */
+const RENAMED_FIELDS: ReadonlyMap<string, string> = new Map([['dry-run', 'report-only']]);
 /** Field of a service that names the user as which it authenticates. */
 export const USER_FIELD = 'cluster-user';
 
@@ -98,7 +103,7 @@ export function resolveFields(sources: FieldSources): ResolvedFields {
   const issues: SettingsIssue[] = [];
   for (const name of Object.keys(fields)) {
     if (IMPLIED_FIELDS[program.kind]?.includes(plainName(name)) === true) continue;
-    const help = helpWithUnknownField(name, known);
+    const help = helpWithUnknownField(fieldNamed(name), known);
     if (help !== undefined)
       issues.push({ path: [...path, name], detail: `is not a field of this section; ${help}` });
   }
@@ -118,6 +123,11 @@ export function plainName(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`).replaceAll('_', '-');
 }
 
+function fieldNamed(name: string): string {
+  const plain = plainName(name);
+  return RENAMED_FIELDS.get(plain) ?? plain;
+}
+
 function resolveSetting(declared: Field, sources: FieldSources, issues: SettingsIssue[]): Setting {
   const { fields, path, directory, derived, environment } = sources;
   const { field, isPath, usual, isBoolean, variable } = declared;
@@ -125,7 +135,7 @@ function resolveSetting(declared: Field, sources: FieldSources, issues: Settings
   const override = variable === undefined ? '' : (environment[variable] ?? '');
   if (variable !== undefined && override !== '')
     return { ...common, texts: [override], origin: { kind: 'variable', name: variable } };
-  const written = Object.keys(fields).find((name) => plainName(name) === field);
+  const written = Object.keys(fields).find((name) => fieldNamed(name) === field);
   const derivedValue = written === undefined ? derived[field] : undefined;
   if (written === undefined && derivedValue === undefined)
     return { ...common, texts: [], origin: { kind: 'default' } };

@@ -1,10 +1,13 @@
 import type { MigrateOptions } from '../../../src/client/collection/migrations/migrate.ts';
 import type { DocumentKey } from '../../../src/core/machine/features/collection/collection-types.ts';
-import { DRY_RUN_COMMANDS_MAX } from '../../../src/core/machine/root/versions/machines-requests.ts';
+import {
+  DRY_RUN_BYTES_MAX,
+  DRY_RUN_COMMANDS_MAX,
+} from '../../../src/core/machine/root/versions/machines-requests.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { fromTypedJson } from '../../../src/lib/codec/typed-json.ts';
 import type { CliContext } from '../../connection/data-command.ts';
-import { DRY_RUN_BYTES_MAX, UncheckedWrite } from '../../connection/dry-run-channel.ts';
+import { UncheckedWrite } from '../../connection/dry-run-channel.ts';
 
 /** The results of a migration's dry run, as far as the cluster can check them together. */
 export class MigratedDocuments {

@@ -65,7 +65,7 @@ async function writeListenFile(
 }
 
 async function seekRole(node: RunningNode, options: LaunchOptions, log: EventLog): Promise<void> {
-  const { dir, after: afterMs, dryRun } = options;
+  const { dir, after: afterMs, reportOnly: dryRun } = options;
   if (node.wish !== undefined) {
     const { seekPromotion } = await import('./promotion.ts');
     void seekPromotion(node, log, { dir, tls: tlsFrom(options) });

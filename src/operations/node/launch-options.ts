@@ -18,7 +18,7 @@ export interface LaunchOptions {
   /** Whether the node replaces a member that has been unresponsive for `after` ms. */
   readonly spare?: boolean;
   readonly after?: number;
-  readonly dryRun?: boolean;
+  readonly reportOnly?: boolean;
   /** How long to keep trying to join, in ms. */
   readonly joinTimeout: number;
   readonly tickMs: number;

@@ -1,14 +1,19 @@
 /** The rule: a dry run changes nothing, and fails like the real command wherever the cluster's state refuses that. */
 
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import type { Client } from '../../../src/client/client.ts';
 import { toLeaseId } from '../../../src/client/lease/lease-id.ts';
-import { DRY_RUN_COMMANDS_MAX } from '../../../src/core/machine/root/versions/machines-requests.ts';
+import {
+  DRY_RUN_COMMANDS_MAX,
+  MACHINES_REQUESTS,
+} from '../../../src/core/machine/root/versions/machines-requests.ts';
 import { defineCollection } from '../../../src/index.ts';
+import { readBackup } from '../../../src/node/backup/backup-file.ts';
 import { clientOf } from '../../client/fixture.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { Shipping } from '../../operations/backup/shipping.ts';
@@ -19,8 +24,6 @@ import { allOptions } from '../all-options.ts';
 import { accounts, writeMigrationFile } from '../commands/apps/migration-file.ts';
 import { type Ended, run } from '../run-cli.ts';
 
-/** Commands on which `--dry-run` is a mode. */
-const MODES = ['node', 'member spare', 'run'];
 /** Commands that only a lack of permission, space or a leader refuses. */
 const NEVER_REFUSED = [
   'auth disable',
@@ -29,6 +32,13 @@ const NEVER_REFUSED = [
   'queue free-ids',
   'queue purge',
   'cluster replace',
+];
+
+/** The state machines whose records change only by commands. The others also work in the background, and the revision shows their commands. */
+const HASHED = [
+  'kv',
+  'registry',
+  ...['auth', 'backup', 'gateway', 'quota', 'spare'].map((name) => `kvorum-${name}`),
 ];
 
 const OK = 'ok';
@@ -164,9 +174,9 @@ const MIGRATIONS: readonly Row[] = [
 ];
 
 const ETCD: readonly Row[] = [
-  ['etcd import etcd.db', 'NO_SPACE'],
+  ['etcd import etcd.db --continue', 'NO_SPACE'],
   ['quota delete ', OK],
-  ['etcd import etcd.db', OK],
+  ['etcd import etcd.db --continue', OK],
 ];
 
 /** For three voters, of which DEAD is down, and the learners 4 and 5. */
@@ -179,6 +189,10 @@ const MEMBERS: readonly Row[] = [
   ['member replace 22 4', 'MEMBER_UNKNOWN'],
   ['member replace DEAD FOLLOWER', 'CHANGE_INVALID'],
   ['recover FOLLOWER_DIRECTORY', 'DIRECTORY_LOCKED'],
+  ['member spare FOLLOWER', 'NOT_FOUND'],
+  ['member spare 4 --off', 'NOT_FOUND'],
+  ['member spare 4 --report-only', OK],
+  ['member spare 4 --off', OK],
   ['member replace DEAD 4', OK],
   ['cluster replace 5', OK],
   ['member promote 6', OK],
@@ -207,8 +221,8 @@ test('the rows cover every command that has a dry run, with accepted and with re
     commands
       .filter((name) => !rows.some(([line, code]) => `${line} `.startsWith(`${name} `) && isWanted(code)))
       .sort();
-  expect(lacking((code) => code === OK)).toEqual(MODES.toSorted());
-  expect(lacking((code) => code !== OK)).toEqual([...MODES, ...NEVER_REFUSED].toSorted());
+  expect(lacking((code) => code === OK)).toEqual([]);
+  expect(lacking((code) => code !== OK)).toEqual(NEVER_REFUSED.toSorted());
 });
 
 test('dry runs agree with the commands on keys', async () => {
@@ -391,6 +405,16 @@ function settingOf(
   return { client: clientOf(endpoints), endpoints, cwd };
 }
 
+test('a node checks only the commands that fit into a dry run', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const put = { machine: 'kv', body: { kind: 'put', key: 'a', value: new Uint8Array(1_000_000) } };
+  const commands = Array.from({ length: 7 }, () => put);
+  const { result } = await settingOf(cluster)
+    .client.machine(MACHINES_REQUESTS)
+    .query({ kind: 'dry-run', commands });
+  expect(result).toMatchObject({ outcomes: { length: 2 } });
+});
+
 /** Runs each line as a dry run, and then for real. */
 async function compare(
   rows: readonly Row[],
@@ -399,7 +423,12 @@ async function compare(
 ): Promise<void> {
   const state = async (): Promise<unknown> => {
     const { members } = await setting.client.members.list();
-    return [(await setting.client.kv.read('any')).revision, members.map(({ id, role }) => [id, role])];
+    return [
+      (await setting.client.kv.read('any')).revision,
+      members.map(({ id, role }) => [id, role]),
+      await hashesOf(setting),
+      filesIn(setting.cwd),
+    ];
   };
   for (const [line, code] of rows) {
     const args = line.split(' ').map((word) => String(words[word] ?? word));
@@ -411,6 +440,37 @@ async function compare(
     expect.soft([codeOf(dry), codeOf(real), dry.status], output).toEqual([code, code, real.status]);
     expect.soft(dry.stderr, output).not.toContain('could not check');
   }
+}
+
+/** Returns a hash of each state machine's records. */
+async function hashesOf({ client }: Setting): Promise<Readonly<Record<string, string>>> {
+  const { members } = await client.members.list();
+  const leader = (await client.statusAll()).find(
+    (node) => 'status' in node && node.status?.role === 'leader',
+  );
+  const response = await fetch(`http://${leader?.endpoint ?? members[0]?.address}/backup`, {
+    method: 'POST',
+  });
+  const hashes: Record<string, string> = {};
+  for await (const part of (await readBackup(response.body!)).records())
+    for (const { key, encoded } of part) {
+      const [name = ''] = key.split('/', 1);
+      // A backup has a random value in place of the cluster's secret.
+      if (!HASHED.includes(name) || key === 'kvorum-auth/secret') continue;
+      hashes[name] = createHash('sha256')
+        .update(hashes[name] ?? '')
+        .update(key)
+        .update(encoded)
+        .digest('hex');
+    }
+  return hashes;
+}
+
+function filesIn(directory: string): readonly string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => {
+    const { size, mtimeMs } = statSync(join(directory, name));
+    return `${name} ${size} ${mtimeMs}`;
+  });
 }
 
 function codeOf({ status, stderr }: Ended): string {

@@ -29,8 +29,8 @@ test.each([
   // node a voter.
   [['alert', 'silence'], /missing required argument 'alert'/],
   [
-    ['node', '--join', 'h:1', '--dir', '/does/not/exist', '--dry-run'],
-    /--dry-run applies only to spares: add --spare/,
+    ['node', '--join', 'h:1', '--dir', '/does/not/exist', '--report-only'],
+    /--report-only applies only to spares: add --spare/,
   ],
 ])('%j is rejected as bad usage', async (args, message) => {
   const { status, stdout, stderr } = await run(args);

@@ -1,15 +1,17 @@
 import type { Command } from 'commander';
 import { SPARE_AFTER_MS } from '../../../../src/core/machine/features/spare/spare-requests.ts';
-import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { findMember } from '../../../connection/find-member.ts';
+import { runChange } from '../../../connection/run-change.ts';
+import { addConfirmFlags, type ConfirmFlags } from '../../../input/confirm.ts';
 import { NODE_FORMS, parseNode } from '../../../input/node-name.ts';
 import { timeOption, timeParser } from '../../../input/parsers.ts';
 import { notFound } from '../../../output/failure.ts';
 import { formatTime, note, printJson } from '../../../output/output.ts';
 
-interface SpareFlags extends DataFlags {
+interface SpareFlags extends DataFlags, ConfirmFlags {
   readonly after: number;
-  readonly dryRun?: boolean;
+  readonly reportOnly?: boolean;
   readonly off?: boolean;
 }
 
@@ -36,26 +38,39 @@ export function addSpareMemberCommand(parent: Command): void {
         },
       ),
     )
-    .option('--dry-run', 'only report which voter would be replaced')
+    .option('--report-only', 'let the spare only report which voter it would replace')
     .option('--off', 'make it a plain learner again')
     .addHelpText('after', HELP);
-  onCluster(command, async (cli, node: string, flags: SpareFlags) => {
-    const { client, call } = cli;
+  onCluster(addConfirmFlags(command), async (cli, node: string, flags: SpareFlags) => {
     const id = await findMember(node, cli);
-    const { after: afterMs, dryRun = false, off = false, json = false } = flags;
-    if (off) {
-      if (!(await client.spares.withdraw(id, call))) throw notFound(`member ${id} is not a spare`);
-      return json ? printJson({ withdrawn: id }) : note(`node ${id} is no longer a spare`);
-    }
-    const { members } = await client.members.list(call);
-    const role = members.find((member) => member.id === id)?.role;
-    if (role !== 'learner') throw notFound(`no learner has the id ${id}: only a learner can be a spare`);
-    await client.spares.offer(id, { ...call, afterMs, dryRun });
-    if (json) return printJson({ spare: id, afterMs, dryRun });
-    note(
-      `node ${id} ${dryRun ? 'would replace' : 'replaces'} a voter that is unresponsive for ${formatTime(afterMs)}`,
-    );
+    await runChange(cli, flags, {
+      look: () => undefined,
+      change: (target) => changeSpare(target, id, flags),
+      report: () => report(id, flags),
+    });
   });
+}
+
+function report(
+  id: number,
+  { after: afterMs, reportOnly = false, off = false, json = false }: SpareFlags,
+): void {
+  if (off) return json ? printJson({ withdrawn: id }) : note(`node ${id} is no longer a spare`);
+  if (json) return printJson({ spare: id, afterMs, dryRun: reportOnly });
+  note(
+    `node ${id} ${reportOnly ? 'would replace' : 'replaces'} a voter that is unresponsive for ${formatTime(afterMs)}`,
+  );
+}
+
+async function changeSpare({ client, call }: CliContext, id: number, flags: SpareFlags): Promise<void> {
+  if (flags.off === true) {
+    if (await client.spares.withdraw(id, call)) return;
+    throw notFound(`member ${id} is not a spare`);
+  }
+  const { members } = await client.members.list(call);
+  const role = members.find((member) => member.id === id)?.role;
+  if (role !== 'learner') throw notFound(`no learner has the id ${id}: only a learner can be a spare`);
+  await client.spares.offer(id, { ...call, afterMs: flags.after, dryRun: flags.reportOnly });
 }
 
 /** Parses how long a voter must be unresponsive before a spare replaces it. */

@@ -64,11 +64,11 @@ export function addNodeCommand(program: Command): void {
   });
 }
 
-/** Rejects `--dry-run` and `--after` without `--spare`, because the node would otherwise become a voter immediately. */
+/** Rejects `--report-only` and `--after` without `--spare`, because the node would otherwise become a voter immediately. */
 function refuseSpareFlags({ spare }: NodeFlags, command: Command): void {
   if (spare === true) return;
   const given = (name: keyof NodeFlags): boolean => command.getOptionValueSource(name) === 'cli';
-  const flag = given('dryRun') ? '--dry-run' : given('after') ? '--after' : undefined;
+  const flag = given('reportOnly') ? '--report-only' : given('after') ? '--after' : undefined;
   if (flag !== undefined) command.error(`error: ${flag} applies only to spares: add --spare`);
 }
 

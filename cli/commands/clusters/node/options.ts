@@ -102,7 +102,7 @@ function spareOptions(): readonly Option[] {
       .env('KVORUM_SPARE_AFTER')
       .argParser(parseSpareAfter)
       .default(600_000, '10m'),
-    new Option('--dry-run', 'with --spare: only report which member would be replaced'),
+    new Option('--report-only', 'with --spare: only report which member would be replaced'),
   ];
 }
 

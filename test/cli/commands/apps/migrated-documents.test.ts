@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MigratedDocuments } from '../../../../cli/commands/apps/migrated-documents.ts';
 import type { CliContext } from '../../../../cli/connection/data-command.ts';
-import { DRY_RUN_BYTES_MAX } from '../../../../cli/connection/dry-run-channel.ts';
+import { DRY_RUN_BYTES_MAX } from '../../../../src/core/machine/root/versions/machines-requests.ts';
 import { defineCollection, field } from '../../../../src/index.ts';
 import { memoryStore } from '../../../../src/testing/memory/memory-store.ts';
 

@@ -111,8 +111,8 @@ test('instances are started under load, and shut down gracefully afterwards', as
   await watching.catch(() => undefined);
 });
 
-test('`kvorum run --dry-run` only reports how many instances the load needs', async () => {
-  const group = await startGroup(['--instances', '1..2', '--dry-run']);
+test('`kvorum run --report-only` only reports how many instances the load needs', async () => {
+  const group = await startGroup(['--instances', '1..2', '--report-only']);
   const { program, ports } = group;
   await open(group, 1);
   const over = new AbortController();
