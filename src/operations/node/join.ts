@@ -80,12 +80,10 @@ async function join(
     address,
     wantsVote,
     replaces,
-    ask: async (incarnation, { isRetry }) => {
-      const slot = await requestSlot(
-        client,
-        { address, incarnation, wantsVote, replaces, isRetry },
-        log,
-      ).catch(invitation === undefined ? adviseToken : undefined);
+    ask: async (incarnation) => {
+      const slot = await requestSlot(client, { address, incarnation, wantsVote, replaces }, log).catch(
+        invitation === undefined ? adviseToken : undefined,
+      );
       const certificate =
         invitation === undefined
           ? await selfIssuedCertificate(options, slot, address)

@@ -7,7 +7,7 @@ import type { MemberReport } from '../../wire/admin-frames.ts';
 const EVENT = 'no member replaced';
 
 /**
- * Warns that no member has this ID, and names the members that the operator may have meant.
+ * Warns that the member was removed after this node had joined, and names the members that do not respond.
  *
  * @param others - the members except this node, as the leader reports them
  */

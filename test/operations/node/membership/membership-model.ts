@@ -14,9 +14,7 @@ export interface ShownMember {
 export interface StepOutcome {
   /** The error code, if the step is refused. */
   readonly code?: string;
-  /** The unresponsive members that a joining node names when it warns that no member has the ID of `--replace`. */
-  readonly unresponsive?: string;
-  /** Set if it warns that the member remains. */
+  /** Set if a joining node warns that the member remains. */
   readonly remains?: true;
 }
 
@@ -83,16 +81,15 @@ export class MembershipModel {
 
   #join({ host, as, replaces }: Extract<Step, { kind: 'join' }>): StepOutcome | undefined {
     const former = this.#members.find(({ id }) => id === replaces);
+    if (replaces !== undefined && former === undefined) return { code: 'MEMBER_UNKNOWN' };
     const occupant = this.#members.find((member) => member.host === host);
     if (occupant !== undefined && occupant !== former) return { code: 'MEMBER_EXISTS' };
     if (occupant !== undefined && !this.#survives(occupant)) return undefined;
-    const down = this.#members.filter(({ isUp }) => !isUp).map(({ id }) => id);
     const isReplaced = occupant !== undefined || as === 'voter';
     if (isReplaced) this.#members = this.#members.filter((member) => member !== former);
     const hours = as === 'spare' ? JOIN_HOURS : undefined;
     const role = as === 'voter' ? 'voter' : 'learner';
     this.#members.push({ id: this.#nextId++, role, host, isUp: true, spareHours: hours, flagHours: hours });
-    if (replaces !== undefined && former === undefined) return { unresponsive: down.join(', ') || 'none' };
     return former !== undefined && !isReplaced ? { remains: true } : {};
   }
 

@@ -58,10 +58,9 @@ export class OperatedCluster {
     await this.settle();
     const [warning, ...others] = this.#warnings;
     if (others.length > 0) throw new Error(`more than one warning: ${JSON.stringify(this.#warnings)}`);
-    const unresponsive = warning?.['unresponsive'] as string | undefined;
     return {
       ...(code !== undefined && { code }),
-      ...(warning !== undefined && (unresponsive === undefined ? { remains: true } : { unresponsive })),
+      ...(warning !== undefined && { remains: true }),
     };
   }
 
@@ -135,10 +134,9 @@ export class OperatedCluster {
       wantsVote: as === 'voter',
       replaces,
     };
-    const request = (isRetry: boolean) =>
-      this.#withClient((client) => requestSlot(client, { ...node, isRetry }, this.#log));
-    let slot = await request(false);
-    if (isRetried === true) slot = await request(true);
+    const request = () => this.#withClient((client) => requestSlot(client, node, this.#log));
+    let slot = await request();
+    if (isRetried === true) slot = await request();
     const disk = new MemoryDirectory();
     disk.identity = identityOfJoinedNode(slot, node);
     this.#start({ id: slot.id, host, disk, flagHours: as === 'spare' ? JOIN_HOURS : undefined });
