@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { acquireDirectoryLock, LOCK_DIRECTORY } from '../../../src/node/storage/directory-lock.ts';
@@ -35,6 +35,15 @@ test('a process holds the lock until it is killed, whatever others try', async (
   }
   await holder.kill();
   await (await acquireDirectoryLock(directory)).release();
+});
+
+test('the lock outlasts a copy of the directory by the process that holds it', async () => {
+  const directory = temporaryDirectory();
+  const lock = await acquireDirectoryLock(directory);
+  await cp(directory, temporaryDirectory(), { recursive: true });
+  await expect(lockHolder('attempt', directory)).rejects.toThrow('the holder ended');
+  await lock.release();
+  await (await lockHolder('attempt', directory)).kill();
 });
 
 test('corrupt lock files do not block the directory', async () => {

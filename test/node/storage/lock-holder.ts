@@ -13,6 +13,10 @@ const PROGRAMS = {
   lock: `
     const { acquireDirectoryLock } = await import('./dist/src/node/storage/directory-lock.js');
     await acquireDirectoryLock(directory);`,
+  /** The same, but exits quietly if the directory is locked. */
+  attempt: `
+    const { acquireDirectoryLock } = await import('./dist/src/node/storage/directory-lock.js');
+    await acquireDirectoryLock(directory).catch(({ code }) => code === 'DIRECTORY_LOCKED' && process.exit());`,
   /** Opens a database, as a node of any release does with its state. */
   database: `
     const { Level } = await import('level');
