@@ -4,7 +4,7 @@ import { AbortScope } from '../../lib/process/abort-scope.ts';
 import { onAbort } from '../../lib/process/on-abort.ts';
 import type { AlertLimits } from './alert-limits.ts';
 import { DeliveryRefusedError, type AlertChannel } from './channels/alert-channel.ts';
-import { type Message, threadOf } from './message.ts';
+import type { Message } from './message.ts';
 
 const INITIAL_BACKOFF_MS = 1_000;
 /** Minimum time in ms between two retries of any messages, unless an attempt succeeds in between. */
@@ -13,7 +13,7 @@ const RETRY_AFTER_MS_MAX = 600_000;
 /** Maximum number of messages queued for one receiver. More are rejected, so that a dead receiver costs little memory. */
 const WAITING_MAX = 1_000;
 /**
- * Time in ms after it was queued for which a message holds back those of other alerts. Together with the timeout of a
+ * Time in ms after it was queued for which a message holds back those about other problems. Together with the timeout of a
  * refresh, it stays below the 30 s that the manual guarantees.
  */
 const HOLD_BACK_MS = 15_000;
@@ -29,7 +29,7 @@ export interface OutboxOptions {
 
 interface QueuedMessage {
   readonly message: Message;
-  readonly thread: string;
+  readonly problem: string;
   readonly queuedMs: number;
   failures: number;
   /** Time at which the message was queued, or at which its backoff expires. */
@@ -40,13 +40,13 @@ interface QueuedMessage {
  * Sends messages over one channel, and retries each with its own exponential backoff.
  *
  * Messages are sent one at a time and in order, as long as the receiver keeps up. A message that is still undelivered
- * after `HOLD_BACK_MS` holds back only the later messages of its own alert, so that others are sent concurrently.
+ * after `HOLD_BACK_MS` holds back only the later messages about its own problem, so that others are sent concurrently.
  */
 export class Outbox {
   readonly #options: OutboxOptions;
   /** By id, oldest first. A message stays here during its attempts. */
   readonly #waiting = new Map<string, QueuedMessage>();
-  /** Threads that have an attempt in progress. */
+  /** Problems that have an attempt in progress. */
   readonly #sending = new Set<string>();
   /** Open alerts that are due to be resent. */
   #open: readonly Message[] = [];
@@ -71,7 +71,7 @@ export class Outbox {
   add(message: Message): boolean {
     if (this.#waiting.size >= WAITING_MAX) return false;
     const nowMs = performance.now();
-    const queued = { message, thread: threadOf(message), queuedMs: nowMs, failures: 0, dueMs: nowMs };
+    const queued = { message, problem: problemOf(message), queuedMs: nowMs, failures: 0, dueMs: nowMs };
     if (!this.has(message.id)) this.#waiting.set(message.id, queued);
     this.#dispatch();
     return true;
@@ -112,7 +112,7 @@ export class Outbox {
    * rejected messages do not use up the retries, and then the one that has been due the longest.
    */
   #nextAttempt(): { readonly queued: QueuedMessage; readonly startMs: number } | undefined {
-    const blockedThreads = new Set(this.#sending);
+    const blocked = new Set(this.#sending);
     let next: { readonly queued: QueuedMessage; readonly startMs: number } | undefined;
     let heldUntilMs = 0;
     for (const queued of this.#waiting.values()) {
@@ -122,8 +122,8 @@ export class Outbox {
         (startMs - next.startMs ||
           queued.failures - next.queued.failures ||
           queued.dueMs - next.queued.dueMs) < 0;
-      if (isEarlier && !blockedThreads.has(queued.thread)) next = { queued, startMs };
-      blockedThreads.add(queued.thread);
+      if (isEarlier && !blocked.has(queued.problem)) next = { queued, startMs };
+      blocked.add(queued.problem);
       heldUntilMs = queued.queuedMs + HOLD_BACK_MS;
     }
     return next;
@@ -131,10 +131,10 @@ export class Outbox {
 
   async #send(queued: QueuedMessage): Promise<void> {
     const { channel, limits, signal, onEvent } = this.#options;
-    const { message, thread } = queued;
+    const { message, problem } = queued;
     const timeoutMs = channel.timeoutMs ?? limits.sendMs;
     using attempt = new AbortScope(signal).abortAfter(timeoutMs);
-    this.#sending.add(thread);
+    this.#sending.add(problem);
     if (queued.failures > 0)
       this.#nextRetryMs = performance.now() + Math.min(RETRY_INTERVAL_MS_MIN, limits.pauseMsMax);
     try {
@@ -150,7 +150,7 @@ export class Outbox {
       const seconds = Math.ceil(this.#backOff(queued, error) / 1_000);
       onEvent(`delivery to ${channel.name} failed (${reason}); retrying in ${seconds} s`);
     } finally {
-      this.#sending.delete(thread);
+      this.#sending.delete(problem);
     }
   }
 
@@ -177,4 +177,9 @@ export class Outbox {
     await channel.refresh?.(open, attempt.signal).catch(() => undefined);
     this.#isRefreshing = false;
   }
+}
+
+/** Receivers identify a problem by these fields, so the messages of all its alerts must stay in order. */
+function problemOf({ cluster, name, subject }: Message): string {
+  return JSON.stringify([cluster, name, subject]);
 }

@@ -31,7 +31,8 @@ afterEach(() => void vi.useRealTimers());
 
 function messageWith(id: string): Message {
   const alert = { id: 1, name: 'bank', subject: '', severity: 'warning', text: '', sinceWallMs: 0 } as const;
-  return { ...messageOf(alert, 'c1'), id };
+  const message = { ...messageOf(alert, 'c1'), id };
+  return { ...message, subject: threadOf(message).replace('again-', '') };
 }
 
 /** Opens an outbox whose receiver records each attempt. Times count from this call. */
@@ -182,4 +183,12 @@ test('a resolution waits for a refresh, which would otherwise reopen its alert',
   receiver.add('1-end');
   await vi.advanceTimersByTimeAsync(MINUTE_MS);
   expect(receiver.attempts).toMatchObject([{ id: '1-end', startMs: 5_000 }]);
+});
+
+test("a problem's new alert waits for the messages of its earlier one", async () => {
+  using receiver = openOutbox((id, failures) => (id === '1-begin' && failures < 8 ? REJECT : ACCEPT));
+  receiver.add('1-begin', '1-end', 'again-1-begin');
+  await vi.advanceTimersByTimeAsync(30 * MINUTE_MS);
+  const accepted = receiver.attempts.filter(({ isAccepted }) => isAccepted);
+  expect(accepted.map(({ id }) => id)).toEqual(['1-begin', '1-end', 'again-1-begin']);
 });
