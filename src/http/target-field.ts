@@ -3,11 +3,14 @@
  * it. The caller may then retry any method (RFC 9110, section 15.5.20).
  */
 
-import { takesTarget } from '../lib/base/join-metadata.ts';
+import { PRIMARY_FIELD, takesTarget } from '../lib/base/join-metadata.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
 import type { Instance } from './balancing/instance.ts';
 
-/** Request header: `service/host:port`, as registered. The name of a service is ASCII, and has no slash. */
+/**
+ * Request header: `service/host:port` as registered, or `service/primary/host:port` for a worker of `node:cluster`. The
+ * name of a service is ASCII, and has no slash.
+ */
 export const TARGET_FIELD = 'x-kvorum-target';
 /**
  * Response header that repeats the refused target. A caller believes only its own target, which no handler gets to see,
@@ -26,7 +29,8 @@ const TARGETS = new WeakMap<Instance, string>();
 export function targetOf(instance: Instance): string | undefined {
   const known = TARGETS.get(instance);
   if (known !== undefined || instance.service === undefined || !takesTarget(instance.meta)) return known;
-  const target = formatTarget(instance.service, instance);
+  const primary = instance.meta[PRIMARY_FIELD] ?? '';
+  const target = `${instance.service}${/^[\da-f]+$/.test(primary) ? `/${primary}` : ''}${targetSuffix(instance)}`;
   TARGETS.set(instance, target);
   return target;
 }
@@ -38,10 +42,6 @@ export function targetOf(instance: Instance): string | undefined {
  */
 export function isRefusedBy(instance: Instance, marker: string | undefined): boolean {
   return marker !== undefined && marker === targetOf(instance);
-}
-
-export function formatTarget(service: string, address: Address): string {
-  return `${service}${targetSuffix(address)}`;
 }
 
 /** Returns how the targets of all services at an address end. */

@@ -69,7 +69,8 @@ export function discardConnections(instance: ServiceInstance): void {
   pools.delete(instance);
 }
 
-function sharedConnections(): FetchDispatcher | undefined {
+/** Returns the global pool of `fetch`. */
+export function sharedConnections(): FetchDispatcher | undefined {
   // Read `Headers` first, because Node sets the dispatcher symbol only when `fetch` or one of its classes is first used.
   const { Headers: loaded, [GLOBAL_DISPATCHER]: shared } = globalThis as typeof globalThis & {
     readonly [GLOBAL_DISPATCHER]?: FetchDispatcher;

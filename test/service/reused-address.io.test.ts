@@ -7,7 +7,7 @@ import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type Client, connect } from '../../src/client/client.ts';
 import { MISDIRECTED_FIELD, TARGET_FIELD } from '../../src/http/target-field.ts';
 import {
@@ -17,6 +17,7 @@ import {
   RemoteService,
   type Service,
 } from '../../src/service/join.ts';
+import { AdvertisedAddress } from '../../src/service/registry/advertised-address.ts';
 import { startGateway } from '../apps/gateway/proxy/gateway-fixture.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { cases } from '../support/cases.ts';
@@ -262,22 +263,63 @@ test.for([true, false])(
   },
 );
 
-test("a worker of node:cluster accepts another worker's service, unless it declares the address its own", async () => {
+test('a worker of node:cluster accepts only the services of its own primary', async () => {
   const script = `import { createServer } from 'node:http';
     import { join } from ${JSON.stringify(PACKAGE)};
-    for (const options of [{}, { sharesAddress: false }]) {
-      const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
-      const service = await join(server, { store: ${JSON.stringify(cluster.endpoints)}, service: 'shop', noticeMs: 1, ...options });
-      const host = '127.0.0.1:' + service.place.port;
-      const { status } = await fetch('http://' + host, { headers: { '${TARGET_FIELD}': 'cart/' + host } });
+    const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
+    const service = await join(server, { store: ${JSON.stringify(cluster.endpoints)}, service: 'worker', noticeMs: 1 });
+    const [{ meta }] = await service.client.registry.lookup('worker');
+    const host = '127.0.0.1:' + service.place.port;
+    for (const name of ['cart/' + meta.primaryProcess, 'cart/0123', 'cart', 'worker/0123']) {
+      const { status } = await fetch('http://' + host, { headers: { '${TARGET_FIELD}': name + '/' + host } });
       console.log(String(status));
-      await service.close();
     }
+    await service.close();
     process.exit();`;
   const primary = `import cluster from 'node:cluster';
     cluster.setupPrimary({ exec: 'worker', execArgv: ['--input-type=module', '--eval', process.argv[1]] });
     cluster.fork();`;
   const exited = promisify(execFile)(process.execPath, ['--input-type=module', '--eval', primary, script]);
   onTestFinished(() => void exited.child.kill());
-  expect((await exited).stdout).toBe('200\n421\n');
+  expect((await exited).stdout).toBe('200\n421\n421\n200\n');
+});
+
+test('a server refuses another service while it looks up its own address', async () => {
+  const server = await listen((_, response) => response.end());
+  const host = addressOf(server);
+  let resolve!: () => void;
+  const found = new Promise<void>((done) => (resolve = done));
+  const { refresh } = AdvertisedAddress.prototype;
+  const slow = vi.spyOn(AdvertisedAddress.prototype, 'refresh').mockImplementationOnce(async function (
+    this: AdvertisedAddress,
+  ) {
+    await found;
+    return refresh.call(this);
+  });
+  onTestFinished(() => slow.mockRestore());
+  const joining = joinServer(server, { service: 'slow' });
+  const statusOf = async (name: string): Promise<number> =>
+    (await fetch(`http://${host}`, { headers: { [TARGET_FIELD]: `${name}/${host}` } })).status;
+  expect([await statusOf('crashed'), await statusOf('slow')]).toEqual([421, 200]);
+  resolve();
+  await joining;
+});
+
+test("an application's own 421 runs its handler once", async () => {
+  let runs = 0;
+  const server = await listen((_, response) => response.writeHead(421, { runs: ++runs }).end('own'));
+  await joinServer(server, { service: 'own-421' });
+  const response = await callerOf('own-421').fetch('/', POST);
+  expect([response.status, response.headers.get('runs'), await response.text()]).toEqual([421, '1', 'own']);
+});
+
+test('only an idempotent call is repeated at the address of a worker that has died', async () => {
+  const seen = new Set<string | undefined>();
+  const server = await listen(({ url, socket }, response) =>
+    seen.has(url) ? response.end() : seen.add(url) && socket.destroy(),
+  );
+  for (const id of ['one', 'two']) await joinServer(server, { service: 'workers', id });
+  const workers = callerOf('workers');
+  expect((await workers.fetch('/get')).status).toBe(200);
+  await expect(workers.fetch('/post', POST)).rejects.toMatchObject({ code: 'UNREACHABLE' });
 });

@@ -167,8 +167,10 @@ export class Balancer<T extends Instance> {
     const { members } = this.#pool.candidatesAt(nowMs);
     if (isUntriedLeft || members.some((member) => member !== failed.member)) return undefined;
     // Allow a retry on the only instance if the request was never sent, as when the instance closed an idle connection.
-    // That is not a failure of the instance.
-    return members.length === 1 && failed.result === 'not-sent' ? undefined : 'no-other-instance';
+    // That is not a failure of the instance. After a broken connection, another worker may respond at the same address.
+    const mayRecover =
+      failed.result === 'not-sent' || (failed.result === 'broken' && this.#pool.hasSibling(failed.member));
+    return members.length === 1 && mayRecover ? undefined : 'no-other-instance';
   }
 
   /** Chooses an instance for a retry, preferring those that the request has not tried yet. */

@@ -2,6 +2,8 @@
 export const KEEP_ALIVE_FIELD = 'keepAliveMs';
 /** Metadata field with the space-separated names of the reports that an instance serves about itself. */
 export const REPORTS_FIELD = 'tells';
+/** Metadata field that identifies the primary process of a `node:cluster` worker. */
+export const PRIMARY_FIELD = 'primaryProcess';
 /** Word in `REPORTS_FIELD` by which a joined server asks callers to name the target of each request. */
 export const TARGET_WORD = 'target';
 

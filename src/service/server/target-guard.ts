@@ -4,7 +4,6 @@ import type { ServerHttp2Stream } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { shareAcrossCopies } from '../../client/share-across-copies.ts';
 import {
-  formatTarget,
   MISDIRECTED_FIELD,
   MISDIRECTED_STATUS,
   TARGET_FIELD,
@@ -17,9 +16,11 @@ import type { HostPort } from '../registry/reachable-address.ts';
 /** The services of one call of `join`, and the address at which it registers them. */
 export interface JoinedServices {
   readonly names: readonly string[];
-  readonly address: { readonly place: HostPort };
+  readonly address: { readonly place: HostPort; readonly problem: string | undefined };
   /** Whether other services may be registered at the address on purpose. */
-  readonly sharesAddress: boolean;
+  readonly sharesAddress: boolean | undefined;
+  /** For a worker of `node:cluster`, which also gets the requests for the other workers of its primary. */
+  readonly primary: string | undefined;
 }
 
 /** A server may be joined several times, even by different copies of the library. */
@@ -40,13 +41,17 @@ export class TargetGuard {
     this.#joined = joined;
   }
 
-  /** Intercepts the requests of an HTTP/1 or HTTP/2 server, or of an HTTP/2 session. */
-  guard(source: EventEmitter): void {
+  /** Intercepts the requests of an HTTP/1 or HTTP/2 server, or of an HTTP/2 session. Returns a function that ends it. */
+  guard(source: EventEmitter): () => void {
     const emit = source.emit.bind(source);
-    source.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    const guarded = (event: string | symbol, ...args: unknown[]): boolean => {
       // An application may take its streams from the sessions, which emit them before the server does.
       if (event === 'session') this.guard(args[0] as EventEmitter);
       return this.#refuse(event, args) || emit(event, ...args);
+    };
+    source.emit = guarded;
+    return () => {
+      if (source.emit === guarded) source.emit = emit;
     };
   }
 
@@ -113,14 +118,21 @@ export class TargetGuard {
     return target;
   }
 
-  /** A target with another address is accepted, since a proxy that has not joined may pass on the headers of a request. */
+  /**
+   * A target with another address is accepted, since a proxy that has not joined may pass on the headers of a request.
+   * Until the server's address is known, it may be any.
+   */
   #isMisdirected(target: string): boolean {
     if (target === this.#accepted) return false;
-    const here = [...this.#joins].find(({ address }) => target.endsWith(targetSuffix(address.place)));
-    if (here === undefined || !PRINTABLE.test(target)) return false;
-    const isOwn = [...this.#joins].some(
-      ({ names, sharesAddress }) =>
-        sharesAddress || names.some((name) => formatTarget(name, here.address.place) === target),
+    const joins = [...this.#joins];
+    const isHere = joins.some(
+      ({ address }) => address.problem !== undefined || target.endsWith(targetSuffix(address.place)),
+    );
+    if (!isHere || !PRINTABLE.test(target)) return false;
+    const [name = '', second] = target.split('/');
+    const isOwn = joins.some(
+      ({ names, sharesAddress, primary }) =>
+        sharesAddress === true || names.includes(name) || (primary !== undefined && second === primary),
     );
     if (isOwn) this.#accepted = target;
     return !isOwn;

@@ -26,6 +26,7 @@ const SHOWN_ELSEWHERE: ReadonlySet<string> = new Set([
   'tells',
   'tellsPort',
   'keepAliveMs',
+  'primaryProcess',
 ]);
 
 const RANKS: Readonly<Record<Health, number>> = { sick: 0, warning: 1, fine: 2 };

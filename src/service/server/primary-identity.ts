@@ -1,0 +1,15 @@
+import cluster from 'node:cluster';
+import { createHash } from 'node:crypto';
+import { hostname } from 'node:os';
+import { identify } from '../../lib/platform/process-identity.ts';
+
+/**
+ * Returns what the workers of one `node:cluster` primary have in common; undefined in any other process. pm2 is the
+ * primary of all its applications, so their name counts too.
+ */
+export function primaryIdentity(): string | undefined {
+  if (!cluster.isWorker) return undefined;
+  const { ppid, env } = process;
+  const parts = [hostname(), ppid, identify(ppid)?.startedAt, env['pm_id'] === undefined ? '' : env['name']];
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 16);
+}
