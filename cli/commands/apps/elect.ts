@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
+import { abortOnStop } from '../../connection/abort-on-stop.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
 import { addLimitFlag, type LimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
 import { refuseIfUnused } from '../../input/unused-input.ts';
@@ -30,7 +31,7 @@ function addLeadCommand(parent: Command): void {
   const command = dataCommand(
     parent,
     'lead <name> [value]',
-    'Campaign for leadership, and hold it until Ctrl-C; `elect NAME` is short for this',
+    'Campaign for leadership, and hold it until Ctrl-C or SIGTERM; `elect NAME` is short for this',
     [
       'npx kvorum elect scheduler 10.0.0.7:80',
       'npx kvorum elect scheduler --watch         # prints each leader',
@@ -65,8 +66,9 @@ function watch(name: string, flags: LeadFlags): Promise<void> {
 }
 
 function lead(name: string, value: string, flags: LeadFlags): Promise<void> {
-  return withClient(flags, async ({ client, call, signal }) => {
-    await client.ready(call);
+  return withClient(flags, async ({ client, call }) => {
+    const { signal } = abortOnStop(client);
+    await client.ready({ ...call, signal });
     releaseWarnings();
     await using led = await client.locks.election(name).campaign(value, { signal, ttlMs: flags.ttl });
     if (flags.json === true) printJson({ name, token: led.token });
@@ -76,6 +78,7 @@ function lead(name: string, value: string, flags: LeadFlags): Promise<void> {
       led.signal.addEventListener('abort', lose);
       if (led.signal.aborted) lose();
       signal.addEventListener('abort', () => resolve());
+      if (signal.aborted) resolve();
     });
   });
 }

@@ -146,16 +146,19 @@ test('a command is stopped when its lock is broken', async () => {
   expect(await run(['lock', 'break', 'm'], { endpoints })).toMatchObject({ status: 1 });
 });
 
-test('`kvorum elect` leads until Ctrl-C, and other clients can see the leader', async () => {
-  const { cluster, client } = await setUp(1);
-  const { endpoints } = cluster;
-  const leading = start(['elect', 'e', 'one:80'], { endpoints });
-  await until('the leader', () => leading.stdout().startsWith('leading token='));
-  expect(await client.locks.election('e').leader()).toMatchObject({ value: 'one:80' });
-  leading.process.kill('SIGINT');
-  await leading.ended;
-  expect(await client.locks.election('e').leader()).toBeUndefined();
-});
+test.for(['SIGINT', 'SIGTERM'] as const)(
+  '`kvorum elect` leads until %s, and other clients can see the leader',
+  async (signal) => {
+    const { cluster, client } = await setUp(1);
+    const { endpoints } = cluster;
+    const leading = start(['elect', 'e', 'one:80'], { endpoints });
+    await until('the leader', () => leading.stdout().startsWith('leading token='));
+    expect(await client.locks.election('e').leader()).toMatchObject({ value: 'one:80' });
+    leading.process.kill(signal);
+    await leading.ended;
+    expect(await client.locks.election('e').leader()).toBeUndefined();
+  },
+);
 
 test('messages can be sent, received and acknowledged from a shell', async () => {
   const { cluster } = await setUp(1);

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { connect } from '../../../../src/client/client.ts';
+import { isIdTaken } from '../../../../src/service/registry/is-id-taken.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { until } from '../../../support/until.ts';
@@ -76,7 +77,7 @@ test.for(['SIGTERM', 'SIGKILL'] as const)(
   },
 );
 
-test('register --keep takes its registration back from a draining successor, as join does', async () => {
+test('register --keep takes its registration back once its successor is critical', async () => {
   await using cluster = await InProcessCluster.start(1);
   const { endpoints } = cluster;
   await using client = connect(endpoints);
@@ -91,7 +92,7 @@ test('register --keep takes its registration back from a draining successor, as 
     address: '127.0.0.1',
     port: 81,
   });
-  await successor.report('draining');
+  await successor.report('critical');
   await until('the first again', async () => (await client.registry.lookup('api'))[0]?.port === 80);
   one.process.kill('SIGTERM');
   expect(await one.ended).toMatchObject({ status: 0 });
@@ -164,4 +165,16 @@ test('register --keep and the library warn once their token is refused', async (
   await expect.poll(keep.stderr).toMatch(/warning: heartbeats fail: .*token/);
   keep.process.kill('SIGTERM');
   await keep.ended;
+});
+
+test('a replaced process leaves its id to a successor that drains', async () => {
+  const { registry } = (await setUp(1)).client;
+  const instance = { service: 'api', id: 'one' };
+  await registry.registerOnce({ ...instance, address: '127.0.0.1', port: 80, ttlMs: 3_600_000 });
+  const taken: boolean[] = [];
+  for (const status of ['passing', 'draining', 'critical'] as const) {
+    await registry.heartbeat('api', 'one', { status });
+    taken.push(await isIdTaken(registry, instance, { timeoutMs: 60_000 }));
+  }
+  expect(taken).toEqual([true, true, false]);
 });
