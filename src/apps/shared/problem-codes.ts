@@ -211,8 +211,8 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
   },
   'payment-state': {
     status: 409,
-    title: 'The payment is final',
-    advice: 'A later state has overtaken this report. Acknowledge it, and do not retry.',
+    title: 'The outcome is final',
+    advice: 'The refund has failed. Record a new one.',
   },
   'refund-limit': {
     status: 409,

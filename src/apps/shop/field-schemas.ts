@@ -24,7 +24,7 @@ import {
   TOTAL_MINOR_MAX,
   USER_NAME_LENGTH_MAX,
 } from '../../core/machine/features/shop/shop-limits.ts';
-import type { PasswordPolicy } from './shop-dependencies.ts';
+import { PASSWORD_LENGTH_MIN, type PasswordPolicy } from './password-policy.ts';
 
 const PAGE_DEFAULT = 20;
 const PAGE_MAX = 100;
@@ -60,7 +60,7 @@ export const LOGIN_NAME: TString = Type.String({
 export const PASSWORD: TString = Type.String({ minLength: 1, maxLength: PASSWORD_LENGTH_MAX });
 
 /** Returns the schema of a new password. */
-export function newPassword({ minPasswordLength = 1 }: PasswordPolicy = {}): TString {
+export function newPassword({ minPasswordLength = PASSWORD_LENGTH_MIN }: PasswordPolicy = {}): TString {
   return Type.String({ ...PASSWORD, minLength: minPasswordLength });
 }
 

@@ -5,15 +5,8 @@ import type { ShopRefusal, ShortLine, UnsoldLine } from '../../core/machine/feat
 import { Problem } from '../shared/problem.ts';
 import type { ShopCaller, Gates } from './callers.ts';
 import type { PasswordHashQueue } from './password-hash-queue.ts';
+import type { PasswordPolicy } from './password-policy.ts';
 import type { ShopCurrency } from './shop-currency.ts';
-
-/** Optional rules for passwords. */
-export interface PasswordPolicy {
-  /** Minimum length of a new password. */
-  readonly minPasswordLength?: number;
-  /** Whether users need their current password to change their own password or email address. */
-  readonly requireCurrentPassword?: boolean;
-}
 
 /** Dependencies shared by all shop routes. */
 export interface ShopDependencies {

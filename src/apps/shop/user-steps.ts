@@ -57,9 +57,9 @@ export async function changeUser(
   { currentPassword, ...change }: UserChange & { readonly currentPassword?: string },
   { headers, caller: { user }, call }: UserRequest,
 ): Promise<RouteResponse> {
-  const { client, passwords, sessions, policy } = shop;
+  const { client, passwords, sessions } = shop;
   const changesLogin = change.password !== undefined || (change.email ?? user.email) !== user.email;
-  const needsPassword = policy?.requireCurrentPassword === true && userId === user.userId && changesLogin;
+  const needsPassword = userId === user.userId && changesLogin;
   if (needsPassword && currentPassword === undefined)
     throw invalidBodyField('/currentPassword', 'is missing');
   if (currentPassword !== undefined && !(await hasPassword(shop, user, currentPassword, call)))

@@ -40,7 +40,7 @@ test('all unsettled money needs attention, with its amount, whichever orders are
     'a payment is authorised, and not captured: 100',
     'a refund is due: 15',
     'a refund is pending: 10',
-    'a capture has failed, so the customer owes money: 100',
+    'the provider has taken money back, so the customer owes it: 100',
   ]);
 });
 

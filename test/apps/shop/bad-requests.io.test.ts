@@ -63,7 +63,12 @@ test('a body that is not a JSON object is rejected', async () => {
     });
   const { body: empty } = await shop.request('POST /v1/users');
   expect(empty.errors).toHaveLength(3);
-  const half = { name: 'half', email: 'half@example.org', password: 'p', displayName: '\ud83d' };
+  const half = {
+    name: 'half',
+    email: 'half@example.org',
+    password: 'a long password',
+    displayName: '\ud83d',
+  };
   const text = JSON.stringify(half);
   expect(await shop.request('POST /v1/users', { body: text })).toMatchObject({
     body: { code: 'malformed-json' },
@@ -76,7 +81,7 @@ test('a body that is not a JSON object is rejected', async () => {
 });
 
 test("a body with another content type gets 415, but curl's default type is read as JSON", async () => {
-  const body = '{"name":"curl","email":"curl@example.org","password":"p"}';
+  const body = '{"name":"curl","email":"curl@example.org","password":"a long password"}';
   const as = (type: string) => shop.request('POST /v1/users', { body, headers: { 'content-type': type } });
   expect(await as('text/xml')).toMatchObject({ status: 415, body: { code: 'wrong-content-type' } });
   expect(await as('multipart/form-data; boundary=x')).toMatchObject({ status: 415 });

@@ -43,6 +43,17 @@ test('staff see all changes, and customers only those that concern them', async 
   customer.leave();
 });
 
+test('a customer learns only that an inactive product is gone', async () => {
+  const customer = await EventReader.open(shop, (await shop.user('rosalind')).token);
+  const { products } = shop.client.shop;
+  await products.add({ name: 'Prototype', priceMinor: 1, stock: 1, active: false });
+  const productId = await shop.product('retired');
+  await products.update(productId, { name: 'Prototype 2', active: false });
+  await customer.next('product-deleted', `product/${productId}`);
+  expect(JSON.stringify(customer.events)).not.toContain('Prototype');
+  customer.leave();
+});
+
 test('a reader that reconnects gets every event after its last one', async () => {
   const { token } = await shop.user('hedy');
   await shop.product('radio');

@@ -44,6 +44,7 @@ POST /v1/orders/{id}/checkout
 POST /v1/orders/{id}/payments
 POST /v1/orders/{id}/refunds
 PATCH /v1/orders/{id}/refunds/{refundId}
+POST /v1/orders/{id}/write-off
 POST /v1/orders/{id}/confirm
 POST /v1/orders/{id}/cancel
 POST /v1/orders/{id}/receipt
@@ -127,7 +128,7 @@ test('the document says which routes require an idempotency key, a body or no to
   });
 });
 
-const ADA = { name: 'ada', email: 'ada@example.org', password: 'p' };
+const ADA = { name: 'ada', email: 'ada@example.org', password: 'a long password' };
 
 test.each<[string, string, unknown?]>([
   ['body /displayName', 'POST /v1/users', { ...ADA, displayName: '' }],

@@ -197,8 +197,8 @@ test('a payment needs an idempotency key, and is recorded once', async () => {
   expect(await pay(order.id, 1000, 'once', 'b')).toMatchObject({ status: 200, body: { payments: [{}] } });
   expect(await pay(order.id, 900, 'once', 'a')).toMatchObject({ status: 422 });
   expect(await pay(order.id, 900, 'once', 'c')).toMatchObject({
-    status: 409,
-    body: { code: 'payment-taken' },
+    status: 200,
+    body: { payments: [{ amount: euros(1000) }], unplaced: [{ of: 'payment', amount: euros(900) }] },
   });
   const text = { ...payment, amount: { amountMinor: '1000', currency: 'EUR' } };
   const headers = { 'idempotency-key': 'd' };

@@ -175,3 +175,12 @@ test('invalid, unknown and repeated query parameters are rejected', async () => 
   expect(await pointers('__proto__=2')).toEqual(['query/__proto__']);
   expect(await shop.request('GET /v1/products/mug')).toMatchObject({ status: 400 });
 });
+
+test('only staff see an inactive product', async () => {
+  const body = { sku: 'draft', name: 'Draft', price: PRICE, stock: 1, active: false };
+  const { id } = (await shop.request('POST /v1/products', { token, body })).body;
+  for (const query of ['?sku=draft', '?search=draft', '?search=draft&active=false', `/${id}`]) {
+    expect((await shop.request(`GET /v1/products${query}`)).text).not.toContain('Draft');
+    expect((await shop.request(`GET /v1/products${query}`, { token })).text).toContain('Draft');
+  }
+});

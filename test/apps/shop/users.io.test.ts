@@ -16,7 +16,12 @@ afterAll(async () => {
 
 test('a user can register, log in by name or email, change the account, and delete it', async () => {
   const registered = await shop.request('POST /v1/users', {
-    body: { name: 'Ada', email: '  Ada@Example.org ', password: 'pässwörd', displayName: 'Ада Лавлейс 👩‍💻' },
+    body: {
+      name: 'Ada',
+      email: '  Ada@Example.org ',
+      password: 'länges pässwörd',
+      displayName: 'Ада Лавлейс 👩‍💻',
+    },
   });
   expect(registered).toMatchObject({
     status: 201,
@@ -24,11 +29,13 @@ test('a user can register, log in by name or email, change the account, and dele
   });
   expect(registered.headers.get('location')).toBe(`/v1/users/${registered.body.id}`);
   for (const name of ['ada', 'ADA@example.org', ' ada@example.org '])
-    expect(await shop.request('POST /v1/sessions', { body: { name, password: 'pässwörd' } })).toMatchObject({
+    expect(
+      await shop.request('POST /v1/sessions', { body: { name, password: 'länges pässwörd' } }),
+    ).toMatchObject({
       status: 201,
       body: { user: { name: 'Ada' }, session: { current: true } },
     });
-  const login = { body: { name: 'ada', password: 'pässwörd' }, headers: { accept: 'text/plain' } };
+  const login = { body: { name: 'ada', password: 'länges pässwörd' }, headers: { accept: 'text/plain' } };
   const { text, headers } = await shop.request('POST /v1/sessions', login);
   expect(headers.get('content-type')).toBe('text/plain; charset=utf-8');
   expect(text).toMatch(/^[\w-]{43}\n$/);
@@ -61,7 +68,7 @@ test('a non-Latin user name is rejected with advice, and all invalid fields are 
         detail: expect.stringContaining('displayName'),
       }),
       expect.objectContaining({ in: 'body', pointer: '/email' }),
-      { in: 'body', pointer: '/password', detail: 'must not be empty' },
+      { in: 'body', pointer: '/password', detail: expect.stringContaining('at least 12') },
       {
         in: 'body',
         pointer: '/age',
@@ -75,18 +82,20 @@ test('a non-Latin user name is rejected with advice, and all invalid fields are 
 test('an email address with umlauts logs its user in, in any case or Unicode form', async () => {
   const email = 'Jürgen@münchen.example';
   const registered = await shop.request('POST /v1/users', {
-    body: { name: 'juergen', email, password: 'p' },
+    body: { name: 'juergen', email, password: 'a long password' },
   });
   expect(registered).toMatchObject({ status: 201, body: { email: 'jürgen@xn--mnchen-3ya.example' } });
   for (const name of [email.normalize('NFD'), email.toUpperCase(), 'jürgen@xn--mnchen-3ya.example'])
-    expect(await shop.request('POST /v1/sessions', { body: { name, password: 'p' } })).toMatchObject({
+    expect(
+      await shop.request('POST /v1/sessions', { body: { name, password: 'a long password' } }),
+    ).toMatchObject({
       status: 201,
     });
 });
 
 test('a user name or email address that is taken is reported', async () => {
   await shop.user('grace');
-  const body = { name: 'GRACE', email: 'other@example.org', password: 'p' };
+  const body = { name: 'GRACE', email: 'other@example.org', password: 'a long password' };
   expect(await shop.request('POST /v1/users', { body })).toMatchObject({
     status: 409,
     body: { code: 'name-taken' },
@@ -139,7 +148,12 @@ test("a new password revokes the user's other sessions, but not the current one"
   const { token } = await shop.user('edsger');
   const login = { name: 'edsger', password: 'password of edsger' };
   const second = await shop.request('POST /v1/sessions', { body: { ...login, label: 'phone' } });
-  expect(await shop.request('PATCH /v1/users/me', { token, body: { password: 'new' } })).toMatchObject({
+  const password = 'a new password';
+  expect(await shop.request('PATCH /v1/users/me', { token, body: { password } })).toMatchObject({
+    status: 400,
+  });
+  const body = { password, currentPassword: login.password };
+  expect(await shop.request('PATCH /v1/users/me', { token, body })).toMatchObject({
     status: 200,
   });
   expect(await shop.request('GET /v1/users/me', { token })).toMatchObject({ status: 200 });
@@ -191,14 +205,14 @@ test('staff can issue a single-use password reset token, but never for admins', 
   const wanted = `POST /v1/users/${admin.id}/password-resets`;
   expect(await shop.request(wanted, { token: staff.token })).toMatchObject({ status: 403 });
   const { body } = await shop.request(resets, { token: staff.token });
-  const reset = { body: { token: body.token, password: 'remembered' } };
+  const reset = { body: { token: body.token, password: 'now remembered' } };
   expect(await shop.request('POST /v1/password-resets', reset)).toMatchObject({ status: 204 });
   expect(await shop.request('POST /v1/password-resets', reset)).toMatchObject({
     status: 404,
     body: { code: 'unknown-token' },
   });
   expect(await shop.request('GET /v1/users/me', { token: customer.token })).toMatchObject({ status: 401 });
-  const login = { body: { name: 'tony', password: 'remembered' } };
+  const login = { body: { name: 'tony', password: 'now remembered' } };
   expect(await shop.request('POST /v1/sessions', login)).toMatchObject({ status: 201 });
 });
 
@@ -230,14 +244,14 @@ test('a repeated registration shows the account only with its password', async (
       body: { name: 'twice', email: 'twice@example.org', password },
       headers,
     });
-  const { body } = await register('mine');
-  expect(await register('guessed')).toMatchObject({ status: 422, body: { code: 'key-reused' } });
-  expect(await register('mine')).toMatchObject({ status: 201, body });
+  const { body } = await register('my own password');
+  expect(await register('a guessed password')).toMatchObject({ status: 422, body: { code: 'key-reused' } });
+  expect(await register('my own password')).toMatchObject({ status: 201, body });
 });
 
 test('a password policy covers every route that sets a password or an own address, but no login', async () => {
   await using strict = await TestShop.start({
-    policy: { minPasswordLength: 20, requireCurrentPassword: true },
+    policy: { minPasswordLength: 20 },
   });
   const { id, token } = await strict.user('ada', 'admin');
   const other = await strict.user('bob');

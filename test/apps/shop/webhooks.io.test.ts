@@ -2,6 +2,7 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { movementsOf } from '../../../src/apps/shop/csv/format-orders.ts';
 import { heldMinor, unsettledAmounts } from '../../../src/core/machine/features/shop/money.ts';
 import { cases } from '../../support/cases.ts';
 import { providerHistories, type Report, TOTAL_MINOR, UNIT_MINOR } from './provider-histories.ts';
@@ -23,7 +24,7 @@ const history = fc.constantFrom('open', 'cancelled', 'shipped').chain((fate) =>
 );
 
 function post(shop: TestShop, orderId: number, report: Report, key = ''): Promise<Reply> {
-  const { of, amountMinor, state, authorisation, units = 0 } = report;
+  const { of, amountMinor, state, authorisation, units = 0, dispute, second = 0 } = report;
   const reference = `${orderId}-${report.reference}`;
   const fields =
     of === 'payment'
@@ -31,12 +32,18 @@ function post(shop: TestShop, orderId: number, report: Report, key = ''): Promis
       : {
           pending: state === 'pending',
           failed: state === 'failed',
+          dispute,
           restock: units === 0 ? [] : [{ sku: 'mug', quantity: units }],
         };
   return shop.request(`POST /v1/orders/${orderId}/${of}s`, {
     token: SERVICE_KEY,
-    headers: { 'idempotency-key': `${reference}-${state}-${amountMinor}-${key}` },
-    body: { reference, amount: { amountMinor, currency: 'EUR' }, ...fields },
+    headers: { 'idempotency-key': `${reference}-${state}-${second}-${key}` },
+    body: {
+      reference,
+      amount: { amountMinor, currency: 'EUR' },
+      occurredAt: new Date(second * 1_000).toISOString(),
+      ...fields,
+    },
   });
 }
 
@@ -54,19 +61,24 @@ test("all amounts of an order end equal to the provider's balances", async () =>
       await post(shop, id, { of: 'payment', reference: 'first', amountMinor: firstMinor, state: 'captured' });
       await close(id, 'confirm');
     }
-    const waiting = new Map(steps.entries());
-    for (let before = Infinity; waiting.size < before;) {
-      before = waiting.size;
-      for (const [at, step] of waiting) {
-        const reply = await (step === 'cancel'
-          ? close(id, step)
-          : post(shop, id, step, areKeysExpired ? `${at}` : ''));
-        // The handler acknowledges a report that a later state has overtaken, and lets the provider retry the others.
-        if (reply.status === 200 || reply.body.code === 'payment-state') waiting.delete(at);
-        else expect(reply.body.code).toBe('refund-limit');
-      }
+    // An export after each step books the rows that are new since the last one.
+    let booked: readonly string[] = [];
+    let bookedMinor = 0;
+    for (const [at, step] of steps.entries()) {
+      const reply = await (step === 'cancel'
+        ? close(id, step)
+        : post(shop, id, step, areKeysExpired ? `${at}` : ''));
+      expect(reply.status).toBe(200);
+      const rows = movementsOf((await shop.client.shop.orders.get(id))!).filter(
+        ({ netMinor }) => netMinor !== 0,
+      );
+      const texts = rows.map(
+        ({ row, recordedWallMs, netMinor }) => `${row.reference} ${recordedWallMs} ${netMinor}`,
+      );
+      expect(texts).toEqual(expect.arrayContaining([...booked]));
+      booked = texts;
+      bookedMinor = rows.reduce((sum, { netMinor }) => sum + netMinor, 0);
     }
-    expect([...waiting.values()]).toEqual([]);
     const order = (await shop.client.shop.orders.get(id))!;
     const unsettled = (wanted: string): number =>
       unsettledAmounts(order).reduce(
@@ -77,15 +89,24 @@ test("all amounts of an order end equal to the provider's balances", async () =>
     const priceMinor = fate === 'cancelled' ? 0 : TOTAL_MINOR - UNIT_MINOR * balances.returnedUnits;
     expect({
       held: heldMinor(order),
+      booked: bookedMinor,
       due: order.refundDueMinor ?? 0,
       open: unsettled('authorised'),
       returned: order.lines![0]!.returned ?? 0,
     }).toEqual({
       held: balanceMinor,
+      booked: balanceMinor,
       due: Math.max(0, balanceMinor - priceMinor),
       open: balances.openMinor,
       returned: balances.returnedUnits,
     });
+    // Only a later refund of the same amount closes a failure.
+    const failures = order.unplaced ?? [];
+    if (!balances.hasFailedGoodwill) expect(failures).toEqual([]);
+    else if (failures.length === 0) {
+      const amounts = order.refunds!.map(({ amountMinor }) => amountMinor);
+      expect(new Set(amounts).size).toBeLessThan(amounts.length);
+    }
     if (fate !== 'open') expect(unsettled('unpaid')).toBe(Math.max(0, -balanceMinor));
     // If the total was captured but is no longer held, the state depends on the order of the reports.
     else if (balanceMinor >= TOTAL_MINOR) expect(order.state).toBe('paid');

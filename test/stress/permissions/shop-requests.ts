@@ -65,6 +65,7 @@ export const SHOP_COMMANDS: RequestGenerators<ShopCommand['kind']> = {
   'place-order': fixedRequest(needs('write', 'orders'), { ...user, lines: [line] }),
   'record-payment': fixedRequest(changes('orders'), { ...order, ...payment }),
   'refund-order': fixedRequest(changes('orders'), { ...order, amountMinor: 1 }),
+  'write-off': fixedRequest(changes('orders'), order),
   'settle-refund': fixedRequest(changes('orders'), { ...order, refundId: 1, succeeded: true }),
   'archive-orders': fixedRequest(both(changes('orders'), changes('archives')), {
     file: { fileId: 'f', host: 'h', path: '/f', sha256: '0'.repeat(64) },

@@ -49,8 +49,8 @@ service list api --passing --tag v2
 service heartbeat api api-1
 service deregister api api-1
 shop user register ada ada@example.org
-shop product add "Blue mug" --price 1250 --stock 40 --sku mug-1
-shop product add "Lamp" --price 900 --stock 5 --sku lamp-7
+shop product add "Blue mug" --price 12.50 --stock 40 --sku mug-1
+shop product add "Lamp" --price 9.00 --stock 5 --sku lamp-7
 shop order place ada mug-1:2 lamp-7
 shop order list --state created
 shop user role ada admin

@@ -20,16 +20,17 @@ import {
   readZonedPeriod,
   type ZonedPeriodFlags,
 } from '../../../input/period.ts';
-import { note, printWarning } from '../../../output/output.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { CommandFailure } from '../../../output/failure.ts';
+import { note } from '../../../output/output.ts';
 import { addCsvExport, type CsvExport } from './csv-export.ts';
 import { filterOf, ordersOfAll } from './order-list.ts';
 import { readCurrency } from './shop-catalog.ts';
 
 interface ExportFlags extends ZonedPeriodFlags {
   readonly movements?: boolean;
+  readonly withoutArchived?: boolean;
 }
-
-const SEE_ARCHIVES = 'see npx kvorum shop order archives';
 
 /** Adds `kvorum shop order export`. */
 export function addExportOrdersCommand(parent: Command): void {
@@ -42,15 +43,18 @@ export function addExportOrdersCommand(parent: Command): void {
   addZonedPeriodFlags(command)
     .option(
       '--movements',
-      'write one row for each payment and refund whose latest state was recorded in the period',
+      'write one row for each state of a payment or refund that was recorded in the period',
     )
+    .option('--without-archived', 'export even if archived orders may belong to the period')
     .hook('preAction', () => {
       period = readZonedPeriod(command.opts<ExportFlags>());
     });
   addCsvExport(command, async (cli, given) => {
-    const { movements, timeZone } = command.opts<ExportFlags>();
+    const { movements, withoutArchived, timeZone } = command.opts<ExportFlags>();
     const format = { ...given, timeZone };
     const exported = await (movements === true ? exportMovements : exportOrders)(cli, period, format);
+    // Checked last, since an order may be archived during the export.
+    if (withoutArchived !== true) await requireUnarchived(cli, period, { movements });
     note(`times are in ${timeZone?.name ?? 'UTC'}`);
     return exported;
   });
@@ -59,9 +63,6 @@ export function addExportOrdersCommand(parent: Command): void {
 /** Exports the orders that were created in a period, oldest first. */
 async function exportOrders(cli: CliContext, period: PeriodFlags, format: OrderFormat): Promise<CsvExport> {
   const orders = await readRows(cli, filterOf(period), (order) => [order]);
-  const { since = 0, until = Infinity } = period;
-  if (await mayBeArchived(cli, ({ createdWallMs: { first, last } }) => last >= since && first <= until))
-    printWarning(`archived orders of this period are not exported; ${SEE_ARCHIVES}`);
   const sorted = orders.toSorted(
     (one, other) => one.createdWallMs - other.createdWallMs || one.orderId - other.orderId,
   );
@@ -69,7 +70,7 @@ async function exportOrders(cli: CliContext, period: PeriodFlags, format: OrderF
   return { text: formatOrders(sorted, { ...format, currency }), records: 'orders', count: sorted.length };
 }
 
-/** Exports the payments and refunds whose latest state was recorded in a period, oldest first. */
+/** Exports the states of payments and refunds that were recorded in a period, oldest first. */
 async function exportMovements(
   cli: CliContext,
   period: PeriodFlags,
@@ -80,11 +81,6 @@ async function exportMovements(
   const movements = await readRows(cli, {}, (order) =>
     movementsOf(order).filter(({ recordedWallMs }) => isWithin(period, recordedWallMs)),
   );
-  // The cluster does not keep the time of an archived order's last payment or refund.
-  if (await mayBeArchived(cli, ({ archivedWallMs }) => archivedWallMs >= (period.since ?? 0)))
-    printWarning(
-      `archived orders are not exported, even if they had a payment or refund in this period; ${SEE_ARCHIVES}`,
-    );
   const sorted = movements.toSorted(
     (one, other) => one.recordedWallMs - other.recordedWallMs || one.orderId - other.orderId,
   );
@@ -111,6 +107,29 @@ async function readRows<Row>(
       else rows.delete(order.orderId);
     }
   return [...rows.values()].flat();
+}
+
+async function requireUnarchived(
+  cli: CliContext,
+  { since = 0, until = Infinity }: PeriodFlags,
+  { movements = false }: { readonly movements: boolean | undefined },
+): Promise<void> {
+  // A cart may have had a payment before the order's creation.
+  const mayHoldRows = ({
+    createdWallMs,
+    archivedWallMs,
+    movedWallMs = archivedWallMs,
+  }: ArchiveFile): boolean =>
+    movements
+      ? movedWallMs >= Math.max(since, 1)
+      : createdWallMs.last >= since && createdWallMs.first <= until;
+  if (!(await mayBeArchived(cli, mayHoldRows))) return;
+  throw new CommandFailure(
+    'INCOMPLETE',
+    EXIT.conflict,
+    'archived orders may belong to this period, and would be missing',
+    'See `npx kvorum shop order archives`, which needs read permission for shop:archives. To export the rest, add --without-archived.',
+  );
 }
 
 /** Whether an archive file may hold rows of the export. True if the caller may not list the files. */

@@ -3,7 +3,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Command, Option } from 'commander';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { ShopOrders } from '../../../../src/client/shop/shop-orders.ts';
-import { PAYMENT_STATES, REFUND_STATES } from '../../../../src/core/machine/features/shop/money.ts';
+import {
+  PAYMENT_STATES,
+  REFUND_STATES,
+  unplacedOf,
+} from '../../../../src/core/machine/features/shop/money.ts';
 import type { NewRefund } from '../../../../src/core/machine/features/shop/order-types.ts';
 import type { PaymentState, Order, Refund } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
@@ -13,7 +17,7 @@ import { badUsage } from '../../../output/failure.ts';
 import { printWarning } from '../../../output/output.ts';
 import { namedLines, parseId, namingOption } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';
-import { parsePrice, PRICE_HELP, toMinor, type TypedPrice } from './price.ts';
+import { parsePrice, PRICE_HELP, toMinor } from './price.ts';
 import { acceptedIn } from './refusal.ts';
 import { printMovement, printOrder } from './rows.ts';
 
@@ -22,6 +26,7 @@ export function addPaymentCommands(order: Command): void {
   addPayCommand(order);
   addRecordPaymentCommand(order);
   addRefundCommand(order);
+  addWriteOffCommand(order);
 }
 
 interface PayFlags extends DataFlags {
@@ -56,8 +61,8 @@ function addRecordPaymentCommand(parent: Command): void {
     'Record a payment reported by a provider; recording it again has no effect',
     [
       'npx kvorum shop order record-payment 31 bank 2026-8812 25.00',
-      'npx kvorum shop order record-payment 31 cards ch_81 2500 --state authorised',
-      'npx kvorum shop order record-payment 31 cards cp_82 1000 --authorisation ch_81',
+      'npx kvorum shop order record-payment 31 cards ch_81 25.00 --state authorised',
+      'npx kvorum shop order record-payment 31 cards cp_82 10.00 --authorisation ch_81',
     ],
   )
     .argument('<amount>', `amount, ${PRICE_HELP}`, parsePrice)
@@ -74,7 +79,7 @@ function addRecordPaymentCommand(parent: Command): void {
       id: string,
       provider: string,
       reference: string,
-      amount: TypedPrice,
+      amount: string,
       flags: RecordPaymentFlags,
     ) => {
       const orderId = parseId(id);
@@ -101,15 +106,26 @@ async function recordOnce(
   // Read the order first for comparison, because the reply does not say whether the order has changed.
   const before = await ifAllowed(cli.client.shop.orders.get(orderId, cli.call));
   const { order, revision } = await acceptedIn(cli, record());
-  if ((order.modRevision ?? revision) === revision && !isDeepStrictEqual(order, before)) return order;
+  const isChanged = (order.modRevision ?? revision) === revision && !isDeepStrictEqual(order, before);
+  const isUnplaced = isChanged && before !== undefined && contradictionsIn(order) > contradictionsIn(before);
+  if (isChanged && !isUnplaced) return order;
   await printOrder(order, flags, cli);
-  if (flags.json !== true) printWarning(`order ${orderId} is unchanged: ${whyIgnored}`);
+  if (isUnplaced)
+    printWarning(
+      `this contradicts an earlier report, so it changes no amount, and order ${orderId} is unsettled until \`npx kvorum shop order write-off ${orderId}\``,
+    );
+  else if (flags.json !== true) printWarning(`order ${orderId} is unchanged: ${whyIgnored}`);
   return undefined;
+}
+
+function contradictionsIn(order: Order): number {
+  return unplacedOf(order).filter(({ refundId }) => refundId === undefined).length;
 }
 
 interface RefundFlags extends PayFlags {
   readonly providerReference?: string;
   readonly state: Refund['state'];
+  readonly dispute?: boolean;
   readonly reason?: string;
   readonly restock?: readonly SkuLine[];
 }
@@ -117,7 +133,7 @@ interface RefundFlags extends PayFlags {
 function addRefundCommand(parent: Command): void {
   const command = dataCommand(parent, 'refund <order-id>', 'Record a refund for an order', [
     'npx kvorum shop order refund 31 12.50 --reference credit-204',
-    'npx kvorum shop order refund 31 1250 --reason broken --restock mug-1',
+    'npx kvorum shop order refund 31 12.50 --reason broken --restock mug-1',
     'npx kvorum shop order refund 31 12.50 --provider-reference re_91 --restock mug-1',
   ])
     .argument('<amount>', `amount, ${PRICE_HELP}`, parsePrice)
@@ -134,6 +150,7 @@ function addRefundCommand(parent: Command): void {
         .choices(REFUND_STATES)
         .default('done'),
     )
+    .option('--dispute', 'with --provider-reference: it is a dispute or chargeback, which is won if it fails')
     .option('--reason <text>', 'reason for the refund')
     .option(
       '--restock <product:quantity>',
@@ -147,14 +164,14 @@ function addRefundCommand(parent: Command): void {
     ['--product-by'],
     ({ restock }) => restock === undefined,
   );
-  onCluster(command, async (cli, id: string, amount: TypedPrice, flags: RefundFlags) => {
-    const { reason, restock, reference, providerReference, state } = flags;
+  onCluster(command, async (cli, id: string, amount: string, flags: RefundFlags) => {
+    const { reason, restock, reference, providerReference, state, dispute } = flags;
     if (state !== 'done' && providerReference === undefined)
       throw badUsage(`--state ${state} needs --provider-reference, which identifies the refund`);
     const orderId = parseId(id);
     const refund = {
       amountMinor: await toMinor(cli, amount),
-      ...withoutUndefined({ reason, reference: providerReference }),
+      ...withoutUndefined({ reason, reference: providerReference, dispute }),
       ...(state === 'pending' && { pending: true }),
       ...(state === 'failed' && { failed: true }),
       ...(restock !== undefined && { restock: await namedLines(cli, restock, flags) }),
@@ -168,6 +185,20 @@ function addRefundCommand(parent: Command): void {
     const recorded = stored?.state ?? state;
     const what = recorded === 'done' ? 'recorded a refund of' : `recorded as ${recorded} a refund of`;
     if (order !== undefined) await printMovement(order, { ...refund, what }, flags, cli);
+  });
+}
+
+function addWriteOffCommand(parent: Command): void {
+  const summary = "Give up what a customer owes, and close the order's unplaced reports";
+  const command = dataCommand(parent, 'write-off <order-id>', summary, [
+    'npx kvorum shop order write-off 31 --reason "lost dispute"',
+  ]).option('--reason <text>', 'reason for the write-off');
+  onCluster(command, async (cli, id: string, flags: DataFlags & { readonly reason?: string }) => {
+    const orderId = parseId(id);
+    const options = { ...cli.call, ...withoutUndefined({ reason: flags.reason }) };
+    const record = () => cli.client.shop.orders.writeOff(orderId, options);
+    const order = await recordOnce(cli, orderId, flags, record, 'it has nothing to write off');
+    if (order !== undefined) await printOrder(order, flags, cli);
   });
 }
 

@@ -7,25 +7,25 @@ import { context } from '../../../context.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { readCurrency } from './shop-catalog.ts';
 
-/** A price in minor units, or a text that can be parsed only once the shop's currency is known. */
-export type TypedPrice = number | string;
-
 /** Help text for every price argument. */
-export const PRICE_HELP = 'such as 12.50 or "12,50 EUR"; a whole number is in minor units, such as cents';
+export const PRICE_HELP: string = `with the currency's decimals, such as 12.50 or "12,50 EUR"`;
 
 /** Parses a price as far as possible without the currency. {@link toMinor} completes the parsing. */
-export function parsePrice(text: string): TypedPrice {
+export function parsePrice(text: string): string {
   const plain = text.trim();
-  if (/^\d+$/.test(plain) && Number.isSafeInteger(Number(plain))) return Number(plain);
   if (/\d/.test(plain)) return plain;
-  throw new InvalidArgumentError('It must be a price, such as 12.50 or a whole number of cents.');
+  throw new InvalidArgumentError('It must be a price, such as 12.50.');
 }
 
 /** Returns a price in minor units. Throws CommandFailure BAD_USAGE if it is invalid or ambiguous. */
-export async function toMinor(cli: CliContext, typed: TypedPrice): Promise<number> {
-  if (typeof typed === 'number') return typed;
+export async function toMinor(cli: CliContext, typed: string): Promise<number> {
+  if (/^0+$/.test(typed)) return 0;
   const currency = await readCurrency(cli);
   const digits = minorDigits(currency);
+  if (digits > 0 && /^\d+$/.test(typed)) {
+    const readings = [1, 10 ** digits].map((unit) => (Number(typed) / unit).toFixed(digits));
+    throw badUsage(`the price ${typed} lacks the decimals of ${currency}: write ${readings.join(' or ')}`);
+  }
   try {
     return readPriceMinor(typed, { usualDecimal: '.', currency, digits });
   } catch (error) {

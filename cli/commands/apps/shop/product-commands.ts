@@ -9,7 +9,7 @@ import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { printDone, printJson } from '../../../output/output.ts';
 import { findProduct, productIdOf, namingOption } from './named-records.ts';
-import { parsePrice, PRICE_HELP, toMinor, type TypedPrice } from './price.ts';
+import { parsePrice, PRICE_HELP, toMinor } from './price.ts';
 import { addExportProductsCommand } from './product-export.ts';
 import { addImportProductsCommand } from './product-import.ts';
 import { accepted, acceptedIn } from './refusal.ts';
@@ -28,7 +28,7 @@ export function addProductCommands(shop: Command): void {
 }
 
 interface AddFlags extends DataFlags {
-  readonly price: TypedPrice;
+  readonly price: string;
   readonly stock: number;
   readonly description?: string;
   readonly sku?: string;
@@ -58,7 +58,7 @@ function addAddProductCommand(parent: Command): void {
 interface UpdateFlags extends DataFlags {
   readonly name?: string;
   readonly description?: string;
-  readonly price?: TypedPrice;
+  readonly price?: string;
   readonly ifRev?: number;
   readonly restock?: number;
   readonly sku?: string;

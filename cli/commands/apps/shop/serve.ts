@@ -1,5 +1,5 @@
 import { Argument, type Command, InvalidArgumentError } from 'commander';
-import type { PasswordPolicy } from '../../../../src/apps/shop/shop-dependencies.ts';
+import { PASSWORD_LENGTH_MIN, type PasswordPolicy } from '../../../../src/apps/shop/password-policy.ts';
 import { SHOP_SERVICES, type ShopServiceName } from '../../../../src/apps/shop/shop-services.ts';
 import { PASSWORD_LENGTH_MAX } from '../../../../src/core/machine/features/shop/shop-limits.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
@@ -12,7 +12,6 @@ import {
 } from '../../../connection/http-server-flags.ts';
 import { context } from '../../../context.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
-import { dropFalseVariable } from '../../../input/drop-false-variable.ts';
 import { parseWhole } from '../../../input/parsers.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 
@@ -23,12 +22,14 @@ export function addServeCommand(parent: Command): void {
     'KVORUM_SHOP_KEY=$(openssl rand -hex 32) npx kvorum shop serve products orders',
   ])
     .addArgument(new Argument('[services...]', 'services to run (default: all)').choices(SHOP_SERVICES))
-    .option('--min-password-length <count>', 'minimum length of new passwords', parseLength)
-    .option('--require-current-password', 'users need their password to change it or their email address')
+    .option(
+      '--min-password-length <count>',
+      'minimum length of new passwords',
+      parseLength,
+      PASSWORD_LENGTH_MIN,
+    )
     .action(serve);
   bindEnvironmentVariables(addHttpServerFlags(command, 0), 'KVORUM_SHOP_');
-  for (const option of command.options)
-    if (option.long === '--require-current-password') dropFalseVariable(command, option);
 }
 
 function parseLength(text: string): number {

@@ -1,5 +1,5 @@
-import { paymentsOf, sumMinor } from '../../../core/machine/features/shop/money.ts';
-import type { Order, Payment, Refund } from '../../../core/machine/features/shop/shop-types.ts';
+import { movedMinor, paymentsOf, sumMinor } from '../../../core/machine/features/shop/money.ts';
+import type { EarlierState, Order, Payment, Refund } from '../../../core/machine/features/shop/shop-types.ts';
 import type { TimeZone } from '../../../lib/calendar/time-zone.ts';
 import { timestampText } from '../../../lib/text/timestamp.ts';
 import { type FormatOptions, formatPrice } from './format-products.ts';
@@ -11,9 +11,12 @@ export interface OrderFormat extends FormatOptions {
   readonly timeZone?: TimeZone | undefined;
 }
 
-/** A payment or refund, with the order that it belongs to. */
-type Movement = Pick<Order, 'orderId' | 'userId'> &
-  (({ readonly kind: 'payment' } & Payment) | ({ readonly kind: 'refund' } & Refund));
+/** A state of a payment or refund, with its order, and with the money that has moved since its previous state. */
+interface Movement extends EarlierState, Pick<Order, 'orderId' | 'userId'> {
+  readonly kind: 'payment' | 'refund';
+  readonly row: Partial<Pick<Payment, 'provider' | 'authorisation'> & Pick<Refund, 'reference' | 'reason'>>;
+  readonly netMinor: number;
+}
 
 /** The function that gives each column's cell, by heading. */
 type Columns<Row> = Readonly<Record<string, (row: Row) => string>>;
@@ -48,13 +51,18 @@ export function formatOrders(orders: readonly Order[], format: OrderFormat): str
   return formatRows(orders, columns, format);
 }
 
-/** Returns the payments and refunds of an order. */
+/** Returns the states of an order's payments and refunds. */
 export function movementsOf(order: Order): readonly Movement[] {
   const { orderId, userId, refunds = [] } = order;
-  return [
-    ...paymentsOf(order).map((payment) => ({ ...payment, kind: 'payment' as const, orderId, userId })),
-    ...refunds.map((refund) => ({ ...refund, kind: 'refund' as const, orderId, userId })),
-  ];
+  return [...paymentsOf(order), ...refunds].flatMap((row) => {
+    const kind = 'provider' in row ? 'payment' : 'refund';
+    let beforeMinor = 0;
+    return [...(row.earlier ?? []), row].map(({ state, amountMinor, recordedWallMs }) => {
+      const netMinor = movedMinor({ state, amountMinor }) - beforeMinor;
+      beforeMinor += netMinor;
+      return { orderId, userId, kind, row, state, amountMinor, recordedWallMs, netMinor };
+    });
+  });
 }
 
 /** Formats payments and refunds as CSV (RFC 4180), one row each. The column `net` adds up to the money that has moved. */
@@ -69,14 +77,11 @@ export function formatMovements(movements: readonly Movement[], format: OrderFor
     state: ({ state }) => state,
     currency: () => currency,
     amount: ({ amountMinor }) => money(amountMinor),
-    net: ({ state, amountMinor }) => {
-      if (state === 'done' && amountMinor > 0) return `-${money(amountMinor)}`;
-      return money(state === 'captured' ? amountMinor : 0);
-    },
-    provider: (movement) => (movement.kind === 'payment' ? textCell(movement.provider) : ''),
-    reference: ({ reference }) => textCell(reference),
-    authorisation: (movement) => (movement.kind === 'payment' ? textCell(movement.authorisation) : ''),
-    reason: (movement) => (movement.kind === 'refund' ? textCell(movement.reason) : ''),
+    net: ({ netMinor }) => `${netMinor < 0 ? '-' : ''}${money(Math.abs(netMinor))}`,
+    provider: ({ kind, row }) => (kind === 'payment' ? textCell(row.provider) : ''),
+    reference: ({ row }) => textCell(row.reference),
+    authorisation: ({ kind, row }) => (kind === 'payment' ? textCell(row.authorisation) : ''),
+    reason: ({ kind, row }) => (kind === 'refund' ? textCell(row.reason) : ''),
   };
   return formatRows(movements, columns, format);
 }

@@ -29,7 +29,9 @@ import { PRODUCT, productBody } from './product-schema.ts';
 
 const NAME = Type.String({ minLength: 1, maxLength: PRODUCT_NAME_LENGTH_MAX });
 const DESCRIPTION = Type.String({ maxLength: DESCRIPTION_LENGTH_MAX });
-const ACTIVE = Type.Boolean({ description: 'Whether the product is on sale' });
+const ACTIVE = Type.Boolean({
+  description: 'Whether the product is on sale. Only staff see one that is not',
+});
 
 const NEW_PRODUCT = Type.Object(
   {
@@ -93,10 +95,12 @@ export function productRoutes(shop: ShopDependencies): readonly Route[] {
       responses: { 200: pageOf(PRODUCT) },
       handle: async ({ query, caller, call }) => {
         const view = { currency: await currency.read(call), isStaff: caller.isStaff };
-        const { search, sku, active, after } = query;
+        const { search, sku, after } = query;
+        if (!caller.isStaff && query.active === false) return { status: 200, body: { items: [] } };
+        const active = caller.isStaff ? query.active : true;
         if (sku !== undefined) {
           const product = await products.find(sku, readCall(call));
-          const isWanted = product !== undefined && matchesQuery(product, query);
+          const isWanted = product !== undefined && matchesQuery(product, search, active);
           return { status: 200, body: { items: isWanted ? [productBody(product, view)] : [] } };
         }
         const found = await products.page({
@@ -123,6 +127,7 @@ export function productRoutes(shop: ShopDependencies): readonly Route[] {
       problems: ['unknown-product', 'changed'],
       handle: async ({ path, headers, caller, call }) => {
         const product = await findProduct(shop, path.id, call);
+        if (product.active === false && !caller.isStaff) throw unknownProduct(path.id);
         return conditionalResponse(headers, product, () => productResponse(shop, product, caller, call));
       },
     }),
@@ -216,7 +221,8 @@ export function stockRoutes(shop: ShopDependencies): readonly Route[] {
 /** Returns whether a product found by SKU also matches the rest of the query. */
 function matchesQuery(
   { name, active: isActive }: Product,
-  { search = '', active }: { readonly search?: string; readonly active?: boolean },
+  search: string | undefined = '',
+  active?: boolean,
 ): boolean {
   return (
     (active ?? isActive ?? true) === (isActive ?? true) && name.toLowerCase().startsWith(search.toLowerCase())
@@ -229,8 +235,12 @@ async function findProduct(
   call: CallOptions,
 ): Promise<Product> {
   const product = await client.shop.products.get(productId, readCall(call));
-  if (product === undefined) throw new Problem('unknown-product', `there is no product ${productId}`);
+  if (product === undefined) throw unknownProduct(productId);
   return product;
+}
+
+function unknownProduct(productId: number): Problem {
+  return new Problem('unknown-product', `there is no product ${productId}`);
 }
 
 async function productResponse(

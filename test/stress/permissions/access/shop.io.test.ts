@@ -62,6 +62,7 @@ const REQUESTS: Readonly<Record<string, Request>> = {
   'POST /v1/orders/{order}/receipt': ['nobody'],
   'POST /v1/orders/{order}/refunds': ['staff', { amount, pending: true }],
   'PATCH /v1/orders/{order}/refunds/{refund}': ['staff', { state: 'done' }],
+  'POST /v1/orders/{order}/write-off': ['staff', {}],
   'GET /v1/products': ['everyone'],
   'GET /v1/products/{product}': ['everyone'],
   'POST /v1/products': ['staff', { name: 'Cup', price: amount, stock: 1 }],

@@ -182,6 +182,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'shop.orders.pay': ({ shop }) => shop.orders.pay(1),
   'shop.orders.recordPayment': ({ shop }) => shop.orders.recordPayment(1, payment),
   'shop.orders.refund': ({ shop }) => shop.orders.refund(1, { amountMinor: 1 }),
+  'shop.orders.writeOff': ({ shop }) => shop.orders.writeOff(1),
   'shop.orders.settleRefund': ({ shop }) => shop.orders.settleRefund(1, 1, true),
   'shop.orders.confirmReceipt': ({ shop }) => shop.orders.confirmReceipt(1),
   'shop.orders.confirm': ({ shop }) => shop.orders.confirm(1),

@@ -42,6 +42,8 @@ export const RESET_MS: number = HOUR_MS;
 export const ORDER_LINES_MAX = 100;
 /** Maximum number of payments, and of refunds, per order. */
 export const ORDER_PAYMENTS_MAX = 100;
+/** Maximum number of earlier states that a payment or refund keeps. */
+export const EARLIER_STATES_MAX = 20;
 /** Longest name of a payment provider. */
 export const PROVIDER_LENGTH_MAX = 64;
 /** Longest payment reference. */

@@ -19,7 +19,7 @@ interface Money {
 
 /**
  * Rule: every captured cent pays for an order, was refunded, or is due to be refunded. No order counts as paid with
- * less than its total, and refunds never exceed what was ever captured.
+ * less than its total, and only a provider's report can refund more than was ever captured.
  */
 export class MoneyIsConserved implements ShopRule {
   /** Amounts that providers reported as captured, by order and by payment name; 0 once a capture has failed. */
@@ -77,8 +77,13 @@ function checkMoney(step: ShopStep, before: Order | undefined, after: Order): vo
   const what = (): string =>
     `order ${after.orderId} is ${after.state} and costs ${price}; ${captured} captured, ${refunded} refunded, ${due} due`;
   const isRefundedMore = refunded > (before === undefined ? 0 : moneyOf(before).refunded);
+  const exceeded = (after.refunds ?? []).reduce(
+    (sum, each) => (each.exceeded === true && each.state !== 'failed' ? sum + each.amountMinor : sum),
+    0,
+  );
   const isWithinLimit =
-    refunded <= captured || (failed > 0 && (!isRefundedMore || refunded <= captured + failed));
+    refunded - exceeded <= captured ||
+    (failed > 0 && (!isRefundedMore || refunded - exceeded <= captured + failed));
   claimAt(isWithinLimit, step, () => `${what()}: more was refunded than captured`);
   claimAt(due >= 0 && due <= Math.max(0, retained), step, () => `${what()}: more is due than the shop holds`);
   claimAt(retained - due <= price, step, () => `${what()}: the shop keeps money that nothing was sold for`);
@@ -89,9 +94,13 @@ function checkMoney(step: ShopStep, before: Order | undefined, after: Order): vo
   const references = (after.refunds ?? []).flatMap(({ reference }) => reference ?? []);
   claimAt(new Set(references).size === references.length, step, () => `${what()}: a refund counts twice`);
   const isNewlyPaid = PAID.includes(after.state) && !PAID.includes(before?.state);
-  claimAt(!isNewlyPaid || retained >= price - creditsIn(after), step, () => `${what()}: it is not paid`);
+  claimAt(
+    !isNewlyPaid || retained + exceeded >= price - creditsIn(after),
+    step,
+    () => `${what()}: it is not paid`,
+  );
   const isNew = before === undefined || before.state === 'cart';
-  const isCovered = (captured > 0 || isNew) && retained >= price - creditsIn(after);
+  const isCovered = (captured > 0 || isNew) && retained + exceeded >= price - creditsIn(after);
   claimAt(after.state !== 'created' || !isCovered, step, () => `${what()}: it is paid`);
 }
 

@@ -55,9 +55,11 @@ function checkUnchanged(step: ShopStep, { orderId, provider, reference }: Report
   const [before, after] = [change.before, change.after].map((order) => order?.payments?.filter(isOf));
   const isEqual = JSON.stringify(before) === JSON.stringify(after);
   const hasExpired = change.before?.state !== 'cancelled' && change.after?.cancelledBy === 'expiry';
+  // A capture after its failure may be a new one.
+  const isUnplaced = (change.after?.unplaced?.length ?? 0) > (change.before?.unplaced?.length ?? 0);
   const isCleared = !step.shop.users.has(change.before?.userId ?? 0);
   claimAt(
-    isEqual && (hasExpired || isCleared),
+    isEqual && (hasExpired || isCleared || isUnplaced),
     step,
     () => `a second report of payment ${reference} changed order ${orderId}`,
   );

@@ -75,14 +75,15 @@ test("a period's orders are exported with their payments and refunds, and no cel
     { fileId: 'a', host: 'h', path: 'p', sha256: '0'.repeat(64) },
     (await orders.find()).orders,
   );
-  expect((await shop('order export')).stderr).toContain('archived orders of this period');
+  const incomplete = { status: 6, stdout: '', stderr: expect.stringContaining('archived orders may belong') };
+  expect(await shop('order export')).toMatchObject(incomplete);
+  expect(await shop('order export --without-archived')).toMatchObject({ status: 0 });
   expect((await shop('order export --since 2100-01-01')).stderr).toBe('times are in UTC\n');
-  expect((await shop('order export --movements --since 2026-01-31')).stderr).toContain(
-    'archived orders are not exported',
-  );
+  expect(await shop('order export --movements --since 2026-01-31')).toMatchObject(incomplete);
+  expect(await shop('order export --movements --since 2026-02-01')).toMatchObject({ status: 0 });
 });
 
-test('each payment and refund is in the export of the period in which its latest state was recorded', async () => {
+test('each state of a payment or refund is in the export of the period in which it was recorded', async () => {
   const { shop, rows, setClock, orders, orderId, userId } = await prepare();
   await orders.pay(orderId);
   await orders.refund(orderId, { amountMinor: 100, reference: '=1', reason: 'late', pending: true });
@@ -94,10 +95,11 @@ test('each payment and refund is in the export of the period in which its latest
   const january = `--since 2026-01-01 --until 2026-01-31 ${zone}`;
   expect(await rows(`--movements ${january}`)).toEqual([
     `${orderId},${userId},2026-01-31 23:30:00,payment,captured,EUR,12.50,12.50,manual,,,`,
+    `${orderId},${userId},2026-01-31 23:30:00,refund,pending,EUR,1.00,-1.00,,"=""=1""",,late`,
     `${orderId},${userId},2026-01-31 23:59:59,refund,done,EUR,0.01,-0.01,,last,,`,
   ]);
   expect(await rows(`--movements --since 2026-02-01 --until 2026-02-28 ${zone}`)).toEqual([
-    `${orderId},${userId},2026-02-01 00:00:00,refund,done,EUR,1.00,-1.00,,"=""=1""",,late`,
+    `${orderId},${userId},2026-02-01 00:00:00,refund,done,EUR,1.00,0.00,,"=""=1""",,late`,
   ]);
   expect(await rows('--movements --since 2026-02-01')).toEqual([]);
   expect(await shop(`order export ${january}`)).toMatchObject({

@@ -78,9 +78,9 @@ test('a product can be added, ordered, paid and confirmed by commands', async ()
   };
   const status = async (...args: string[]): Promise<number | null> =>
     (await run(['shop', ...args], { endpoints })).status;
-  const product = await json('product', 'add', 'Blue mug', '--price', '1250', '--stock', '2');
+  const product = await json('product', 'add', 'Blue mug', '--price', '12.50', '--stock', '2');
   const productId = String(product['productId']);
-  expect(await json('product', 'update', productId, '--restock=-1', '--price', '1150')).toMatchObject({
+  expect(await json('product', 'update', productId, '--restock=-1', '--price', '11.50')).toMatchObject({
     priceMinor: 1150,
     stock: 1,
   });
@@ -168,8 +168,8 @@ test('a number that names two records is refused unless a flag decides, and mone
   const shop = (line: string) => run(['shop', ...line.split(' ')], { endpoints: cluster.endpoints });
   const json = async (line: string) => JSON.parse((await shop(`${line} --json`)).stdout);
   await client.shop.users.register({ name: 'ada', email: 'ada@example.org', password: 'correct horse' });
-  const { productId: word } = await json('product add Lamp --price 4900 --stock 9');
-  await json(`product add Pen --price 200 --stock 9 --sku ${word}`);
+  const { productId: word } = await json('product add Lamp --price 49.00 --stock 9');
+  await json(`product add Pen --price 2.00 --stock 9 --sku ${word}`);
   for (const command of ['product show', 'order add ada', 'order place ada']) {
     expect(await shop(`${command} ${word}`)).toMatchObject({
       status: 2,
@@ -180,7 +180,11 @@ test('a number that names two records is refused unless a flag decides, and mone
   }
   const { orderId } = await json(`order place ada ${word} --product-by sku`);
   expect((await shop(`order pay ${orderId}`)).stderr).toContain('payment of 2.00 EUR');
-  expect((await shop(`order refund ${orderId} 20`)).stderr).toContain('refund of 0.20 EUR');
+  expect(await shop(`order refund ${orderId} 20`)).toMatchObject({
+    status: 2,
+    ...shows('', /write 20.00 or 0.20/),
+  });
+  expect((await shop(`order refund ${orderId} 0.20`)).stderr).toContain('refund of 0.20 EUR');
   const { stdout, stderr } = await shop(`order show ${orderId}`);
   expect(stdout).toMatch(/^ORDER.*\n.* 200 .*\n$/);
   expect(stderr).toMatch(/\npayment +2.00 EUR.*\nrefund +0.20 EUR/);
@@ -217,7 +221,7 @@ test("an import's preview names the reserved units", async () => {
   const { endpoints } = (await setUp(1)).cluster;
   const shop = (line: string, input = '') => run(['shop', ...line.split(' ')], { endpoints, input });
   await shop('user add ada ada@example.org', 'secret');
-  await shop('product add Mug --price 1 --stock 5 --sku mug');
+  await shop('product add Mug --price 0.01 --stock 5 --sku mug');
   await shop('order place ada mug:3');
   const count = 'sku,stock\nmug,5\n';
   expect((await shop('product import - --dry-run', count)).stdout).toContain('5 (plus 3 reserved');

@@ -43,6 +43,7 @@ function refund(reference: string | undefined, state: string, amountMinor = 100,
 const a = payment('a', 'captured');
 const b = payment('b', 'captured');
 const confirm = { kind: 'confirm-order' };
+const writeOff = { kind: 'write-off' };
 const cancel = { kind: 'cancel-order' };
 const part = (reference: string, amountMinor: number) => payment(reference, 'captured', amountMinor);
 
@@ -63,6 +64,10 @@ test.each<[string, string, ...object[]]>([
   ['a deposit that staff return', 'created 40 0 0 0', part('a', 60), refund(undefined, 'done', 60), part('b', 40)],
   ['a deposit whose return is reported', 'created 40 0 0 0', part('a', 60), refund('r', 'done', 60), part('b', 40)],
   ['the same reports in another order', 'paid 40 0 0 0', part('a', 60), part('b', 40), refund('r', 'done', 60)],
+  ['a refund that overtakes its capture', 'paid 80 0 0 0', refund('r', 'done', 20), a],
+  ['a dispute above the held amount', 'confirmed -20 0 0 20', a, confirm, refund('r', 'done', 20), refund('d', 'done')],
+  ['its write-off', 'confirmed -20 0 0 0', a, confirm, refund('r', 'done', 20), refund('d', 'done'), writeOff, writeOff],
+  ['a repeated capture', 'paid 100 0 0 0', { ...a, eventWallMs: 3 }, { ...a, eventWallMs: 1 }, { ...payment('a', 'failed'), eventWallMs: 2 }],
   ['a won dispute', 'confirmed 100 0 0 0', a, confirm, refund('d', 'pending'), refund('d', 'failed')],
   ['a refund above the limit', 'paid 100 0 0 0', a, refund(undefined, 'done', 101)],
   ['a refund that fails after its success', 'cancelled 100 100 0 0', a, cancel, refund('r', 'done'), refund('r', 'failed')],
@@ -98,13 +103,14 @@ test('a failed capture gives a paid order a new reservation, and a later capture
   send(payment('a', 'failed'));
   expect(read()).not.toHaveProperty('paidWallMs');
   expect(read().deadlineMs! - shop.timeMs).toBeCloseTo(15 * MINUTE_MS, -2);
-  expect([send(a), send(confirm)]).toEqual(['payment-state', 'not-paid']);
+  expect([send(a), send(confirm)]).toEqual(['order', 'not-paid']);
   shop.pass(16 * MINUTE_MS);
   expect(shop.quantities('mug')).toEqual([10, 0, 0]);
   send(b);
   expect(read()).toMatchObject({ state: 'paid', paymentReference: 'b' });
   const events = shop.eventsAfter(revision).filter((event) => event.startsWith('order'));
   expect(events.map((event) => event.split(' ')[0])).toEqual([
+    'order-updated',
     'order-updated',
     'order-cancelled',
     'order-paid',
@@ -153,8 +159,43 @@ test("a return from several lines lowers the price by those units' share of the 
   expect(order).toMatchObject({ refundDueMinor: 551, refunds: [{ creditMinor: 551 }] });
 });
 
-test('two reports that contradict each other are refused, and change nothing', () => {
-  const { send, read } = prepare();
+test.each<[string, boolean, ...object[]]>([
+  ['a capture after its failure', true, payment('b', 'failed'), b],
+  [
+    'a late capture, by its time',
+    false,
+    { ...payment('b', 'failed'), eventWallMs: 2 },
+    { ...b, eventWallMs: 1 },
+  ],
+  ['a second amount', true, part('a', 99)],
+  ['failed goodwill', true, refund('r', 'done', 20), refund('r', 'failed', 20)],
+  ['its replacement', false, refund('r', 'failed', 20), refund('s', 'done', 20)],
+  [
+    'one failure of two equal refunds',
+    true,
+    refund('r', 'done', 20),
+    refund('s', 'done', 20),
+    refund('r', 'failed', 20),
+  ],
+  ['a won dispute', false, { ...refund('d', 'pending'), dispute: true }, refund('d', 'failed')],
+  [
+    'a second chargeback without times',
+    true,
+    { ...refund('d', 'failed'), dispute: true },
+    refund('d', 'done'),
+  ],
+])('after %s, a shipped order needs a write-off: %s', (_, isListed, ...commands) => {
+  const { shop, send, read } = prepare();
+  for (const command of [a, confirm, ...commands]) expect(send(command)).toBe('order');
+  const listed = (): number => shop.find('orders', { kind: 'find-orders', unsettled: true }).orders.length;
+  const amounts = describe(read());
+  expect(listed()).toBe(Number(isListed));
+  send(writeOff);
+  expect([listed(), describe(read())]).toEqual([0, amounts]);
+});
+
+test('in cluster version 21, two reports that contradict each other are refused, and change nothing', () => {
+  const { send, read } = prepare(21);
   send(payment('c', 'captured', 50, 'p'));
   send(refund('r', 'failed', 10));
   const before = read();
@@ -213,22 +254,25 @@ const earlierCommand = fc.oneof(
   fc.constantFrom(confirm, confirm, cancel, { kind: 'pay-order' }),
 );
 
-test('an order that cluster version 20 stored keeps its state and amounts under the new rules', () => {
-  fc.assert(
-    fc.property(
-      fc.subarray([a, confirm]),
-      fc.array(earlierCommand, { maxLength: 12, size: 'max' }),
-      (first, commands) => {
-        const { shop, send, read } = prepare(PROTOCOL_20);
-        for (const command of [...first, ...commands]) send(command);
-        const before = describe(read());
-        shop.raise(PROTOCOL_VERSION);
-        // This report moves no money, but converts the refunds.
-        expect(send(payment('nothing', 'voided'))).toBe('order');
-        expect(describe(read())).toBe(before);
-        expect(read().refunds?.filter(({ creditMinor }) => creditMinor === undefined) ?? []).toEqual([]);
-      },
-    ),
-    { numRuns: cases(200) },
-  );
-});
+test.each([PROTOCOL_20, 21])(
+  'an order that cluster version %i stored keeps its state and amounts under the new rules',
+  (version) => {
+    fc.assert(
+      fc.property(
+        fc.subarray([a, confirm]),
+        fc.array(earlierCommand, { maxLength: 12, size: 'max' }),
+        (first, commands) => {
+          const { shop, send, read } = prepare(version);
+          for (const command of [...first, ...commands]) send(command);
+          const before = describe(read());
+          shop.raise(PROTOCOL_VERSION);
+          // This report moves no money, but converts the refunds.
+          expect(send(payment('nothing', 'voided'))).toBe('order');
+          expect(describe(read())).toBe(before);
+          expect(read().refunds?.filter(({ creditMinor }) => creditMinor === undefined) ?? []).toEqual([]);
+        },
+      ),
+      { numRuns: cases(200) },
+    );
+  },
+);

@@ -276,10 +276,13 @@ test('the reports of one refund count and restock once, and must agree', () => {
   expect(order.refunds).toMatchObject([{ state: 'done', reason: 'too big' }]);
   expect([shop.order(returned), shop.order(report)]).toEqual([order, order]);
   expect(shop.quantities('mug')).toEqual([2, 0, 1]);
-  expect(shop.reason({ ...report, amountMinor: 99 })).toBe('payment-taken');
+  shop.order({ ...report, amountMinor: 99 });
   shop.order({ ...report, reference: 's', pending: true });
   shop.order({ kind: 'settle-refund', orderId, refundId: 2, succeeded: false });
-  expect(shop.reason({ ...report, reference: 's' })).toBe('payment-state');
+  expect(shop.order({ ...report, reference: 's' })).toMatchObject({
+    refunds: [{ amountMinor: 100 }, { state: 'failed' }],
+    unplaced: [{ amountMinor: 99 }, { reference: 's', state: 'failed' }, { reference: 's', state: 'done' }],
+  });
 });
 
 test('a log of cluster version 19 keeps its results', () => {

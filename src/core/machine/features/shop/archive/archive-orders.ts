@@ -6,7 +6,8 @@
 
 import type { ReadRecords, Records } from '../../../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../../../framework/machine.ts';
-import { isSettled } from '../money.ts';
+import { SINCE } from '../../../framework/since.ts';
+import { isSettled, paymentsOf } from '../money.ts';
 import { readOrder, removeOrder } from '../order-records.ts';
 import { removePaymentReferences } from '../payments.ts';
 import { isRefused, createRefusal, type Refused } from '../refusal.ts';
@@ -36,8 +37,14 @@ export function archiveOrders(records: Records, command: ArchiveCommand, at: At)
     orderIds: rangeOf(orders.map(({ orderId }) => orderId)),
     userIds: rangeOf(orders.map(({ userId }) => userId)),
     createdWallMs: rangeOf(orders.map(({ createdWallMs }) => createdWallMs)),
+    ...(at.clusterVersion >= SINCE.placedReports && { movedWallMs: lastMovementOf(orders) }),
   });
   return { result: { kind: 'archived', file }, events: orders.map(archivedEvent) };
+}
+
+function lastMovementOf(orders: readonly Order[]): number {
+  const rows = orders.flatMap((order) => [...paymentsOf(order), ...(order.refunds ?? [])]);
+  return rows.reduce((last, { recordedWallMs }) => Math.max(last, recordedWallMs), 0);
 }
 
 /** Refuses a command for an order that is not in the store, and says so if orders of its age were archived. */

@@ -41,6 +41,8 @@ export interface ArchiveFile extends NewArchiveFile {
   readonly userIds: ArchivedRange;
   /** Earliest and latest creation time of the orders, in ms since 1970. */
   readonly createdWallMs: ArchivedRange;
+  /** Time of the orders' last payment or refund, in ms since 1970; 0 for none. Absent before cluster version 22. */
+  readonly movedWallMs?: number;
 }
 
 /** Totals of all archive files. */
