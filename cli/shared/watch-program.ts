@@ -17,7 +17,7 @@ import { bursts } from './bursts.ts';
 import { readRevision } from './read-revision.ts';
 import { streamEvents, type WatchEventHandler } from './watch-stream.ts';
 
-/** What one run of the program is told. */
+/** The input of one run of the program. */
 export interface ProgramInput {
   readonly revision: number;
   /** Variables in addition to `KVORUM_REVISION`. */

@@ -85,7 +85,14 @@ const REMOVED_COMMANDS: readonly string[] = [
   'kvorum gateway rollback: --message=',
   'kvorum gateway rollback: -m=',
   'kvorum logs: --last=',
+  'kvorum node: --dry-run',
   'kvorum queue receive: --max=',
+  'kvorum run: $KVORUM_RUN_DRY_RUN',
+  'kvorum run: --dry-run',
+  'kvorum service run: $KVORUM_RUN_DRY_RUN',
+  'kvorum service run: --dry-run',
+  'kvorum shop serve: $KVORUM_SHOP_REQUIRE_CURRENT_PASSWORD',
+  'kvorum shop serve: --require-current-password',
 ];
 
 test('every released export remains, with its members', async () => {
