@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { loadCrc32c } from '../../../lib/codec/native-crc32.ts';
 import { type Message, MESSAGES } from '../messages/messages.ts';
 import { BoltError } from './bolt-file.ts';
+import { changesKeys } from './changes-keys.ts';
 
 /** A file of the write-ahead log is named after its number and its first index, in hexadecimal. */
 const FILE_NAME = /^[\da-f]{16}-([\da-f]{16})\.wal$/;
@@ -16,6 +17,7 @@ export interface Applied {
   /** Index of the last log entry that changed the database. */
   readonly index: number;
   readonly leases: Iterable<bigint>;
+  readonly entries: AsyncIterable<Message<'KeyValue'>>;
 }
 
 /**
@@ -27,12 +29,17 @@ export interface Applied {
 export async function checkLog(directory: string, applied: Applied): Promise<void> {
   const stored = new Set(applied.leases);
   const leases = new Set(stored);
-  let isBehind = false;
+  // A client that waits for a lock repeats one request.
+  const steps = new Map<string, Message<'RequestOp'>>();
   for await (const request of requestsAfter(directory, applied.index)) {
-    isBehind ||= request.put.length + request.delete_range.length + request.txn.length > 0;
+    const { put: request_put, delete_range: request_delete_range, txn: request_txn } = request;
+    const step = { request_range: undefined, request_put, request_delete_range, request_txn };
+    if ((request_put ?? request_delete_range ?? request_txn) !== undefined)
+      steps.set(JSON.stringify(MESSAGES.RequestOp.toJson(step)), step);
     if (request.lease_grant !== undefined) leases.add(request.lease_grant.ID);
     if (request.lease_revoke !== undefined) leases.delete(request.lease_revoke.ID);
   }
+  const isBehind = await changesKeys([...steps.values()], applied.entries);
   if (isBehind || leases.size !== stored.size || [...leases].some((id) => !stored.has(id)))
     throw new BoltError(`its write-ahead log has writes that its database may lack; ${ADVICE}`);
 }

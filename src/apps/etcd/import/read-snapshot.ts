@@ -43,6 +43,7 @@ export async function readSnapshot(path: string): Promise<Snapshot> {
       await checkLog(resolve(database, '../../wal'), {
         index: await appliedIndexOf(file),
         leases: leases.keys(),
+        entries: entriesOf(file, latest.puts),
       });
     return {
       name: latest.name,

@@ -16,3 +16,9 @@ export function rangeOf({ key, range_end: end }: Selection): KeyRange | undefine
   // A range whose end precedes its start is treated as empty, not as an error.
   return { from: key, to: Buffer.compare(end, key) < 0 ? key : end };
 }
+
+/** Whether a key is in the range of a message. */
+export function isWithin(candidate: Uint8Array, { key, range_end: end }: Selection): boolean {
+  const isOpen = end.length === 1 && end[0] === 0;
+  return Buffer.compare(key, candidate) <= 0 && (isOpen || Buffer.compare(candidate, end) < 0);
+}

@@ -5,7 +5,7 @@ import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import { type Draft, type Message, MESSAGES } from '../messages/messages.ts';
 import { keyValueMessage } from './key-value-message.ts';
-import { rangeOf } from './keys-of.ts';
+import { isWithin, rangeOf } from './keys-of.ts';
 import { filterOf, orderOf, matchesRevisionFilter } from './range-details.ts';
 import { byField, range, readPages } from './range.ts';
 
@@ -118,11 +118,6 @@ export class TransactionView {
   #isChanged({ keyBytes }: Pick<KeyValue, 'keyBytes'>): boolean {
     return this.#changed.has(toBinary(keyBytes)) || this.#deleted.some((range) => isWithin(keyBytes, range));
   }
-}
-
-function isWithin(candidate: Uint8Array, { key, range_end: end }: Selection): boolean {
-  const isOpen = end.length === 1 && end[0] === 0;
-  return Buffer.compare(key, candidate) <= 0 && (isOpen || Buffer.compare(candidate, end) < 0);
 }
 
 /** The fields of a step's result that indicate a change. Only a nested transaction has `results`. */

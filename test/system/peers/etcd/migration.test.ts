@@ -114,6 +114,35 @@ test.each([
   },
 );
 
+const [KEY, MISSING] = ['k/1', 'missing'].map(btoa);
+const PUT = [{ request_put: { key: KEY, value: btoa('new') } }];
+const RANGE = { key: btoa('k/'), range_end: btoa('k0') };
+
+// oxfmt-ignore
+test.each<[string, NodeJS.Signals, number, ...object[]]>([
+  ['requests without an effect', 'SIGTERM', 0,
+    { success: [{ request_delete_range: { key: btoa('l'), range_end: btoa('\0') } }] },
+    { compare: [{ key: KEY, target: 'CREATE', create_revision: 0 }], success: PUT },
+    { compare: [{ key: MISSING, target: 'VALUE', result: 'NOT_EQUAL', value: KEY }], success: PUT },
+    { compare: [{ key: MISSING, target: 'MOD', mod_revision: 0 }], failure: PUT },
+    { success: [{ request_txn: { compare: [{ ...RANGE, target: 'VALUE', value: btoa('v') }], failure: PUT } }] }],
+  ['a comparison that holds', 'SIGKILL', 2, { compare: [{ key: KEY, target: 'VERSION', version: 1 }], success: PUT }],
+  ['a comparison that fails', 'SIGKILL', 2, { compare: [{ key: KEY, target: 'LEASE', lease: 1 }], failure: PUT }],
+  ['the deletion of a range', 'SIGKILL', 2, { success: [{ request_delete_range: RANGE }] }],
+])('a write-ahead log that ends with %s and %s gives status %i', async (_, signal, status, ...txns) => {
+  await using etcd = await RealEtcd.start(['--backend-batch-interval=1h']);
+  const { cluster } = await setUp(1);
+  const url = `http://${etcd.address}`;
+  await fill(url, 'k/', 100);
+  // This commits the database.
+  await etcdctl(url, 'defrag');
+  await etcdctl(url, 'del', 'missing');
+  for (const txn of txns)
+    expect(await fetch(`${url}/v3/kv/txn`, { method: 'POST', body: JSON.stringify(txn) })).toMatchObject({ ok: true });
+  await etcd.stop(signal);
+  expect(await run(['etcd', 'import', etcd.directory], cluster)).toMatchObject({ status });
+});
+
 test('the output of `etcdctl get -w json` is imported', async () => {
   await using etcd = await RealEtcd.start();
   const { cluster, client } = await setUp(1);
