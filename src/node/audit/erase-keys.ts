@@ -21,9 +21,9 @@ export function withoutErasedKeys(entry: AuditEntry, records: ReadSpaces): Audit
 function keptName({ machine, key }: AuditedKey, spaces: ReadSpaces): string {
   if (machine !== KV && machine !== COLLECTIONS) return key;
   const records = spaces.space(machine);
-  // Of a truncated name, it is only known whether some key begins with it.
+  // Of a truncated name, it is only known whether some key begins with it. The cut may have split a surrogate pair.
   const isTruncated = key.length > KEY_LENGTH_MAX;
-  const name = key.slice(0, KEY_LENGTH_MAX);
+  const name = key.slice(0, KEY_LENGTH_MAX).replace(/\p{Surrogate}$/u, '');
   if (machine === KV) return has(records, textKey(name), isTruncated) ? key : ERASED;
   const end = name.indexOf('/') + 1;
   const id = name.slice(end);

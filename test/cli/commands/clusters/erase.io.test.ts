@@ -142,7 +142,12 @@ test('an erasure removes the names of deleted keys and documents from the audit 
   const numbered = client.collection(
     defineCollection('numbered', { schema: { id: field.integer() }, key: 'id' }),
   );
-  const names = ['ä@example.com', `long${'x'.repeat(300)}`];
+  const names = [
+    'ä@example.com',
+    `long${'x'.repeat(300)}`,
+    `cut${'🙂'.repeat(100)}`,
+    `half${'🙂'.repeat(100)}`,
+  ];
   for (const name of [...names.map((each) => `gone-${each}`), ...names]) {
     await client.kv.put(name, '');
     await people.insert({ id: name });
@@ -161,6 +166,8 @@ test('an erasure removes the names of deleted keys and documents from the audit 
     '"people/ä@',
     '"longx',
     '"people/longx',
+    '"cut🙂',
+    '"people/half🙂',
   ])
     expect(text).toContain(kept);
 });
