@@ -92,7 +92,7 @@ async function exportMovements(
   };
 }
 
-/** Returns the rows of the orders that match a filter, and of the matching carts that have payments. */
+/** Returns the rows of the orders that match a filter, and of the matching carts that have payments or refunds. */
 async function readRows<Row>(
   { client, call }: CliContext,
   filter: OrderFilter,
@@ -102,7 +102,8 @@ async function readRows<Row>(
   // Carts come first, so that one which becomes an order meanwhile is replaced, and not missed.
   for (const each of [{ ...filter, state: 'cart' } as const, filter])
     for await (const order of ordersOfAll(client, each, { ...call, newest: false })) {
-      const found = order.state === 'cart' && order.payments === undefined ? [] : rowsOf(order);
+      const found =
+        order.state === 'cart' && (order.payments ?? order.refunds) === undefined ? [] : rowsOf(order);
       if (found.length > 0) rows.set(order.orderId, found);
       else rows.delete(order.orderId);
     }

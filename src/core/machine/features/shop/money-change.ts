@@ -4,7 +4,7 @@ import { assert } from '../../../../lib/base/assert.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At } from '../../framework/machine.ts';
 import { SINCE } from '../../framework/since.ts';
-import { withPaymentDeadline, withRefundDue } from './money.ts';
+import { withBoundedWriteOff, withPaymentDeadline, withRefundDue } from './money.ts';
 import { applyOrderChange, type OrderChange } from './order-change.ts';
 import { findLine, reserve } from './order-lines.ts';
 import { linesOf } from './order-records.ts';
@@ -19,7 +19,7 @@ export function applyMoneyChange(
   { before, after: reported, stock: returned = [] }: OrderChange,
   at: At,
 ): Applied<ShopResult> {
-  const after = withRefundDue(withPaymentDeadline(reported, at));
+  const after = withRefundDue(withPaymentDeadline(withBoundedWriteOff(reported), at));
   const isPaid = after.state === 'paid' && before?.state !== 'paid';
   const stock = isPaid && before?.state === 'cancelled' ? reserve(records, linesOf(after), at) : returned;
   assert(!isRefused(stock), 'the stock of a revived order is available');

@@ -9,6 +9,7 @@ import { appendToChangeLog, changeLog } from './change-log.ts';
 import { addDeadline, SHOP_DEADLINES, takeDue } from './deadlines.ts';
 import { cachedResults, removeExpiredResult } from './idempotency.ts';
 import { startBackfills, continueBackfill } from './index-backfill.ts';
+import { hasMoney } from './money.ts';
 import { orderEvent } from './order-change.ts';
 import { linesOf, ordersById, putOrder, readOrder, removeOrder } from './order-records.ts';
 import { expireOrder, withoutAddress } from './orders.ts';
@@ -93,8 +94,8 @@ function clearOrders(records: Records, userId: number, after: number, at: At): T
 }
 
 function clear(records: Records, order: Order, at: At): readonly MachineEvent[] {
-  const { state, payments, address } = order;
-  if (state === 'cart' && payments === undefined) {
+  const { state, address } = order;
+  if (state === 'cart' && !hasMoney(order, at)) {
     removeOrder(records, order);
     return [orderEvent('cart-deleted', order)];
   }

@@ -51,6 +51,14 @@ test('a refund that staff enter and the provider reports counts once, and can fa
   expect(stderr).toContain('12.50 EUR is unpaid');
 });
 
+test('a refund that overtakes the payment of a cart is exported', async () => {
+  const { rows, orders, userId } = await prepare();
+  const cart = await orders.openCart(userId);
+  const orderId = cart.kind === 'order' ? cart.order.orderId : expect.unreachable();
+  await orders.refund(orderId, { amountMinor: 100, reference: 're_1' });
+  expect(await rows('--movements')).toEqual([expect.stringContaining(',-1.00,')]);
+});
+
 test("a period's orders are exported with their payments and refunds, and no cell is a formula", async () => {
   const { shop, orders, orderId, userId } = await prepare();
   await orders.checkout(orderId, { shippingMinor: 490 });

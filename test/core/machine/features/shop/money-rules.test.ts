@@ -67,6 +67,7 @@ test.each<[string, string, ...object[]]>([
   ['a refund that overtakes its capture', 'paid 80 0 0 0', refund('r', 'done', 20), a],
   ['a dispute above the held amount', 'confirmed -20 0 0 20', a, confirm, refund('r', 'done', 20), refund('d', 'done')],
   ['its write-off', 'confirmed -20 0 0 0', a, confirm, refund('r', 'done', 20), refund('d', 'done'), writeOff, writeOff],
+  ['a new loss after a write-off was recovered', 'confirmed 0 0 0 100', a, confirm, payment('a', 'failed'), writeOff, b, payment('b', 'failed')],
   ['a repeated capture', 'paid 100 0 0 0', { ...a, eventWallMs: 3 }, { ...a, eventWallMs: 1 }, { ...payment('a', 'failed'), eventWallMs: 2 }],
   ['a won dispute', 'confirmed 100 0 0 0', a, confirm, refund('d', 'pending'), refund('d', 'failed')],
   ['a refund above the limit', 'paid 100 0 0 0', a, refund(undefined, 'done', 101)],
@@ -218,6 +219,23 @@ test('in cluster version 21, two reports that contradict each other are refused,
   ]);
   expect(read()).toEqual(before);
 });
+
+test.each(['is cancelled', 'expires', 'loses its user'])(
+  'a refund that overtakes the payment of a cart is kept when the cart %s',
+  (end) => {
+    const shop = new ShopStore(PROTOCOL_VERSION);
+    const userId = shop.register('ada');
+    const { orderId, deadlineMs = 0 } = shop.order({ kind: 'open-cart', userId, lines: [] });
+    const send = (command: object): Order => shop.order({ ...command, orderId } as ShopCommandRequest);
+    send(refund('r', 'done'));
+    if (end === 'is cancelled') send(cancel);
+    if (end === 'loses its user') shop.do({ kind: 'delete-user', userId });
+    shop.pass(end === 'expires' ? deadlineMs : MINUTE_MS);
+    expect(shop.readOrder(orderId)).toMatchObject({ refunds: [{ reference: 'r' }] });
+    expect(unsettledAmounts(shop.readOrder(orderId)!)).toEqual([['unpaid', 100]]);
+    expect(unsettledAmounts(send(a))).toEqual([]);
+  },
+);
 
 test('a void or an authorisation cannot name another authorisation, which would stay open', () => {
   for (const state of ['voided', 'authorised'] as const)
