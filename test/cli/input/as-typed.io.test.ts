@@ -221,7 +221,7 @@ test("the shop's commands name currencies, units and SKUs, and a duplicate payme
       status: 0,
       stderr: expect.stringMatching(/^warning: .* is unchanged.*\n$/) as string,
     });
-  expect(await cli(`${pay} 1.00`)).toMatchObject(ended(6, 'payment 7 of bank was recorded with 12.50 EUR'));
+  expect(await cli(`${pay} 1.00`)).toMatchObject(ended(0, 'contradicts an earlier report'));
   expect(await cli(`shop order refund ${orderId} 300.00`)).toMatchObject(ended(6, 'holds only 12.50 EUR'));
   expect((await cli('shop order place ann mug:5')).stderr).toMatch(/2 units of product \d+ \(mug\) are left/);
   expect((await cli('shop product update mug --no-active')).stdout).toMatch(/ SKU\n.* mug\n$/);

@@ -162,7 +162,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'shop order add': ['1', '1'],
   'shop order place': ['1', 'cup'],
   'shop order pay': ['1'],
-  'shop order record-payment': ['1', 'p', 'r', '1'],
+  'shop order record-payment': ['1', 'p', 'r', '1.00'],
   'shop order receipt': ['1'],
   'shop order confirm': ['1'],
   'shop order archive': ['--to', '.', '--before', '2020-01-01', '--yes'],

@@ -31,8 +31,8 @@ service list api
 service deregister api api-1
 
 shop user register ada ada@example.org
-shop product add Mug --price 1250 --stock 40
-shop product add Lamp --price 900 --stock 5 --sku lamp-7
+shop product add Mug --price 12.50 --stock 40
+shop product add Lamp --price 9.00 --stock 5 --sku lamp-7
 shop product list
 shop order place ada lamp-7
 shop order list

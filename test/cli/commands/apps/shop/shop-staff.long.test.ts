@@ -66,15 +66,15 @@ test('an order of several products can be placed, paid in parts, confirmed and r
 
   const pay = (...args: readonly string[]): Promise<Record<string, unknown>> =>
     json('order', 'record-payment', id, 'bank', ...args);
-  expect(await pay('r1', '400')).toMatchObject({ state: 'created' });
-  expect(await pay('r2', '7000', '--state', 'authorised')).toMatchObject({ state: 'created' });
-  expect(await pay('r2', '7000')).toMatchObject({ state: 'paid' });
-  expect(await pay('r2', '7000')).toMatchObject({ state: 'paid', payments: [{}, {}] });
+  expect(await pay('r1', '4.00')).toMatchObject({ state: 'created' });
+  expect(await pay('r2', '70.00', '--state', 'authorised')).toMatchObject({ state: 'created' });
+  expect(await pay('r2', '70.00')).toMatchObject({ state: 'paid' });
+  expect(await pay('r2', '70.00')).toMatchObject({ state: 'paid', payments: [{}, {}] });
   expect(await json('order', 'confirm', id)).toMatchObject({ state: 'confirmed' });
-  const refunded = await json('order', 'refund', id, '1250', '--reason', 'broken', '--restock', 'mug-1');
+  const refunded = await json('order', 'refund', id, '12.50', '--reason', 'broken', '--restock', 'mug-1');
   expect(refunded).toMatchObject({ refunds: [{ amountMinor: 1_250, reason: 'broken' }] });
   expect(await client.shop.products.find('mug-1')).toMatchObject({ stock: 2, sold: 1 });
-  expect(await shop('order', 'refund', id, '9999')).toMatchObject({ status: 6 });
+  expect(await shop('order', 'refund', id, '99.99')).toMatchObject({ status: 6 });
 });
 
 test('orders can be listed by state, for one user or for all', async () => {
