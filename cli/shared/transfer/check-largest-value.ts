@@ -9,7 +9,7 @@ export interface ImportedValue {
   readonly key: Bytes;
   readonly value: Uint8Array;
   /** Where the source has it, such as `line 3`. */
-  readonly place: string;
+  readonly location: string;
 }
 
 /**
@@ -30,7 +30,7 @@ export async function checkLargestValue(
     await ifAllowed(client.kv.compareAndSet(largest.key, never, largest.value, call));
   } catch (cause) {
     if (!(cause instanceof StoreError && TOO_LARGE.includes(cause.code))) throw cause;
-    const message = `nothing was imported. ${largest.place}: ${cause.message}`;
+    const message = `nothing was imported. ${largest.location}: ${cause.message}`;
     throw new StoreError(cause.code, message, { cause, advice: advice ?? cause.advice });
   }
 }

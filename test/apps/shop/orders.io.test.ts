@@ -211,6 +211,8 @@ test('a payment needs an idempotency key, and is recorded once', async () => {
   });
   const due = await shop.request('GET /v1/orders?refundDue=true', { token: SERVICE_KEY });
   expect(due.body.items).toMatchObject([{ id: order.id }]);
+  const unsettled = await shop.request('GET /v1/orders?unsettled=true', { token });
+  expect(unsettled.body.items).toMatchObject([{ id: order.id }]);
 });
 
 test('staff list the orders of all users by state and time, page by page', async () => {

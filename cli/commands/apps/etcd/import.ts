@@ -154,10 +154,10 @@ async function checkWhole(cli: CliContext, source: EtcdSource): Promise<void> {
   if (source.leftOut.length > 0) throw refuse(source.leftOut.join(', '));
   async function* values(): AsyncGenerator<ImportedValue> {
     for await (const { key, value } of source.entries()) {
-      const place = shorten(toWord(key), KEY_LENGTH_SHOWN);
+      const location = shorten(toWord(key), KEY_LENGTH_SHOWN);
       if (key.length === 0 || key.length > KEY_BYTES_MAX)
-        throw refuse(`${place}, since a key must have 1 to ${KEY_BYTES_MAX} bytes`);
-      yield { key, value, place };
+        throw refuse(`${location}, since a key must have 1 to ${KEY_BYTES_MAX} bytes`);
+      yield { key, value, location };
     }
   }
   await checkLargestValue(cli, values(), CONTINUE_ADVICE);

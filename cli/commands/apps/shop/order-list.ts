@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import type { Client } from '../../../../src/client/client.ts';
 import type { ReadOptions } from '../../../../src/client/options.ts';
 import { eachItem } from '../../../../src/client/paged-items.ts';
+import { unsettledAmounts } from '../../../../src/core/machine/features/shop/money.ts';
 import type {
   Order,
   OrderFilter,
@@ -21,6 +22,7 @@ const ORDER_STATES: readonly OrderState[] = ['cart', 'created', 'paid', 'confirm
 
 interface ListFlags extends DataFlags, PeriodFlags {
   readonly state?: OrderState;
+  readonly unsettled?: boolean;
   readonly limit?: number;
 }
 
@@ -33,6 +35,7 @@ export function addListOrdersCommand(parent: Command): void {
   ])
     .alias('ls')
     .addOption(new Option('--state <state>', 'only orders in this state').choices(ORDER_STATES))
+    .option('--unsettled', 'only orders whose money needs attention')
     .option('--limit <count>', 'at most this many orders, the newest ones', parseWhole);
   addPeriodFlags(command);
   command.addOption(namingOption('user'));
@@ -61,16 +64,22 @@ export function addListOrdersCommand(parent: Command): void {
 /** Returns the filter for the orders that were created in a period. */
 export function filterOf({
   state,
+  unsettled,
   since: fromWallMs,
   until,
-}: Pick<ListFlags, 'state' | 'since' | 'until'>): OrderFilter {
-  return withoutUndefined({ state, fromWallMs, untilWallMs: until === undefined ? undefined : until + 1 });
+}: Pick<ListFlags, 'state' | 'unsettled' | 'since' | 'until'>): OrderFilter {
+  return withoutUndefined({
+    state,
+    unsettled,
+    fromWallMs,
+    untilWallMs: until === undefined ? undefined : until + 1,
+  });
 }
 
 async function* ordersOf(
   client: Client,
   userId: number,
-  { state, fromWallMs = 0, untilWallMs = Infinity }: OrderFilter,
+  { state, unsettled = false, fromWallMs = 0, untilWallMs = Infinity }: OrderFilter,
   call: ReadOptions,
 ): AsyncGenerator<Order> {
   const orders = eachItem('orders', (last?: Order) =>
@@ -78,6 +87,7 @@ async function* ordersOf(
   );
   for await (const order of orders) {
     const isInTime = order.createdWallMs >= fromWallMs && order.createdWallMs < untilWallMs;
+    if (unsettled && unsettledAmounts(order).length === 0) continue;
     if (isInTime && (state === undefined || order.state === state)) yield order;
   }
 }

@@ -19,7 +19,7 @@ import { namedLines, parseId, namingOption } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';
 import { parsePrice, PRICE_HELP, toMinor } from './price.ts';
 import { acceptedIn } from './refusal.ts';
-import { printMovement, printOrder } from './rows.ts';
+import { printMovement, printOrder, printOrderDetails } from './rows.ts';
 
 /** Adds the commands for payments and refunds of orders. */
 export function addPaymentCommands(order: Command): void {
@@ -168,6 +168,8 @@ function addRefundCommand(parent: Command): void {
     const { reason, restock, reference, providerReference, state, dispute } = flags;
     if (state !== 'done' && providerReference === undefined)
       throw badUsage(`--state ${state} needs --provider-reference, which identifies the refund`);
+    if (dispute === true && providerReference === undefined)
+      throw badUsage('--dispute needs --provider-reference, which identifies the dispute');
     const orderId = parseId(id);
     const refund = {
       amountMinor: await toMinor(cli, amount),
@@ -198,7 +200,9 @@ function addWriteOffCommand(parent: Command): void {
     const options = { ...cli.call, ...withoutUndefined({ reason: flags.reason }) };
     const record = () => cli.client.shop.orders.writeOff(orderId, options);
     const order = await recordOnce(cli, orderId, flags, record, 'it has nothing to write off');
-    if (order !== undefined) await printOrder(order, flags, cli);
+    if (order === undefined) return;
+    await printOrder(order, flags, cli);
+    if (flags.json !== true) await printOrderDetails(order, cli);
   });
 }
 

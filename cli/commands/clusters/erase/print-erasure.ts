@@ -104,7 +104,7 @@ function describeCopies({ erasure, backups, archives, openOrders }: ErasureRepor
     lines.push(`The cluster no longer lists its oldest archives: ${plural(archives.unlisted, 'file')}.`);
   return [
     ...lines,
-    `Any other backup or export from before ${formatTimestamp(erasure.wallMs)} may hold the data too. Audit logs keep key names.`,
+    `Any other backup or export from before ${formatTimestamp(erasure.wallMs)} may hold the data too.`,
   ];
 }
 

@@ -118,6 +118,8 @@ export const UNCHANGING_FLAGS: Readonly<Record<string, string>> = {
       (verb) => `collection ${verb} --force`,
     ),
     'collection import --continue',
+    'shop order export --without-archived',
+    'upgrade check --trusted-network',
     'shop product import --overwrite',
   ]),
   ...withReason('filters a list that the store of these lines leaves empty', [

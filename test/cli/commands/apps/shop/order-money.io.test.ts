@@ -150,3 +150,14 @@ test("only an export of products needs to read the cluster's status, and it name
     stderr: expect.stringContaining("may not read the cluster's status"),
   });
 });
+
+test('an order with a lost dispute is listed as unsettled until it is written off', async () => {
+  const { shop, orders, orderId, userId } = await prepare();
+  await orders.pay(orderId);
+  await shop(`order refund ${orderId} 20.00 --provider-reference dp_1 --dispute`);
+  const listed = (user: string): Promise<number> =>
+    shop(`order list ${user}--unsettled --json`).then(({ stdout }) => JSON.parse(stdout).orders.length);
+  expect([await listed(''), await listed(`${userId} `)]).toEqual([1, 1]);
+  expect((await shop(`order write-off ${orderId}`)).stderr).toContain('7.50 EUR is written off');
+  expect([await listed(''), await listed(`${userId} `)]).toEqual([0, 0]);
+});
