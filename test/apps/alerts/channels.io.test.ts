@@ -222,7 +222,8 @@ test('a message that a receiver always rejects does not block other alerts', asy
   const stopping = new AbortController();
   const limits = { ...ALERT_LIMITS, pauseMsMax: 1 };
   const outbox = new Outbox({ channel: way, limits, signal: stopping.signal, onEvent: () => undefined });
-  for (const id of ['bad-begin', 'bad-end', 'good-begin', 'good-end']) outbox.add({ ...MESSAGE, id });
+  for (const id of ['bad-begin', 'bad-end', 'good-begin', 'good-end'])
+    outbox.add({ ...MESSAGE, id, subject: id.split('-')[0]! });
   await until('the good ones', () => tried.includes('good-end'));
   stopping.abort();
   expect([...new Set(tried)]).toEqual(['bad-begin', 'good-begin', 'good-end']);

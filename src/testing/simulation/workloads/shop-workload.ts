@@ -54,6 +54,8 @@ export class ShopWorkload implements Workload {
     else if (choice <= 10) reportPayment(channel, random, submit, order);
     else if (choice <= 12) repeatReport(channel, random, submit, order);
     else if (choice === 13) refund(channel, random, submit, order);
+    else if (choice === 14 && (order.unplaced !== undefined || order.orderId % 4 === 0))
+      channel.send(random, submit, { kind: 'write-off', orderId: order.orderId });
     else if (choice === 14) settleRefund(channel, random, submit, order);
     else if (choice <= 18) channel.send(random, submit, this.#step(random, order));
     else if (choice <= 21) changeProduct(channel, random, submit);

@@ -192,7 +192,8 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
 test('a command runs at the start, once for a burst, and once more for all changes during a run', async () => {
   const { client, endpoints, publish } = await setUp();
   const cwd = temporaryDirectory();
-  const script = 'echo $KVORUM_REVISION; while [ -e hold ]; do sleep 0.02; done';
+  // A run decides whether to wait before it prints, so the first one never does.
+  const script = 'held=$(echo hol*); echo $KVORUM_REVISION; while [ -e "$held" ]; do sleep 0.02; done';
   const watch = start(
     ['watch', '--prefix', 'config/', '--with-state', '--limit', '3', '--', 'sh', '-c', script],
     { endpoints, cwd },

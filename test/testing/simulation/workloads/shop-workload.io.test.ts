@@ -110,6 +110,7 @@ test('the workload uses every command, and causes every possible rejection', () 
       "unknown-user",
       "update-product",
       "update-user",
+      "write-off",
     ]
   `);
 });
