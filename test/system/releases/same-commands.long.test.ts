@@ -153,7 +153,8 @@ test('commands from recent manuals have the same output and exit status', async 
       'write shop:sessions, own gateway, own kv:kvorum/, own lock:kvorum/,',
       'write registry:kvorum-gateway, write shop:sessions, own gateway, own kv:kvorum/gateway/, own kv:kvorum/restart/, own kv:kvorum/restart-logs/,',
     )
-    .replace('own shop,', 'write registry:users, write registry:products, write registry:orders, own shop,');
+    .replace('own shop,', 'write registry:users, write registry:products, write registry:orders, own shop,')
+    .replace(/(?<="get greeting --rev 2",\s+"status": )6(,\s+"stdout": )""/, '0$1"hi"');
   expect(await resultsOf(PROGRAM)).toEqual(JSON.parse(recorded));
 });
 
