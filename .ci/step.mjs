@@ -12,7 +12,7 @@ import { Sources } from './sources.mjs';
 /** An exit status that a crash of this script does not have. */
 const HAS_FAILED = 3;
 /** The commands that run vitest once, in this directory. Only their files are recorded as they end. */
-const PLAIN_TESTS = /^(env \S+ )?npm (test|run test:\w+)$/;
+const PLAIN_TESTS = /^(env \S+ )?npm (test|run test:\w+( -- \w+)?)$/;
 const PROGRESS_INTERVAL_MS = 500;
 const NO_TESTS = { passed: 0, failed: 0, skipped: 0, errors: [] };
 
@@ -66,7 +66,8 @@ async function execute(filters) {
   const report = resolve(directory, 'report.json');
   const progress = resolve(directory, 'progress');
   for (const path of [progress, report, `${report}.unhandled`]) rmSync(path, { force: true });
-  const [program, ...args] = filters.length === 0 ? words : [...words, '--', ...filters];
+  const separator = filters.length === 0 || words.includes('--') ? [] : ['--'];
+  const [program, ...args] = [...words, ...separator, ...filters];
   const env = { ...process.env, TEST_REPORT: report };
   if (PLAIN_TESTS.test(command)) env.TEST_PROGRESS = progress;
   const timer = recordProgress(progress);

@@ -31,6 +31,6 @@ jobs:
           npx kvorum put greeting hi
           npx kvorum cluster stop
       - name: The README's tour
-        run: npm run test:platform
+        run: npm run test:project -- platform
       - run: npm test
         if: ${{ !cancelled() }}

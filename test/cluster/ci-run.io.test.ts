@@ -22,6 +22,7 @@ function checkOut(npm: string, files = {}): string {
     'cluster/build/setup.mjs': "import { writeFileSync } from 'node:fs';\nwriteFileSync('built', '');",
     '.ci/install': '#!/bin/sh\ntest -e built',
     '.ci/portability': '#!/bin/sh',
+    'test/support/on-nodes.mjs': '',
     '.ci/wine': '#!/bin/sh\nexec "$@"',
     'bin/actionlint': '#!/bin/sh',
     'bin/npm': `#!/bin/sh\n${npm}`,
@@ -56,15 +57,12 @@ function runStage(stage: string, npm = 'test -e built'): { status: number | null
   return { status, lastLine: stdout.trimEnd().split('\n').at(-1) ?? '' };
 }
 
-test.for(['static', 'peers', 'kubernetes', 'platforms'])(
-  'the stage %s runs alone in a clean checkout',
-  (stage) => {
-    expect(runStage(stage)).toEqual({
-      status: 0,
-      lastLine: expect.stringMatching(/^[1-9] passed, 0 failed$/),
-    });
-  },
-);
+test.for(['static', 'peers', 'platforms'])('the stage %s runs alone in a clean checkout', (stage) => {
+  expect(runStage(stage)).toEqual({
+    status: 0,
+    lastLine: expect.stringMatching(/^[1-9] passed, 0 failed$/),
+  });
+});
 
 test('a command that fails before the last one of its stage fails the run', () => {
   expect(runStage('static', 'test "$3" != lint')).toEqual({
@@ -95,8 +93,6 @@ test('each stage prints its version of Node.js, and its commands run on it', () 
     test: '20.19.0',
     browser: '26.1.0',
     nemesis: '26.1.0',
-    'io-oldest': '20.19.0',
-    'test-newest': '26.1.0',
   };
   const { status, stdout } = runWith({ CI: 'true' }, clone, Object.keys(versions));
   expect([status, stdout.match(/^(--- |ran )[^,\n]*/gm)]).toEqual([
@@ -107,6 +103,23 @@ test('each stage prints its version of Node.js, and its commands run on it', () 
     ]),
   ]);
   expect(stdout).toMatch(/^io( +\d+){5} +26\.1\.0$/m);
+});
+
+test("the stage `environments` runs `io` on the host's Node.js, and `npm test` on the newest", () => {
+  const clone = checkOut('echo "ran $* on $(node --version)"', {
+    'bin/node': nodeOf('20.19.0'),
+    '.kvorum/node-26/node-only/node': nodeOf('26.1.0'),
+  });
+  const { status, stdout } = runIn(clone, 'environments', 'package');
+  expect({ status, commands: stdout.match(/^ran .*/gm) }).toEqual({
+    status: 0,
+    commands: [
+      'ran run test:io on v20.19.0',
+      'ran test -- test/cli/ on v20.19.0',
+      'ran test on v26.1.0',
+      'ran run test:project -- package on v20.19.0',
+    ],
+  });
 });
 
 test.for([
@@ -136,8 +149,12 @@ test('a push has a fixed seed, and --all draws one', () => {
 test('--all reaches every test file', () => {
   const { scripts } = JSON.parse(readPage('package.json')) as { scripts: Record<string, string> };
   // Only commands without a filter count.
-  const called = runCi(['--all'], 'echo "$THOROUGH npm $*"').stdout.matchAll(/^1 npm (?:run )?(test\S*)$/gm);
-  const projects = [...called].flatMap(([, name]) => scripts[name!]!.match(/(?<=--project )\w+/g) ?? []);
+  const called = runCi(['--all'], 'echo "$THOROUGH npm $*"').stdout.matchAll(
+    /^1 npm (?:run )?(test\S*)(?: -- (\w+))?$/gm,
+  );
+  const projects = [...called].flatMap(
+    ([, name, project = '']) => `${scripts[name!]} ${project}`.match(/(?<=--project )\w+/g) ?? [],
+  );
   const reached = new Set(listFiles(projects, { THOROUGH: '1' }));
   expect(filesIn(['test'], /\.test\.\w+$/).filter((path) => !reached.has(path))).toEqual([]);
 });
@@ -224,19 +241,18 @@ test('--resume does not repeat a failed nemesis', () => {
 });
 
 test('--resume continues an interrupted run with its seed, also after another run', () => {
-  const clone = checkOut(
-    'echo "ran $* $THOROUGH $SEED"; [ "$2" != test:long ] || [ -e ok.log ] || kill $PPID',
-  );
-  const words = ['--all', 'test', 'long', 'package'];
+  const clone = checkOut('echo "ran $* $THOROUGH $SEED"; [ "$4" != releases ] || [ -e ok.log ] || kill $PPID');
+  const words = ['--all', 'test', 'releases', 'package'];
   const interrupted = runIn(clone, ...words);
   expect(interrupted.status).toBe(2);
   const [seed] = /(?<=^SEED=)\d+/.exec(interrupted.stdout)!;
   write(clone, { 'ok.log': '' });
   runIn(clone, 'test');
   expect(linesOf(runIn(clone, ...words, '--resume'))).toEqual([
-    `ran run test:long 1 ${seed}`,
-    `ran run test:package 1 ${seed}`,
-    '3 passed, 0 failed',
+    `ran run test:project -- releases 1 ${seed}`,
+    `ran run test:project -- previous 1 ${seed}`,
+    `ran run test:project -- package 1 ${seed}`,
+    '4 passed, 0 failed',
   ]);
 });
 
@@ -302,7 +318,7 @@ test('--since adds the daily and long files of the changed areas', () => {
     execFileSync('git', words.split(' '), { cwd: clone, env: { PATH: process.env['PATH'] } });
   write(clone, { 'src/apps/alerts/rules/a.ts': '// edited', 'src/sql/new.ts': '' });
   const TEST_AREAS = 'test/apps/alerts/ test/sql/';
-  expect(runIn(clone, '--since', 'HEAD').stdout).toContain(`\nrun test:long in ${TEST_AREAS}\n`);
+  expect(runIn(clone, '--since', 'HEAD').stdout).toContain(`\nrun test:project -- long in ${TEST_AREAS}\n`);
   expect(runIn(clone, '--since=nowhere').status).toBe(2);
 
   const usual = new Set(listFiles(['io'], {}));

@@ -1,6 +1,6 @@
 /**
- * Runs the tests that depend on inner parts of Node on several versions of it: `npm run test:nodes`, or `npm run test:nodes
- * -- 24` for one. They are the project `nodes` in vitest.config.ts, from which paths select.
+ * Runs the tests that depend on inner parts of Node on several versions of it: all of them, or those that are named, as in
+ * `node test/support/on-nodes.mjs 24`. They are the project `nodes` in vitest.config.ts, from which paths select.
  * `--download` only installs the versions.
  */
 import { spawnSync } from 'node:child_process';

@@ -17,7 +17,7 @@ export const SMOKE: readonly string[] = [
   'test/testing/simulation/schedule.io.test.ts',
 ];
 
-/** Run by `npm run test:long`, unless they are in a group below: they take half a minute or more. */
+/** Run by the project `long`, unless they are in a group below: they take half a minute or more. */
 export const LONG: readonly string[] = ['test/**/*.long.test.ts'];
 
 /**
@@ -144,25 +144,25 @@ export const PARTITIONS: readonly string[] = [
   'test/system/partitions/*.test.ts',
 ];
 
-/** Run by `npm run test:releases`: they build and run earlier releases. */
+/** Run by the project `releases`: they build and run earlier releases. */
 export const RELEASES: readonly string[] = ['test/system/releases/**/*.long.test.ts'];
 
-/** Run by `npm run test:previous`: it runs a test suite of the last release, which needs the whole host. */
+/** Run by the project `previous`: it runs a test suite of the last release, which needs the whole host. */
 export const PREVIOUS: readonly string[] = ['test/system/releases/previous-tests.test.ts'];
 
-/** Run by `npm run test:package`: they install the package, and need the npm registry. */
+/** Run by the project `package`: they install the package, and need the npm registry. */
 export const PACKAGE: readonly string[] = ['test/system/package/**/*.test.ts'];
 
-/** Run by `npm run test:peers`: they need third-party programs, such as Prometheus. */
+/** Run by the project `peers`: they need third-party programs, such as Prometheus. */
 export const PEERS: readonly string[] = ['test/system/peers/**/*.test.ts'];
 
-/** Run by `npm run test:browser`. Chromium needs most of a host, so they run one at a time. */
+/** Run by the project `browser`. Chromium needs most of a host, so they run one at a time. */
 export const BROWSER: readonly string[] = ['test/system/peers/dashboard/**/*.test.ts'];
 
 /** Checks the manual's failover times with three hosts' processes on one, so it runs alone as well. */
 export const SITE: readonly string[] = ['test/system/peers/site/site.test.ts'];
 
-/** Run by `npm run test:kubernetes`: the control plane of Kubernetes needs most of a host. */
+/** Run by the project `kubernetes`: the control plane of Kubernetes needs most of a host. */
 export const KUBERNETES: readonly string[] = ['test/system/peers/kubernetes/**/*.test.ts'];
 
 /** Files of `npm test` that need a POSIX system, and so do not run on Windows. */
@@ -175,13 +175,13 @@ export const POSIX: readonly string[] = [
   'test/operations/node/wait-for-disk.test.ts',
 ];
 
-/** Run by `npm run test:platform` on any system: what a developer does first, and what differs between systems. */
+/** Run by the project `platform` on any system: what a developer does first, and what differs between systems. */
 export const PLATFORM: readonly string[] = ['test/system/platforms/*.test.ts'];
 
-/** Run by `npm run test:emulated` on Linux: they need `.ci/install emulators`. */
+/** Run by the project `emulated` on Linux: they need `.ci/install emulators`. */
 export const EMULATED: readonly string[] = ['test/system/platforms/emulated/*.test.ts'];
 
-/** Run by `npm run test:nodes` on several versions of Node: they depend on its Unicode data, or on undocumented parts. */
+/** Run by on-nodes.mjs on several versions of Node: they depend on its Unicode data, or on undocumented parts. */
 export const NODES: readonly string[] = [
   'test/apps/gateway/https/client-certificates.io.test.ts',
   'test/apps/gateway/https/https.io.test.ts',
@@ -215,5 +215,5 @@ export const NODES: readonly string[] = [
   'test/system/partitions/shipped-client.io.test.ts',
 ];
 
-/** Run with the tests of the package, which they install, and by `npm run test:nodes` on the newest Node. */
+/** Run with the tests of the package, which they install, and by on-nodes.mjs on the newest Node. */
 export const SAMPLES: readonly string[] = ['test/system/manual/samples.io.test.ts'];

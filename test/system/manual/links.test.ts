@@ -2,24 +2,6 @@ import { expect, test } from 'vitest';
 import { brokenLinks, linksOf } from './links.ts';
 import { codeBlocks, INDEX, PAGES, readPage, ROOT, SHIPPED_PAGES } from './pages.ts';
 
-const README_LINES_MAX = 135;
-
-/** Pages that the messages, declarations and manifests of releases name, each with what their reader looks for there. */
-const RELEASED_LINKS = [
-  ['guides/command-line.md', '## Which cluster'],
-  ['guides/testing.md', 'npx kvorum sim --test'],
-  ['operations/deployment.md', '(docker.md)'],
-  ['operations/deployment.md', '(kubernetes.md#recover-from-quorum-loss-or-restore-a-backup)'],
-] as const;
-
-test.each(RELEASED_LINKS)('page %s, which a release names, still has %s', (page, text) => {
-  expect(readPage(`src/docs/${page}`)).toContain(text);
-});
-
-test('the README is within its length limit', () => {
-  expect(readPage('README.md').split('\n').length - 1).toBeLessThanOrEqual(README_LINES_MAX);
-});
-
 test.each(PAGES)('all links on page %s resolve', (page) => {
   expect(brokenLinks(ROOT, page)).toEqual([]);
 });

@@ -1,5 +1,7 @@
-/** Builds each tested release once. `npm run test:releases` calls this before its tests, several of which would build them in parallel. */
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { TESTED_RELEASES } from './releases.ts';
 
-await Promise.all(TESTED_RELEASES.map(({ commit }) => builtCommit(commit)));
+/** Builds each tested release before the tests start, several of which would build them in parallel. */
+export async function setup(): Promise<void> {
+  await Promise.all(TESTED_RELEASES.map(({ commit }) => builtCommit(commit)));
+}

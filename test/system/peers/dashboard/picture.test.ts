@@ -1,6 +1,6 @@
 /**
  * Shows the dashboard with a small team's data. This command regenerates the manual's screenshots: `UPDATE=1 npm run
- * test:browser -- test/system/peers/dashboard/picture.test.ts`
+ * test:project -- browser test/system/peers/dashboard/picture.test.ts`
  */
 
 import { existsSync, writeFileSync } from 'node:fs';
