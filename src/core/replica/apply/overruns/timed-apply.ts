@@ -143,19 +143,13 @@ export class TimedApply {
     if (this.#note !== undefined) this.#save(undefined);
   }
 
-  /**
-   * Applies the waiting entries and the given ones, as far as possible.
-   *
-   * @param endMs - time of the watchdog's clock after which no further entry with custom code begins, except the first
-   * @returns the number of last entries that were left for a later turn; the caller must pass them again
-   * @throws StateInterruptedError
-   */
+  /** See `Applier.applyAll`. */
   applyAll(
     entries: readonly Entry[],
     now: Now,
     replies: ReplicaReply[],
-    endMs: number = Infinity,
     mayBegin: MayBegin = () => true,
+    endMs: number = Infinity,
   ): number {
     if (entries.length > 0) {
       this.#entries = this.isWaiting ? [...this.#entries.slice(this.#at), ...entries] : entries;

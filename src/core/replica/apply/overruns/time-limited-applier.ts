@@ -1,14 +1,17 @@
 import type { Index } from '../../../../lib/base/flavor.ts';
 import { describeOverrun, StateInterruptedError } from '../../../machine/root/time-limit/time-limit.ts';
 import type { TimedMachines } from '../../../machine/root/time-limit/timed-root.ts';
+import type { Entry } from '../../../raft/entry.ts';
+import type { Message, OverrunMessage } from '../../../raft/message.ts';
 import type { Now, SkipInput } from '../../shared/input.ts';
 import type { ReplicaReply } from '../../shared/output.ts';
-import type { AppliedState, AppliedStateDependencies } from '../applied-state.ts';
+import type { AppliedState, AppliedStateDependencies, MayBegin } from '../applied-state.ts';
+import type { Applier } from '../applier.ts';
 import { SkipEntries } from './skip-entries.ts';
 import { SkipVote } from './skip-vote.ts';
 import { type OverrunNotes, type Stall, TimedApply } from './timed-apply.ts';
 
-export interface OverrunsOptions extends AppliedStateDependencies {
+export interface TimeLimitedApplierOptions extends AppliedStateDependencies {
   readonly state: AppliedState;
   /** By default, nothing is remembered across restarts. */
   readonly notes: OverrunNotes | undefined;
@@ -18,57 +21,78 @@ export interface OverrunsOptions extends AppliedStateDependencies {
 
 const NO_NOTES: OverrunNotes = { restored: undefined, save: () => undefined };
 
-/** The parts of a replica that handle log entries that exceed the time limit. They exist only with custom state machines. */
-export class Overruns {
-  readonly apply: TimedApply;
-  readonly vote: SkipVote;
+/** The `Applier` of a node with custom state machines, whose entries may exceed the time limit. */
+export class TimeLimitedApplier implements Applier {
+  readonly #apply: TimedApply;
+  readonly #vote: SkipVote;
   readonly #skips: SkipEntries;
-  readonly #options: OverrunsOptions;
+  readonly #options: TimeLimitedApplierOptions;
 
-  constructor(timed: TimedMachines, options: OverrunsOptions) {
+  constructor(timed: TimedMachines, options: TimeLimitedApplierOptions) {
     const { config, codec, raft, proposals, state, notes = NO_NOTES, lastRestored } = options;
     const skips = new SkipEntries(raft.inspect(), codec);
     const loggedAt = proposals.loggedAt;
     const tickMs = config.raft.tickMs;
     this.#options = options;
     this.#skips = skips;
-    this.apply = new TimedApply({ timed, state, skips, notes, codec, loggedAt, tickMs, lastRestored });
-    this.vote = new SkipVote({ ...options, skips, apply: this.apply });
+    this.#apply = new TimedApply({ timed, state, skips, notes, codec, loggedAt, tickMs, lastRestored });
+    this.#vote = new SkipVote({ ...options, skips, apply: this.#apply });
     this.#sortRecords();
   }
 
-  /** Replaces `Proposals.propose` while entries wait; returns undefined otherwise. */
-  refuseCommands(now: Now): readonly ReplicaReply[] | undefined {
-    const { stall, isWaiting } = this.apply;
-    if (!isWaiting) return undefined;
-    const message =
-      stall === undefined ? 'the members are deciding whether to skip an entry' : describeStall(stall);
-    return this.#options.proposals.refuseWhileStalled(message, now);
+  get isWaiting(): boolean {
+    return this.#apply.isWaiting;
   }
 
-  /** Call in each turn, before committed entries are taken from Raft. */
-  pollSkips(replies: ReplicaReply[]): void {
+  get isPartial(): boolean {
+    return this.#apply.isPartial;
+  }
+
+  get stall(): Stall | undefined {
+    return this.#apply.stall;
+  }
+
+  applyAll(
+    entries: readonly Entry[],
+    now: Now,
+    replies: ReplicaReply[],
+    mayBegin: MayBegin,
+    endMs: number,
+  ): number {
+    return this.#apply.applyAll(entries, now, replies, mayBegin, endMs);
+  }
+
+  skip(input: SkipInput): ReplicaReply | undefined {
+    return this.#vote.take(input);
+  }
+
+  pollSkips(): ReplicaReply | undefined {
     this.#skips.scan(this.#options.state.applied.index);
-    const reply = this.vote.poll();
-    if (reply !== undefined) replies.push(reply);
+    return this.#vote.poll();
   }
 
-  /** Applies the remaining committed entries at shutdown. Returns whether the state may then be stored. */
+  receive(message: OverrunMessage): Message | undefined {
+    return this.#vote.receive(message);
+  }
+
+  tick(): readonly Message[] {
+    return this.#vote.tick();
+  }
+
   finish(now: Now, replies: ReplicaReply[]): boolean {
     const { raft, state } = this.#options;
     this.#skips.scan(state.applied.index);
     try {
-      if (!this.apply.isWaiting) this.apply.applyAll(raft.takeCommitted(Infinity), now, replies);
+      if (!this.#apply.isWaiting) this.#apply.applyAll(raft.takeCommitted(Infinity), now, replies);
     } catch (error) {
       if (error instanceof StateInterruptedError) return false;
       throw error;
     }
-    return !this.apply.isPartial;
+    return !this.#apply.isPartial;
   }
 
-  /** Call after the state was discarded or replaced by a snapshot. */
   stateReplaced(): void {
-    this.apply.reset();
+    this.#apply.reset();
     this.#sortRecords();
   }
 
@@ -79,6 +103,11 @@ export class Overruns {
   }
 }
 
+/** Describes why committed entries wait, for the commands that are refused meanwhile. */
+export function describeWait(stall: Stall | undefined): string {
+  return stall === undefined ? 'the members are deciding whether to skip an entry' : describeStall(stall);
+}
+
 /** Describes a stall and the way out, for alarms and errors. */
 export function describeStall({ index, overrun, appliedBy }: Stall): string {
   const next =
@@ -86,10 +115,4 @@ export function describeStall({ index, overrun, appliedBy }: Stall): string {
       ? `If it cannot finish, run \`npx kvorum machine skip ${index}\``
       : `Node ${appliedBy} has applied it, so it is retried with a longer limit`;
   return `log entry ${index} cannot be applied: ${describeOverrun(overrun)}. ${next}`;
-}
-
-/** Returns the reply to a request to skip an entry, on a node without custom state machines. */
-export function nothingToSkip({ caller, index }: SkipInput): ReplicaReply {
-  const message = `entry ${index} has not exceeded the time limit: this node runs no custom state machine`;
-  return { kind: 'error', caller, code: 'BAD_REQUEST', message, leader: undefined };
 }
