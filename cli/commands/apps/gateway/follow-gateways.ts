@@ -2,6 +2,7 @@ import { followsStore, rejectionPrefix } from '../../../../src/client/gateway-cl
 import type { RegistryClient } from '../../../../src/client/registry-client.ts';
 import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { GATEWAY_NAME } from '../../../../src/service/gateway-name.ts';
+import { followInstances } from '../../../../src/service/registry/follow-instances.ts';
 import { addressOf } from '../service/address.ts';
 
 /** Progress of a revision's rollout across the gateways. */
@@ -21,17 +22,17 @@ export interface FollowedGateways extends AsyncDisposable {
   reached(revision: number): RolloutProgress;
 }
 
-/** Tracks which revision each gateway uses. The registry watch starts before the first lookup, so no update is missed. */
+/** Tracks which revision each gateway uses. */
 export async function followGateways(
   registry: RegistryClient,
   signal: AbortSignal,
 ): Promise<FollowedGateways> {
-  const events = registry.watch({ service: GATEWAY_NAME, signal });
-  const found = await registry.lookup(GATEWAY_NAME, { signal });
-  const gateways = new Map(found.map((instance) => [instance.id, instance]));
+  const followed = await followInstances(registry, { service: GATEWAY_NAME, signal });
+  const events = followed[Symbol.asyncIterator]();
+  const gateways = new Map(followed.instances.map((instance) => [instance.id, instance]));
   return {
     until: async (revision, timeoutMs) => {
-      const timer = setTimeout(() => void events.return(), timeoutMs);
+      const timer = setTimeout(() => void followed[Symbol.asyncDispose](), timeoutMs);
       try {
         while (isAwaited(gateways, revision)) {
           const { done, value } = await events.next();
@@ -45,7 +46,7 @@ export async function followGateways(
       return reached(gateways, revision);
     },
     reached: (revision) => reached(gateways, revision),
-    [Symbol.asyncDispose]: () => events[Symbol.asyncDispose](),
+    [Symbol.asyncDispose]: () => followed[Symbol.asyncDispose](),
   };
 }
 

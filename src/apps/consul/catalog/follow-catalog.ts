@@ -1,6 +1,6 @@
 import type { Client } from '../../../client/client.ts';
 import type { RegistryEvent } from '../../../client/registry-client.ts';
-import { readInstances } from '../../../service/registry/instance-feed.ts';
+import { followInstances } from '../../../service/registry/follow-instances.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import type { Catalog, CatalogChange } from './catalog.ts';
 
@@ -19,14 +19,12 @@ export function followCatalog(
 ): Promise<void> {
   return new Promise((resolve) => {
     const follow = async (): Promise<void> => {
-      // The watch starts before the read, so that no change between the two is missed.
-      await using events = client.registry.watch({ signal });
-      const instances = await readInstances(client.registry, undefined, { signal });
+      await using followed = await followInstances(client.registry, { signal });
       const { revision } = await client.machine('registry').query({ kind: 'services', limit: 1 }, { signal });
-      catalog.fill(instances, revision);
+      catalog.fill(followed.instances, revision);
       catalog.isLive = true;
       resolve();
-      for await (const event of events) {
+      for await (const event of followed) {
         catalog.applyChange(changeOf(event));
         onEvent(event);
       }

@@ -3,7 +3,7 @@
 import type { Client } from '../../../client/client.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
-import { readInstances } from '../../../service/registry/instance-feed.ts';
+import { readInstances } from '../../../service/registry/follow-instances.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import type { LeaderContact } from '../catalog/leader-contact.ts';
 import { needsClusterError } from './consul-error.ts';

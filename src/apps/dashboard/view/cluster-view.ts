@@ -5,7 +5,7 @@ import { ifAllowed } from '../../../client/if-allowed.ts';
 import { readableQueues } from '../../../client/readable.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { sleep } from '../../../lib/process/retry.ts';
-import { readInstances } from '../../../service/registry/instance-feed.ts';
+import { followInstances } from '../../../service/registry/follow-instances.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import type { DashboardLimits } from '../dashboard-limits.ts';
 import type { NodeRow, Summary, UnservedRow } from '../dashboard-update.ts';
@@ -183,14 +183,12 @@ export class ClusterView {
   }
 
   async #followServices(): Promise<void> {
-    const { signal } = this.#stop;
-    // The watch starts before the read, so that no change between the two is missed.
-    await using events = this.client.registry.watch({ signal });
-    this.services.replace(await readInstances(this.client.registry, undefined, { signal }));
+    await using followed = await followInstances(this.client.registry, { signal: this.#stop.signal });
+    this.services.replace(followed.instances);
     this.#knowsServices = true;
     this.#isDenied = false;
     this.#update();
-    for await (const event of events) {
+    for await (const event of followed) {
       this.services.apply(event);
       this.#scheduleUpdate();
     }

@@ -6,7 +6,7 @@ import type { ServiceInstance } from '../../../core/machine/features/registry/re
 import { BALANCING_LIMITS } from '../../../http/balancing/balancing-limits.ts';
 import { waitAtMost } from '../../../lib/process/retry.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
-import { readInstances } from '../../../service/registry/instance-feed.ts';
+import { readInstances } from '../../../service/registry/follow-instances.ts';
 import { PROXY_LIMITS } from '../proxy-limits.ts';
 import { type ExportedService, exportedService } from './exported-service.ts';
 import { nginxText } from './nginx-text.ts';
