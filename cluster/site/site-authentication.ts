@@ -8,7 +8,7 @@ import { ANONYMOUS } from '../../src/core/machine/store/auth/auth-requests.ts';
 import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../src/lib/files/disk-error.ts';
-import { firstLine } from '../../src/lib/text/first-line.ts';
+import { firstLine } from '../../src/lib/files/first-line.ts';
 import { enableAuthentication } from '../../src/service/enable-authentication.ts';
 import { SITE_USER } from './host-certificates.ts';
 import type { SiteFile } from './site-file.ts';

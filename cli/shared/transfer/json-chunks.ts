@@ -16,8 +16,11 @@ export interface JsonChunk {
  * @param file - path, or `-` for standard input
  * @throws CommandFailure BAD_USAGE if the file is not text
  */
-export function readJsonChunks(file: string): AsyncGenerator<JsonChunk, void, undefined> {
-  return objectsIn(readLines(file));
+export function readJsonChunks(
+  file: string,
+  encoding: string | undefined,
+): AsyncGenerator<JsonChunk, void, undefined> {
+  return objectsIn(readLines(file, encoding));
 }
 
 /**

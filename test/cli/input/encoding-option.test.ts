@@ -12,7 +12,7 @@ function decodersOf(name: string, hex: string) {
   const bytes = Buffer.concat([Buffer.from('a\r\nb\n'), Buffer.from(hex, 'hex')]);
   const file = `${temporaryDirectory()}/a.csv`;
   writeFileSync(file, bytes);
-  return [() => text(readLines(file, { encoding })), async () => decodeList(bytes, encoding)] as const;
+  return [() => text(readLines(file, encoding)), async () => decodeList(bytes, encoding)] as const;
 }
 
 test.each([
@@ -20,19 +20,15 @@ test.each([
   ['cp932', '935f', '点'],
   ['cp936', '80fe55', '€㑳'],
   ['big5', 'a4a4', '中'],
+  ['windows-949', '8c63', '똠'],
+  ['big5', '9def', '嘅'],
+  ['shift_jis', '7f', '\u007f'],
+  ['windows-1252', '80', '€'],
 ])('%s decodes %s', async (name, hex, expected) => {
   for (const decode of decodersOf(name, hex)) expect(await decode()).toBe(`a\r\nb\n${expected}`);
 });
 
-test.each([
-  ['windows-949', '8c63', '똠'],
-  ['big5', '9def', '嘅'],
-  ['shift_jis', '7f', '\u007f'],
-])('%s decodes %s correctly, or refuses its line', async (name, hex, expected) => {
-  for (const decode of decodersOf(name, hex))
-    expect(await decode().catch(String)).toMatch(new RegExp(`\n${expected}$|line 3.*cannot decode`));
-});
-
 test('invalid bytes are reported with their line', async () => {
-  await expect(decodersOf('cp949', 'b0200a')[0]()).rejects.toThrow('line 3: the file is not euc-kr');
+  for (const decode of decodersOf('cp949', 'b0200a'))
+    await expect(decode()).rejects.toThrow(/line 3.* not EUC-KR/);
 });

@@ -1,6 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import type { EtcdSource } from '../../../../src/apps/etcd/import/etcd-source.ts';
 import { EtcdFollower } from '../../../../src/apps/etcd/import/follow-etcd.ts';
@@ -13,17 +11,17 @@ import { type EtcdAccess, EtcdRefusal, RunningEtcd } from '../../../../src/apps/
 import { clusterIdOf } from '../../../../src/apps/etcd/server/node-view.ts';
 import { KEY_BYTES_MAX } from '../../../../src/core/machine/store/keys/kv-limits.ts';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
-import { textOf } from '../../../../src/lib/text/decode-text.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { checkDryRun } from '../../../connection/run-change.ts';
-import { context } from '../../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
+import { type EncodingFlag, encodingOption } from '../../../input/encoding-option.ts';
+import { readText } from '../../../input/read-text.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note, printDone, printWarning, shorten, toWord } from '../../../output/output.ts';
@@ -31,7 +29,7 @@ import { withoutInternalKeys } from '../../../shared/internal-keys.ts';
 import { checkLargestValue, type ImportedValue } from '../../../shared/transfer/check-largest-value.ts';
 import { wrongSource } from '../../../shared/transfer/wrong-source.ts';
 
-interface ImportFlags extends DataFlags, ConfirmFlags {
+interface ImportFlags extends DataFlags, ConfirmFlags, EncodingFlag {
   readonly follow?: boolean;
   readonly keep?: boolean;
   readonly continue?: boolean;
@@ -44,6 +42,7 @@ interface ImportFlags extends DataFlags, ConfirmFlags {
 const PROGRESS_INTERVAL_MS = 2_000;
 const REFUSED_SHOWN = 10;
 const KEY_LENGTH_SHOWN = 100;
+const ONLY_FOR_JSON = '--encoding applies only to a JSON file';
 const CONTINUE_ADVICE = 'To import the rest, add --continue.';
 
 const HELP = `
@@ -62,6 +61,7 @@ export function addEtcdImportCommand(parent: Command): void {
     .option('--follow', 'keep importing new changes until Ctrl-C')
     .option('--keep', 'do not overwrite existing keys')
     .option('--continue', 'skip what cannot be imported')
+    .addOption(encodingOption())
     .option('--etcd-ca <file>', "CA that signed etcd's certificates")
     .option('--etcd-cert <file>', 'client certificate for etcd')
     .option('--etcd-key <file>', 'private key of that certificate')
@@ -74,6 +74,7 @@ export function addEtcdImportCommand(parent: Command): void {
       throw badUsage('--follow needs a running etcd: give its address, such as http://10.0.0.1:2379');
     if (flags.follow === true && flags.keep === true)
       throw badUsage('--follow overwrites keys that change in etcd, so it cannot be used with --keep');
+    if (flags.encoding !== undefined && isRunning) throw badUsage(ONLY_FOR_JSON);
     try {
       if (isRunning) await importFrom(cli, await openSourceEtcd(cli, accessOf(source, flags)), flags);
       else await importFile(cli, source, flags);
@@ -122,15 +123,18 @@ async function lossOf({ client, call }: CliContext): Promise<ConfirmationPrompt 
 }
 
 async function importFile(cli: CliContext, path: string, flags: ImportFlags): Promise<void> {
-  await using source = await openFile(path);
+  await using source = await openFile(path, flags);
   await importFrom(cli, source, flags);
 }
 
-async function openFile(path: string): Promise<EtcdSource & AsyncDisposable> {
+async function openFile(path: string, { encoding }: EncodingFlag): Promise<EtcdSource & AsyncDisposable> {
   let text = '';
   try {
-    if (path !== '-' && (await isDatabase(path))) return await readSnapshot(path);
-    text = textOf(await (path === '-' ? buffer(context().stdin) : readFile(path)), 'it');
+    if (path !== '-' && (await isDatabase(path))) {
+      if (encoding !== undefined) throw badUsage(ONLY_FOR_JSON);
+      return await readSnapshot(path);
+    }
+    text = await readText(path, encoding);
     return { ...readDump(text), [Symbol.asyncDispose]: () => Promise.resolve() };
   } catch (error) {
     throw await wrongSource(

@@ -42,7 +42,7 @@ export interface ProductList {
 }
 
 export interface ListOptions {
-  /** Encoding of a file without a byte-order mark. If omitted, only UTF-8 and UTF-16 are accepted. */
+  /** Encoding of a file without a byte-order mark. UTF-8 by default. */
   readonly encoding?: string;
   readonly decimal?: DecimalSign;
   /** Currency of the shop; by default EUR. */

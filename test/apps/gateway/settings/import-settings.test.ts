@@ -38,7 +38,7 @@ test('a module behind a link, in a path with a space, is reloaded, and its error
 test('a module that is not UTF-8 is rejected if decoding corrupts its configuration', async () => {
   const routes = Buffer.from('\nexport default { routes: [{ path: "/grüße", to: "shop" }] }', 'latin1');
   const comment = Buffer.from('// grüße\nexport default { shop: false }', 'latin1');
-  expect(await load('a.mjs', routes)).toBe('a.mjs: line 2: is not UTF-8: save the file in this encoding');
+  expect(await load('a.mjs', routes)).toBe('a.mjs: line 2: is not UTF-8: save the file as UTF-8');
   expect(await load('b.mjs', comment)).toEqual({ shop: false });
 });
 

@@ -41,7 +41,6 @@ test('YAML and JSON configuration is parsed in UTF-8 or UTF-16, with any line en
     `\uFEFF${SMALL}`,
     bytes('utf8', `\uFEFF${SMALL}`),
     bytes('utf16le', `\uFEFF${SMALL}`),
-    bytes('utf16le', SMALL),
     bytes('utf16le', `\uFEFF${SMALL}`).swap16(),
     JSON.stringify(SMALL_VALUE),
     JSON.stringify(SMALL_VALUE, undefined, '\t'),
@@ -329,7 +328,7 @@ test('invalid YAML is rejected with its line number', () => {
       "gateway.yaml: line 1: contains a NUL byte, which is not allowed",
       "gateway.yaml: line 1: cannot be parsed; a comma, a quote or a bracket may be missing there or before",
       "gateway.yaml: line 1: a \`[\` has no \`]\`",
-      "gateway.yaml: line 2: is not UTF-8: save the file in this encoding",
+      "gateway.yaml: line 2: is not UTF-8: save the file as UTF-8",
       "gateway.yaml: expands too many YAML aliases: at most 20000 may stand for 4000000 characters",
       "gateway.yaml: is larger than 4 MiB",
     ]

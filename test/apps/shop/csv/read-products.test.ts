@@ -59,7 +59,6 @@ test.each([
   ['a byte-order mark', Buffer.from(`\ufeff${LIST}`)],
   ['UTF-16', Buffer.from(`\ufeff${LIST}`, 'utf16le')],
   ['UTF-16, high byte first', Buffer.from(`\ufeff${LIST}`, 'utf16le').swap16()],
-  ['UTF-16 without a mark', Buffer.from(LIST, 'utf16le')],
   ['the first line of Excel that names the separator', Buffer.from(`sep=,\n${LIST}`)],
   ['old line breaks', Buffer.from(LIST.replaceAll('\n', '\r'))],
   ['line breaks of Windows', Buffer.from(LIST.replaceAll('\n', '\r\n'))],

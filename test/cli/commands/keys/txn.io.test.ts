@@ -92,6 +92,28 @@ test('a transaction file may have Windows line endings and empty lines at its en
   }
 });
 
+test('a transaction or an import in another encoding is refused with its line, until --encoding names it', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  for (const [command, text] of [
+    ['txn', '\nput grün 1'],
+    ['import', '\n{"key":"grün","value":"1"}'],
+    ['consul import', '[\n{"key":"grün","flags":0,"value":"MQ=="}]'],
+  ] as const) {
+    const words = [...command.split(' '), '-'];
+    const input = Buffer.from(text, 'latin1');
+    expect(await run(words, { endpoints, input })).toMatchObject({
+      status: 2,
+      stderr: expect.stringMatching(/line 2: the file is not UTF-8.*--encoding/),
+    });
+    expect(await run([...words, '--encoding', 'windows-1252'], { endpoints, input })).toMatchObject({
+      status: 0,
+    });
+    expect((await client.kv.get('grün'))?.text()).toBe('1');
+    await client.kv.delete('grün');
+  }
+});
+
 test('an invalid line in a transaction is reported, and nothing is changed', async () => {
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;

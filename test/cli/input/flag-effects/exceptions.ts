@@ -133,12 +133,17 @@ export const UNCHANGING_FLAGS: Readonly<Record<string, string>> = {
     'lock break --dry-run',
     'elect break --dry-run',
   ]),
+  ...withReason(
+    'decodes text that is not ASCII, and the file has none',
+    ['import', 'txn', 'collection import', 'consul import', 'shop product import'].map(
+      (name) => `${name} --encoding`,
+    ),
+  ),
   'alert dismiss --reason': 'is recorded with a dismissal, and no alert is open',
   'consul import --http': 'names the agent for services, and the file has only keys',
   'erase --wait': 'bounds a wait that a dry run does not reach',
   'queue show --results': 'shows the steps of a workflow, and the message has none',
   'shop order archive --every': 'makes the command run until a signal, except in a dry run',
-  'shop product import --encoding': 'decodes text that is not ASCII, and the file has none',
 };
 
 function withReason(reason: string, names: readonly string[]): Readonly<Record<string, string>> {

@@ -65,7 +65,10 @@ test.each([
   ['{"id":2,"a":{"$number":"many"}}', 'a has the $number'],
   [`{"id":2,"a":${'['.repeat(1_000)}${']'.repeat(1_000)}}`, 'nested too deeply'],
   [`{"id":2,"a":"${'x'.repeat(1_100_000)}"}`, 'its largest field is a'],
-  [Buffer.from('{"id":"Zoë"}\n', 'latin1'), 'neither UTF-8 nor UTF-16'],
+  [
+    Buffer.from('{"id":"Zoë"}\n', 'latin1'),
+    'the file is not UTF-8; save it as UTF-8, or name its encoding, as in --encoding',
+  ],
 ])('an invalid document is reported with its line (%#)', async (line, problem) => {
   const [batch] = await batchesOf(Buffer.concat([Buffer.from('{"id":1}\n\n'), Buffer.from(line)]));
   expect(batch?.errors).toEqual([expect.stringMatching(/^line 3: /)]);

@@ -242,7 +242,7 @@ test('an env file may be UTF-16, and all of its invalid lines are reported', asy
       '  environment-file, line 1: secrets.env, line 3: is not a variable; each line must be NAME=value',
   );
   await expect(variablesIn(Buffer.from('A=1\nB=Gr\xfc\xdfe\n', 'latin1'))).rejects.toThrow(
-    /line 2 of .*secrets\.env is neither UTF-8 nor UTF-16/,
+    /line 2 of .*secrets\.env is not UTF-8/,
   );
 });
 
