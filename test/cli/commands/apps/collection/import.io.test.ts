@@ -278,3 +278,51 @@ test('text that fits two date formats causes a warning with both', async () => {
   const { stderr } = await (await importer())('a.csv', 'id;at\na;01/02/2026', '--key-field id');
   expect(stderr).toContain('at fits both date-dmy and date-mdy');
 });
+
+test.each([
+  ['inside two cells', '1,5" pipe', '4,7" pipe'],
+  ['at the start of two cells', '1,"pipe', '4,"pipe'],
+  ['that is never closed', '1,"pipe', '4,pipe,5'],
+])('a stray quotation mark %s loses no other row', async (_, one, other) => {
+  const file = `id,name\r\n${one}\r\n2,valve\r\n3,washer\r\n${other}\r\n5,tap\r\n`;
+  const { status, stderr, documents } = await (
+    await importer()
+  )('a.csv', file, '--key-field id --type id=number --continue');
+  expect(documents).toEqual([
+    { id: 2, name: 'valve' },
+    { id: 3, name: 'washer' },
+    { id: 5, name: 'tap' },
+  ]);
+  expect(stderr).toMatch(/line 2: a quotation mark is .*\n.*line 5: /);
+  expect(status).toBe(2);
+});
+
+test('a cell with line breaks stays whole after a stray quotation mark', async () => {
+  const file = 'id,name\na,"pipe\nb,"one\n""two""\nc,three"\nd,5" tap\n';
+  const { stderr, documents } = await (await importer())('a.csv', file, '--key-field id --continue');
+  expect(documents).toEqual([{ id: 'b', name: 'one\n"two"\nc,three' }]);
+  expect(stderr).toMatch(/line 2: a quotation mark is not closed.*\n.*line 6: a quotation mark is misplaced/);
+});
+
+test.each([',', ';', '\t'])(
+  'a space after the separator %j is not stored, if the header has it too',
+  async (separator) => {
+    const rows = [
+      ['id', 'name', 'city'],
+      ['a', 'Anna Miller', 'Berlin'],
+      ['b', '" Stone, Bob"', ''],
+      ['c', '', '"Rome"'],
+    ];
+    const file = rows.map((cells) => cells.join(`${separator} `)).join('\n');
+    expect((await (await importer())('a.csv', file, '--key-field id')).documents).toEqual([
+      { id: 'a', name: 'Anna Miller', city: 'Berlin' },
+      { id: 'b', name: ' Stone, Bob', city: null },
+      { id: 'c', name: null, city: 'Rome' },
+    ]);
+  },
+);
+
+test('a value that starts with a space is kept as PostgreSQL exports it', async () => {
+  const { documents } = await (await importer())('a.csv', 'id,code\na,  indented\n', '--key-field id');
+  expect(documents).toEqual([{ id: 'a', code: '  indented' }]);
+});
