@@ -19,3 +19,11 @@ test.each([
 ])('the expansion of %s is refused', (_, text) => {
   expect(() => new YamlText(text).value()).toThrow(ReferenceError);
 });
+
+test('a no-break space stays in a quoted value, and is a space elsewhere', () => {
+  const text = `a:~"10~€"\nb:\n~~c: ['~x',~y~z]\n~~"d~e": "one~\n~~~~two" #~f`.replaceAll('~', '\u00a0');
+  expect(new YamlText(text).value()).toEqual({
+    a: '10\u00a0€',
+    b: { c: ['\u00a0x', 'y z'], 'd\u00a0e': 'one\u00a0 two' },
+  });
+});
