@@ -10,6 +10,8 @@ import { type FieldType, LOCAL_TYPES, toType } from './field-types.ts';
 
 /** Compares the types of indexed values, and finds text that looks like another type. */
 export class TypeSurvey {
+  /** The fields of the documents that `readStored` has seen. */
+  readonly storedFields: Set<string> = new Set();
   /** For the key and each indexed field, the types of its values so far. */
   readonly #indexed = new Map<string, Set<string>>();
   /** For each field that stays text, the types to which all its values could be converted. */
@@ -40,6 +42,7 @@ export class TypeSurvey {
     for (const index of [key, ...readable.map((each) => each.name)]) {
       for (const reverse of [false, true]) {
         const { documents } = await collection.query(index, { ...call, reverse });
+        for (const field of documents.flatMap((each) => Object.keys(each))) this.storedFields.add(field);
         for (const [field, types] of this.#indexed)
           for (const each of documents) types.add(typeAt(each, field));
       }

@@ -244,8 +244,6 @@ test('the refusals of a European spreadsheet name each flag that it needs', asyn
   expect((await load('a.csv', file, '--key-field id')).stderr).toContain('--encoding windows-1252');
   const attempt = (flags: string) => load('a.csv', file, `--encoding windows-1252 --key-field ${flags}`);
   for (const [flags, advice] of [
-    ['id', 'use --key-field ID, or --rename ID=id'],
-    ['ID --type at=date --dry-run', 'use --type At=date'],
     [
       'ID --type At=date',
       /line 2: .* with --type At=date-dmy\n.* with --type At=date-dmy or --type At=date-mdy/,
@@ -325,4 +323,35 @@ test.each([',', ';', '\t'])(
 test('a value that starts with a space is kept as PostgreSQL exports it', async () => {
   const { documents } = await (await importer())('a.csv', 'id,code\na,  indented\n', '--key-field id');
   expect(documents).toEqual([{ id: 'a', code: '  indented' }]);
+});
+
+test('headings match the fields of a schema, and then of its published shape, in any letter case', async () => {
+  const load = await importer();
+  const file = POSTGRES_CSV.replace(/.*/, (header) => header.toUpperCase());
+  expect(await load('a.csv', file, '--schema SCHEMA')).toMatchObject({ status: 0, documents: ITEMS });
+  const { documents } = await load(
+    'a.csv',
+    file.replace('ZIP', 'Zip,Role').replaceAll(/,(\d{5})$/gm, ',$1,admin'),
+  );
+  expect(documents).toMatchObject(ITEMS.map(({ id, zip }) => ({ id, zip, role: 'admin' })));
+});
+
+test('headings match the flags, and then the stored documents, in any letter case', async () => {
+  const load = await importer();
+  const flags = '--key-field id --type age=number --rename town=city --ignore note';
+  expect((await load('a.csv', 'Title\nID,AGE,TOWN,NOTE,Zip\na,7,Rome,x,1', flags)).documents).toEqual([
+    { id: 'a', age: 7, city: 'Rome', Zip: '1' },
+  ]);
+  expect((await load('a.csv', 'Id,CITY,ZIP\na,Oslo,2')).documents).toEqual([
+    { id: 'a', city: 'Oslo', Zip: '2' },
+  ]);
+  expect((await load('a.csv', 'id,City,CITY\na,b,c')).documents).toEqual([{ id: 'a', City: 'b', CITY: 'c' }]);
+});
+
+test('a field of JSON in another letter case is refused with the flag that it needs', async () => {
+  const load = await importer();
+  const attempt = async (flags: string) =>
+    (await load('a.json', '{"ID":"a","At":"2026-01-01"}', flags)).stderr;
+  expect(await attempt('--key-field id')).toContain('use --key-field ID, or --rename ID=id');
+  expect(await attempt('--key-field ID --type at=date')).toContain('use --type At=date');
 });

@@ -214,7 +214,7 @@ test('an import converts before the schema runs, and names what it would lose', 
   expect(await all('people')).toEqual([{ id: 1, admin: false, credits: 500, data: { a: 1 } }]);
   expect(await load('a.csv', 'id,admin\n2,nein\n')).toMatchObject(ended(2, 'admin must be boolean'));
   expect(await load('a.csv', 'id,credits\n2,many\n')).toMatchObject(ended(2, 'credits must be number'));
-  expect(await load('a.csv', 'ID\n2\n')).toMatchObject(ended(2, '--rename ID=FIELD'));
+  expect(await load('a.csv', 'Nr\n2\n')).toMatchObject(ended(2, '--rename Nr=FIELD'));
   expect(await load('a.csv', 'id,a\n2,3\n', ' --rename a=id')).toMatchObject(ended(2, 'two fields id'));
   expect(await load('a.json', '{"id":2,"data":[{"$oid":"65b0"}]}')).toMatchObject(
     ended(0, 'data.0 has $oid'),
