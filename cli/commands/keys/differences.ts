@@ -1,7 +1,7 @@
 /** Prints differences between keys, and the result of writing them. */
 
 import type { KeyDifference, Replacement } from '../../../src/client/mvcc/replace-keys.ts';
-import { diffValues, textOrSize } from '../../../src/lib/text/diff-values.ts';
+import { diffValues, textOrSize } from '../../../src/lib/diff/diff-values.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import type { DataFlags } from '../../connection/data-command.ts';
 import type { ConfirmationPrompt } from '../../input/confirm.ts';

@@ -1,7 +1,7 @@
 import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
 import { unlessCode } from '../../../lib/base/unless-code.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
-import { diffValues, textOrSize } from '../../../lib/text/diff-values.ts';
+import { diffValues, textOrSize } from '../../../lib/diff/diff-values.ts';
 import type { KeyChange, KeyHistory, KeyVersion } from './keys-data.ts';
 import { shownValue, VALUE_BYTES_MAX } from './shown-value.ts';
 import type { SourceContext } from './view-source.ts';

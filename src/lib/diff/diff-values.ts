@@ -1,6 +1,6 @@
 import { tryOr } from '../base/try-or.ts';
+import { plural } from '../text/plural.ts';
 import { diffLines } from './diff-lines.ts';
-import { plural } from './plural.ts';
 
 /**
  * Returns a line-by-line diff of two different values, as `diffLines` does. Text is a string, any other value is given

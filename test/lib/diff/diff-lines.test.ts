@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diffLines } from '../../../src/lib/text/diff-lines.ts';
+import { diffLines } from '../../../src/lib/diff/diff-lines.ts';
 
 function diff(before: string, after: string): string {
   return diffLines(before.split(''), after.split(''))
@@ -14,4 +14,10 @@ test('a diff shows the changed lines with their context lines', () => {
   expect(diff('', 'ab')).toBe('+a +b');
   expect(diff('aXb', 'ab')).toBe('a -X b');
   expect(diff('aa', 'aaa')).toBe('a a +a');
+});
+
+test('a very large change is shown as one replacement', () => {
+  expect(diff('a'.repeat(5_000), 'b'.repeat(5_000))).toBe(
+    `${'-a '.repeat(5_000)}${'+b '.repeat(5_000)}`.trim(),
+  );
 });

@@ -1,0 +1,32 @@
+import { diffArrays } from 'diff';
+
+/** Number of context lines shown before and after a change. */
+const CONTEXT_LINES = 3;
+/** Maximum number of changed lines, which limits the time. A larger change is shown as one replacement. */
+const EDITS_MAX = 2_000;
+
+/**
+ * Returns a line-by-line diff of two texts. Removed lines start with `-`, added lines with `+`, and unchanged lines
+ * with a space. Unchanged lines far from any change are replaced by `…`.
+ */
+export function diffLines(before: readonly string[], after: readonly string[]): readonly string[] {
+  const lines = allLines(before, after);
+  const isChanged = lines.map((line) => !line.startsWith(' '));
+  const isShown = lines.map((_, position) =>
+    isChanged.slice(Math.max(0, position - CONTEXT_LINES), position + CONTEXT_LINES + 1).includes(true),
+  );
+  return lines.flatMap((line, position) => {
+    if (isShown[position] === true) return [line];
+    return isShown[position - 1] === true || (position === 0 && isShown.includes(true)) ? ['…'] : [];
+  });
+}
+
+function allLines(before: readonly string[], after: readonly string[]): readonly string[] {
+  const changes = diffArrays([...before], [...after], { maxEditLength: EDITS_MAX });
+  if (changes === undefined) return [...withPrefix('-', before), ...withPrefix('+', after)];
+  return changes.flatMap(({ added, removed, value }) => withPrefix(added ? '+' : removed ? '-' : ' ', value));
+}
+
+function withPrefix(prefix: string, lines: readonly string[]): readonly string[] {
+  return lines.map((line) => `${prefix} ${line}`);
+}
