@@ -1,7 +1,15 @@
-import { qualitiesIn } from './qualities.ts';
+import Negotiator from 'negotiator';
 
 /** Content codings, cheapest first. Their output sizes are similar. */
 export type Coding = 'zstd' | 'gzip' | 'br';
+
+/** The library's declarations lack the option `preferred`, which breaks ties. */
+interface EncodingNegotiator {
+  encoding(
+    available: readonly string[],
+    options: { readonly preferred: readonly string[] },
+  ): string | undefined;
+}
 
 /** Minimum body size in bytes for compression. A smaller body fits into one packet anyway. */
 const BYTES_MIN = 1_024;
@@ -20,17 +28,11 @@ export function codingFor(
   supported: readonly Coding[],
 ): Coding | undefined {
   if (acceptEncoding === undefined) return undefined;
-  const qualities = qualitiesIn(acceptEncoding);
-  const plain = qualities.get('identity') ?? 0;
-  let best: Coding | undefined;
-  let most = 0;
-  for (const coding of supported) {
-    const quality = qualities.get(coding) ?? 0;
-    if (quality <= most || quality < plain) continue;
-    best = coding;
-    most = quality;
-  }
-  return best;
+  // A wildcard is no proof that the client can decode a coding.
+  const preferred = supported.filter((coding) => acceptEncoding.toLowerCase().includes(coding));
+  const negotiator: EncodingNegotiator = new Negotiator({ headers: { 'accept-encoding': acceptEncoding } });
+  const best = negotiator.encoding([...preferred, 'identity'], { preferred });
+  return preferred.find((coding) => coding === best);
 }
 
 interface BodyInfo {

@@ -1,6 +1,6 @@
+import Negotiator from 'negotiator';
 import { escapeHtml } from '../../shared/escape-html.ts';
 import type { ErrorPages } from '../gateway-route.ts';
-import { qualitiesIn } from './qualities.ts';
 
 /** The values that an error page can show. */
 export interface ShownProblem {
@@ -10,8 +10,9 @@ export interface ShownProblem {
   readonly requestId: string;
 }
 
+const PAGE_TYPE = 'text/html; charset=utf-8';
 /** Media types of the response for non-browser clients. */
-const JSON_TYPES = ['application/json', 'application/problem+json'];
+const JSON_TYPES = ['application/json; charset=utf-8', 'application/problem+json; charset=utf-8'];
 
 /**
  * Headers that describe the original body, and are dropped when an error page replaces it. They include
@@ -36,11 +37,13 @@ const DEFAULT_PAGE = `<!doctype html>
 /** Whether a client prefers HTML to JSON, as browsers do (RFC 9110, section 12.5.1). */
 export function prefersPage(accept: string | undefined): boolean {
   if (accept === undefined || !/text\/html/i.test(accept)) return false;
-  const qualities = qualitiesIn(accept);
-  const page = qualities.get('text/html') ?? 0;
-  const named = JSON_TYPES.map((type) => qualities.get(type) ?? 0);
-  const others = ['application/*', '*/*'].map((range) => qualities.get(range) ?? 0);
-  return page > Math.max(...named) && page >= Math.max(...others);
+  // Of two named types with equal quality, the library takes the first. Sorted, that is JSON.
+  const sorted = accept
+    .toLowerCase()
+    .split(/\s*,\s*/)
+    .toSorted()
+    .join();
+  return new Negotiator({ headers: { accept: sorted } }).mediaType([...JSON_TYPES, PAGE_TYPE]) === PAGE_TYPE;
 }
 
 /** Renders the error page for a problem: the operator's page for its status, or the built-in one. */

@@ -14,6 +14,8 @@ test('only clients that prefer HTML get an error page', () => {
     '*/*',
     'text/*',
     'application/json, text/html',
+    'text/html, application/json',
+    'text/html;q=0.5, application/json;charset=utf-8',
     'application/json, text/html;q=0.9',
     'application/problem+json, text/html;q=0.1, */*;q=0.1',
     'text/html;q=0, */*',
