@@ -38,7 +38,7 @@ test('a joint phase needs majorities of the old and the new voters to elect a le
   play.lost.clear();
   play.crash(1);
   play.crash(2);
-  play.tick(15, [3, 4, 5]);
+  play.tick(10, [3, 4, 5]);
   play.raft(four).campaign();
   play.settle();
   // Nodes 4 and 5 are a majority of the new voters, but node 3 alone is not a majority of the outgoing voters.

@@ -22,6 +22,22 @@ test('after the connection to the leader breaks, the first voter campaigns early
   expect(play.raft(2).role).toBe('leader');
 });
 
+test.for([
+  { size: 3, down: [1], leader: 2, ticks: 41 },
+  { size: 5, down: [1], leader: 2, ticks: 41 },
+  { size: 5, down: [1, 2], leader: 3, ticks: 44 },
+])('the voters replace a silent leader after one timeout, in the order of their ranks: %o', (expected) => {
+  const play = ScriptedCluster.withLeader(expected.size, { electionTicksMin: 40, electionTicksMax: 80 });
+  play.tick(3);
+  for (const id of expected.down) play.crash(id);
+  const voters = [2, 3, 4, 5].filter((id) => id <= expected.size && !expected.down.includes(id));
+  const leaders = () => voters.filter((id) => play.raft(id).role === 'leader');
+  play.tick(expected.ticks - 1, voters);
+  expect(leaders()).toEqual([]);
+  play.tick(1, voters);
+  expect(leaders()).toEqual([expected.leader]);
+});
+
 test('if the first voter is also gone, the next one campaigns', () => {
   const play = ScriptedCluster.withLeader(5, { electionTicksMin: 10, electionTicksMax: 42 });
   play.tick(3);
@@ -196,7 +212,8 @@ test.for(['voter', 'learner'])('a %s aborts only movable reads when its election
     raft.tick();
     return abortedReads;
   });
-  expect([aborted[20], aborted[50], aborted.flat()]).toEqual([[1], [2], [1, 2]]);
+  // A voter's first timeout depends on its rank.
+  expect([aborted[role === 'voter' ? 11 : 20], aborted[50], aborted.flat()]).toEqual([[1], [2], [1, 2]]);
 });
 
 test('a heartbeat that asks for no promise leaves the earlier one in force', () => {
