@@ -9,7 +9,7 @@ import { ZooKeeperTarget } from '../targets/zookeeper.ts';
 const DISTANT_RTT_MS = 150;
 /** etcd's default election timeout: at least 1,000 ms, and at most twice that. */
 const ELECTION_MS = 1_000;
-const ELECTION = [`--election-ms=${ELECTION_MS}`, '--heartbeat-ms=100'];
+const SHORT_ELECTION_MS = 400;
 
 /**
  * Measures the failover time: how long no node accepts a put after the leader fails. All stores have the same
@@ -21,7 +21,7 @@ export const FAILOVER_BENCHMARK: Benchmark = {
   bars: [
     { figure: 'pauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.2 },
     { figure: 'distantPauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.8 },
-    { figure: 'silentPauseMs', over: PEER_NAMES, wants: 'at most', bar: 1.2 },
+    { figure: 'silentPauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.8 },
   ],
   rounds: 5,
   begin: async (bench) => {
@@ -29,12 +29,16 @@ export const FAILOVER_BENCHMARK: Benchmark = {
     if (bench.hasPeer('etcd'))
       subjects.push(await startCases(bench, (port, rttMs) => EtcdTarget.create(port, rttMs)));
     if (bench.hasPeer('zookeeper')) subjects.push(await startZooKeeper(bench));
-    return [...subjects, withLeaseReads(await bench.start(await createOwn(bench.nextPort(), 0)))];
+    subjects.push(withLeaseReads(await bench.start(await createOwn(bench.nextPort(), 0))));
+    const short = await bench.start(await createOwn(bench.nextPort(), 0, SHORT_ELECTION_MS));
+    const measure = async () => ({ silentPauseMs: await measureFailover(short, 'SIGSTOP') });
+    return [...subjects, { name: `timeout of ${SHORT_ELECTION_MS} ms`, measure }];
   },
 };
 
-function createOwn(firstPort: number, rttMs: number): Promise<KvorumTarget> {
-  return KvorumTarget.create({ firstPort, rttMs, nodeFlags: ELECTION });
+function createOwn(firstPort: number, rttMs: number, electionMs = ELECTION_MS): Promise<KvorumTarget> {
+  const nodeFlags = [`--election-ms=${electionMs}`, '--heartbeat-ms=100'];
+  return KvorumTarget.create({ firstPort, rttMs, nodeFlags });
 }
 
 async function startCases(

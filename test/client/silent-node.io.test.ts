@@ -66,6 +66,26 @@ test.for([0, 5_000])(
   },
 );
 
+test.for([400, 800, 2_000])(
+  'on the virtual clock, a silent leader delays a write by one election timeout of %i ms',
+  async (electionMs) => {
+    const results = await runPrograms(
+      [1, 2, 3, 4].map((seed) => ({
+        seed,
+        latencyMs: 1,
+        electionMs,
+        options: PATIENT,
+        parts: [{ shape: 'burst', count: 1, atMs: 1_001 }],
+        pauses: [{ of: 'leader', atMs: 1_000, forMs: HOUR_MS }],
+      })),
+    );
+    for (const { code, startMs, endMs } of results.flatMap(({ outcomes }) => outcomes.flat())) {
+      expect(code).toBe('ok');
+      expect(endMs - startMs).toBeLessThan(electionMs + 100);
+    }
+  },
+);
+
 test('a write that a silent leader has applied is not applied again by its successor', async () => {
   const { cluster, client } = await setUp(3, PATIENT);
   await client.kv.put('a', '1');

@@ -1,11 +1,12 @@
 import { performance, setImmediate, setTimeout } from '../../lib/process/node-globals.ts';
 
-/** Time in ms without a byte after which a node that owes a response is silent. Just below the election timeout. */
-const SILENT_MS = 700;
-/** Maximum random addition to `SILENT_MS`, so that a node's clients do not all connect to the others at once. */
-const JITTER_MS = 100;
-/** Time in ms after which the node gets a ping, so that a slow request alone does not make it look silent. */
-const PING_MS = SILENT_MS / 2;
+/**
+ * Bounds in ms of the time without a byte after which a node that owes a response is silent. Within them, that time is
+ * the node's election timeout. The minimum keeps the pauses of a busy node from making all its clients dial the others.
+ */
+const SILENT_MS = { min: 200, max: 800 } as const;
+/** The part by which that time is randomly shorter, so that a node's clients do not all connect to the others at once. */
+const JITTER_SHARE = 1 / 8;
 
 export interface SilenceHandler {
   /** Returns whether a call waits for its reply. The last bytes received may have belonged to another frame. */
@@ -18,7 +19,7 @@ export interface SilenceHandler {
 /** Detects that a node sends nothing although a response is outstanding. No timer runs while none is outstanding. */
 export class SilenceDetector {
   readonly #handler: SilenceHandler;
-  readonly #silentMs = SILENT_MS + Math.random() * JITTER_MS;
+  #silentMs = withJitter(SILENT_MS.max);
   #state: 'heard' | 'asked' | 'pinged' | 'silent' | 'closed' = 'heard';
   /** Time of the last bytes from the node, or of the first request after them. */
   #sinceMs = 0;
@@ -32,22 +33,32 @@ export class SilenceDetector {
     return this.#state === 'silent';
   }
 
+  /** Adapts to the node's election timeout, so that the client already listens to the other nodes when they elect a leader. */
+  useElectionTimeout(electionMs: number): void {
+    this.#silentMs = withJitter(Math.min(Math.max(electionMs, SILENT_MS.min), SILENT_MS.max));
+  }
+
   onSent(): void {
     if (this.#state !== 'heard') return;
     this.#state = 'asked';
     this.#sinceMs = performance.now();
-    if (!this.#isCheckDue) this.#checkAfter(PING_MS);
+    if (!this.#isCheckDue) this.#checkAfter(this.#pingMs);
   }
 
   onReceived(nowMs: number): void {
     if (this.#state === 'closed') return;
-    if (this.isSilent) this.#checkAfter(PING_MS);
+    if (this.isSilent) this.#checkAfter(this.#pingMs);
     this.#state = 'heard';
     this.#sinceMs = nowMs;
   }
 
   close(): void {
     this.#state = 'closed';
+  }
+
+  /** Time in ms after which the node gets a ping, so that a slow request alone does not make it look silent. */
+  get #pingMs(): number {
+    return this.#silentMs / 2;
   }
 
   /**
@@ -63,14 +74,18 @@ export class SilenceDetector {
     this.#isCheckDue = false;
     if (this.#state === 'closed' || (this.#state === 'heard' && !this.#handler.hasCalls())) return;
     const quietMs = performance.now() - this.#sinceMs;
-    if (quietMs < PING_MS) return this.#checkAfter(PING_MS - quietMs);
+    if (quietMs < this.#pingMs) return this.#checkAfter(this.#pingMs - quietMs);
     if (this.#state !== 'pinged') {
       this.#state = 'pinged';
       this.#handler.ping();
-      return this.#checkAfter(this.#silentMs - PING_MS);
+      return this.#checkAfter(this.#silentMs - this.#pingMs);
     }
     if (quietMs < this.#silentMs) return this.#checkAfter(this.#silentMs - quietMs);
     this.#state = 'silent';
     this.#handler.onSilent();
   }
+}
+
+function withJitter(timeMs: number): number {
+  return timeMs * (1 - Math.random() * JITTER_SHARE);
 }

@@ -30,6 +30,8 @@ export interface LoadProgram {
   }[];
   /** Until then, the followers refuse the application's connections. */
   readonly refusedUntilMs?: number;
+  /** The nodes' minimum election timeout, with ticks of 20 ms. */
+  readonly electionMs?: number;
   /** Duration of each log write. */
   readonly syncMs?: number;
   /** A period in which each log write takes `syncMs`. Unlike a pause, it keeps the leader and the connection. */

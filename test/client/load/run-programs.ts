@@ -5,6 +5,7 @@ import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import type { CallOptions } from '../../../src/client/options.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
+import { DEFAULT_TIMING } from '../../../src/node/config.ts';
 import { VirtualCluster } from '../../support/virtual/virtual-cluster.ts';
 import { idle, VirtualProcess } from '../../support/virtual/virtual-process.ts';
 import { World } from '../../support/virtual/world.ts';
@@ -23,7 +24,9 @@ interface RunningJob {
 const results: LoadResult[] = [];
 for (const program of JSON.parse(process.argv[2]!) as LoadProgram[]) {
   const world = new World(program);
-  const cluster = new VirtualCluster(world, 3);
+  const ticks = (program.electionMs ?? 0) / DEFAULT_TIMING.tickMs;
+  const timing = { ...DEFAULT_TIMING, electionTicksMin: ticks, electionTicksMax: 2 * ticks };
+  const cluster = new VirtualCluster(world, 3, ticks > 0 ? timing : {});
   await world.run(async () => void results.push(await runProgram(program, cluster)));
 }
 console.info(JSON.stringify(results));
