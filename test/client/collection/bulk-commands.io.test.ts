@@ -18,7 +18,7 @@ const open = (client: Client, name: string): Untyped =>
 const itemAt = (id: number, email = id) => ({
   id,
   email,
-  tags: Array.from({ length: id % 20 }, (_, at) => at),
+  tags: Array.from({ length: id % 40 }, (_, at) => at),
   views: 0,
 });
 

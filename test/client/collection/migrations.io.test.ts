@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
 import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
@@ -8,6 +8,7 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { type MemoryStore, memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../support/cases.ts';
 import { open } from './fixture.ts';
+import { useSmallSteps } from './use-small-steps.ts';
 
 const schema = z.object({
   id: z.number(),
@@ -54,6 +55,8 @@ async function failureOf(call: Promise<unknown>): Promise<MigrationReport> {
   expect(error).toMatchObject({ code: 'MIGRATION_FAILED' });
   return (error as StoreError).cause as MigrationReport;
 }
+
+beforeEach(useSmallSteps);
 
 test('each migration changes each document once and in order, whichever runners stop and documents are refused', async () => {
   const programs = fc.record({

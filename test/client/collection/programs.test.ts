@@ -13,6 +13,7 @@ import type { TransactionCollection } from '../../../src/client/collection/trans
 import type { StoreError } from '../../../src/lib/base/errors.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../support/cases.ts';
+import { useSmallSteps } from './use-small-steps.ts';
 
 interface Task {
   id: number;
@@ -207,6 +208,7 @@ test('patches succeed although every attempt meets an increment, and lose none',
 });
 
 test('a failed updateMany continues from its cursor, and changes each document once', async () => {
+  useSmallSteps();
   const bad = fc.uniqueArray(fc.nat(249), { minLength: 1, maxLength: 3 });
   const property = fc.asyncProperty(bad, fc.constantFrom(-300, 0, 120), async (keys, by) => {
     await using store = memoryStore({ time: 'virtual' });

@@ -161,15 +161,17 @@ test('a filter fills its page up to the scan limit, and a cursor survives a movi
 });
 
 test('updateMany changes each document once over many steps, and a failure reports the count', async () => {
-  const { t } = await openWith(400);
-  expect(await t.updateMany('byViews', {}, (ticket) => ({ ...ticket, views: ticket.views + 250 }))).toBe(400);
-  expect(await t.count('byViews', { gte: 250, lt: 650 })).toBe(400);
+  const { t } = await openWith(1_200);
+  expect(await t.updateMany('byViews', {}, (ticket) => ({ ...ticket, views: ticket.views + 600 }))).toBe(
+    1_200,
+  );
+  expect(await t.count('byViews', { gte: 600, lt: 1_800 })).toBe(1_200);
   const error = await t
-    .updateMany('id', {}, (ticket) => ({ ...ticket, email: String(Math.min(ticket.id, 390)) }))
+    .updateMany('id', {}, (ticket) => ({ ...ticket, email: String(Math.min(ticket.id, 1_190)) }))
     .catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ code: 'DUPLICATE', outcome: 'unknown', count: await t.count('byEmail') });
   expect(await t.count('byEmail')).toBeGreaterThan(0);
-  expect(await t.deleteMany('byDue', { equal: ['acme'], filter: ({ id }) => id > 0 })).toBe(399);
+  expect(await t.deleteMany('byDue', { equal: ['acme'], filter: ({ id }) => id > 0 })).toBe(1_199);
 });
 
 test('a bulk write leaves a document alone that has left its range meanwhile', async () => {

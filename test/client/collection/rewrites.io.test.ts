@@ -1,11 +1,14 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
 import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
 import { type MemoryStore, memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../support/cases.ts';
 import { defineThings, open } from './fixture.ts';
+import { useSmallSteps } from './use-small-steps.ts';
+
+beforeEach(useSmallSteps);
 
 type Thing = Readonly<Record<string, unknown>>;
 type Rewrite = (old: Thing) => Thing;

@@ -108,4 +108,5 @@ export const SINCE = {
   placedReports: 22,
   prunedBackups: 22,
   wholeCounts: 22,
+  largerDeletions: 22,
 } as const;

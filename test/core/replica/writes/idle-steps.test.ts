@@ -5,7 +5,7 @@ import type { CollectionStatus } from '../../../../src/core/machine/features/col
 import { collections } from '../../../../src/core/machine/features/collection/collection.ts';
 import { put, ReplicaCluster } from '../replica-cluster.ts';
 
-const DOCUMENTS = 3_000;
+const DOCUMENTS = 6_000;
 
 /** Runs a backfill to its end. Returns the most documents that one tick has passed. */
 function largestStep({ isBusy = false, idleTicks = 1 }): number {
@@ -61,8 +61,8 @@ function largestStep({ isBusy = false, idleTicks = 1 }): number {
 }
 
 test('a backfill takes large steps only while no client writes', () => {
-  expect(largestStep({ isBusy: false })).toBeGreaterThan(4 * BACKGROUND_STEP_RECORDS_MAX);
+  expect(largestStep({ isBusy: false })).toBeGreaterThan(BACKGROUND_STEP_RECORDS_MAX + 1_000);
   // Under light load, it gets a small step besides the minimum.
-  expect(largestStep({ isBusy: true })).toBe(BACKGROUND_STEP_RECORDS_MAX + 250);
+  expect(largestStep({ isBusy: true })).toBe(BACKGROUND_STEP_RECORDS_MAX + 1_000);
   expect(largestStep({ isBusy: true, idleTicks: 0 })).toBeLessThanOrEqual(2 * BACKGROUND_STEP_RECORDS_MAX);
 });

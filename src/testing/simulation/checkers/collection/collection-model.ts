@@ -3,6 +3,7 @@
 import {
   STEP_DOCUMENTS_MAX,
   STEP_RECORDS_MAX,
+  STEP_WORK_MAX,
 } from '../../../../core/machine/features/collection/collection-limits.ts';
 import type {
   CollectionCommand,
@@ -44,6 +45,8 @@ export interface ModelCollection {
 
 /** Before this cluster version, only a ready index enforces uniqueness. */
 const EARLY_UNIQUENESS_VERSION = 22;
+/** Before this cluster version, a step of a deletion has at most 100 documents and 1,000 records. */
+const LARGER_DELETIONS_VERSION = 22;
 
 /** Thrown by the model to refuse a command. The cluster may give any of the reasons. */
 export class ModelRefusal extends Error {
@@ -159,8 +162,9 @@ export class CollectionModel {
     );
     let count = 0;
     let work = 0;
-    for (const { ticket } of selected.slice(0, STEP_DOCUMENTS_MAX)) {
-      if (work >= STEP_RECORDS_MAX) break;
+    const isLarger = (at.clusterVersion ?? Infinity) >= LARGER_DELETIONS_VERSION;
+    for (const { ticket } of selected.slice(0, isLarger ? STEP_DOCUMENTS_MAX : 100)) {
+      if (work >= (isLarger ? STEP_WORK_MAX : 1_000)) break;
       work +=
         1 +
         indexes.length +
