@@ -34,18 +34,23 @@ export function readingsOfWord(text: string): readonly IndexValue[] {
  * Parses a document, or some of its fields.
  *
  * @param name - what errors call the text
+ * @param select - returns the part of the parsed JSON that has the fields
  */
-export function parseFields(name: string, text: string): Readonly<Record<string, unknown>> {
-  const fields = fromJson(name, text);
+export function parseFields(
+  name: string,
+  text: string,
+  select?: (json: unknown) => unknown,
+): Readonly<Record<string, unknown>> {
+  const fields = fromJson(name, text, select);
   if (isRecord(fields)) return fields;
   throw badUsage(`${name} needs an object, such as '{"status":"open"}'`);
 }
 
-function fromJson(name: string, text: string): unknown {
+function fromJson(name: string, text: string, select = (json: unknown) => json): unknown {
   try {
     const json: unknown = JSON.parse(text);
     refuseRoundedIntegers(text);
-    return toTypedValue(json);
+    return toTypedValue(select(json));
   } catch (error) {
     throw badUsage(printable(`${name} is not typed JSON: ${errorMessage(error)}`));
   }

@@ -40,6 +40,14 @@ test('an import refuses an invalid TTL, and --ttl replaces a valid one', async (
   );
 });
 
+test('`collection put` keeps the TTL of an exported line', async () => {
+  const { endpoints } = (await setUp(1)).cluster;
+  const lines = ['{"id":1,"$leftMs":3000}', '{"$object":[["id",2],["$leftMs",7]],"$leftMs":9000}'];
+  for (const line of lines)
+    await run(['collection', 'put', 'copy', line, '--key-field', 'id'], { endpoints });
+  expect((await run(['collection', 'export', 'copy'], { endpoints })).stdout).toBe(`${lines.join('\n')}\n`);
+});
+
 test('a cluster that is not yet upgraded is exported without TTLs, and with a warning', async () => {
   const { cluster, client } = await setUp(1);
   await client.collection(sessions).insert({ id: 1 }, { ttlMs: 5_000 });
