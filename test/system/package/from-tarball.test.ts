@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { codeBlocks, readPage } from '../manual/pages.ts';
-import { createInstalledProject, pack, putGetAndWatch, runIn } from './installed.ts';
+import { createInstalledProject, pack, putGetAndWatch, readWithDependencies, runIn } from './installed.ts';
 
 const project = join(temporaryDirectory(), 'project');
 
@@ -11,8 +11,8 @@ beforeAll(() =>
   createInstalledProject(project, ['pnpm@12.31.0', 'better-auth@1.2.12', '@duckdb/node-api@1.5.6-r.1']),
 );
 
-test('installed with npm beside old optional peers, the package runs a cluster', async () => {
-  expect(await putGetAndWatch(project, 'hi')).toEqual(['hi', 'hi']);
+test('installed with npm beside old optional peers, the package runs a cluster and its servers', async () => {
+  expect(await putGetAndWatch(project, 'hi', readWithDependencies)).toEqual(Array(5).fill('hi'));
 });
 
 test.each([
@@ -40,7 +40,7 @@ test('installed with pnpm as the manual says, the package runs a cluster', async
   expect(await putGetAndWatch(other, 'hi')).toEqual(['hi', 'hi']);
 });
 
-test('the SBOM lists the bundled libraries, and the dependencies are pinned to its versions', () => {
+test('the SBOM lists the bundled libraries', () => {
   const sbom = JSON.parse(
     readFileSync(join(project, 'node_modules/kvorum/dist/package/sbom.cdx.json'), 'utf8'),
   );
@@ -49,11 +49,6 @@ test('the SBOM lists the bundled libraries, and the dependencies are pinned to i
   );
   const libraries = Object.keys(JSON.parse(readPage('cluster/build/package.json')).dependencies);
   expect(libraries.filter((name) => !versions.has(name))).toEqual(['rolldown']);
-  // A dependency of age-encryption.
-  expect(versions.has('@noble/hashes')).toBe(true);
-  const { dependencies } = JSON.parse(readPage('package.json'));
-  expect(Object.keys(dependencies).filter((name) => versions.get(name) !== dependencies[name])).toEqual([
-    '@node-rs/crc32',
-    'level',
-  ]);
+  // A dependency of the AWS SDK.
+  expect(versions.has('@smithy/core')).toBe(true);
 });

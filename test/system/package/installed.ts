@@ -1,10 +1,15 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { Etcd3 } from 'etcd3';
 import { findFreeBlock } from '../../../cluster/ports.ts';
+import { freePorts } from '../../support/free-ports.ts';
+import { probe } from '../../support/probe.ts';
+import { until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
@@ -41,8 +46,16 @@ export async function pack(directory: string): Promise<string> {
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.tgz')) ?? '');
 }
 
-/** Starts three nodes with a project's command, and puts a value. Returns the value as `get` and `watch` report it. */
-export async function putGetAndWatch(project: string, value: string): Promise<readonly string[]> {
+/**
+ * Starts three nodes with a project's command, and puts a value. Returns the value as `get` and `watch` report it.
+ *
+ * @param more - runs before the cluster stops; its results are appended
+ */
+export async function putGetAndWatch(
+  project: string,
+  value: string,
+  more?: (project: string, endpoints: string) => Promise<readonly string[]>,
+): Promise<readonly string[]> {
   const program = join(project, 'node_modules/.bin/kvorum');
   const port = String(await findFreeBlock(clusterPort(), 3));
   const endpoints = await runIn(project, program, [
@@ -62,8 +75,51 @@ export async function putGetAndWatch(project: string, value: string): Promise<re
     });
     const [event] = await once(createInterface(watch.stdout), 'line');
     watch.kill();
-    return [read, event].map((text) => JSON.parse(text).value);
+    const values = [read, event].map((text) => JSON.parse(text).value);
+    return [...values, ...((await more?.(project, endpoints)) ?? [])];
   } finally {
     await runIn(project, program, ['cluster', 'stop']);
+  }
+}
+
+/** Reads the key of `putGetAndWatch` with the features that load further dependencies: the gateway, the etcd API and an encrypted backup. */
+export async function readWithDependencies(project: string, endpoints: string): Promise<readonly string[]> {
+  const program = join(project, 'node_modules/.bin/kvorum');
+  const options = {
+    cwd: project,
+    env: { ...process.env, KVORUM_ENDPOINTS: endpoints, KVORUM_TIMEOUT: '60s' },
+  };
+  const kvorum = (line: string) => runIn(project, program, line.split(' '), options);
+  const [api, gateway, etcd] = await freePorts(3);
+  const routes = `routes: [{ path: /v1/*, to: api }]\nservices: { api: { urls: ['http://127.0.0.1:${api}'] } }`;
+  writeFileSync(join(project, 'gateway.yaml'), `shop: false\n${routes}\n`);
+  const servers = [
+    `api --port ${api}`,
+    `gateway start --settings gateway.yaml --port ${gateway}`,
+    `etcd start --listen 127.0.0.1:${etcd}`,
+  ].map((line) => spawn(program, line.split(' '), { ...options, stdio: 'ignore' }));
+  const exits = servers.map((server) => once(server, 'exit'));
+  const get = (url: string) =>
+    until(url, async () => {
+      const response = await probe(url).catch(() => undefined);
+      return response?.ok === true && response.json();
+    });
+  try {
+    const proxied = (await get(`http://127.0.0.1:${gateway}/v1/keys/key`)) as { value: string };
+    await get(`http://127.0.0.1:${etcd}/health`);
+    const client = new Etcd3({ hosts: `127.0.0.1:${etcd}` });
+    const fromEtcd = await client
+      .get('key')
+      .string()
+      .finally(() => client.close());
+    const identity = await generateIdentity();
+    writeFileSync(join(project, 'backup.key'), identity);
+    await kvorum(`backup save keys.age --recipient ${await identityToRecipient(identity)}`);
+    await kvorum('delete key');
+    await kvorum('backup restore keys.age --prefix key --identity backup.key --yes');
+    return [proxied.value, fromEtcd!, await kvorum('get key')];
+  } finally {
+    for (const server of servers) server.kill('SIGKILL');
+    await Promise.all(exits);
   }
 }
