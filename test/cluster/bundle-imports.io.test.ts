@@ -36,7 +36,7 @@ test('each dependency has a caret range and is loaded, or is pinned to the bundl
 test('the CommonJS files require no package that is only an ES module, which Jest could not load', () => {
   const scripts = readdirSync(PACKAGE).filter((name) => name.endsWith('.cjs'));
   const required = scripts.flatMap((name) => loadedBy(read(name).replaceAll(/import\("[^"]+"\)/g, '')));
-  expect([...new Set(required)].toSorted()).toEqual(['@node-rs/crc32', 'level', 'undici', 'yaml']);
+  expect([...new Set(required)].toSorted()).toEqual(['@node-rs/crc32', 'diff', 'level', 'undici', 'yaml']);
 });
 
 test.for(['quick.cjs', 'quick-node.cjs'])('%s loads no dependency before it is used', (name) => {
