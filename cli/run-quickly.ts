@@ -16,9 +16,10 @@ export function runQuickly(program: string): boolean {
   if (others.length === 0 && (word === '--version' || word === '-V')) return printVersion();
   // The build creates this file, so it does not exist when running from source.
   const quick = join(dirname(program), word === 'node' ? 'quick-node.cjs' : 'quick.cjs');
-  const isHelp = others.includes('--help') || others.includes('-h');
+  // Those files lack the help pages and the tables of encodings.
+  const needsMore = others.some((each) => /^(?:--help$|-h$|--encoding)/.test(each));
   const isBundled = word === 'node' || QUICK_COMMANDS.includes(word);
-  if (!isBundled || isHelp || !existsSync(quick)) return false;
+  if (!isBundled || needsMore || !existsSync(quick)) return false;
   const { runProgram } = loadCompiled(quick) as typeof Quick;
   process.once('exit', setUnsettledExitCode);
   void runProgram().then(() => process.off('exit', setUnsettledExitCode));

@@ -5,8 +5,9 @@ import { expect, test } from 'vitest';
 import { GROUPS } from '../../cli/commands.ts';
 import { COMMAND_ALIASES } from '../../cli/input/argument-aliases.ts';
 import { QUICK_COMMANDS } from '../../cli/run-quickly.ts';
+import { setUp } from '../client/fixture.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { run } from './run-cli.ts';
+import { run, runAsProcess } from './run-cli.ts';
 
 const LOADER = new URL('../../dist/cli/load-compiled.js', import.meta.url).href;
 
@@ -21,6 +22,14 @@ test('every key command loads from the quick-start bundle', async () => {
     const ended = await run([name, '--no-such-flag', '--endpoints', '127.0.0.1:1']);
     expect(ended).toMatchObject({ stderr: expect.stringContaining('BAD_USAGE'), status: 2 });
   }
+});
+
+test('a key command reads an encoding whose tables the quick-start bundle lacks', async () => {
+  const { cluster, client } = await setUp(1);
+  const file = join(temporaryDirectory(), 'keys.jsonl');
+  writeFileSync(file, Buffer.from('{"key":"a","value":"\u0082\u00A0"}\n', 'latin1'));
+  await runAsProcess(['import', file, '--encoding=shift_jis'], { endpoints: cluster.endpoints });
+  expect((await client.kv.get('a'))?.text()).toBe('あ');
 });
 
 test('compiled code is cached for the next start, until its file changes', () => {
