@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { programPath } from '../../cluster/spawn-process.ts';
 import { waitUntil } from '../../cluster/wait-until.ts';
-import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../src/lib/x509/issue-certificate.ts';
 import { pidsOf, ServerProcess } from './server-process.ts';
 import type { Target } from './target.ts';
 

@@ -6,7 +6,7 @@ import { LocalCluster } from '../../cluster/local-cluster.ts';
 import type { AccessOptions } from '../../src/client/access/access-options.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import type { NodeId } from '../../src/lib/base/flavor.ts';
-import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../src/lib/x509/issue-certificate.ts';
 import { type KvorumOptions, leaderPidIn } from './kvorum.ts';
 import type { Target } from './target.ts';
 

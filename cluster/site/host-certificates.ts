@@ -8,12 +8,12 @@ import { replaceFile } from '../../src/lib/files/atomic-file.ts';
 import { makeDirectory } from '../../src/lib/files/persist-file.ts';
 import { readSecret } from '../../src/lib/files/read-secret.ts';
 import { certificateProblem, problemOfHost } from '../../src/lib/tls/certificate-problem.ts';
+import { readCertificates, readKey } from '../../src/lib/tls/read-pem.ts';
 import {
   type Authority,
   type CertificateRequest,
   issueCertificate,
-} from '../../src/lib/tls/issue-certificate.ts';
-import { readCertificates, readKey } from '../../src/lib/tls/read-pem.ts';
+} from '../../src/lib/x509/issue-certificate.ts';
 
 /** The user name under which the processes of all hosts authenticate once permissions are enforced. */
 export const SITE_USER = 'site';

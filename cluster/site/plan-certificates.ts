@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
-import { checkHostName } from '../../src/lib/tls/issue-certificate.ts';
+import { checkHostName } from '../../src/lib/tls/check-host-name.ts';
 import type { ProgramKind } from '../supervisor/program-kinds.ts';
 import { type HostCertificates, programFile, serverFile, SITE_USER, userFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';

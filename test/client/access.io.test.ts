@@ -11,7 +11,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Client } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
 import { hashPassword } from '../../src/lib/passwords/password.ts';
-import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../src/lib/x509/issue-certificate.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { TestAuthority } from '../node/test-authority.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

@@ -5,7 +5,7 @@ import { op } from '../../src/client/client.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
 import { formatPermission } from '../../src/core/machine/store/auth/permission-names.ts';
 import { MVCC_REQUESTS } from '../../src/core/machine/store/history/mvcc-requests.ts';
-import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../src/lib/x509/issue-certificate.ts';
 import { memoryStore } from '../../src/testing/memory/memory-store.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { until } from '../support/until.ts';

@@ -1,4 +1,4 @@
-import type { CertificateRequest } from '../../src/lib/tls/issue-certificate.ts';
+import type { CertificateRequest } from '../../src/lib/x509/issue-certificate.ts';
 import type { NodeLimits } from '../../src/node/config.ts';
 import { InProcessCluster } from './in-process-cluster.ts';
 import { requestSecurely, type TestAuthority } from './test-authority.ts';

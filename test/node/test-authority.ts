@@ -7,7 +7,7 @@ import {
   createAuthority,
   issueCertificate,
   type KeyedCertificate,
-} from '../../src/lib/tls/issue-certificate.ts';
+} from '../../src/lib/x509/issue-certificate.ts';
 import type { TlsSettings } from '../../src/node/tls/tls-settings.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 

@@ -6,7 +6,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test } from 'vitest';
 import { eitherSignal } from '../../src/lib/process/either-signal.ts';
-import { createAuthority } from '../../src/lib/tls/issue-certificate.ts';
+import { createAuthority } from '../../src/lib/x509/issue-certificate.ts';
 import { setUp } from '../client/fixture.ts';
 import { CA, writeCertificate } from '../lib/tls/certificate-files.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

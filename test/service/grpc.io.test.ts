@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { checkHttp2Health } from '../../src/apps/gateway/instances/http2-health.ts';
 import { PROXY_LIMITS } from '../../src/apps/gateway/proxy-limits.ts';
 import { type Client, connect } from '../../src/client/client.ts';
-import { issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
+import { issueCertificate } from '../../src/lib/x509/issue-certificate.ts';
 import { RemoteService } from '../../src/service/calls/remote-service.ts';
 import { REQUESTS_PATH } from '../../src/service/handled-request.ts';
 import {

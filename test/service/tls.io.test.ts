@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { createSecureContext, type TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../src/lib/x509/issue-certificate.ts';
 import { join } from '../../src/service/join.ts';
 import { findRequest } from '../../src/service/requests/find-requests.ts';
 import { setUp } from '../client/fixture.ts';

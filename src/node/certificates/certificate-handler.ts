@@ -71,7 +71,10 @@ export class CertificateHandler {
     if (signer === undefined) return (await this.#forward(request, sender)) as SignedCertificate;
     const nodeId = 'token' in request ? await this.#findInvited(request) : this.#findFormer(request);
     const address = this.#options.members()?.get(nodeId)?.address;
-    return { certificate: signer.sign(nodeId, publicKey, address), ca: authorities().map(String).join('') };
+    return {
+      certificate: await signer.sign(nodeId, publicKey, address),
+      ca: authorities().map(String).join(''),
+    };
   }
 
   async #findInvited(request: InvitedRequest): Promise<NodeId> {

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { errorMessage } from '../../lib/base/errors.ts';
 import { problemOfDates, problemOfHost } from '../../lib/tls/certificate-problem.ts';
-import { createKey } from '../../lib/tls/issue-certificate.ts';
+import { createKey } from '../../lib/tls/create-key.ts';
 import { renewalOf } from '../../lib/tls/signing-request.ts';
 import type { EventLog } from '../event-log.ts';
 import { replaceNodeCertificate } from '../tls/issued-node-certificate.ts';

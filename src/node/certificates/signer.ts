@@ -3,7 +3,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { readHostPort } from '../../lib/text/read-host-port.ts';
 import { problemOfDates } from '../../lib/tls/certificate-problem.ts';
-import { checkHostName, signCertificate } from '../../lib/tls/issue-certificate.ts';
+import { checkHostName } from '../../lib/tls/check-host-name.ts';
 import { nameOf, readPemFile } from '../../lib/tls/pem-file.ts';
 import { readKey } from '../../lib/tls/read-pem.ts';
 
@@ -41,7 +41,9 @@ export class Signer {
    * @param address - `host:port` of the node. Clients such as curl and Prometheus require its host in the certificate
    * @throws StoreError CONFIG_INVALID, CERTIFICATE_REFUSED
    */
-  sign(nodeId: NodeId, publicKey: KeyObject, address: string | undefined): string {
+  async sign(nodeId: NodeId, publicKey: KeyObject, address: string | undefined): Promise<string> {
+    // Few nodes ever sign, so none loads the ASN.1 libraries at its start.
+    const { signCertificate } = await import('../../lib/x509/issue-certificate.ts');
     const { clusterId, days } = this.#options;
     const { certificate, key } = this.#authority();
     const problem = problemOfDates(certificate);

@@ -119,14 +119,14 @@ export async function signNodeCertificate(
   { tlsCa, caKey, clusterId, address }: NodeSigningOptions,
   id: NodeId,
 ): Promise<IssuedNodeCertificate> {
-  const { createKey } = await import('../../lib/tls/issue-certificate.ts');
+  const { createKey } = await import('../../lib/tls/create-key.ts');
   const { readCertificates } = await import('../../lib/tls/read-pem.ts');
   const { nameOf, readPemFile } = await import('../../lib/tls/pem-file.ts');
   const { Signer } = await import('../../node/certificates/signer.ts');
   const authorities = readCertificates(readPemFile(tlsCa, { what: 'The CA' }), nameOf(tlsCa) ?? 'The CA');
   const signer = new Signer({ caKey, clusterId, authorities: () => authorities });
   const { publicKey, key } = createKey();
-  return { ca: authorities.join(''), certificate: signer.sign(id, publicKey, address), key };
+  return { ca: authorities.join(''), certificate: await signer.sign(id, publicKey, address), key };
 }
 
 /**

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
-import { createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority } from '../../../src/lib/x509/issue-certificate.ts';
 import { run, start } from '../../cli/run-cli.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { until } from '../../support/until.ts';

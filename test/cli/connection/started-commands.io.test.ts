@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { readText } from '../../../cluster/json-file.ts';
 import { connect } from '../../../src/client/client.ts';
-import { createAuthority, issueCertificate } from '../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';

@@ -9,8 +9,8 @@ import {
   trustedFile,
 } from '../../../cluster/site/host-certificates.ts';
 import { hostsOf } from '../../../src/lib/tls/certificate-problem.ts';
-import { createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
 import { readCertificates } from '../../../src/lib/tls/read-pem.ts';
+import { createAuthority } from '../../../src/lib/x509/issue-certificate.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('a host issues its certificates, and renews those that are old, corrupt or for other names', async () => {

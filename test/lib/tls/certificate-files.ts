@@ -10,7 +10,7 @@ import {
   createAuthority,
   issueCertificate,
   type KeyedCertificate,
-} from '../../../src/lib/tls/issue-certificate.ts';
+} from '../../../src/lib/x509/issue-certificate.ts';
 
 /** Signs all certificates of a test, unless the test names another CA. */
 export const CA: KeyedCertificate = createAuthority({ name: 'Test CA' });

@@ -6,10 +6,12 @@ import { connect, createServer, type TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { hostsOf, certificateProblem, problemOfHost } from '../../../src/lib/tls/certificate-problem.ts';
 import { type Identity, identityOf } from '../../../src/lib/tls/identity.ts';
-import { createAuthority, issueCertificate } from '../../../src/lib/tls/issue-certificate.ts';
 import { loadTls } from '../../../src/lib/tls/load-tls.ts';
 import { ReloadingTls } from '../../../src/lib/tls/reloading-tls.ts';
+import { createAuthority, issueCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import * as der from './der.ts';
+import { foreignAuthority } from './foreign-certificates.ts';
 
 const CA = createAuthority({ name: 'Köln CA' });
 const AUTHORITIES = [new X509Certificate(CA.cert)];
@@ -72,6 +74,29 @@ test('dates after 2049 are encoded as GeneralizedTime', () => {
   const authority = createAuthority({ name: 'long', days: 36_500 });
   const { validTo } = read(issueCertificate(authority, { days: 20_000 }));
   expect(Math.abs(Date.parse(validTo) - Date.now() - 20_000 * DAY_MS)).toBeLessThan(DAY_MS);
+});
+
+test.each(['::1', '::', '2001:db8::', '1:2:3:4:5:6:7:8', '::ffff:10.0.0.1', '64:ff9b::10.0.0.1'])(
+  'a certificate names the address %s',
+  (host) => {
+    expect(read(issueCertificate(CA, { hosts: [host] })).checkIP(host)).toBe(host);
+  },
+);
+
+test.each([
+  ['UTF8String', der.text('\ufeffKöln 😀')],
+  ['PrintableString', der.der(0x13, Buffer.from('Root CA'))],
+  ['TeletexString', der.der(0x14, Buffer.from('Köln\x80', 'latin1'))],
+  ['BMPString', der.der(0x1e, Buffer.from('Köln 株', 'utf16le').swap16())],
+  ['NumericString', der.der(0x12, Buffer.from('123'))],
+])('the issuer has the same bytes as the subject of a foreign CA with a %s', (_, value) => {
+  const subject = der.sequence(der.setOf(der.sequence(der.objectId('2.5.4.3'), value)));
+  const { subject: usual } = foreignAuthority('CA');
+  const edit = (field: Uint8Array): Uint8Array => (Buffer.compare(field, usual) === 0 ? subject : field);
+  const authority = foreignAuthority('CA', undefined, { edit });
+  const certificate = read(issueCertificate(authority, { hosts: ['a.test'] }));
+  expect(certificate.raw.includes(Buffer.from(subject))).toBe(true);
+  expect(certificate.checkIssued(read(authority))).toBe(true);
 });
 
 test('no certificate outlives its CA', () => {

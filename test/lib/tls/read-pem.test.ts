@@ -1,8 +1,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { createAuthority, issueCertificate } from '../../../src/lib/tls/issue-certificate.ts';
 import { loadTls } from '../../../src/lib/tls/load-tls.ts';
 import { readCertificates, readKey } from '../../../src/lib/tls/read-pem.ts';
+import { createAuthority, issueCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 
 const CA = createAuthority({ name: 'test' });
 const { cert, key } = issueCertificate(CA, {});

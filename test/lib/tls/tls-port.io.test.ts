@@ -8,8 +8,8 @@ import { text } from 'node:stream/consumers';
 import { connect as connectSecurely } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { type CertificateFiles, HostCertificates } from '../../../src/lib/tls/host-certificates.ts';
-import { signCertificate } from '../../../src/lib/tls/issue-certificate.ts';
 import { acceptTls } from '../../../src/lib/tls/tls-port.ts';
+import { signCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { requestSecurely, CA, writeCertificate } from './certificate-files.ts';
 

@@ -2,8 +2,9 @@
 
 import { X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type CertificateRequest, createKey } from '../../../src/lib/tls/issue-certificate.ts';
+import { createKey } from '../../../src/lib/tls/create-key.ts';
 import { renewalOf, type SigningRequest } from '../../../src/lib/tls/signing-request.ts';
+import type { CertificateRequest } from '../../../src/lib/x509/issue-certificate.ts';
 import type { InProcessCluster } from '../in-process-cluster.ts';
 import { createSecured } from '../secured-cluster.ts';
 import { requestSecurely, TestAuthority } from '../test-authority.ts';

@@ -1,4 +1,4 @@
-import type { KeyedCertificate } from '../../../src/lib/tls/issue-certificate.ts';
+import type { KeyedCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 
 /** A company's intermediate CA, signed by another CA. It is valid for a hundred years, and only for tests. */
 export const ISSUING_CA: KeyedCertificate = {

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createAuthority, issueCertificate } from '../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 import { CertificateRenewer } from '../../../src/node/certificates/certificate-renewer.ts';
 
 const DAY_MS = 86_400_000;

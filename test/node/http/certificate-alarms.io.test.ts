@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority } from '../../../src/lib/x509/issue-certificate.ts';
 import { startSecured } from '../secured-cluster.ts';
 import { TestAuthority } from '../test-authority.ts';
 

@@ -4,7 +4,7 @@ import type { SecureContextOptions } from 'node:tls';
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
 import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
-import { type CertificateRequest, createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
+import { type CertificateRequest, createAuthority } from '../../../src/lib/x509/issue-certificate.ts';
 import { readRefusal } from '../../../src/node/transport/outgoing-link.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../../src/wire/peer-codec.ts';
 import type { PeerFrame } from '../../../src/wire/peer-frames.ts';

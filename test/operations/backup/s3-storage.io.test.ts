@@ -7,7 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { createAuthority, issueCertificate } from '../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 import type { BackupHeader } from '../../../src/node/backup/backup-file.ts';
 import { findNotedErasure } from '../../../src/operations/backup/erasure-notes.ts';
 import type { BackupStorage, WriteOptions } from '../../../src/operations/backup/storage/backup-storage.ts';

@@ -5,7 +5,7 @@ import {
   createAuthority,
   issueCertificate,
   type KeyedCertificate,
-} from '../../../src/lib/tls/issue-certificate.ts';
+} from '../../../src/lib/x509/issue-certificate.ts';
 
 /** The CA of a cluster. It can issue new certificates to all nodes, and can itself be rotated. */
 export class Authority {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { connect } from '../../../src/client/client.ts';
 import { present } from '../../../src/lib/base/assert.ts';
-import { createAuthority, issueCertificate } from '../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 import { type Running, startNode } from '../../cli/run-cli.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { refusingPorts } from '../../support/refusing-ports.ts';

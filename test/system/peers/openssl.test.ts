@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createAuthority, issueCertificate } from '../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../src/lib/x509/issue-certificate.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test.each([

@@ -11,7 +11,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { readText } from '../../../cluster/json-file.ts';
 import { connect } from '../../../src/client/client.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
-import { createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority } from '../../../src/lib/x509/issue-certificate.ts';
 import { run, start, PROGRAM } from '../../cli/run-cli.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

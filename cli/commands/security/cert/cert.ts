@@ -63,7 +63,7 @@ function addCaCommand(parent: Command): void {
     .option('--name <name>', 'display name; must differ from earlier CAs (default: generated)')
     .action(async (flags: CaFlags) => {
       const files = await writeCertificate(flags, 'ca', async () => {
-        const { createAuthority } = await import('../../../../src/lib/tls/issue-certificate.ts');
+        const { createAuthority } = await import('../../../../src/lib/x509/issue-certificate.ts');
         const { name = `Kvorum CA ${randomBytes(4).toString('hex')}`, days } = flags;
         return createAuthority({ name, days });
       });

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
-import type { CertificateRequest, KeyedCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import type { CertificateRequest, KeyedCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
 import { context } from '../../../context.ts';
 import { timeParser } from '../../../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
@@ -63,7 +63,7 @@ export function issueCommand(
 /** Writes a certificate signed by the CA that the flags name. On failure, reports the error and returns undefined. */
 export function issueFrom(flags: IssueFlags, name: string, request: CertificateRequest): Promise<CertFiles> {
   return writeCertificate(flags, name, async () => {
-    const { issueCertificate } = await import('../../../../src/lib/tls/issue-certificate.ts');
+    const { issueCertificate } = await import('../../../../src/lib/x509/issue-certificate.ts');
     const authority = { cert: await readAuthority(flags.ca), key: await readAuthority(flags.caKey) };
     return issueCertificate(authority, { ...request, days: flags.days });
   });

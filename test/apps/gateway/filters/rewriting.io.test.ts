@@ -5,7 +5,7 @@ import { createSecureServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import { issueCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
 import { CA } from '../../../lib/tls/certificate-files.ts';
 import { clientOf, startEcho } from '../../../service/grpc-fixture.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';

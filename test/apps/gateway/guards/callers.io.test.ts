@@ -4,7 +4,7 @@ import { SignJWT, UnsecuredJWT } from 'jose';
 import { expect, test, afterAll, vi } from 'vitest';
 import { IssuerKeys } from '../../../../src/apps/gateway/guards/issuer-keys.ts';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
-import { issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import { issueCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
 import { CA } from '../../../lib/tls/certificate-files.ts';
 import { StoppedClock } from '../../../support/stopped-clock.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { type CryptoKey, exportJWK, generateKeyPair, type JWK, SignJWT } from 'jose';
 import { onTestFinished } from 'vitest';
 import type { IssuerSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
-import type { KeyedCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import type { KeyedCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
 
 export const AUDIENCE = 'shop';
 

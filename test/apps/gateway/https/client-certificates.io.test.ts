@@ -9,7 +9,7 @@ import {
   createAuthority,
   issueCertificate,
   type KeyedCertificate,
-} from '../../../../src/lib/tls/issue-certificate.ts';
+} from '../../../../src/lib/x509/issue-certificate.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { requestSecurely, writeCertificate } from '../../../lib/tls/certificate-files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';

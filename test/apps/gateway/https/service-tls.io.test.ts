@@ -11,7 +11,7 @@ import {
   type CertificateRequest,
   createAuthority,
   issueCertificate,
-} from '../../../../src/lib/tls/issue-certificate.ts';
+} from '../../../../src/lib/x509/issue-certificate.ts';
 import type { Service } from '../../../../src/service/service.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { CA, writeCertificate } from '../../../lib/tls/certificate-files.ts';

@@ -20,7 +20,7 @@ import {
   issueCertificate,
   type KeyedCertificate,
   signCertificate,
-} from '../../../../src/lib/tls/issue-certificate.ts';
+} from '../../../../src/lib/x509/issue-certificate.ts';
 import { CA } from '../../../lib/tls/certificate-files.ts';
 
 /** The CA certificate that signs what a {@link TestAuthority} issues. */

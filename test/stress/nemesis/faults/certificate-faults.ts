@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createAuthority } from '../../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority } from '../../../../src/lib/x509/issue-certificate.ts';
 import type { Authority } from '../authority.ts';
 import type { FaultContext, FaultKind, ActiveFault } from './fault-context.ts';
 

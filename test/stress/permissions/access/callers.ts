@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { onTestFinished, vi } from 'vitest';
 import type { RolePermissions } from '../../../../src/client/auth/auth-client.ts';
 import type { Client } from '../../../../src/client/client.ts';
-import type { KeyedCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import type { KeyedCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
 import { loginToken, operatorToken } from '../../../../src/node/auth/login-tokens.ts';
 import { delegatedToken } from '../../../../src/wire/delegated-token.ts';
 import type { TestAuthority } from '../../../node/test-authority.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { KeyedCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import type { KeyedCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { createServerToken } from './callers.ts';
 import { DisturbedCluster } from './disturbed-cluster.ts';

@@ -3,7 +3,7 @@ import type { Client } from '../../../../src/client/client.ts';
 import { defineMigration } from '../../../../src/client/collection/migrations/define-migration.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
-import { createAuthority, issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
 import { ticket, viewedTickets as tickets } from '../../../client/collection/fixture.ts';
 
 /**

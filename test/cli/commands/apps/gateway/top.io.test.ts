@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { createAuthority, issueCertificate } from '../../../../../src/lib/tls/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../../../src/lib/x509/issue-certificate.ts';
 import { startGateway, startInstance } from '../../../../apps/gateway/proxy/gateway-fixture.ts';
 import { until } from '../../../../support/until.ts';
 import { start } from '../../../run-cli.ts';

@@ -1,35 +1,18 @@
-/** Issues X.509 certificates (RFC 5280) using only Node: a CA, and certificates for nodes, users and servers. */
+/** Issues X.509 certificates (RFC 5280): a CA, and certificates for nodes, users and servers. */
 
-import {
-  createHash,
-  createPublicKey,
-  generateKeyPairSync,
-  type KeyObject,
-  randomBytes,
-  sign,
-  type X509Certificate,
-} from 'node:crypto';
+import { createHash, createPublicKey, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
+import * as csr from '@peculiar/asn1-csr';
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
+import * as x509 from '@peculiar/asn1-x509';
 import { StoreError } from '../base/errors.ts';
 import { DAY_MS, HOUR_MS } from '../base/time-units.ts';
-import { EXTENSION, keyIdOf, PURPOSE, subjectBytes } from './certificate-parts.ts';
-import {
-  bits,
-  integer,
-  nothing,
-  contextPrimitive,
-  contextConstructed,
-  objectId,
-  octets,
-  sequence,
-  setOf,
-  text,
-  time,
-  yes,
-} from './der.ts';
-import { type Identity, identityUri } from './identity.ts';
-import { type Pem, readCertificates, readKey } from './read-pem.ts';
+import { EXTENSION, keyIdOf, PURPOSE, subjectBytes } from '../tls/certificate-parts.ts';
+import { checkHostName } from '../tls/check-host-name.ts';
+import { createKey } from '../tls/create-key.ts';
+import { type Identity, identityUri } from '../tls/identity.ts';
+import { type Pem, readCertificates, readKey } from '../tls/read-pem.ts';
 
 /** A certificate and its private key, both in PEM format. Intermediate CAs may follow the certificate. */
 export interface KeyedCertificate {
@@ -64,12 +47,12 @@ export interface CertificateRequest extends Validity {
 }
 
 interface Contents {
-  readonly issuer: Uint8Array;
-  readonly subject: Uint8Array;
+  readonly issuer: x509.Name;
+  readonly subject: x509.Name;
   readonly publicKey: KeyObject;
   readonly from: Date;
   readonly to: Date;
-  readonly extensions: readonly Uint8Array[];
+  readonly extensions: x509.Extension[];
 }
 
 const AUTHORITY_DAYS = 3650;
@@ -84,24 +67,25 @@ const EXTENSION_REQUEST = '1.2.840.113549.1.9.14';
 const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2';
 const RSA_WITH_SHA256 = '1.2.840.113549.1.1.11';
 
-/** Key usage bits: the first allows digital signatures, the sixth signing certificates, the seventh signing CRLs. */
-const MAY_SIGN = bits(Uint8Array.of(0b1000_0000), 7);
-const MAY_SIGN_CERTIFICATES = bits(Uint8Array.of(0b0000_0110), 1);
+const MAY_SIGN = new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature);
+const MAY_SIGN_CERTIFICATES = new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign);
 
 /** Creates a CA that can sign certificates, but not other CAs. */
 export function createAuthority({ name, ...validity }: AuthorityOptions): KeyedCertificate {
-  const { publicKey, privateKey } = newKeys();
+  const { publicKey, privateKey, key } = createKey();
   const subject = nameOf(name);
   const id = keyId(publicKey);
   const extensions = [
-    extension(EXTENSION.constraints, sequence(yes(), integer(Uint8Array.of(0))), { isCritical: true }),
+    extension(EXTENSION.constraints, new x509.BasicConstraints({ cA: true, pathLenConstraint: 0 }), {
+      isCritical: true,
+    }),
     extension(EXTENSION.keyUsage, MAY_SIGN_CERTIFICATES, { isCritical: true }),
-    extension(EXTENSION.keyId, octets(id)),
-    extension(EXTENSION.authorityKeyId, sequence(contextPrimitive(0, id))),
+    extension(EXTENSION.keyId, new x509.SubjectKeyIdentifier(id)),
+    extension(EXTENSION.authorityKeyId, authorityKeyId(id)),
   ];
   const dates = datesOf(validity, AUTHORITY_DAYS);
   const cert = signed({ issuer: subject, subject, publicKey, ...dates, extensions }, privateKey);
-  return { cert, key: keyText(privateKey) };
+  return { cert, key };
 }
 
 /**
@@ -128,17 +112,22 @@ export interface SigningRequest {
  * @throws StoreError CONFIG_INVALID if a host is neither a name nor an address
  */
 export function requestCertificate(hosts: readonly string[]): SigningRequest {
-  const { publicKey, privateKey } = newKeys();
-  const names = extension(EXTENSION.names, sequence(...hosts.map(hostName)));
-  const body = sequence(
-    integer(Uint8Array.of(0)),
-    // The hosts are in the extensions, so the subject stays empty.
-    sequence(),
-    publicKey.export({ type: 'spki', format: 'der' }),
-    contextConstructed(0, sequence(objectId(EXTENSION_REQUEST), setOf(sequence(names)))),
+  const { publicKey, privateKey, key } = createKey();
+  const names = extension(EXTENSION.names, new x509.SubjectAlternativeName(hosts.map(hostName)));
+  const values = [AsnConvert.serialize(new x509.Extensions([names]))];
+  // The hosts are in the extensions, so the subject stays empty.
+  const body = new csr.CertificationRequestInfo({
+    subjectPKInfo: publicKeyInfo(publicKey),
+    attributes: new csr.Attributes([new x509.Attribute({ type: EXTENSION_REQUEST, values })]),
+  });
+  const request = encode(
+    new csr.CertificationRequest({
+      certificationRequestInfo: body,
+      signatureAlgorithm: algorithmOf(privateKey),
+      signature: signatureOf(body, privateKey),
+    }),
   );
-  const request = sequence(body, algorithmOf(privateKey), bits(sign('sha256', body, privateKey)));
-  return { request, key: keyText(privateKey) };
+  return { request, key };
 }
 
 /**
@@ -158,30 +147,29 @@ export function signCertificate(
     throw invalid('The CA certificate is not allowed to sign certificates');
   if (!issuer.checkPrivateKey(authorityKey)) throw invalid('The CA key does not match its certificate');
   const names = [
-    ...(identity === undefined ? [] : [contextPrimitive(6, Buffer.from(identityUri(identity)))]),
+    ...(identity === undefined
+      ? []
+      : [new x509.GeneralName({ uniformResourceIdentifier: identityUri(identity) })]),
     ...hosts.map(hostName),
   ];
   const extensions = [
-    extension(EXTENSION.constraints, sequence()),
+    extension(EXTENSION.constraints, new x509.BasicConstraints()),
     extension(EXTENSION.keyUsage, MAY_SIGN, { isCritical: true }),
     // Record the real issue time, because the validity period is backdated, and nodes must know whether a certificate
     // was issued before a revocation.
-    extension(
-      EXTENSION.keyPeriod,
-      sequence(contextPrimitive(0, Buffer.from(generalizedTime(validity.from ?? new Date())))),
-    ),
-    extension(EXTENSION.purposes, sequence(...purposesOf(identity).map(objectId))),
-    extension(EXTENSION.keyId, octets(keyId(publicKey))),
+    extension(EXTENSION.keyPeriod, new x509.PrivateKeyUsagePeriod({ notBefore: inSeconds(validity.from) })),
+    extension(EXTENSION.purposes, new x509.ExtendedKeyUsage([...purposesOf(identity)])),
+    extension(EXTENSION.keyId, new x509.SubjectKeyIdentifier(keyId(publicKey))),
     extension(
       EXTENSION.authorityKeyId,
-      sequence(contextPrimitive(0, keyIdOf(issuer) ?? keyId(createPublicKey(authorityKey)))),
+      authorityKeyId(keyIdOf(issuer) ?? keyId(createPublicKey(authorityKey))),
     ),
-    ...(names.length === 0 ? [] : [extension(EXTENSION.names, sequence(...names))]),
+    ...(names.length === 0 ? [] : [extension(EXTENSION.names, new x509.SubjectAlternativeName(names))]),
   ];
   const dates = datesOf(validity, CERTIFICATE_DAYS, issuer);
   const subject = nameOf(holderName(identity, hosts));
   const cert = signed(
-    { issuer: subjectBytes(issuer), subject, publicKey, ...dates, extensions },
+    { issuer: AsnConvert.parse(subjectBytes(issuer), x509.Name), subject, publicKey, ...dates, extensions },
     authorityKey,
   );
   const intermediates = chain.filter((each) => !each.checkIssued(each));
@@ -198,20 +186,6 @@ function holderName(identity: Identity | undefined, hosts: readonly string[]): s
   return identity.kind === 'user' ? identity.name : `node ${identity.nodeId}`;
 }
 
-/** Creates a key pair for a certificate. The private key is in PEM format. */
-export function createKey(): { readonly publicKey: KeyObject; readonly key: string } {
-  const { publicKey, privateKey } = newKeys();
-  return { publicKey, key: keyText(privateKey) };
-}
-
-function newKeys(): { readonly publicKey: KeyObject; readonly privateKey: KeyObject } {
-  return generateKeyPairSync('ec', { namedCurve: 'P-256' });
-}
-
-function keyText(key: KeyObject): string {
-  return String(key.export({ type: 'pkcs8', format: 'pem' }));
-}
-
 /** Computes a key identifier as in RFC 7093, section 2, method 1, over the key and its algorithm (SPKI). */
 function keyId(key: KeyObject): Uint8Array {
   return createHash('sha256')
@@ -220,9 +194,12 @@ function keyId(key: KeyObject): Uint8Array {
     .subarray(0, 20);
 }
 
-function nameOf(name: string): Uint8Array {
+function nameOf(name: string): x509.Name {
   const short = Array.from(name).slice(0, NAME_LENGTH_MAX).join('');
-  return sequence(setOf(sequence(objectId(COMMON_NAME), text(short))));
+  const value = new x509.AttributeValue({ utf8String: short });
+  return new x509.Name([
+    new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type: COMMON_NAME, value })]),
+  ]);
 }
 
 function datesOf(
@@ -235,41 +212,24 @@ function datesOf(
   return { from, to: new Date(Math.min(endMs, issuerEndMs)) };
 }
 
-/** Formats a GeneralizedTime, which has a four-digit year (RFC 5280, section 4.1.2.5.2). */
-function generalizedTime(date: Date): string {
-  return date.toISOString().replace(/\.\d+|[-:T]/g, '');
+/** Certificates have no fractions of seconds (RFC 5280, section 4.1.2.5.2). */
+function inSeconds(date: Date = new Date()): Date {
+  return new Date(Math.floor(date.getTime() / 1_000) * 1_000);
 }
 
-function extension(id: string, value: Uint8Array, { isCritical = false } = {}): Uint8Array {
-  return sequence(objectId(id), ...(isCritical ? [yes()] : []), octets(value));
+function extension(extnID: string, value: object, { isCritical = false } = {}): x509.Extension {
+  return new x509.Extension({ extnID, critical: isCritical, extnValue: new OctetString(encode(value)) });
 }
 
-/**
- * Checks that a certificate can name a host.
- *
- * @throws StoreError CONFIG_INVALID if it is neither a host name nor an IP address
- */
-export function checkHostName(host: string): void {
-  hostName(host);
+function authorityKeyId(id: Uint8Array): x509.AuthorityKeyIdentifier {
+  return new x509.AuthorityKeyIdentifier({ keyIdentifier: new x509.KeyIdentifier(id) });
 }
 
 /** Encodes a host as a subject alternative name (RFC 5280, section 4.2.1.6). */
-function hostName(host: string): Uint8Array {
-  if (isIP(host) !== 0) return contextPrimitive(7, addressBytes(host));
-  const name = domainToASCII(host);
-  if (name === '' || isIP(name) !== 0 || /[\s/:@?#\\]/.test(host))
-    throw invalid(`${JSON.stringify(host)} is neither a host name nor an IP address`);
-  return contextPrimitive(2, Buffer.from(name));
-}
-
-function addressBytes(address: string): Uint8Array {
-  if (isIP(address) === 4) return Uint8Array.from(address.split('.'), Number);
-  // URL parsing normalizes an IPv6 address to hexadecimal groups, with `::` for the longest run of zeros.
-  const short = new URL(`http://[${address.replace(/%.*/, '')}]`).hostname.slice(1, -1);
-  const [before = [], after = []] = short.split('::').map((part) => part.split(':').filter(Boolean));
-  const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0');
-  const groups = [...before, ...zeros, ...after].map((group) => Number.parseInt(group, 16));
-  return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & 0xff]));
+function hostName(host: string): x509.GeneralName {
+  if (isIP(host) !== 0) return new x509.GeneralName({ iPAddress: host.replace(/%.*/, '') });
+  checkHostName(host);
+  return new x509.GeneralName({ dNSName: domainToASCII(host) });
 }
 
 function signed(contents: Contents, key: KeyObject): string {
@@ -278,25 +238,40 @@ function signed(contents: Contents, key: KeyObject): string {
   const serial = randomBytes(16);
   // The first bit is the sign, so it must be 0. The second bit is 1, so that all serial numbers have the same length.
   serial.writeUInt8((serial.readUInt8(0) & 0x3f) | 0x40, 0);
-  const body = sequence(
-    contextConstructed(0, integer(Uint8Array.of(2))),
-    integer(serial),
-    algorithm,
+  const body = new x509.TBSCertificate({
+    version: x509.Version.v3,
+    serialNumber: new Uint8Array(serial).buffer,
+    signature: algorithm,
     issuer,
-    sequence(time(from), time(to)),
+    validity: new x509.Validity({ notBefore: inSeconds(from), notAfter: inSeconds(to) }),
     subject,
-    publicKey.export({ type: 'spki', format: 'der' }),
-    contextConstructed(3, sequence(...extensions)),
-  );
-  const lines = Buffer.from(sequence(body, algorithm, bits(sign('sha256', body, key))))
-    .toString('base64')
-    .replace(/.{64}(?!$)/g, '$&\n');
-  return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
+    subjectPublicKeyInfo: publicKeyInfo(publicKey),
+    extensions: new x509.Extensions(extensions),
+  });
+  const parts = {
+    tbsCertificate: body,
+    signatureAlgorithm: algorithm,
+    signatureValue: signatureOf(body, key),
+  };
+  return String(new X509Certificate(encode(new x509.Certificate(parts))));
 }
 
-function algorithmOf(key: KeyObject): Uint8Array {
-  if (key.asymmetricKeyType === 'ec') return sequence(objectId(ECDSA_WITH_SHA256));
-  if (key.asymmetricKeyType === 'rsa') return sequence(objectId(RSA_WITH_SHA256), nothing());
+function encode(value: object): Uint8Array {
+  return new Uint8Array(AsnConvert.serialize(value));
+}
+
+function signatureOf(body: object, key: KeyObject): ArrayBuffer {
+  return new Uint8Array(sign('sha256', encode(body), key)).buffer;
+}
+
+function publicKeyInfo(key: KeyObject): x509.SubjectPublicKeyInfo {
+  return AsnConvert.parse(key.export({ type: 'spki', format: 'der' }), x509.SubjectPublicKeyInfo);
+}
+
+function algorithmOf(key: KeyObject): x509.AlgorithmIdentifier {
+  if (key.asymmetricKeyType === 'ec') return new x509.AlgorithmIdentifier({ algorithm: ECDSA_WITH_SHA256 });
+  if (key.asymmetricKeyType === 'rsa')
+    return new x509.AlgorithmIdentifier({ algorithm: RSA_WITH_SHA256, parameters: null });
   throw invalid(`The CA key is of type ${key.asymmetricKeyType}; only EC and RSA are supported`);
 }
 
