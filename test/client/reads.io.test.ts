@@ -8,6 +8,7 @@ import { resolveReadOptions } from '../../src/client/options.ts';
 import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/until.ts';
 import { refusingEndpoint, setUp } from './fixture.ts';
 
 const KINDS = [
@@ -116,8 +117,9 @@ test.each([1, 'any', 'nearest'] as const)(
   async (from) => {
     await using guarded = await GuardedCluster.start(1, {});
     await using refused = connect(guarded.cluster.address(1), { token: 'kvt_unknown' });
-    await expect(refused.kv.get('a', { timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'DENIED' });
-    await expect(refused.kv.get('a', { from, timeoutMs: 100 })).rejects.toMatchObject({ code: 'DENIED' });
+    await expect(refused.kv.get('a', { from, timeoutMs: 3_600_000 })).rejects.toMatchObject({
+      code: 'DENIED',
+    });
 
     const endpoint = await refusingEndpoint();
     await using unreachable = connect(endpoint);
@@ -129,21 +131,27 @@ test.each([1, 'any', 'nearest'] as const)(
 );
 
 test.each([1, 'any', 'nearest'] as const)(
-  'a first read from node %s waits for a token file to become valid',
+  'a first read from node %s fails at once with a refused token, and a later read uses the new token',
   async (from) => {
     await using guarded = await GuardedCluster.start(1, {});
     const tokenFile = join(temporaryDirectory(), 'token');
     writeFileSync(tokenFile, 'kvt_unknown');
     await using client = connect(guarded.cluster.address(1), { tokenFile, timeoutMs: 60_000 });
-    const read = Promise.allSettled([client.kv.get('a', { from })]);
-    await expect(client.kv.get('a')).rejects.toMatchObject({ code: 'DENIED' });
+    await expect(client.kv.get('a', { from, timeoutMs: 3_600_000 })).rejects.toMatchObject({
+      code: 'DENIED',
+    });
     writeFileSync(tokenFile, tokenOf('root'));
-    expect(await read).toEqual([{ status: 'fulfilled', value: undefined }]);
+    await until('the read', () =>
+      client.kv.get('a', { from }).then(
+        () => true,
+        () => false,
+      ),
+    );
   },
 );
 
 test.each([1, 'any', 'nearest'] as const)(
-  'a first read from node %s waits for its own cluster while only another one responds',
+  'a first read from node %s fails at once while only another cluster responds',
   async (from) => {
     await using other = await InProcessCluster.create(1);
     await other.startNode(1, { clusterId: 'other' });
@@ -152,10 +160,16 @@ test.each([1, 'any', 'nearest'] as const)(
       clusterId: 'test',
       timeoutMs: 60_000,
     });
-    const read = Promise.allSettled([client.kv.get('a', { from })]);
-    await expect(client.kv.get('a')).rejects.toMatchObject({ code: 'CLUSTER_MISMATCH' });
+    await expect(client.kv.get('a', { from, timeoutMs: 3_600_000 })).rejects.toMatchObject({
+      code: 'CLUSTER_MISMATCH',
+    });
     await own.startNode(1);
-    expect(await read).toEqual([{ status: 'fulfilled', value: undefined }]);
+    await until('the read', () =>
+      client.kv.get('a', { from }).then(
+        () => true,
+        () => false,
+      ),
+    );
   },
 );
 

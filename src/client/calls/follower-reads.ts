@@ -1,3 +1,4 @@
+import type { StoreError } from '../../lib/base/errors.ts';
 import type { RequestId } from '../../wire/client-frames.ts';
 import type { ServerFrame } from '../../wire/frames.ts';
 import { type NodeDirectory, ReadConnection, type ReadTarget } from '../connections/read-connection.ts';
@@ -60,6 +61,12 @@ export class FollowerReads {
 
   onMembersKnown(): void {
     this.#readers.get('nearest')?.connection.onMembersKnown();
+  }
+
+  /** Fails the reads that wait for the members, since the nodes that would name them cannot serve this client. */
+  onForeign(error: StoreError): void {
+    for (const { calls, connection } of this.#readers.values())
+      if (connection.awaitsMembers) calls.onForeign(error);
   }
 
   unref(): void {

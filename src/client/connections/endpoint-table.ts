@@ -257,11 +257,6 @@ export function isOtherCluster(error: StoreError): boolean {
   return error.reason !== 'unknown-cluster' && error.reason?.endsWith('-cluster') === true;
 }
 
-/** Whether a member whose own address has failed in this way may respond through a relay. */
-export function mayRelayAfter(error: StoreError): boolean {
-  return error.code !== 'DENIED' && !isOtherCluster(error);
-}
-
 /** Returns a node's announced identity, but keeps a known cluster number, since a restarted node announces 0. */
 function updateIdentity(
   previous: AnnouncedCluster | undefined,
