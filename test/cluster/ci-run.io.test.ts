@@ -241,7 +241,9 @@ test('--resume does not repeat a failed nemesis', () => {
 });
 
 test('--resume continues an interrupted run with its seed, also after another run', () => {
-  const clone = checkOut('echo "ran $* $THOROUGH $SEED"; [ "$4" != releases ] || [ -e ok.log ] || kill $PPID');
+  const clone = checkOut(
+    'echo "ran $* $THOROUGH $SEED"; [ "$4" != releases ] || [ -e ok.log ] || kill $PPID',
+  );
   const words = ['--all', 'test', 'releases', 'package'];
   const interrupted = runIn(clone, ...words);
   expect(interrupted.status).toBe(2);

@@ -99,14 +99,9 @@ export async function readWithDependencies(project: string, endpoints: string): 
     `etcd start --listen 127.0.0.1:${etcd}`,
   ].map((line) => spawn(program, line.split(' '), { ...options, stdio: 'ignore' }));
   const exits = servers.map((server) => once(server, 'exit'));
-  const get = (url: string) =>
-    until(url, async () => {
-      const response = await probe(url).catch(() => undefined);
-      return response?.ok === true && response.json();
-    });
   try {
-    const proxied = (await get(`http://127.0.0.1:${gateway}/v1/keys/key`)) as { value: string };
-    await get(`http://127.0.0.1:${etcd}/health`);
+    const proxied = (await pollJson(`http://127.0.0.1:${gateway}/v1/keys/key`)) as { value: string };
+    await pollJson(`http://127.0.0.1:${etcd}/health`);
     const client = new Etcd3({ hosts: `127.0.0.1:${etcd}` });
     const fromEtcd = await client
       .get('key')
@@ -122,4 +117,12 @@ export async function readWithDependencies(project: string, endpoints: string): 
     for (const server of servers) server.kill('SIGKILL');
     await Promise.all(exits);
   }
+}
+
+/** Resolves with the body of the first successful response, while the server starts. */
+function pollJson(url: string): Promise<unknown> {
+  return until(url, async () => {
+    const response = await probe(url).catch(() => undefined);
+    return response?.ok === true && response.json();
+  });
 }
