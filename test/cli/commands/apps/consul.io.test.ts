@@ -50,3 +50,23 @@ test('an import from Consul lists the values that it would replace, and asks for
   expect((await client.kv.get('a'))?.text()).toBe('a of Consul');
   expect(await runAtTerminal(['consul', 'import', file], '', { endpoints })).toMatchObject({ status: 0 });
 });
+
+test('an import of many keys from Consul stores each value, and counts a repeated key in the order of the file', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  const file = join(temporaryDirectory(), 'keys.json');
+  const values = Array.from({ length: 250 }, (_, at) => `${at}`.repeat(at % 50 === 0 ? 100_000 : 1));
+  const exported = values.map((value, at) => ({ key: `k/${1000 + at}`, flags: at % 2, value: btoa(value) }));
+  const repeated = ['first', 'last'].map((value) => ({ key: 'twice', flags: 0, value: btoa(value) }));
+  writeFileSync(file, JSON.stringify([...repeated, ...exported]));
+  const importFile = async (...flags: string[]) =>
+    JSON.parse((await run(['consul', 'import', file, '--json', ...flags], { endpoints })).stdout);
+
+  expect(await importFile('--keep')).toEqual({ keys: 251, kept: 1, replaced: 0, services: 0 });
+  expect((await client.kv.get('twice'))?.text()).toBe('first');
+  const stored = [];
+  for await (const entry of client.kv.scan({ prefix: 'k/' })) stored.push(entry.text());
+  expect(stored).toEqual(values);
+  expect(await importFile()).toEqual({ keys: 252, kept: 0, replaced: 1, services: 0 });
+  expect((await client.kv.get('twice'))?.text()).toBe('last');
+});
