@@ -5,7 +5,7 @@ import type { CollectionStatus } from '../../../../src/core/machine/features/col
 import { collections } from '../../../../src/core/machine/features/collection/collection.ts';
 import { put, ReplicaCluster } from '../replica-cluster.ts';
 
-const DOCUMENTS = 6_000;
+const DOCUMENTS = 8_000;
 
 /** Runs a backfill to its end. Returns the most documents that one tick has passed. */
 function largestStep({ isBusy = false, idleTicks = 1 }): number {
