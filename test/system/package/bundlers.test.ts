@@ -96,11 +96,21 @@ beforeAll(async () => {
   await run('npm', ['install', '--silent', '--no-audit', '--no-fund', `./${tarball}`, ...tools]);
   const port = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   env['KVORUM_ENDPOINTS'] = [0, 1, 2].map((n) => `127.0.0.1:${port + n}`).join(',');
-  await run('npx', ['kvorum', 'cluster', 'start', '--detach', '--port', String(port), '--dir', cluster]);
+  await run('npx', [
+    '--no',
+    'kvorum',
+    'cluster',
+    'start',
+    '--detach',
+    '--port',
+    String(port),
+    '--dir',
+    cluster,
+  ]);
 });
 
 afterAll(async () => {
-  await run('npx', ['kvorum', 'cluster', 'stop', '--dir', cluster]);
+  await run('npx', ['--no', 'kvorum', 'cluster', 'stop', '--dir', cluster]);
 });
 
 test.each([

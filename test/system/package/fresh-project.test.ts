@@ -95,7 +95,7 @@ test('the sample program works with a cluster on every version of Node', async (
   const port = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   const endpoints = [0, 1, 2].map((n) => `127.0.0.1:${port + n}`).join(',');
   const env = { ...process.env, KVORUM_ENDPOINTS: endpoints };
-  const cluster = ['kvorum', 'cluster'];
+  const cluster = ['--no', 'kvorum', 'cluster'];
   await run('npx', [...cluster, 'start', '--detach', '--port', String(port), '--machine', './counter.js']);
   try {
     for (const major of NODES) {
