@@ -36,7 +36,7 @@ interface Destination {
   readonly reading: BackupReading;
 }
 
-const CHOOSE = 'Choose one with --from-cluster:';
+const CHOOSE = 'Choose one with --from-cluster (see src/docs/reference/backup-histories.md):';
 
 /**
  * Chooses the history in a directory that contains the target.

@@ -127,6 +127,6 @@ async function findConflict(
 function twoHistories([one, other]: readonly [string, string], index: Index): Error {
   const message = `${one} and ${other} differ at log entry ${index}: the cluster was rolled back to an earlier copy, and has two histories`;
   const advice =
-    'Move the files of the unwanted history away, or choose a moment before that copy. The abandoned history has the older files.';
+    'Move the files of the unwanted history away, or choose a moment before that copy. The abandoned history has the older files. See src/docs/reference/backup-histories.md.';
   return new OperationError('AMBIGUOUS_HISTORY', message, advice);
 }
