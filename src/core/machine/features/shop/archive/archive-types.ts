@@ -41,7 +41,7 @@ export interface ArchiveFile extends NewArchiveFile {
   readonly userIds: ArchivedRange;
   /** Earliest and latest creation time of the orders, in ms since 1970. */
   readonly createdWallMs: ArchivedRange;
-  /** Time of the orders' last payment or refund, in ms since 1970; 0 for none. Absent before cluster version 22. */
+  /** Time of the orders' last payment or refund, in ms since 1970; 0 for none. Absent in older records. */
   readonly movedWallMs?: number;
 }
 
