@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { OPERATOR_LIMITS } from '../../../cli/commands/clusters/node/advanced-limits.ts';
 import { API_LIMITS } from '../../../src/apps/api/api-limits.ts';
 import { assert } from '../../../src/lib/base/assert.ts';
 import { DEFAULT_LIMITS } from '../../../src/node/config.ts';
@@ -18,7 +19,7 @@ import { ROOT } from './pages.ts';
 const BYTE_UNITS = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 };
 const TIME_UNITS = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 };
 
-/** Constants that no request can exceed: sizes of encodings, and the steps of background work. */
+/** Constants that no request can exceed: sizes of encodings, internal bookkeeping, and the steps of background work. */
 const INTERNAL = new Set([
   'HISTORY_BYTES_MAX',
   'REVISIONS_SKIPPED',
@@ -48,12 +49,69 @@ const INTERNAL = new Set([
   'PREFERRED_LEADERS_MAX',
   'MAINTENANCE_MODES_MAX',
   'SPARES_MAX',
+  'SESSION_WINDOW',
+  'FAILURE_MESSAGE_MAX',
+  'STORE_FULL_SHARE',
+  'ALERT_SOURCES_MAX',
+  'CONDITIONS_MAX',
+  'SUBJECT_LENGTH_MAX',
+  'ALERT_TEXT_LENGTH_MAX',
+  'EARLIER_SECRETS_MAX',
+  'BACKUP_RUNS_MAX',
+  'LOG_RANGES_MAX',
+  'BACKUP_NAMES_MAX',
+  'LINEAGE_MAX',
+  'BACKUP_TEXT_LENGTH_MAX',
+  'PAGE_ENTRIES_MAX',
+  'STEP_DOCUMENTS_MAX',
+  'STEP_WORK_MAX',
+  'BATCH_DOCUMENTS_MAX',
+  'KEEP_ALIVES_MAX',
+  'LOCK_OWNER_LENGTH_MAX',
+  'ERASURES_MAX',
+  'ERASURE_GRACE_MS',
+  'IMPORT_KEYS_MAX',
+  'REQUEUE_MAX',
+  'STEPS_MAX',
+  'STEP_DEPTH_MAX',
+  'STEPS_VERSION',
+  'FREED_IDS_MAX',
+  'HOST_ID_LENGTH_MAX',
+  'HOST_NOTE_LENGTH_MAX',
+  'ARCHIVE_ORDERS_MAX',
+  'ARCHIVE_TEXT_LENGTH_MAX',
+  'MACHINE_RECORDS_PAGE_MAX',
+  'DRY_RUN_COMMANDS_MAX',
+  'DRY_RUN_BYTES_MAX',
+]);
+/** Defaults and retention periods, which the page of their feature states. */
+const STATED_ELSEWHERE = new Set([
+  'HISTORY_REVISIONS_RETAINED',
+  'MVCC_AGE_MS',
+  'MVCC_BYTES_MAX',
+  'STORE_RESERVE_SHARE',
+  'VALUE_BYTES_MAX',
+  'QUERY_SCAN_DOCUMENTS',
+  'KEPT_BYTES_DEFAULT',
+  'ATTEMPTS_DEFAULT',
+  'CUSTOM_ID_TTL_MS',
+  'HISTORY_TTL_MS',
+  'HISTORY_SHARE',
+  'WORKER_LOSSES_MAX',
+  'RESULT_TTL_MS',
+  'INSTANCE_TTL_DEFAULT_MS',
+  'DEREGISTER_AFTER_DEFAULT_MS',
+  'RESERVE_MS',
+  'CART_MS',
+  'IDEMPOTENCY_TTL_MS',
+  'EVENTS_RETENTION_MS',
 ]);
 const INTERNAL_PATTERN = /^SCRYPT_|_OVERHEAD_BYTES$/;
 
-/** Renders the limits that `--limit` sets. */
+/** Renders the limits that an operator sets with `--limit`. The help page of `node` lists the others. */
 export function nodeLimits(): string {
-  return limitsTable(findDeclaration('NodeLimits'), DEFAULT_LIMITS);
+  const values = Object.fromEntries(OPERATOR_LIMITS.map((name) => [name, DEFAULT_LIMITS[name]]));
+  return limitsTable(findDeclaration('NodeLimits'), values);
 }
 
 /** Renders the limits of the HTTP API, which has no passwords and sessions. */
@@ -94,6 +152,7 @@ async function constantRows(path: string, declarations: readonly Declaration[]):
   return declarations.flatMap(({ name, comment }) => {
     const value = values[name];
     if (typeof value !== 'number' || INTERNAL.has(name) || INTERNAL_PATTERN.test(name)) return [];
+    if (STATED_ELSEWHERE.has(name)) return [];
     assert(comment !== '', `${name} in ${path} has a doc comment`);
     // Further paragraphs are for contributors.
     const [summary = ''] = comment.split('\n *\n');

@@ -12,12 +12,15 @@ import { dropFalseVariable } from '../../../input/drop-false-variable.ts';
 import { externalFailure } from '../../../output/exit-on-uncaught-failure.ts';
 import { exitStatusHelp } from '../../../output/exit-status.ts';
 import { addExamples } from '../../../output/help-page.ts';
+import { advancedLimitsHelp } from './advanced-limits.ts';
 import { type NodeFlags, nodeOptions } from './options.ts';
 
 const HELP = `Each flag can also be set by the environment variable shown after it; the flag takes precedence. A data
 directory stores the id, cluster and address of its node: \`npx kvorum node --dir ./n1\` restarts it.
 
 To join a cluster that has authentication but no TLS, set KVORUM_TOKEN_FILE to an administrator's token file.
+
+${advancedLimitsHelp()}
 
 ${exitStatusHelp(NODE_EXIT_MEANINGS)}`;
 
