@@ -10,9 +10,13 @@ export interface ShownProblem {
   readonly requestId: string;
 }
 
-const PAGE_TYPE = 'text/html; charset=utf-8';
+/** Maximum number of media ranges that are read, which bounds the time for a long header. */
+const RANGES_MAX = 100;
+const PAGE_TYPE = 'text/html';
 /** Media types of the response for non-browser clients. */
-const JSON_TYPES = ['application/json; charset=utf-8', 'application/problem+json; charset=utf-8'];
+const JSON_TYPES = ['application/json', 'application/problem+json'];
+/** A parameter other than the quality, such as `version=2`. With it, a range would match none of these types. */
+const PARAMETER = /;(?!\s*q=)[^;,]*/g;
 
 /**
  * Headers that describe the original body, and are dropped when an error page replaces it. They include
@@ -40,7 +44,9 @@ export function prefersPage(accept: string | undefined): boolean {
   // Of two named types with equal quality, the library takes the first. Sorted, that is JSON.
   const sorted = accept
     .toLowerCase()
-    .split(/\s*,\s*/)
+    .replaceAll(PARAMETER, '')
+    .split(',', RANGES_MAX)
+    .map((range) => range.trim())
     .toSorted()
     .join();
   return new Negotiator({ headers: { accept: sorted } }).mediaType([...JSON_TYPES, PAGE_TYPE]) === PAGE_TYPE;

@@ -17,6 +17,7 @@ test('only clients that prefer HTML get an error page', () => {
     'text/html, application/json',
     'text/html;q=0.5, application/json;charset=utf-8',
     'application/json, text/html;q=0.9',
+    'application/json; version=2; q=0.9, text/html;q=0.1',
     'application/problem+json, text/html;q=0.1, */*;q=0.1',
     'text/html;q=0, */*',
     'text/html;q=0',
@@ -24,6 +25,11 @@ test('only clients that prefer HTML get an error page', () => {
   ];
   expect(pages.filter((accept) => !prefersPage(accept))).toEqual([]);
   expect(others.filter(prefersPage)).toEqual([]);
+});
+
+test('the time to read an Accept header is linear in its length', () => {
+  // In quadratic time, this would take longer than the test's timeout.
+  expect(prefersPage(`text/html,x${' '.repeat(1_000_000)}x`)).toBe(true);
 });
 
 test('an error page escapes text that came from the caller', () => {
