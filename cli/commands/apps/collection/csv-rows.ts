@@ -37,14 +37,14 @@ export class CsvRows {
   /**
    * Returns the next row; undefined at the end of the file.
    *
-   * @param dialectOf - is given the row's first line
+   * @param dialectOf - is given the row, or a part that starts outside a quoted cell
    */
   async next(dialectOf: (text: string) => Dialect): Promise<CsvRow | undefined> {
     const line = this.#line;
     const first = await this.#nextLine();
     if (first === undefined) return undefined;
-    const dialect = dialectOf(first);
-    const cells = cellsOf(first, dialect);
+    const split = (text: string): CsvRow['cells'] => cellsOf(text, dialectOf(text));
+    const cells = split(first);
     if (cells !== 'not closed') return { line, lines: [first], cells };
     const lines = [first];
     for (let length = first.length, next; (next = await this.#nextLine()) !== undefined;) {
@@ -52,9 +52,9 @@ export class CsvRows {
       length += next.length;
       if (length > RECORD_LENGTH_MAX) throw tooLong(line);
       // The line continues a quoted cell. Parsing the whole row after each line would take quadratic time.
-      if (next.includes('"') && cellsOf(`"${next}`, dialect) !== 'not closed') break;
+      if (next.includes('"') && split(`"${next}`) !== 'not closed') break;
     }
-    const joined = cellsOf(lines.join(''), dialect);
+    const joined = split(lines.join(''));
     if (typeof joined !== 'string') return { line, lines, cells: joined };
     this.unread(lines.slice(1));
     return { line, lines: [first], cells };

@@ -250,6 +250,7 @@ test.each([
 test.each([
   ['two columns below a title', 'Prices, as of March\n\nsku;price\nA-1;1,50\nA-2\n'],
   ['commas in a heading', 'sku;price;size, colour, shape, weight\nA-1;1,50;large\nA-2;2;small, red\n'],
+  ['a comma in every row, and a short row', 'sku;price;size, colour\nA-1;1,50;large\nA-2;2,50\n'],
   ['vertical bars', 'sku|price\nA-1|1.50\n'],
 ])('the separator of a list with %s is found', (_, text) => {
   expect(readProducts(Buffer.from(text)).products[0]).toMatchObject({ sku: 'A-1', priceMinor: 150 });

@@ -355,3 +355,16 @@ test('a field of JSON in another letter case is refused with the flag that it ne
   expect(await attempt('--key-field id')).toContain('use --key-field ID, or --rename ID=id');
   expect(await attempt('--key-field ID --type at=date')).toContain('use --type At=date');
 });
+
+test.each([
+  [['Name,\nfirst', 'id']],
+  [['Full\nname', 'Home\ntown', 'id']],
+  [['id', 'Name, first, last']],
+  [['id', 'Name, first\nand last']],
+])('the separator is found beside the quoted headings %j', async (headings) => {
+  const rows = [headings.map((name) => (name === 'id' ? name : `"${name}"`)), headings.map(() => 'a')];
+  const file = rows.map((cells) => cells.join(';')).join('\n');
+  expect((await (await importer())('a.csv', file, '--key-field id')).documents).toEqual([
+    Object.fromEntries(headings.map((name) => [name, 'a'])),
+  ]);
+});
