@@ -33,6 +33,7 @@ import {
   ANCESTORS_HEADER,
   CLUSTER_NUMBER_HEADER,
   EARLY_DATA_HEADER,
+  ELECTION_HEADER,
   PROTOCOL_HEADER,
 } from '../../src/wire/wire-limits.ts';
 import { eventsFrom } from '../support/events-from.ts';
@@ -79,6 +80,8 @@ export class ScriptedCluster {
   takesEarlyData = false;
   /** Latest protocol version that the nodes advertise. */
   protocol: number | undefined = PROTOCOL_VERSION;
+  /** The election timeout that the nodes announce. */
+  electionMs: number | undefined;
   /** Counts reported in each node's status. */
   counts: Readonly<Record<string, number>> = {};
   /** Addresses that the nodes advertise to clients, if different from their real addresses. */
@@ -358,7 +361,8 @@ export class ScriptedNode {
 
   #listen(): void {
     this.#server.on('headers', (headers) => {
-      const { protocol, clusterNumber, ancestors } = this.#cluster;
+      const { protocol, clusterNumber, ancestors, electionMs } = this.#cluster;
+      if (electionMs !== undefined) headers.push(`${ELECTION_HEADER}: ${electionMs}`);
       if (clusterNumber !== undefined) headers.push(`${CLUSTER_NUMBER_HEADER}: ${clusterNumber}`);
       if (ancestors !== undefined) headers.push(`${ANCESTORS_HEADER}: ${ancestors.join()}`);
       if (this.#cluster.takesEarlyData) headers.push(`${EARLY_DATA_HEADER}: accepted`);

@@ -1,6 +1,9 @@
 /** A client looks beyond a node that falls silent without closing its connections. */
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { SeededRandom } from '../../src/lib/base/seeded-random.ts';
+import { FaultNetwork } from '../stress/faults/fault-network.ts';
+import { freePorts } from '../support/free-ports.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';
 import { until } from '../support/until.ts';
 import { clientOf, setUp, take } from './fixture.ts';
@@ -136,6 +139,21 @@ test('a client keeps a silent leader that the others still follow, and asks them
   }
   expect(received(cluster, 'hello')).toEqual([1, 1, 1]);
   expect(received(cluster, 'query')).toEqual([2, 0, 0]);
+});
+
+test('a round trip that is longer than the election timeout is no silence', async () => {
+  const { cluster } = await setUp(3);
+  cluster.electionMs = 200;
+  const network = new FaultNetwork(new SeededRandom(1));
+  onTestFinished(() => network.close());
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  await network.add({ id: 1, address, listen: cluster.node(1).address });
+  network.inject([['client', 1]], { delayMs: 150 });
+  cluster.advertised = [address, ...cluster.endpoints.slice(1)];
+  const client = clientOf([address], PATIENT);
+  await client.ready();
+  await client.kv.put('a', '1');
+  expect(received(cluster, 'hello')).toEqual([1, 0, 0]);
 });
 
 test('an idle client sends nothing', async () => {

@@ -33,9 +33,14 @@ export class SilenceDetector {
     return this.#state === 'silent';
   }
 
-  /** Adapts to the node's election timeout, so that the client already listens to the other nodes when they elect a leader. */
-  useElectionTimeout(electionMs: number): void {
-    this.#silentMs = withJitter(Math.min(Math.max(electionMs, SILENT_MS.min), SILENT_MS.max));
+  /**
+   * Adapts to the node's election timeout, so that the client already listens to the other nodes when they elect a leader.
+   *
+   * @param handshakeMs - at least one round trip. A distant node must not look silent during each call
+   */
+  useElectionTimeout(electionMs: number, handshakeMs: number): void {
+    const silentMs = Math.max(electionMs, 2 * handshakeMs, SILENT_MS.min);
+    this.#silentMs = withJitter(Math.min(silentMs, SILENT_MS.max));
   }
 
   onSent(): void {
