@@ -21,8 +21,22 @@ export function diffLines(before: readonly string[], after: readonly string[]): 
   });
 }
 
+/** Skips the equal lines at both ends, so that they stay unchanged even beside a very large change. */
 function allLines(before: readonly string[], after: readonly string[]): readonly string[] {
-  const changes = diffArrays([...before], [...after], { maxEditLength: EDITS_MAX });
+  const shorter = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < shorter && before[head] === after[head]) head++;
+  let tail = 0;
+  while (head + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
+  return [
+    ...withPrefix(' ', before.slice(0, head)),
+    ...changedLines(before.slice(head, before.length - tail), after.slice(head, after.length - tail)),
+    ...withPrefix(' ', before.slice(before.length - tail)),
+  ];
+}
+
+function changedLines(before: string[], after: string[]): readonly string[] {
+  const changes = diffArrays(before, after, { maxEditLength: EDITS_MAX });
   if (changes === undefined) return [...withPrefix('-', before), ...withPrefix('+', after)];
   return changes.flatMap(({ added, removed, value }) => withPrefix(added ? '+' : removed ? '-' : ' ', value));
 }

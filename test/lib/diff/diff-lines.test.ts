@@ -21,3 +21,7 @@ test('a very large change is shown as one replacement', () => {
     `${'-a '.repeat(5_000)}${'+b '.repeat(5_000)}`.trim(),
   );
 });
+
+test('a very large insertion leaves the lines around it unchanged', () => {
+  expect(diff('abcdefgh', `abcd${'X'.repeat(5_000)}efgh`)).toBe(`… b c d ${'+X '.repeat(5_000)}e f g …`);
+});
