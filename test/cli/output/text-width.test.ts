@@ -5,6 +5,7 @@ test.each([
   ['abc', 3],
   ['e\u0301', 1],
   ['日本', 4],
+  ['a\u200cb\u200e\u200b', 2],
   ['🇩🇪', 2],
   ['👨‍👩‍👧', 2],
 ])('%s is %i columns wide', (text, columns) => {
