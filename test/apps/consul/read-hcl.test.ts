@@ -67,6 +67,10 @@ test.each([
   expect(() => readExport(text)).toThrow(reason);
 });
 
+test.each(['1.0', '1e3'])('the flags %s are refused by name, since the JSON is valid', (flags) => {
+  expect(() => readExport(`[{"key": "a", "flags": ${flags}}]`)).toThrow('flags must be a 64-bit integer');
+});
+
 test('a null weight falls back to the default', () => {
   const fields = { name: 'web', weights: { passing: null, warning: 3 } };
   expect(readService(fields, 'one').weights).toEqual({ passing: 1, warning: 3 });
