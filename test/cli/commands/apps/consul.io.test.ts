@@ -49,6 +49,9 @@ test('an import from Consul lists the values that it would replace, and asks for
   });
   expect((await client.kv.get('a'))?.text()).toBe('a of Consul');
   expect(await runAtTerminal(['consul', 'import', file], '', { endpoints })).toMatchObject({ status: 0 });
+  writeFileSync(file, JSON.stringify([{ ...exported[0], flags: 42 }]));
+  const preview = await run(['consul', 'import', file, '--dry-run'], { endpoints });
+  expect(preview.stdout).toContain('a: the flags 0 become 42');
 });
 
 test('an import of many keys from Consul stores each value, and counts a repeated key in the order of the file', async () => {
