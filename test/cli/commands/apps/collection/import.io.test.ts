@@ -368,3 +368,11 @@ test.each([
     Object.fromEntries(headings.map((name) => [name, 'a'])),
   ]);
 });
+
+test('a failure that --continue cannot skip does not advise that flag again', async () => {
+  const file = Buffer.from('id,name\n1,Zoë\n', 'latin1');
+  const { status, stderr } = await (await importer())('a.csv', file, '--key-field id --continue');
+  expect(status).toBe(2);
+  expect(stderr).toContain('--encoding');
+  expect(stderr).not.toContain('--continue');
+});

@@ -51,6 +51,7 @@ test('a date without a zone is in UTC, and may be before 1970', async () => {
 test.each([
   ['{"id":2', 'incomplete JSON'],
   ["{'id':2}", 'it is not a JSON object'],
+  ['id\tname', 'for CSV, add --format csv'],
   ['{"id":2,"a":NaN}', '"a":NaN'],
   ['"text"', 'must be an object'],
   ['{"ID":2}', 'lacks the key field id (its fields: ID)'],
