@@ -1,4 +1,11 @@
-import { constantText, isExtraction, nodesIn, operandsOf, type SyntaxTree } from './syntax-tree.ts';
+import {
+  constantText,
+  isExtraction,
+  nodesIn,
+  operandsOf,
+  parameterText,
+  type SyntaxTree,
+} from './syntax-tree.ts';
 
 /** The names in a statement, in lower case. They may be more than it reads, but never fewer. */
 export interface NamedFields {
@@ -15,7 +22,7 @@ export interface NamedFields {
 /** Table functions that read only their arguments. */
 const PURE_TABLES = /^(?:unnest|range|generate_series|json_each|json_tree)$/i;
 
-export function namedFieldsIn(tree: SyntaxTree): NamedFields {
+export function namedFieldsIn(tree: SyntaxTree, values: readonly unknown[]): NamedFields {
   const nodes = nodesIn(tree);
   const names = new Map<string, boolean>();
   const keys = new Set<string>();
@@ -30,7 +37,8 @@ export function namedFieldsIn(tree: SyntaxTree): NamedFields {
     for (const name of node.using_columns ?? []) addPath([name]);
     // In `address.city.upper()`, the path qualifies the function.
     if (node.function_name !== undefined) addPath(node.qualified_name?.path.slice(0, -1) ?? []);
-    const key = constantText(isExtraction(node) ? operandsOf(node)[1] : node.expr);
+    const index = isExtraction(node) ? operandsOf(node)[1] : node.expr;
+    const key = constantText(index) ?? parameterText(index, values);
     if (key !== undefined) keys.add(key.toLowerCase());
   }
   const isDynamic = nodes.some(

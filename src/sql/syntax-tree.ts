@@ -99,6 +99,15 @@ export function constantText(node: SyntaxNode | null | undefined): string | unde
   return node?.literal?.kind === 'STRING' ? (node.literal.text ?? '') : undefined;
 }
 
+/** Returns the value of a parameter, if that is text. */
+export function parameterText(
+  node: SyntaxNode | null | undefined,
+  values: readonly unknown[],
+): string | undefined {
+  const value = node?.class === 'PARAMETER' ? values[Number(node.identifier) - 1] : undefined;
+  return typeof value === 'string' ? value : undefined;
+}
+
 /** Whether an expression selects a field or an item of its first operand. */
 export function isExtraction({ type, function_name: name }: SyntaxNode): boolean {
   return /^(?:struct|array|list|union)_extract$/i.test(name ?? String(type));

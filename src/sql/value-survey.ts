@@ -46,7 +46,7 @@ export interface Visit {
 
 /** An object with more fields has data as its keys, and stays JSON. */
 const STRUCT_FIELDS_MAX = 200;
-/** Further keys are surveyed only if a statement names them. The surplus proves an object wide even after some removals. */
+/** Further keys are surveyed separately only if a statement names them. The surplus proves an object wide even after some removals. */
 const SURVEYED_FIELDS_MAX = 2 * STRUCT_FIELDS_MAX;
 
 /** The contents of tagged values that their SQL types hold exactly. */
@@ -66,7 +66,8 @@ export class ValueSurvey {
   readonly #counts: Partial<Record<Trait, number>> = {};
   #total = 0;
   #declared: ShapeKind | undefined;
-  #hasSkippedFields = false;
+  /** The values of all fields that have no survey of their own. */
+  #skipped: ValueSurvey | undefined;
   /** Fields are ordered by the first document that has them, and then as in that document. */
   #first: Visit | undefined;
   #rank = 0;
@@ -102,13 +103,13 @@ export class ValueSurvey {
 
   /** Whether keys were skipped anywhere, so that one which a statement names may be unknown. */
   isPartial(): boolean {
-    return this.#hasSkippedFields || this.#children().some((child) => child.isPartial());
+    return this.#skipped !== undefined || this.#children().some((child) => child.isPartial());
   }
 
   /** Whether an object with skipped keys may have stopped being wide, which only a new survey can show. */
   isOutdated(): boolean {
     return (
-      (this.#hasSkippedFields && !this.#isWide()) || this.#children().some((child) => child.isOutdated())
+      (this.#skipped !== undefined && !this.#isWide()) || this.#children().some((child) => child.isOutdated())
     );
   }
 
@@ -153,7 +154,21 @@ export class ValueSurvey {
     for (const [trait, count] of Object.entries(other.#counts)) this.#add(trait as Trait, count);
     for (const [name, field] of other.fields) this.field(name).include(field);
     for (const [kind, inner] of Object.entries(other.inner)) this.innerOf(kind as 'list').include(inner);
+    if (other.#skipped !== undefined) this.#skippedFields().include(other.#skipped);
     return this;
+  }
+
+  /** Returns the values that a computed key can select: those of all fields, text keys of maps, and items of lists. */
+  anyField(): ValueSurvey {
+    const { map, list } = this.inner;
+    const fields = [this, map].flatMap((each) => (each ? [...each.fields.values(), each.#skipped] : []));
+    const all = new ValueSurvey(`${this.path}.*`);
+    for (const field of [...fields, list]) if (field !== undefined) all.include(field);
+    return all;
+  }
+
+  #skippedFields(): ValueSurvey {
+    return (this.#skipped ??= new ValueSurvey(`${this.path}.*`));
   }
 
   #isWide(): boolean {
@@ -161,7 +176,7 @@ export class ValueSurvey {
   }
 
   #children(): readonly ValueSurvey[] {
-    return [...Object.values(this.inner), ...this.fields.values()];
+    return [...Object.values(this.inner), ...this.fields.values(), ...(this.#skipped ? [this.#skipped] : [])];
   }
 
   #add(trait: Trait, weight: number): void {
@@ -190,10 +205,10 @@ export class ValueSurvey {
     for (const name in object) {
       // Once a field has been skipped, admit no new ones: a new name may be a skipped field, whose counts would then be
       // incomplete.
-      const hasCapacity = !this.#hasSkippedFields && this.fields.size < SURVEYED_FIELDS_MAX;
+      const hasCapacity = this.#skipped === undefined && this.fields.size < SURVEYED_FIELDS_MAX;
       if (hasCapacity || this.fields.has(name) || visit.named.admit(name.toLowerCase()))
         this.field(name).#count(object[name], visit);
-      else this.#hasSkippedFields = true;
+      else this.#skippedFields().#count(object[name], visit);
     }
   }
 

@@ -160,6 +160,41 @@ test('whole values, JSON functions and absent keys read what is stored', async (
   expect(await outcomeOf(snapshot, 'SELECT count(key) AS n FROM t, json_each(a)')).toContain('"n":204');
 });
 
+test.each([
+  ['a wide object', (fields: object) => ({ ...manyKeys(450), ...fields })],
+  ['a map', (fields: object) => new Map(Object.entries(fields))],
+])('a parameter or a computed key of %s gives a typed path', async (_, wrap) => {
+  const client = open();
+  const documents = [9, 10.4, 100].map((x, id) => ({
+    id,
+    key: `$/~${id}`,
+    numbers: wrap({ [`$/~${id}`]: x }),
+    mixed: wrap({ x, text: 'a', inner: { x } }),
+    plain: { inner: wrap({ x }) },
+    objects: new Map([[`$/~${id}`, { x }]]),
+  }));
+  await store(client, 't', documents);
+  await using snapshot = await openSnapshot(client, ['t']);
+  const check = async (path: string, values: readonly string[], xs: readonly number[]) => {
+    const statement = `SELECT ${path} AS x FROM t WHERE ${path} > 10 GROUP BY ${path} ORDER BY x DESC`;
+    expect.soft((await snapshot.query(statement, values)).rows).toEqual(xs.map((x) => ({ x })));
+  };
+  await check('mixed[$1]', ['x'], [100, 10.4]);
+  await check('mixed[$1].x', ['inner'], [100, 10.4]);
+  await check('mixed[$1]', ['absent'], []);
+  for (const path of ['numbers[key]', 'objects[key].x', "mixed['x' || ''].number"])
+    await check(path, [], [100, 10.4]);
+  await check('plain[$1].x', ['inner'], [100, 10.4]);
+  await check('plain.inner[$1]', ['x'], [100, 10.4]);
+  await expect(snapshot.query("SELECT max(mixed['x' || '']) FROM t")).rejects.toThrow('several kinds');
+  await store(client, 't', [{ id: 3, key: 'last', numbers: wrap({ last: 'text' }) }]);
+  await snapshot.refresh();
+  await expect(snapshot.query('SELECT max(numbers[key]) FROM t')).rejects.toThrow('several kinds');
+  await (await client.collections.open('t')).delete(3);
+  await snapshot.refresh();
+  await check('numbers[key]', [], [100, 10.4]);
+});
+
 test('nested and sparse documents fit into little memory', async () => {
   const client = open();
   const documents: Document[] = Array.from({ length: 4_000 }, (_, id) => ({
