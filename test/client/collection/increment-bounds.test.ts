@@ -76,6 +76,37 @@ test.each([
   expect(await t.get(1)).toEqual({ id: 1, ...fields });
 });
 
+test.each([
+  ['lacks it', variant('a')],
+  ['has text there', variant('a').extend({ n: z.string().optional() })],
+])('initial does not create a field in a variant that %s', async (_, other) => {
+  const schema = z.discriminatedUnion('kind', [other, variant('b').extend({ n: z.number().optional() })]);
+  const t = open().collection(defineThings(schema));
+  await t.insertMany([
+    { id: 1, kind: 'a' },
+    { id: 2, kind: 'b' },
+  ]);
+  await expect(t.increment(1, 'n', 1, { initial: 5 })).rejects.toMatchObject(REFUSED);
+  expect(await t.get(1)).toEqual({ id: 1, kind: 'a' });
+  const create = { id: 3, kind: 'a' };
+  await expect(t.increment(3, 'n', 1, { initial: 5, create })).rejects.toMatchObject(REFUSED);
+  expect(await t.get(3)).toBeUndefined();
+  expect(await Promise.all([1, 2].map((by) => t.increment(2, 'n', by, { initial: 5 })))).toEqual([6, 8]);
+  expect(() => t.op.increment(1, 'n', 1, { initial: 5 })).toThrow('another variant');
+});
+
+test('op.increment takes initial for a field that all variants have', async () => {
+  const n = z.number().optional();
+  const store = open();
+  const t = store.collection(defineThings(z.union([variant('a').extend({ n }), variant('b').extend({ n })])));
+  await t.insert({ id: 1, kind: 'a' });
+  await store
+    .txn()
+    .do(t.op.increment(1, 'n', 1, { initial: 5 }))
+    .commit();
+  expect(await t.get(1)).toEqual({ id: 1, kind: 'a', n: 6 });
+});
+
 test('an increment that does not read refuses a field that is never a number', () => {
   const t = open().collection(defineThings(zod(z.string().optional())));
   expect(() => t.op.increment(1, 'n', 1, { initial: 0 })).toThrow('is not a number');

@@ -2,6 +2,7 @@ import type {
   CollectionResult,
   DocumentKey,
   IncrementField,
+  Shape,
 } from '../../../core/machine/features/collection/collection-types.ts';
 import {
   hasParent,
@@ -20,6 +21,7 @@ import { forKey, isCollectionRefusal, refusalWithKey, withKey } from '../collect
 import type { DefinedCollection, FieldAtPath, IndexPath } from '../define-collection.ts';
 import { type PlainObject, isPlain, ownValue } from '../plain-objects.ts';
 import { keySpan } from '../queries/index-range.ts';
+import { fieldShape, has, isAny } from '../shape/check-shape.ts';
 import { UNBOUNDED } from '../shape/read-bounds.ts';
 import type { UpdateChain } from './write-order.ts';
 
@@ -155,7 +157,20 @@ export function incrementOperation(
   };
 }
 
+/** Whether the option `initial` could create a field in a document whose variant of a union has no number there. */
+export function mayMixVariants({ shape }: DefinedCollection, { field, initial }: IncrementField): boolean {
+  return initial !== undefined && hasVariantWithoutNumber(shape.accepted, field.split('.'));
+}
+
+function hasVariantWithoutNumber(shape: Shape, [name, ...rest]: readonly string[]): boolean {
+  if (name === undefined) return !isAny(shape) && !has(shape, 'number') && !has(shape, 'integer');
+  const objects = shape.filter(({ kind }) => kind === 'object');
+  return objects.some((object) => hasVariantWithoutNumber(fieldShape([object], name), rest));
+}
+
 interface IncrementSteps {
+  /** The option `initial`, which the command omits until a read has shown that the document may have the field. */
+  readonly initial: number | undefined;
   readonly call: () => WriteOptions;
   readonly startReading: () => UpdateChain;
   /** Runs the increment as an update, which gives a new parent all its defaults. */
@@ -170,7 +185,7 @@ export async function sendIncrement(
   steps: IncrementSteps,
 ): Promise<number | undefined> {
   const { cluster } = channel;
-  const { call, startReading, update } = steps;
+  const { initial, call, startReading, update } = steps;
   const { key, field } = command;
   try {
     if (creation === undefined) return valueOf(await sendCommand<'incremented'>(cluster, command, call()));
@@ -186,7 +201,7 @@ export async function sendIncrement(
     );
     if (document === undefined) return undefined;
     const resend = (next: IncrementSteps): Promise<number | undefined> =>
-      sendIncrement(channel, firstIncrement(channel, command, document), creation, next);
+      sendIncrement(channel, firstIncrement(channel, { ...command, initial }, document), creation, next);
     const isPlainIncrement = hasParent(JSON.parse(document) as JsonObject, field);
     if (isPlainIncrement && chain.lastUpdate === undefined) return resend(steps);
     // An increment that is resent from the chain gets an empty chain, or a second retry would wait for itself for ever.
