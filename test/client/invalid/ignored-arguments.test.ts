@@ -238,6 +238,10 @@ test('a client and a node refuse an unknown setting as invalid configuration', (
   expect(() => nodeConfig({ id: 1, clusterId: 'a', directory: 'a', machine: [] } as never)).toThrow(
     invalid('machines'),
   );
+  const members = [{ id: 1, address: '127.0.0.1:1', learner: true }];
+  expect(() => nodeConfig({ id: 1, clusterId: 'a', directory: 'a', members })).toThrow(
+    invalidWith('no field "learner"'),
+  );
 });
 
 const invalidWith = (text: string) =>
