@@ -58,7 +58,7 @@ export class MemoryChannel implements ClusterChannel {
     machines: readonly AnyMachine[],
     time: MemoryTime,
     machineTimeMs: number = REPLICA_LIMITS.machineTimeMs,
-    { checksDeterminism = false }: { readonly checksDeterminism?: boolean | undefined } = {},
+    { checksDeterminism = true }: { readonly checksDeterminism?: boolean | undefined } = {},
   ) {
     let requests = 0;
     this.#time = time;

@@ -17,8 +17,8 @@ export interface MemoryStoreOptions {
   /** Time limit in ms for one call of a custom state machine, as on a node. Raise it to step through one in a debugger. */
   readonly machineTimeMs?: number;
   /**
-   * Whether each `apply` and `expire` of a custom state machine is called twice, to detect state outside its records: false
-   * by default. Turn it on unless a test counts the calls.
+   * Whether each `apply` and `expire` of a custom state machine is called twice, to detect state outside its records: true
+   * by default. Turn it off if a test counts the calls.
    */
   readonly checkDeterminism?: boolean;
 }

@@ -21,7 +21,7 @@ test.each<readonly [string, Use]>([
   ['a value', (records, id) => records.put('last', { id })],
   ['a condition', (records, id) => void (id === 1 && records.put('first', true))],
 ])('a counter in a variable fails the command if it affects %s', async (_, use) => {
-  await using store = memoryStore({ machines: [ordersWith(use)], checkDeterminism: true });
+  await using store = memoryStore({ machines: [ordersWith(use)] });
   await expect(store.machine('orders').command({ kind: 'add' })).rejects.toMatchObject({
     code: 'MACHINE_FAILED',
     message: expect.stringContaining('the command add did something else when it was repeated'),
@@ -30,7 +30,7 @@ test.each<readonly [string, Use]>([
 
 test('a state machine without a version gets a warning', async () => {
   const warnings = captureWarnings();
-  await using store = memoryStore({ machines: [ordersWith((_, id) => id, {})], checkDeterminism: true });
+  await using store = memoryStore({ machines: [ordersWith((_, id) => id, {})] });
   expect((await store.machine('orders').command({ kind: 'add' })).result).toBe(1);
   await until('the warning', () => warnings.length > 0);
   expect(String(warnings[0])).toContain('outside variables');
@@ -46,13 +46,13 @@ const append: Use = (records) => {
 };
 
 test('a command that changes what it has read passes, and takes effect once', async () => {
-  await using store = memoryStore({ machines: [ordersWith(append)], checkDeterminism: true });
+  await using store = memoryStore({ machines: [ordersWith(append)] });
   await store.machine('orders').command({ kind: 'add' });
   expect((await store.machine('orders').command({ kind: 'add' })).result).toEqual([0, 1]);
 });
 
-test('by default, each command is called once', async () => {
-  await using store = memoryStore({ machines: [ordersWith((_, id) => id)] });
+test('without the check, each command is called once', async () => {
+  await using store = memoryStore({ machines: [ordersWith((_, id) => id)], checkDeterminism: false });
   await store.machine('orders').command({ kind: 'add' });
   expect((await store.machine('orders').command({ kind: 'add' })).result).toBe(2);
 });

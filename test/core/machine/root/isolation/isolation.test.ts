@@ -29,7 +29,8 @@ class Runner {
       queries: { run: query({ fields: {}, answer: (records) => this.#code(records as Records, {} as At) }) },
     });
     // The time limit is not the subject here, and a stack overflow takes over a second on a busy host.
-    const options = { time: 'virtual', machineTimeMs: 600_000 } as const;
+    // Some tests count the reads of a getter, or keep records in a variable, so each command must run once.
+    const options = { time: 'virtual', machineTimeMs: 600_000, checkDeterminism: false } as const;
     this.store = memoryStore({ machines: [{ ...machine, ...overrides }], ...options });
     onTestFinished(() => this.store.close());
   }
