@@ -26,7 +26,7 @@ const ENDS: Readonly<Record<string, LessonEnd>> = {
     results: ['stored, revision 2', 'refused, without effect: TIMEOUT', 'stored, revision 3', 'blue'],
   },
   'stale-leader': {
-    leader: 3,
+    leader: 2,
     results: [
       'stored, revision 2',
       'no answer in time: it may have taken effect, or may still do so',
