@@ -118,7 +118,6 @@ export const UNCHANGING_FLAGS: Readonly<Record<string, string>> = {
       (verb) => `collection ${verb} --force`,
     ),
     'collection import --continue',
-    'shop order export --without-archived',
     'upgrade check --trusted-network',
     'shop product import --overwrite',
   ]),

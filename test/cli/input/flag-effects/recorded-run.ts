@@ -2,7 +2,7 @@
 
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { inspect } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import { isObject } from '../../../../src/lib/base/is-object.ts';
 import type { CommandFrame } from '../../../../src/wire/client-frames.ts';
 import { ScriptedCluster } from '../../../client/scripted-cluster.ts';
@@ -58,7 +58,9 @@ export async function recordRun(
       .map(({ frame }) => frame)
       .filter((frame) => frame.kind !== 'hello' && frame.kind !== 'ping' && frame.kind !== 'unwatch')
       .filter((frame) => !('machine' in frame) || !frame.machine.includes('session'))
-      .map((frame) => Object.entries(frame).filter(([name]) => !BOOKKEEPING.includes(name)));
+      .map((frame) => Object.entries(frame).filter(([name]) => !BOOKKEEPING.includes(name)))
+      // How often a command polls depends on the host's speed.
+      .filter((fields, at, all) => !isDeepStrictEqual(fields, all[at - 1]));
     const files = readdirSync(cwd, { withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map(({ name }) => [name, readFileSync(join(cwd, name), 'latin1')]);
