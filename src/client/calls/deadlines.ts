@@ -43,7 +43,7 @@ export class Deadlines {
       () => {
         this.#late = setImmediate(() => this.#onDue());
       },
-      Math.min(dueMs - performance.now() + 1, TIMER_MS_MAX),
+      Math.min(Math.max(0, dueMs - performance.now() + 1), TIMER_MS_MAX),
     );
   }
 

@@ -159,7 +159,7 @@ async function serve(client: Client, flags: Flags): Promise<void> {
     const dueMs = Math.min(retryMs, schedule?.next(Date.now()) ?? Infinity);
     if (flags.json !== true && !signal.aborted) note(`the next run is due at ${formatTimestamp(dueMs)}`);
     while (!signal.aborted && Date.now() < dueMs)
-      await sleep(Math.min(dueMs - Date.now(), SLEEP_MS_MAX), { signal });
+      await sleep(Math.min(Math.max(0, dueMs - Date.now()), SLEEP_MS_MAX), { signal });
   }
 }
 

@@ -143,7 +143,7 @@ class LongTimer {
   }
 
   #wait(): void {
-    const leftMs = this.#dueMs - performance.now();
+    const leftMs = Math.max(0, this.#dueMs - performance.now());
     this.#timer =
       leftMs > TIMER_MS_MAX ? setTimeout(() => this.#wait(), TIMER_MS_MAX) : setTimeout(this.#action, leftMs);
   }
