@@ -70,6 +70,32 @@ test.each(PRUNING_WAYS)(
   },
 );
 
+test.each([false, true])('an encrypted lost log is not pruned; shipping resumed: %s', async (isResumed) => {
+  await using site = await RevertedSite.start({ isEncrypted: true });
+  const [base = ''] = site.files();
+  const lost = await site.write();
+  await site.isShipped(lost);
+  await site.revertNodes(60);
+  const lastSegment = site.files().at(-1);
+  if (isResumed) {
+    site.ship();
+    await site.isShipped(await site.write());
+    await site.shipping.stop();
+  }
+  await site.prune('once');
+  await site.prune('once');
+  expect(site.files()).toEqual(expect.arrayContaining([base, lastSegment]));
+  expect(await site.restore({ revision: lost.revision }, join(site.directory, base))).toEqual(lost.keys);
+
+  if (!isResumed) site.ship();
+  if (!isResumed) await site.isShipped(await site.write());
+  await site.shipping.stop();
+  expect((await site.run('backup', 'prune', '--yes')).stderr).toContain('--delete-lost');
+  await site.run('backup', 'prune', '--delete-lost', '--yes');
+  await site.prune('once');
+  expect(site.files().filter((file) => file === base || file === lastSegment)).toEqual([]);
+});
+
 test('a backup that was stored but never reported follows retention', async () => {
   const { client } = await openCluster(1);
   const [directory, clock] = [temporaryDirectory(), new FastForwardClock('2026-03-09T12:00Z')];

@@ -16,16 +16,14 @@ type Step = readonly [kind: (typeof KINDS)[number], pick: number];
 /** A site, and the model of what must stay restorable. Its shipper runs only during a write. */
 class Plan {
   readonly #site: RevertedSite;
-  readonly #isEncrypted: boolean;
   readonly #lostBackups = new Set<string>();
   readonly #lostMoments: Moment[] = [];
   /** The shipped moments of the present history. */
   #shipped: readonly Moment[];
   #copy: { readonly shipped: readonly Moment[]; readonly backups: ReadonlyMap<string, string> };
 
-  constructor(site: RevertedSite, { isEncrypted }: { readonly isEncrypted: boolean }) {
+  constructor(site: RevertedSite) {
     this.#site = site;
-    this.#isEncrypted = isEncrypted;
     this.#shipped = [...site.moments];
     this.#copy = { shipped: this.#shipped, backups: this.#backups() };
   }
@@ -57,9 +55,7 @@ class Plan {
     await this.#site.revertNodes(writes);
     const lost = [...this.#backups().keys()].filter((file) => !this.#copy.backups.has(file));
     for (const file of lost) this.#lostBackups.add(file);
-    // Encrypted segments alone cannot be told from those of a crash.
-    if (!this.#isEncrypted || lost.length > 0)
-      this.#lostMoments.push(...this.#shipped.slice(this.#copy.shipped.length));
+    this.#lostMoments.push(...this.#shipped.slice(this.#copy.shipped.length));
     this.#shipped = this.#copy.shipped;
   }
 
@@ -114,7 +110,7 @@ test.each(CASES)(
   async (isEncrypted, chosen) => {
     await using site = await RevertedSite.start({ isEncrypted });
     await site.copyNodes();
-    const plan = new Plan(site, { isEncrypted });
+    const plan = new Plan(site);
     for (const step of chosen) await plan.perform(step);
   },
 );
