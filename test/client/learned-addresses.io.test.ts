@@ -1,12 +1,16 @@
 /** The client's node is behind a published port, and its advertised address leads to another cluster. */
 
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { gunzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { DelayingProxy } from '../../bench/network/delaying-proxy.ts';
 import { type Client, connect } from '../../src/client/client.ts';
+import { expectKind } from '../../src/client/machine-client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
 import { PROGRAM, run, runAsProcess, start } from '../cli/run-cli.ts';
 import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
@@ -43,6 +47,7 @@ interface ObservedClient extends AsyncDisposable {
 }
 
 const PASSWORD = 'correct horse';
+const CREDENTIALS = /authorization|correct horse/i;
 const PRINT_ENDPOINTS = ['--', process.execPath, '-p', 'process.env.KVORUM_ENDPOINTS'];
 const PRINT_KNOWN_CLUSTER = ['--', process.execPath, '-p', 'process.env.KVORUM_KNOWN_CLUSTER'];
 const UNRELATED = ['namesake', 'other name', 'recovered namesake', 'parent', 'sibling'] as const;
@@ -342,6 +347,41 @@ test('a user who may only back up passes the check of a learned address', async 
   const response = await client.requestNode(learned, { method: 'POST', path: '/backup' });
   expect(response.resume().statusCode).toBe(200);
 });
+
+test.for(['token', 'password'])('another cluster at a learned address gets no %s', async (means) => {
+  await using guarded = await GuardedCluster.start(1, {});
+  const advertised = await freeEndpoint();
+  const received = await recordAt(advertised, guarded.cluster.address(1));
+  await using own = new PublishedNode(await freeEndpoint(), advertised);
+  await own.start({ clusterId: 'test' });
+  await requireLogin(own);
+  const login = { user: 'ann', password: PASSWORD };
+  await using admin = connect(own.endpoint, { ...login, timeoutMs: 60_000 });
+  const { token } = expectKind(await admin.auth.createToken('ann'), 'token');
+  await using observed = observe(own.endpoint, means === 'token' ? { token } : login);
+  expect(await respondingEndpoints(observed.client)).toEqual([own.endpoint]);
+  await observed.client.ready();
+  await own.stop();
+  const writing = observed.client.kv.put('owner', 'own');
+  await observed.tried(advertised);
+  await own.start();
+  await writing;
+  expect(received()).toContain('GET /client');
+  expect(received()).not.toMatch(CREDENTIALS);
+});
+
+/** Forwards an address to a node, and returns a function that returns all that clients have sent. */
+async function recordAt(address: string, target: string): Promise<() => string> {
+  let received = '';
+  const server = createServer((socket) => {
+    const upstream = createConnection(Number(target.split(':')[1]), '127.0.0.1');
+    socket.on('data', (data) => (received += data.toString('latin1')));
+    pipeline(socket, upstream, socket, () => undefined);
+  });
+  await once(server.listen(Number(address.split(':')[1]), '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return () => received;
+}
 
 async function requireLogin(node: PublishedNode): Promise<void> {
   await node.use(({ auth }) => auth.addUser('ann', { password: PASSWORD, roles: ['admin'] }));
