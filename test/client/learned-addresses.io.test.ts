@@ -370,6 +370,48 @@ test.for(['token', 'password'])('another cluster at a learned address gets no %s
   expect(received()).not.toMatch(CREDENTIALS);
 });
 
+test.for(['kvorum', 'other'])(
+  'a login refuses the cluster %s that has taken its address',
+  async (clusterId) => {
+    const endpoint = await freeEndpoint();
+    await using own = new PublishedNode(endpoint, endpoint);
+    await own.start();
+    await requireLogin(own);
+    const options = { env: await logIn(endpoint), cwd: temporaryDirectory() };
+    await own.stop();
+    await using other = new PublishedNode(await freeEndpoint(), endpoint);
+    await other.start({ clusterId });
+    const received = await recordAt(endpoint, other.endpoint);
+    for (const words of [
+      ['backup', 'run', '--once', '--to', '.'],
+      ['put', 'owner', 'ann'],
+      ['put', 'owner', 'ann', '--endpoints', endpoint],
+      ['status'],
+      ['login', 'ann'],
+    ]) {
+      const { stderr } = await run(words, options);
+      expect(stderr).toContain('CLUSTER_MISMATCH');
+      expect(stderr).toContain('login --endpoints');
+    }
+    expect(received()).not.toMatch(CREDENTIALS);
+    await requireLogin(other);
+    await logIn(endpoint, options.env);
+    expect(await run(['put', 'owner', 'ann'], options)).toMatchObject({ status: 0 });
+  },
+);
+
+test('a login keeps working once its cluster is recovered', async () => {
+  const endpoint = await freeEndpoint();
+  await using node = new PublishedNode(endpoint, endpoint);
+  await node.start();
+  await requireLogin(node);
+  const options = { env: await logIn(endpoint), cwd: temporaryDirectory() };
+  await node.stop();
+  await node.recoverFrom(node);
+  await node.start();
+  expect(await run(['put', 'owner', 'ann'], options)).toMatchObject({ status: 0 });
+});
+
 /** Forwards an address to a node, and returns a function that returns all that clients have sent. */
 async function recordAt(address: string, target: string): Promise<() => string> {
   let received = '';

@@ -1,9 +1,11 @@
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { getOrInsert } from '../../lib/base/get-or-insert.ts';
+import { clusterName } from '../../lib/text/cluster-name.ts';
 import type { MemberAddress } from '../../wire/client-frames.ts';
 import {
   type AnnouncedCluster,
+  areDistinct,
   type ClusterComparison,
   compareClusters,
 } from '../target/compare-clusters.ts';
@@ -54,6 +56,8 @@ interface RespondingNode extends AnnouncedCluster {
 export class EndpointTable {
   /** The entries by address. Those with `seen` are ordered by the time of their last response, with the latest last. */
   readonly #endpoints = new Map<string, Endpoint>();
+  /** The cluster of a saved login, which must respond at the configured endpoints. */
+  readonly #loginCluster: AnnouncedCluster | undefined;
   /** The configured and the inherited addresses. */
   readonly initial: readonly string[];
   /** The cluster that serves the client's calls; undefined until one has responded. */
@@ -61,8 +65,9 @@ export class EndpointTable {
   /** Addresses of the cluster's members by node id, as a node last reported them. */
   members: ReadonlyMap<NodeId, string> = new Map();
 
-  constructor(initial: readonly string[], inherited: InheritedAddresses) {
+  constructor(initial: readonly string[], inherited: InheritedAddresses, loginCluster?: AnnouncedCluster) {
     this.initial = initial;
+    this.#loginCluster = loginCluster;
     for (const address of initial) {
       const reporter = inherited.get(address);
       this.#endpoints.set(address, { source: reporter ? 'inherited' : 'configured', reporter });
@@ -146,6 +151,11 @@ export class EndpointTable {
     return endpoint?.source === 'member' ? this.ownCluster : endpoint?.reporter;
   }
 
+  /** Returns the cluster that must respond at an address before it gets credentials; undefined if any may. */
+  expectedAt(address: string): AnnouncedCluster | undefined {
+    return this.reporterOf(address) ?? this.#loginCluster;
+  }
+
   /**
    * Returns the relays to the member at an address. A configured address gets no relay, which would hide its failure.
    */
@@ -163,6 +173,8 @@ export class EndpointTable {
     const learned = compareClusters(this.reporterOf(address) ?? {}, seen);
     if (learned === 'unknown' && purpose === 'status') return undefined;
     if (learned !== 'same') return unreachableCluster(learned);
+    if (this.#loginCluster !== undefined && areDistinct(originOf(this.#loginCluster), originOf(seen)))
+      return otherThanLogin(address, this.#loginCluster);
     if (this.ownCluster === undefined || purpose === 'survey' || purpose === 'status') return undefined;
     const comparison = compareClusters(this.ownCluster, seen);
     // A node announces cluster number 0 while it starts or rebuilds its state. The search still accepts it, since it
@@ -250,6 +262,17 @@ export function unreachableCluster(comparison: Exclude<ClusterComparison, 'same'
       ? 'the identity of its cluster cannot be verified yet'
       : 'from here, this address leads to another cluster';
   return new StoreError('UNREACHABLE', message, { reason: `${comparison}-cluster` });
+}
+
+/** Returns the part of a cluster's identity that a recovery or a restore keeps, as it keeps the logins. */
+function originOf({ clusterId, clusterNumber }: AnnouncedCluster): AnnouncedCluster {
+  return { clusterId: clusterId && clusterName(clusterId), clusterNumber };
+}
+
+function otherThanLogin(address: string, { clusterId }: AnnouncedCluster): StoreError {
+  const message = `the node at ${address} does not belong to the cluster ${clusterId} that you logged in to`;
+  const advice = `To use the cluster that is there now, run \`npx kvorum login --endpoints ${address}\`, or \`npx kvorum logout\`.`;
+  return new StoreError('CLUSTER_MISMATCH', message, { advice, reason: 'other-cluster' });
 }
 
 /** Whether a link has failed because another cluster responds at its address. */
