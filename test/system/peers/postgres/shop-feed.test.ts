@@ -47,6 +47,14 @@ function createSample(): string {
   return project;
 }
 
+async function importSample() {
+  const project = createSample();
+  const { syncOnce } = (await import(pathToFileURL(join(project, 'reports.mjs')).href)) as {
+    readonly syncOnce: (shop: Client['shop'], db: unknown, archiveDir?: string) => Promise<ShopChanges>;
+  };
+  return { syncOnce, archiveDir: join(project, 'archive') };
+}
+
 /** Changes a shop, and predicts the tables from the store's own lists and from what was archived. */
 class Shopper {
   readonly archived = new Map<number, Order>();
@@ -195,14 +203,12 @@ test('the sample resumes after kills of itself and of PostgreSQL, and resynchron
 test('after compaction, the sample drops deleted users and products, and keeps archived orders', async () => {
   await using postgres = await PostgresServer.start();
   await using store = memoryStore({ time: 'virtual' });
-  const { syncOnce } = (await import(pathToFileURL(join(createSample(), 'reports.mjs')).href)) as {
-    readonly syncOnce: (shop: Client['shop'], db: unknown) => Promise<ShopChanges>;
-  };
+  const { syncOnce, archiveDir } = await importSample();
   const db = await postgres.connect();
   await db.query(block('-- schema.sql'));
   const shopper = new Shopper(store);
   const expectSync = async ({ reset }: { readonly reset: boolean }): Promise<void> => {
-    expect(await syncOnce(store.shop, db)).toMatchObject({ reset });
+    expect(await syncOnce(store.shop, db, archiveDir)).toMatchObject({ reset });
     expect(await tablesOf(postgres)).toEqual(await shopper.expected());
   };
   const ann = await shopper.close(await shopper.buy('ann'));
@@ -220,5 +226,26 @@ test('after compaction, the sample drops deleted users and products, and keeps a
   store.advance(2 * EVENTS_RETENTION_MS);
   await expectSync({ reset: true });
   expect(await postgres.rows('SELECT count(*) FROM orders WHERE archived')).toEqual(['2']);
+  await db.end();
+});
+
+test('without the archive, the sample stops only if it has missed a change of an archived order', async () => {
+  await using postgres = await PostgresServer.start();
+  await using store = memoryStore({ time: 'virtual' });
+  const { syncOnce } = await importSample();
+  const db = await postgres.connect();
+  await db.query(block('-- schema.sql'));
+  const shopper = new Shopper(store);
+  const seen = await shopper.close(await shopper.buy('ann'));
+  const open = await shopper.buy('bob');
+  await syncOnce(store.shop, db);
+  await shopper.archive(seen);
+  await syncOnce(store.shop, db);
+  expect(await tablesOf(postgres)).toEqual(await shopper.expected());
+
+  await shopper.archive(await shopper.close(open));
+  await expect(syncOnce(store.shop, db)).rejects.toThrow('ARCHIVE_DIR');
+  await db.query('ROLLBACK; DELETE FROM sync_cursor');
+  await expect(syncOnce(store.shop, db)).rejects.toThrow('ARCHIVE_DIR');
   await db.end();
 });
