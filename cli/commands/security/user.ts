@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 import type { AuthUser } from '../../../src/core/machine/store/auth/auth-types.ts';
+import { SECOND_MS } from '../../../src/lib/base/time-units.ts';
+import { sleep } from '../../../src/lib/process/retry.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
@@ -173,7 +175,11 @@ function addDeleteUserCommand(parent: Command): void {
     await runChange(cli, flags, {
       look: () => lossOf(cli, name, `Delete ${name}?`),
       change: async ({ client, call }) => accepted(await client.auth.deleteUser(name, call)),
-      report: () => printDone(flags, { deleted: name }, `deleted the user ${name}`),
+      report: async () => {
+        // The deletion revokes the certificates of the current second. One that the next command issues must be valid.
+        await sleep(SECOND_MS);
+        printDone(flags, { deleted: name }, `deleted the user ${name}`);
+      },
     });
   });
 }

@@ -109,4 +109,5 @@ export const SINCE = {
   prunedBackups: 22,
   wholeCounts: 22,
   largerDeletions: 22,
+  sameSecondRevocation: 22,
 } as const;

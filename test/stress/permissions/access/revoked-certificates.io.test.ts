@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { expectKind } from '../../../../src/client/machine-client.ts';
 import type { KeyedCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
+import { run } from '../../../cli/run-cli.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { createServerToken } from './callers.ts';
 import { DisturbedCluster } from './disturbed-cluster.ts';
@@ -25,4 +27,29 @@ test('a revocation ends the certificates from just before it, and none from just
     await expect(holder.kv.put('key', '')).rejects.toMatchObject({ code: 'DENIED' });
   };
   await Promise.all(['ann', 'bob'].map(check));
+});
+
+test("deleting a user ends the certificates from just before it, and none of the name's next owner", async () => {
+  const cluster = await DisturbedCluster.start(1);
+  const { admin, authority, ca } = cluster;
+  await createServerToken(admin);
+  await cluster.enableAuth();
+  const put = (certificate: KeyedCertificate) =>
+    clientOf(admin.endpoints, { tls: { ca, ...certificate }, onConnection: () => undefined }).kv.put(
+      'key',
+      '',
+    );
+  await admin.auth.addUser('ann', { roles: ['admin'] });
+  const before = authority.user('ann');
+  await admin.auth.deleteUser('ann');
+  await admin.auth.addUser('ann', { roles: ['admin'] });
+  await expect(put(before)).rejects.toMatchObject({ code: 'DENIED' });
+
+  await admin.auth.addUser('boss', { roles: ['admin'] });
+  const { token } = expectKind(await admin.auth.createToken('boss'), 'token');
+  const options = { endpoints: admin.endpoints, env: { KVORUM_CA: ca, KVORUM_TOKEN: token } };
+  expect(await run(['user', 'delete', 'ann', '--yes'], options)).toMatchObject({ status: 0 });
+  const after = authority.user('ann');
+  await admin.auth.addUser('ann', { roles: ['admin'] });
+  await put(after);
 });

@@ -1,5 +1,6 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
 import { binaryText, textKey } from '../../../../lib/base/binary-string.ts';
+import { SECOND_MS } from '../../../../lib/base/time-units.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
@@ -74,7 +75,7 @@ function applyAuth(records: Records, command: AuthCommand, at: At): Applied<Auth
     case 'end-token':
       return endToken(records, command.id, at);
     case 'end-certificates':
-      records.put(table.certificatesKey(command.user), at.wallMs);
+      revokeCertificates(records, command.user, at.wallMs, at);
       return done('user', command.user);
     case 'use-token':
       return useToken(records, command, at);
@@ -142,11 +143,20 @@ function putUser(
 function deleteUser(records: Records, name: string, at: At): Applied<AuthResult> {
   if (table.getUser(records, name) === undefined) return unknownUser(name);
   records.delete(table.userKey(name));
-  // Revokes the certificates, since a later user with this name may be a different person.
-  if (at.clusterVersion >= SINCE.certificateRevocation) records.put(table.certificatesKey(name), at.wallMs);
+  // Revokes the certificates, since a later user with this name may be a different person. A certificate states its
+  // issue time in whole seconds, so the revocation must reach the end of the current second.
+  const revokedWallMs = at.wallMs + (at.clusterVersion >= SINCE.sameSecondRevocation ? SECOND_MS : 0);
+  if (at.clusterVersion >= SINCE.certificateRevocation) revokeCertificates(records, name, revokedWallMs, at);
   const tokens = [...table.tokensAfter(AppliedAt.space(at, AUTH), 0)];
   for (const [hash, token] of tokens) if (token.user === name) deleteToken(records, hash, token, at);
   return done('user', name);
+}
+
+/** Revokes a user's certificates up to a wall-clock time. It never shortens an earlier revocation. */
+function revokeCertificates(records: Records, user: string, wallMs: number, at: At): void {
+  const key = table.certificatesKey(user);
+  const earlierMs = at.clusterVersion >= SINCE.sameSecondRevocation ? records.get<number>(key) : undefined;
+  records.put(key, Math.max(wallMs, earlierMs ?? wallMs));
 }
 
 function putRole(

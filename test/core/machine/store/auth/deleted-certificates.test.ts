@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { holderFingerprint, isIssuedBefore } from '../../../../../src/lib/base/certificate-revocation.ts';
 import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
-import { PROTOCOL_19 } from '../../../../support/protocols.ts';
+import { PROTOCOL_19, PROTOCOL_21 } from '../../../../support/protocols.ts';
 import { Store } from '../../store.ts';
 
 const hash = new Uint8Array(32).fill(1);
@@ -30,7 +30,7 @@ function setUp(raiseTo: number) {
   };
   const status = (madeMs = 0) =>
     ask({ kind: 'certificates', certificates: [{ subjectHash: hash, madeMs }] }).statuses[0];
-  return { steps, status, ask };
+  return { store, steps, status, ask };
 }
 
 test('only a new mapping admits a refused certificate, and the list of revocations agrees', () => {
@@ -68,3 +68,23 @@ test.each([
     expect(status()).toEqual({ user: 'bob', isRevoked: false });
   },
 );
+
+test.each([
+  [PROTOCOL_21, false],
+  [PROTOCOL_VERSION, true],
+])('at version %i, a deletion revokes the certificates of its own second: %s', (version, isRevoked) => {
+  const { store, steps, ask } = setUp(version);
+  const status = (madeMs: number) =>
+    ask({ kind: 'certificates', certificates: [{ user: 'ann', subjectHash: new Uint8Array(32), madeMs }] })
+      .statuses[0].isRevoked;
+  steps.map('ann');
+  store.timeMs += 5_500 - ((store.aheadMs + store.timeMs) % 1_000);
+  const secondMs = store.aheadMs + store.timeMs - 500;
+  steps.deleteUser('ann');
+  steps.revoke('ann');
+  expect([status(secondMs - 1_000), status(secondMs), status(secondMs + 1_000)]).toEqual([
+    true,
+    isRevoked,
+    false,
+  ]);
+});
