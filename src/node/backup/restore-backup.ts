@@ -75,9 +75,11 @@ export async function restoreBackup(
 export async function testRestore(
   bytes: AsyncIterable<Uint8Array>,
   directory: string,
+  { checkHeader }: Pick<RestoreOptions, 'checkHeader'> = {},
 ): Promise<BackupHeader> {
   await requireFree(directory);
   const { header, records } = await readTested(bytes);
+  await checkHeader?.(header);
   for await (const _ of records());
   return header;
 }

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import type { Backup } from '../../../../src/node/backup/backup-file.ts';
+import type { Backup, BackupHeader } from '../../../../src/node/backup/backup-file.ts';
 import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
 import { dataCommand, withClient, type CliContext } from '../../../connection/data-command.ts';
 import { checkDryRun } from '../../../connection/run-change.ts';
@@ -83,16 +83,16 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
   process.umask(0o077);
   const source = new RestoreSource(file, flags, await identitiesOf(flags));
   const { restoreBackup, testRestore } = await import('../../../../src/node/backup/restore-backup.ts');
+  const checkHeader = (header: BackupHeader): Promise<void> => source.checkErasure(header, flags);
   if (dryRun) {
-    const header = await testRestore(source.bytes(), directory);
-    await source.checkErasure(header, flags);
+    const header = await testRestore(source.bytes(), directory, { checkHeader });
     if (!json)
       note(`revision ${header.revision} of cluster ${header.clusterId} can be restored to ${directory}`);
     // A dry run reports no losses, because a full restore accepts only an empty directory.
     return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
   }
   const { header, clusterId, nodeId, authMode } = await restoreBackup(source.bytes(), directory, {
-    checkHeader: (each) => source.checkErasure(each, flags),
+    checkHeader,
   });
   if (json) return printJson({ clusterId, node: nodeId, revision: header.revision, authMode });
   note(`restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`);

@@ -352,11 +352,17 @@ test('a dry run, a restore and a drill refuse and warn alike, and an interrupted
   await client.past.erase();
   await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
   await run(backUp, options);
+  const [refused, warned] = [failure(2, 'Add --restore-erased'), failure(0, 'from before the erasure')];
+  const corrupt = failure(5, 'BACKUP_CORRUPT');
+  // A drill keeps no data, so it only warns of the erasure.
+  expect(await inAllWays(good)).toMatchObject([refused, refused, warned]);
+  expect(await inAllWays(cut)).toMatchObject([refused, refused, corrupt]);
+  for (const flags of [['--restore-erased'], ['--restore-erased', '--dry-run']]) {
+    expect(await restore(good, ...flags)).toMatchObject(warned);
+    expect(await restore(cut, ...flags)).toMatchObject(corrupt);
+  }
   for (const [words, outcome] of [
-    [[cut], failure(5, 'BACKUP_CORRUPT')],
     [[join(directory, 'none')], failure(2, 'there is no file')],
-    [[good], failure(2, 'Add --restore-erased')],
-    [[good, '--restore-erased'], failure(0, 'from before the erasure')],
     [[directory, '--latest'], failure(0, 'there is no shipped log after')],
   ] as const)
     expect(await inAllWays(...words)).toMatchObject([outcome, outcome, outcome]);
@@ -371,7 +377,7 @@ test('a dry run, a restore and a drill refuse and warn alike, and an interrupted
   await once(interrupted, 'exit');
   const node = ['node', '--dir', volume, '--id', '1', '--members', '1=127.0.0.1:1', '--cluster-id', 'c'];
   expect(await run(node)).toMatchObject(failure(4, 'a restore that was interrupted'));
-  expect(await run(['backup', 'restore', good, volume])).toMatchObject({ status: 0 });
+  expect(await run(['backup', 'restore', good, volume, '--restore-erased'])).toMatchObject({ status: 0 });
   expect(await run(['backup', 'restore', good, volume, '--dry-run'])).toMatchObject(
     failure(2, 'holds node 1'),
   );
