@@ -33,6 +33,19 @@ test('each dependency has a caret range and is loaded, or is pinned to the bundl
   expect(pinned).toEqual(bundled.map(({ name, version }) => [name, version]));
 });
 
+test('the encryption library is loaded only on demand', () => {
+  const scripts = readdirSync(PACKAGE).filter((name) => /\.c?js$/.test(name));
+  const loads = scripts.flatMap((name) => read(name).match(/\w+[ (]"age-encryption"/g) ?? []);
+  expect(new Set(loads)).toEqual(new Set(['import("age-encryption"']));
+});
+
+test('the licence of each bundled library is included', () => {
+  const { components }: { components: Record<string, string>[] } = JSON.parse(read('sbom.cdx.json'));
+  const licences = read('LICENSES.txt');
+  expect(components.map(({ name }) => name)).toContain('ws');
+  expect(components.filter(({ name, version }) => !licences.includes(`${name} ${version}`))).toEqual([]);
+});
+
 test('the CommonJS files require no package that is only an ES module, which Jest could not load', () => {
   const scripts = readdirSync(PACKAGE).filter((name) => name.endsWith('.cjs'));
   const required = scripts.flatMap((name) => loadedBy(read(name).replaceAll(/import\("[^"]+"\)/g, '')));

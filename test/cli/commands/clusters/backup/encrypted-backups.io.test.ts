@@ -1,5 +1,5 @@
 import { copyFileSync, existsSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { findNewestInDirectory } from '../../../../../src/operations/backup/find-backup.ts';
@@ -16,7 +16,7 @@ import {
   readingOf,
 } from '../../../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
-import { type Ended, PROGRAM, run } from '../../../run-cli.ts';
+import { type Ended, run } from '../../../run-cli.ts';
 
 const [KEY, OTHER_KEY] = [await generateIdentity(), await generateIdentity()];
 const PUBLIC = await identityToRecipient(KEY);
@@ -116,16 +116,4 @@ test('after a change of keys, --latest with only the old key refuses instead of 
     [backup(`restore ${directory} one --latest --identity old`), 5, 'may be later than the others'],
     [backup(`restore ${directory} two --latest --identity new`), 0, 'restored revision'],
   ]);
-});
-
-test('the encryption library is a separate file of the package, and its licences are included', () => {
-  const directory = dirname(PROGRAM);
-  const files = readdirSync(directory).filter((name) => /\.c?js$/.test(name));
-  const texts = files.map((name) => readFileSync(join(directory, name), 'utf8'));
-  const library = files.filter((_, at) => texts[at]?.includes('invalid header HMAC'));
-  expect(library).toHaveLength(1);
-  expect(texts.filter((text) => text.includes(`from "./${library[0]}"`))).toEqual([]);
-  const licences = readFileSync(join(directory, 'LICENSES.txt'), 'utf8');
-  for (const name of ['age-encryption', '@noble/ciphers', '@scure/base'])
-    expect(licences).toContain(`${name} `);
 });
