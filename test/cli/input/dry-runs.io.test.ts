@@ -35,11 +35,7 @@ const NEVER_REFUSED = [
 ];
 
 /** The state machines whose records change only by commands. The others also work in the background, and the revision shows their commands. */
-const HASHED = [
-  'kv',
-  'registry',
-  ...['auth', 'backup', 'gateway', 'quota', 'spare'].map((name) => `kvorum-${name}`),
-];
+const HASHED = ['kv', 'registry', ...['auth', 'backup', 'gateway', 'quota'].map((name) => `kvorum-${name}`)];
 
 const OK = 'ok';
 
@@ -423,9 +419,12 @@ async function compare(
 ): Promise<void> {
   const state = async (): Promise<unknown> => {
     const { members } = await setting.client.members.list();
+    const { spares } = await setting.client.spares.list();
     return [
       (await setting.client.kv.read('any')).revision,
       members.map(({ id, role }) => [id, role]),
+      // The leader removes the offers of former learners in the background.
+      spares.filter((spare) => members.some(({ id, role }) => id === spare.id && role === 'learner')),
       await hashesOf(setting),
       filesIn(setting.cwd),
     ];
