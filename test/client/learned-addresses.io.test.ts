@@ -12,6 +12,7 @@ import { DelayingProxy } from '../../bench/network/delaying-proxy.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { expectKind } from '../../src/client/machine-client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
+import { IDENTIFY_HEADER } from '../../src/wire/wire-limits.ts';
 import { PROGRAM, run, runAsProcess, start } from '../cli/run-cli.ts';
 import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
@@ -397,6 +398,54 @@ test.for(['kvorum', 'other'])(
     await requireLogin(other);
     await logIn(endpoint, options.env);
     expect(await run(['put', 'owner', 'ann'], options)).toMatchObject({ status: 0 });
+  },
+);
+
+test("a forming cluster at a login's address gets neither its token nor a password", async () => {
+  const endpoint = await freeEndpoint();
+  await using own = new PublishedNode(endpoint, endpoint);
+  await own.start();
+  await requireLogin(own);
+  const options = { env: await logIn(endpoint), cwd: temporaryDirectory() };
+  await own.stop();
+  await using other = new PublishedNode(await freeEndpoint(), endpoint);
+  // It cannot form its cluster without the second member.
+  const addresses = [other.endpoint, await freeEndpoint()];
+  await other.listen({ members: addresses.map((address, at) => ({ id: at + 1, address })) });
+  const received = await recordAt(endpoint, other.endpoint);
+  expect((await run(['login', 'ann'], options)).stderr).toContain('cannot be verified yet');
+  const before = received().length;
+  const put = start(['put', 'owner', 'ann', '--timeout', '1m'], options);
+  await until('two attempts', () => received().slice(before).split('GET /client').length > 2);
+  put.process.kill('SIGKILL');
+  await put.ended;
+  expect(received()).not.toMatch(CREDENTIALS);
+});
+
+test.for([
+  ['kvorum', false],
+  ['other', true],
+] as const)(
+  'with a member certificate of %s, the client asks for the number: %s',
+  async ([clusterId, asks]) => {
+    using authority = new TestAuthority();
+    const certificateOf = (id: string) =>
+      authority.issue({ identity: { kind: 'member', clusterId: id, nodeId: 1 } });
+    const [endpoint, recorded] = [await freeEndpoint(), await freeEndpoint()];
+    const advertised = await startTlsProxy(recorded, certificateOf(clusterId));
+    await using own = new PublishedNode(endpoint, advertised);
+    await using other = new PublishedNode(await freeEndpoint(), advertised);
+    await Promise.all([own.start(), other.start({ clusterId: 'other' })]);
+    await requireLogin(own);
+    const received = await recordAt(recorded, (asks ? other : own).endpoint);
+    const configured = await startTlsProxy(endpoint, certificateOf('kvorum'));
+    const access = { user: 'ann', password: PASSWORD, tls: { ca: authority.pair.cert } };
+    await using observed = observe(configured, access);
+    await observed.client.ready();
+    const ping = observed.client.channel.pingNode?.(advertised, {});
+    expect(await ping?.catch(({ code }) => code)).toBe(asks ? 'UNREACHABLE' : 1);
+    expect(received().includes(IDENTIFY_HEADER)).toBe(asks);
+    expect(CREDENTIALS.test(received())).toBe(!asks);
   },
 );
 

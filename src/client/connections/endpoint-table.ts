@@ -187,6 +187,13 @@ export class EndpointTable {
     return new StoreError('CLUSTER_MISMATCH', message, { reason: `${comparison}-cluster` });
   }
 
+  /** Like `check`, for a node that has announced only its cluster's number, and would get the credentials next. */
+  checkNumber(address: string, clusterNumber: number, purpose: LinkPurpose): StoreError | undefined {
+    const isUnknown = compareClusters(this.expectedAt(address) ?? {}, { clusterNumber }) === 'unknown';
+    if (isUnknown && clusterNumber === 0 && purpose !== 'status') return unreachableCluster('unknown');
+    return this.check(address, { clusterNumber }, purpose);
+  }
+
   /**
    * Returns the error to report for a failure at an address. The client's TLS options may be meant for a proxy in front
    * of the nodes. So a TLS failure at a learned address that has never served the client counts only as UNREACHABLE.
