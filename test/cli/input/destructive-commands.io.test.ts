@@ -22,7 +22,7 @@ const LOSSES: readonly (readonly [line: string, gone: string])[] = [
   ['user revoke ann clerk', 'the permissions that ann has only through the role clerk'],
   ['user disable ann', '  ann, with the roles clerk\n  token '],
   ['user delete bob', '  bob, without a role\n'],
-  ['auth disable', 'the protection of the whole cluster'],
+  ['auth disable', 'every client that a node admits gets full access'],
   ['auth rotate-secret', 'all logins'],
   ['gateway rotate-keys', 'sticky sessions'],
 ];

@@ -176,7 +176,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'consul start': SERVER,
   'consul import': ['keys.json'],
   'etcd start': SERVER,
-  'etcd import': ['snapshot.db'],
+  'etcd import': ['snapshot.db', '--continue'],
   logs: LOCAL,
   trace: [],
   'why no-leader': [],
