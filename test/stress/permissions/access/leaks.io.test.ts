@@ -1,7 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../../../src/client/client.ts';
-import { PRIVATE_KEYS_STORE_KEY } from '../../../../src/lib/base/gateway-store-keys.ts';
+import {
+  PRIVATE_KEYS_STORE_KEY,
+  PUBLIC_KEYS_STORE_KEY,
+} from '../../../../src/lib/base/gateway-store-keys.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
 import { readClaims } from '../../../../src/lib/passwords/login-claims.ts';
 import { loginToken, operatorToken, searchToken } from '../../../../src/node/auth/login-tokens.ts';
@@ -66,7 +69,9 @@ const identify = async (url: string, headers: object) =>
 
 /** Returns the headers with which a reader of the keys poses as a caller. */
 async function forgeIdentities({ kv }: Client) {
-  const key = await until('a key', async () => readKeys((await kv.get(PRIVATE_KEYS_STORE_KEY))?.text())[0]);
+  // A gateway stores its private key first, and services accept it once the public key follows.
+  await until('a public key', () => kv.get(PUBLIC_KEYS_STORE_KEY));
+  const key = readKeys((await kv.get(PRIVATE_KEYS_STORE_KEY))?.text())[0]!;
   return () => [
     signCallerHeaders(key, { kind: 'user', id: 'forged', roles: [] }, { method: 'GET', url: '/' }),
   ];
