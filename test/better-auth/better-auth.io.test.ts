@@ -1,7 +1,7 @@
 import { betterAuth, type BetterAuthOptions } from 'better-auth';
 import type { Where } from 'better-auth/adapters';
 import { admin, emailOTP, organization } from 'better-auth/plugins';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { kvorumAdapter } from '../../src/better-auth/better-auth.ts';
 import { parsePermissionText } from '../../src/client/auth/permission-text.ts';

@@ -1,6 +1,6 @@
 /** The caller's own abort stops the delivery of what the client has already received. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Client } from '../../src/client/client.ts';
 import { op } from '../../src/client/txn/operations.ts';

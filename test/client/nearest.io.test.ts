@@ -1,6 +1,6 @@
 /** Reads with `from: 'nearest'`. `round-trips.io.test.ts` shows that they stay in their region. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../src/client/client.ts';
 import { run } from '../cli/run-cli.ts';

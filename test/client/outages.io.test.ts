@@ -1,6 +1,6 @@
 import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, onTestFinished } from 'vitest';
 import type { StoreError } from '../../src/lib/base/errors.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../src/lib/base/version.ts';

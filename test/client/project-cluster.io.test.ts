@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { SocketChannel } from '../../src/client/calls/socket-channel.ts';
 import { Client, connect } from '../../src/client/client.ts';

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, expectTypeOf, test } from 'vitest';
 import { copyRequest } from '../../src/client/copy-request.ts';
 import { defineWorkflow, type KeyValue, type Stored } from '../../src/index.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RoundTripSurvey } from '../../src/client/connections/round-trip-survey.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';

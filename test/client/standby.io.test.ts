@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Client, connect } from '../../src/client/client.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createSecureServer, createServer } from 'node:http2';
 import { ServerCredentials } from '@grpc/grpc-js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Client } from '../../src/client/client.ts';
 import { join, RemoteService } from '../../src/service/join.ts';

@@ -6,7 +6,7 @@ import { type IncomingMessage, request as sendRequest, type Server } from 'node:
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type Client, connect } from '../../src/client/client.ts';
 import { MISDIRECTED_FIELD, TARGET_FIELD } from '../../src/http/target-field.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 import type { Client } from '../../src/client/client.ts';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';

@@ -1,5 +1,5 @@
 import { DuckDBInstance } from '@duckdb/node-api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { NamedKeys } from '../../src/sql/named-keys.ts';
 import { AGGREGATES } from '../../src/sql/rewrite/expression-rewriter.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const character = fc.constantFrom('x', 'ä', 'ж', '€', '😀', '\0', 'e\u0301', '\ufeff', '\ufeff');
 /** Lengths just below those at which an encoder or a decoder changes its method. */

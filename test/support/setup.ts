@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeEach, expect } from 'vitest';
 import { forgetFailures } from '../../src/client/jobs/job-failure.ts';
 import { forgetWarnings } from '../../src/lib/process/warn-once.ts';

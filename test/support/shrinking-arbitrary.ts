@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * Generates values without bias, and shrinks them by a function of the value alone. Shrinking a schedule in the shape in

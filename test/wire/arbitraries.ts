@@ -1,6 +1,7 @@
 /** Arbitrary frames of every kind, for property tests. */
 
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { encodeConfiguration } from '../../src/core/raft/configuration-codec.ts';
 import { bootstrapConfiguration } from '../../src/core/raft/configuration.ts';
 import type { Entry } from '../../src/core/raft/entry.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { decodeClientFrames, encodeClientFrames } from '../../src/wire/client-codec.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { ALERT_LIMITS } from '../../../src/apps/alerts/alert-limits.ts';
 import { type AlertChannel, DeliveryRefusedError } from '../../../src/apps/alerts/channels/alert-channel.ts';

@@ -1,6 +1,6 @@
 /** Generated operations have the same outcomes, and leave the same data, through HTTP as through the client. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
 import type { Transaction } from '../../../src/client/txn/transact.ts';

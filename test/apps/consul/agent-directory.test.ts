@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { AgentDirectory } from '../../../src/apps/consul/agent/agent-directory.ts';
 import { presenceOf } from '../../../src/apps/consul/agent/service-definition.ts';

@@ -1,7 +1,7 @@
 /** An agent under outages of the cluster, kills and refused writes. */
 
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { Agent } from '../../../src/apps/consul/agent/agent.ts';
 import { presenceOf } from '../../../src/apps/consul/agent/service-definition.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { tokenOf } from '../../node/guarded-cluster.ts';
 import { cases } from '../../support/cases.ts';

@@ -1,5 +1,5 @@
 import { Etcd3 } from 'etcd3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StreamCall } from '../../../src/apps/etcd/calls/etcd-call.ts';
 import { compact } from '../../../src/apps/etcd/keys/change-keys.ts';

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DOCS_STYLE } from '../../../src/apps/shared/docs-assets.ts';
 import { docsPage } from '../../../src/apps/shared/docs-page.ts';

@@ -1,6 +1,6 @@
 /** A model of a payment provider: what it reports about an order, and the balances that it keeps itself. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export interface Report {
   readonly of: 'payment' | 'refund';

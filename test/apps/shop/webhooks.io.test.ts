@@ -1,6 +1,6 @@
 /** A payment provider's reports reach the shop twice, late and shuffled, through the handler that the guide describes. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { movementsOf } from '../../../src/apps/shop/csv/format-orders.ts';
 import { heldMinor, unsettledAmounts } from '../../../src/core/machine/features/shop/money.ts';

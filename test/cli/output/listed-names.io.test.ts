@@ -1,6 +1,6 @@
 /** Each listing of the client, the command line and the dashboard shows a name as it was sent. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { followJobs } from '../../../src/apps/dashboard/sources/jobs-source.ts';
 import { followKeys } from '../../../src/apps/dashboard/sources/keys-source.ts';

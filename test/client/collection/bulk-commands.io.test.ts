@@ -1,6 +1,6 @@
 /** Bulk calls give the same results, documents and events as bulk commands and, after a refusal of those, as transactions. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { type Client, connect } from '../../../src/client/client.ts';

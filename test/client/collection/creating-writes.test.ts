@@ -1,6 +1,6 @@
 /** `upsertBy`, and increments with `create`. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';

@@ -1,7 +1,7 @@
 /** No value passes from one list item to another, whatever a schema does with a list. */
 
 import { type } from 'arktype';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';

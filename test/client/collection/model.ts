@@ -1,6 +1,6 @@
 /** A model of a collection that shares no code with the product: a map of documents, filtered and sorted for each query. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 import {
   type DefinedCollection,

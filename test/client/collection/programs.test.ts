@@ -1,6 +1,6 @@
 /** Generated programs of increments, bulk calls, derived fields and saved documents agree with a model. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import type { Collection } from '../../../src/client/collection/collection.ts';

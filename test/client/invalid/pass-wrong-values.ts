@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { READ_OPTIONS, WATCH_OPTIONS, WRITE_OPTIONS } from '../../../src/client/calls/option-rules.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';

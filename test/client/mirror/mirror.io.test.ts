@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { MirrorChange } from '../../../src/client/mirror/mirror.ts';
 import { MirroredKeys } from '../../../src/client/mirror/mirrored-keys.ts';

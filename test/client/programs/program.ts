@@ -1,6 +1,6 @@
 /** Generates user programs: two deployments of one collection with different schemas, and the calls that they make. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Describes a schema. A field that is `absent` is unknown to the deployment. */
 export interface Deployment {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Client } from '../../../src/client/client.ts';
 import type { Collection } from '../../../src/client/collection/collection.ts';

@@ -1,6 +1,6 @@
 /** The writes of keys in `transact` have the effect of the same calls in sequence. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Client } from '../../../src/client/client.ts';
 import type { PutOptions } from '../../../src/client/kv/key-types.ts';

@@ -1,7 +1,7 @@
 /** Generated trees of runs with pivots and failures, under a schedule, a rolling deployment, a cancellation and retries. */
 
 import { randomUUID } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { Client } from '../../../src/client/client.ts';

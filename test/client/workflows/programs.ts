@@ -1,7 +1,7 @@
 /** Generated handlers, run against a provider that applies each idempotency key once. */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ClusterChannel } from '../../../src/client/cluster-channel.ts';
 import { RetryAfter } from '../../../src/client/queue/retry-after.ts';

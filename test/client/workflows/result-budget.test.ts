@@ -1,6 +1,6 @@
 /** Results never hold up a run that has begun. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { captureWarnings } from '../../support/capture-output.ts';

@@ -1,6 +1,6 @@
 /** Behaviour of a node when the connection to a peer breaks. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ScriptedCluster } from './scripted-cluster.ts';
 

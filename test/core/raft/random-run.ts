@@ -1,6 +1,6 @@
 /** Runs of a few nodes under random faults, for property tests of the Raft core alone. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { RaftConfig } from '../../../src/core/raft/raft-config.ts';
 import type { Raft } from '../../../src/core/raft/raft.ts';

@@ -1,6 +1,6 @@
 /** A tree whose values a storage offloads, relocates and deletes at any time reads like a map. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import {
   documentPrefix,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordChunks } from '../../../src/core/records/record-chunks.ts';
 import { binaryBytes, byteOrder } from '../../../src/lib/base/binary-string.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { DeferredReleases } from '../../../src/core/records/deferred-releases.ts';
 import { RecordChunks } from '../../../src/core/records/record-chunks.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordChunks } from '../../../src/core/records/record-chunks.ts';
 import { NO_ROW, RecordTable, type Row } from '../../../src/core/records/record-table.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordChunks } from '../../../src/core/records/record-chunks.ts';
 import { RecordTable, type Row } from '../../../src/core/records/record-table.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { allOf, copyOf } from '../../../src/lib/base/byte-range.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Balancer } from '../../../src/http/balancing/balancer.ts';
 import type { Choice } from '../../../src/http/balancing/choice.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Http1Error } from '../../../src/http/http1/http1-error.ts';
 import { echo, RecordedConnection } from './recorded-connection.ts';

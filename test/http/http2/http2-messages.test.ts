@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Http2Connection } from '../../../src/http/http2/http2-connection.ts';
 import type { Exchange, Fields } from '../../../src/http/message.ts';

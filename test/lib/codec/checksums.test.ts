@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/core/raft/entry.ts';
 import { LARGE_BYTES_MIN } from '../../../src/lib/base/large-bytes.ts';

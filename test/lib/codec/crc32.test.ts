@@ -1,5 +1,5 @@
 import { crc32 as nativeCrc32 } from '@node-rs/crc32';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crc32 } from '../../../src/lib/codec/crc32.ts';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';

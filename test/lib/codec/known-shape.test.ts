@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KnownShape } from '../../../src/lib/codec/known-shape.ts';
 import { MsgpackCodec, msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';

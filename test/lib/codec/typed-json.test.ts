@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatUsualDate, parseDate } from '../../../src/lib/codec/iso-date.ts';
 import { fromTypedJson, toTypedJson } from '../../../src/lib/codec/typed-json.ts';

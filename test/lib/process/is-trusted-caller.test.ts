@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isTrustedCaller, PROXY_HEADERS } from '../../../src/lib/process/is-trusted-caller.ts';
 

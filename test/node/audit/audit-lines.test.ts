@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { AppliedChange } from '../../../src/core/machine/root/applied-change.ts';
 import { auditLine } from '../../../src/node/audit/audit-line.ts';

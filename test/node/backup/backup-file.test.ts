@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { SHARED_SECRETS_STORE_KEY } from '../../../src/lib/base/gateway-store-keys.ts';

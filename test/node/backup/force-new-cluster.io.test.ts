@@ -1,7 +1,7 @@
 /** Clusters that start from the records of another cluster: from a backup, or from a surviving node. */
 
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isGone } from '../../../src/apps/shop/order-steps.ts';
 import { type Client, connect } from '../../../src/client/client.ts';

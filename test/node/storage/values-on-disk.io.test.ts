@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
 import { OpenQuery } from '../../../src/core/machine/root/execute-query.ts';

@@ -3,7 +3,7 @@
  * a restore gives exactly the requested history, or refuses with the reason, and whatever the status calls verified restores.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { rangeKv } from '../../../src/core/machine/store/keys/kv-records.ts';

@@ -6,7 +6,7 @@
 import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { rangeKv } from '../../../src/core/machine/store/keys/kv-records.ts';

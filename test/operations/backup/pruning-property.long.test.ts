@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';

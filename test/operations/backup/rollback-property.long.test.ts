@@ -1,6 +1,6 @@
 /** The property of backup plans across crashes of the shipper, and reverts of all nodes to an earlier copy. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../support/cases.ts';
 import { RevertedSite } from './reverted-site.ts';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { createAuthority, issueCertificate } from '../../../src/lib/x509/issue-certificate.ts';

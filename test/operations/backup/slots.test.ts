@@ -1,6 +1,6 @@
 /** The calendar of scheduled backups. Several cases are bugs that users of other schedulers have reported. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { TimeZone } from '../../../src/lib/calendar/time-zone.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import type { Random } from '../../../src/lib/base/random.ts';
 import * as parts from '../../../src/lib/tls/certificate-parts.ts';

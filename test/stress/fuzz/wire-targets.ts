@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Codec } from '../../../src/lib/base/codec.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import type { SeededRandom } from '../../../src/lib/base/seeded-random.ts';

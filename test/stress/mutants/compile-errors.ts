@@ -1,5 +1,5 @@
 import { join, relative } from 'node:path';
-import { API } from 'typescript/unstable/sync';
+import { API } from 'typescript/sync';
 import { type Mutant, mutatedSources } from './mutant.ts';
 
 /** The mutated source of a file, and the mutant that it belongs to. */

@@ -1,7 +1,7 @@
 /** The partition property of the shipped client and transport, for which the simulator has substitutes. */
 
 import { setTimeout } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import type { Link } from '../../stress/faults/fault-network.ts';
 import { checkClientLoad } from './client-load.ts';

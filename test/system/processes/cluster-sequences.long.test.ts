@@ -1,6 +1,6 @@
 /** Generated sequences of `cluster` commands, compared with a model after each command. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { connectLocal } from '../../../cluster/connect-local.ts';
 import { START } from '../../stress/interruptions/scenarios.ts';

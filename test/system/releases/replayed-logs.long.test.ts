@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { build } from 'rolldown';
 import { beforeAll, expect, test } from 'vitest';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';

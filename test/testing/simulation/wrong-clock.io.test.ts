@@ -1,6 +1,6 @@
 /** One wrong wall clock beside a stopped node, which leaves an even number of clocks. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../src/lib/base/time-units.ts';
 import { builtInSubject, execute } from '../../../src/testing/simulation/run.ts';

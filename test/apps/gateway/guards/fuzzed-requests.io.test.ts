@@ -1,5 +1,5 @@
 import { request } from 'node:http';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { callerOf } from '../../../../src/service/join.ts';
 import { startService } from '../../../service/fixture.ts';

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { HeaderSettings, RouteSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';

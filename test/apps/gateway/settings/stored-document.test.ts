@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readSettings } from '../../../../src/apps/gateway/settings/reading/read-settings.ts';
 import { settingsIn, withFixedFields } from '../../../../src/apps/gateway/settings/stored-document.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatProducts } from '../../../../src/apps/shop/csv/format-products.ts';
 import { editedFields } from '../../../../src/apps/shop/csv/merge-row.ts';

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { applyKeyStep } from '../../../../src/apps/consul/keys/key-steps.ts';
 import { KeyStore } from '../../../../src/apps/consul/keys/key-store.ts';

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../../src/lib/text/split-line.ts';

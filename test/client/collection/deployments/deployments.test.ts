@@ -1,6 +1,6 @@
 /** Two deployments with generated schemas write one document. Each call gives the model's result, or changes nothing. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';

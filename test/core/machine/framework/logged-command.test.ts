@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { LoggedCommand } from '../../../../src/core/machine/framework/command.ts';
 import { decodeLogged, encodeLogged } from '../../../../src/core/machine/framework/logged-command.ts';

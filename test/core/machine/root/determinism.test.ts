@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { registry } from '../../../../src/core/machine/features/registry/registry.ts';
 import { shop } from '../../../../src/core/machine/features/shop/shop.ts';

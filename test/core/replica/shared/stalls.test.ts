@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readRootState } from '../../../../src/core/machine/framework/root-records.ts';
 import { StallBudget } from '../../../../src/core/replica/shared/stall-budget.ts';

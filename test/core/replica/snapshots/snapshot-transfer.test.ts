@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SnapshotRequest, SnapshotResponse } from '../../../../src/core/raft/message.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';

@@ -1,7 +1,7 @@
 /** A program for `runVirtually`: plays an operator's steps on real nodes and on the model, and prints the first difference. */
 
 import { deepStrictEqual, strictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { World } from '../../../support/virtual/world.ts';
 import { MembershipModel } from './membership-model.ts';
 import { OperatedCluster } from './operated-cluster.ts';

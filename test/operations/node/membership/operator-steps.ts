@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** What an operator does. IDs and hosts come from small ranges, so that many are stale, repeated or taken. */
 export type Step =

@@ -1,6 +1,6 @@
 /** Takes the shop, the dashboard, the etcd API or the HTTP API through the states of its cluster and credentials. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { Client } from '../../../../src/client/client.ts';
 import type { ClientOptions } from '../../../../src/client/options.ts';

@@ -1,6 +1,6 @@
 /** The gateways' secrets are outside every range that does not start among them, and beyond permissions for keys. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { op } from '../../../../src/client/txn/operations.ts';
 import {

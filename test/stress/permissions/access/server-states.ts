@@ -1,6 +1,6 @@
 /** The states of its cluster and of its own credentials in which every server other than a node is tested. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
 import type { DisturbedCluster } from './disturbed-cluster.ts';

@@ -1,6 +1,6 @@
 /** The child process of `checkClient`. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ShrinkingArbitrary } from '../../../support/shrinking-arbitrary.ts';
 import type { ClientReport, ClientRequest } from './check-client.ts';
 import { plans } from './generate-plans.ts';

@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import type { ClientOptions } from '../../../../src/client/options.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';

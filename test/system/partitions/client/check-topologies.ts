@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { json } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { evaluateCluster } from '../../../../src/client/cluster/evaluate-cluster.ts';
 import { HEDGE_MS } from '../../../../src/client/connections/link.ts';

@@ -1,6 +1,6 @@
 /** Generators of single actions, operations and faults. A repeated value is that much more likely. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ReadOptions } from '../../../../src/client/options.ts';
 import type { Cut, Fault, Sides } from '../../../support/virtual/inject-fault.ts';
 import type { Action, ActionKind, Deadline, Operation, TimedFault } from './plan.ts';

@@ -1,6 +1,6 @@
 /** A plan consists of rounds, each of which combines a fault with related actions. Independent steps would rarely meet. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   actions,
   clientFaults,

@@ -1,6 +1,6 @@
 /** Differential test: sends the same calls to etcd and to Kvorum, and compares the responses. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type Draft,

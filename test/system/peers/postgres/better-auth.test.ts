@@ -1,6 +1,6 @@
 import type { BetterAuthOptions } from 'better-auth';
 import { getMigrations } from 'better-auth/db/migration';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Pool } from 'pg';
 import { expect, test } from 'vitest';
 import { kvorumAdapter } from '../../../../src/better-auth/better-auth.ts';

@@ -1,7 +1,7 @@
 /** Random indexes, writes, queries and live queries give the same results in a collection as in PostgreSQL. */
 
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Client as Postgres } from 'pg';
 import { expect, test } from 'vitest';
 import { z } from 'zod';

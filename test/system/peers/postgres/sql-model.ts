@@ -1,6 +1,6 @@
 /** Random documents, indexes and queries of a collection, and the same in SQL, on a table `docs (id, doc jsonb)`. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type AnyIndexRange, anyOf } from '../../../../src/client/collection/queries/index-range.ts';
 import type { Collation } from '../../../../src/core/machine/features/collection/collection-types.ts';
 

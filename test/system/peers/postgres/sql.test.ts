@@ -1,6 +1,6 @@
 /** Random documents give the same rows in `kvorum/sql` as in PostgreSQL, which reads them from a `jsonb` column. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openSnapshot } from '../../../../src/sql/sql.ts';
 import { memoryStore } from '../../../../src/testing/memory/memory-store.ts';

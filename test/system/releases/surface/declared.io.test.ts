@@ -11,7 +11,7 @@ import {
   type Symbol as TypeScriptSymbol,
   SymbolFlags,
   type Type,
-} from 'typescript/unstable/async';
+} from 'typescript/async';
 import { expect, test } from 'vitest';
 import type { BuiltCommit } from '../../../../bench/targets/built-commit.ts';
 import { EXIT_STATUS } from '../../../../cli/output/exit-status.ts';

@@ -1,7 +1,7 @@
 /** The calls of the partition schedules. */
 
 import { ok } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Product, User } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import type { SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import { PASSWORD_HASH } from '../../../../src/testing/simulation/workloads/shop/login-traffic.ts';

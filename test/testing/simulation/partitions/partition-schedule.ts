@@ -1,6 +1,6 @@
 /** Schedules of faults and calls for a simulated cluster. They are plain data, so fast-check can shrink them. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import type { MemberAction } from '../../../../src/testing/simulation/faults/actions.ts';
 import { reads, readsAt, writes } from './partition-calls.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../support/cases.ts';
 import { SLOW_PARTS, slowDown } from '../partitions/slow-node.ts';

@@ -1,6 +1,6 @@
 /** The rule: an undo puts back what the window changed, except for items whose current value does not come from the window. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import type { Client } from '../../../../../src/client/client.ts';

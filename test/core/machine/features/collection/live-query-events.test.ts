@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { COLLECTIONS } from '../../../../../src/core/machine/features/collection/collection-requests.ts';
 import { LiveQueryEvents } from '../../../../../src/core/machine/features/collection/live-query-events.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { evictableIdBytes } from '../../../../../src/core/machine/features/queue/custom-ids.ts';
 import { dueEviction, messagesShare } from '../../../../../src/core/machine/features/queue/message-budget.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PROTOCOL_12 } from '../../../../support/protocols.ts';
 import { body, Jobs, receiptOf } from './jobs-driver.ts';

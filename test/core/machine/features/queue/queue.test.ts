@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { STATES } from '../../../../../src/core/machine/features/queue/queue-requests.ts';
 import type {

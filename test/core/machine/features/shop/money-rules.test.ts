@@ -1,6 +1,6 @@
 /** The five rules of the shop's guide, and the orders that earlier cluster versions stored. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   heldMinor,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parsePermissionText } from '../../../../../src/client/auth/permission-text.ts';
 import { QUEUE_REQUESTS, QUEUES } from '../../../../../src/core/machine/features/queue/queue-requests.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { holderFingerprint, isIssuedBefore } from '../../../../../src/lib/base/certificate-revocation.ts';
 import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { StoreEvent } from '../../../../../src/core/machine/framework/command.ts';
 import { HISTORY_REVISIONS_RETAINED } from '../../../../../src/core/machine/framework/limits.ts';

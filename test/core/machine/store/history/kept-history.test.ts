@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { packBatch } from '../../../../../src/core/machine/root/batch/batch-requests.ts';
 import { KEPT_STEP_MAX } from '../../../../../src/core/machine/store/history/history.ts';

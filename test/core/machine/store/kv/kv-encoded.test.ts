@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { QueryOutcome } from '../../../../../src/core/machine/root/execute-query.ts';
 import { RecordTree } from '../../../../../src/core/records/record-tree.ts';

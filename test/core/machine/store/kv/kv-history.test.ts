@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { deleteRangeMax } from '../../../../../src/core/machine/framework/limits.ts';
 import type {

@@ -1,6 +1,6 @@
 /** Deletion by rows leaves the records that a plain model of keys and tombstones predicts, byte for byte. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TXN } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
 import { DELETED_RECORDS, MVCC } from '../../../../../src/core/machine/store/history/mvcc-requests.ts';

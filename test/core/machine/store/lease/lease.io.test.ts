@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LEASE_KEYS_MAX } from '../../../../../src/core/machine/store/keys/kv-limits.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CommandOutcome } from '../../../../../src/core/machine/framework/command.ts';
 import type { LeaseResult } from '../../../../../src/core/machine/store/keys/lease-requests.ts';

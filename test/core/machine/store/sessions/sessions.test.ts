@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CommandOutcome, SessionStamp } from '../../../../../src/core/machine/framework/command.ts';
 import { SESSION_WINDOW, SESSIONS_MAX } from '../../../../../src/core/machine/framework/limits.ts';
