@@ -294,7 +294,7 @@ test('any conditions select the rows that a model selects, whichever index serve
     fc.record({ field, connector, operator: fc.constantFrom('lt', 'lte', 'gt', 'gte'), value: fc.nat(2) }),
     fc.record({ field, connector, operator: fc.constantFrom('in', 'not_in'), value: list }),
   );
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(condition, { maxLength: 3 }),
     fc.boolean(),
     fc.integer({ min: 1, max: 40 }),

@@ -15,42 +15,36 @@ const ABORTED = { code: 'ABORTED' };
 test('an aborted watch finishes its revision, and a watch from `nextRevision` delivers the rest', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(
-      sizes,
-      fc.nat(),
-      fc.boolean(),
-      fc.boolean(),
-      async (counts, choice, isReplay, isClosed) => {
-        await using client = memoryStore({ time: 'virtual' });
-        const stop = new AbortController();
-        const { revision: start } = await client.kv.put('before', '');
-        const open = () => client.watch({ prefix: '', fromRevision: start + 1, signal: stop.signal });
-        const live = isReplay ? undefined : open();
-        const written = counts.flatMap((count, at) =>
-          Array.from({ length: count }, (_, key) => `${start + at + 1}:${key}`),
-        );
-        for (const count of counts)
-          await client
-            .txn()
-            .do(...Array.from({ length: count }, (_, key) => op.put(`${key}`, '')))
-            .commit();
-        const watch = live ?? open();
-        await until('the backlog', () => watch.nextRevision === start + counts.length + 1);
-        const events = await take(watch, choice % written.length);
-        const begun = events.at(-1)?.revision ?? start;
-        if (isClosed) watch.end(undefined);
-        stop.abort();
-        expect(watch.nextRevision).toBe(begun + 1);
-        const failure = await (async () => {
-          for await (const event of watch) events.push(event);
-        })().catch((error: unknown) => error);
-        expect(events.at(-1)?.revision ?? start).toBe(begun);
-        if (!isClosed || events.length < written.length) expect(failure).toMatchObject(ABORTED);
-        await using resumed = client.watch({ prefix: '', fromRevision: watch.nextRevision! });
-        events.push(...(await take(resumed, written.length - events.length)));
-        expect(events.map(({ revision, key }) => `${revision}:${key}`)).toEqual(written);
-      },
-    ),
+    fc.property(sizes, fc.nat(), fc.boolean(), fc.boolean(), async (counts, choice, isReplay, isClosed) => {
+      await using client = memoryStore({ time: 'virtual' });
+      const stop = new AbortController();
+      const { revision: start } = await client.kv.put('before', '');
+      const open = () => client.watch({ prefix: '', fromRevision: start + 1, signal: stop.signal });
+      const live = isReplay ? undefined : open();
+      const written = counts.flatMap((count, at) =>
+        Array.from({ length: count }, (_, key) => `${start + at + 1}:${key}`),
+      );
+      for (const count of counts)
+        await client
+          .txn()
+          .do(...Array.from({ length: count }, (_, key) => op.put(`${key}`, '')))
+          .commit();
+      const watch = live ?? open();
+      await until('the backlog', () => watch.nextRevision === start + counts.length + 1);
+      const events = await take(watch, choice % written.length);
+      const begun = events.at(-1)?.revision ?? start;
+      if (isClosed) watch.end(undefined);
+      stop.abort();
+      expect(watch.nextRevision).toBe(begun + 1);
+      const failure = await (async () => {
+        for await (const event of watch) events.push(event);
+      })().catch((error: unknown) => error);
+      expect(events.at(-1)?.revision ?? start).toBe(begun);
+      if (!isClosed || events.length < written.length) expect(failure).toMatchObject(ABORTED);
+      await using resumed = client.watch({ prefix: '', fromRevision: watch.nextRevision! });
+      events.push(...(await take(resumed, written.length - events.length)));
+      expect(events.map(({ revision, key }) => `${revision}:${key}`)).toEqual(written);
+    }),
     { numRuns: cases(150) },
   );
 });

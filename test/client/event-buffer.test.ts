@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EventBuffer } from '../../src/client/calls/event-buffer.ts';
 
-test('events are read in order, and a batch frees its bytes after its last event', () => {
+test('events are read in order, and a batch frees its bytes after its last event', async () => {
   const batch = fc.record({
     kind: fc.constant('push' as const),
     count: fc.nat({ max: 5 }),
@@ -10,7 +10,7 @@ test('events are read in order, and a batch frees its bytes after its last event
     bytes: fc.integer({ min: 1, max: 100 }),
   });
   const actions = fc.array(fc.oneof(batch, fc.constantFrom({ kind: 'shift' as const })), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(actions, (all) => {
       const buffer = new EventBuffer<{ readonly id: number }>();
       const model: { readonly id: number; readonly batch: number; readonly bytes: number }[] = [];

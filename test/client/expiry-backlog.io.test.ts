@@ -49,7 +49,7 @@ test.each(Object.entries(WRITERS))(
   'a bulk write of %s expires as many overdue ones, and none early',
   async (_, writer) => {
     const sizes = fc.array(fc.integer({ min: 2, max: 700 }), { minLength: 3, maxLength: 6 });
-    const property = fc.asyncProperty(sizes, async (counts) => {
+    const property = fc.property(sizes, async (counts) => {
       const channel = new MemoryChannel([], 'virtual');
       await using client = new Client({}, channel);
       let next = 0;

@@ -57,7 +57,7 @@ const STEPS = ['restart', 'restart both', 'put', 'delete', 'any', 'nearest', 'st
 test.for(UNRELATED)('no call reaches the cluster at a learned address: %s', async (relation) => {
   await using pair = await startPair(relation);
   const { own, other } = pair;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(fc.constantFrom(...STEPS), { maxLength: 6 }),
     fc.boolean(),
     async (steps, isPinned) => {

@@ -78,7 +78,7 @@ test('with failFastAfterMs, new calls fail without effect in an outage, and earl
   });
   await client.ready();
   let round = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom('NO_LEADER', 'UNREACHABLE'),
     fc.nat(5),
     async (code, count) => {

@@ -69,7 +69,7 @@ test.each(CALLS)('a field may repeat those of the call, but not contradict them:
     fc.jsonValue(),
   );
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...Object.keys(own)), others, async (name, value) => {
+    fc.property(fc.constantFrom(...Object.keys(own)), others, async (name, value) => {
       fc.pre(value !== own[name]);
       await expect(call(client, { [name]: value })).rejects.toMatchObject({
         ...REFUSED,

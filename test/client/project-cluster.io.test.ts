@@ -42,12 +42,12 @@ const optional = <Value>(value: fc.Arbitrary<Value>) => fc.option(value, { nil: 
 const localFiles = (clusterId: string, endpoints: string) =>
   optional(optional(fc.constant(endpoints)).map((published) => ({ clusterId, endpoints: published })));
 
-test('a client expects the cluster of the nearest `dev`, or else the nearest cluster, unless its caller names one', () => {
+test('a client expects the cluster of the nearest `dev`, or else the nearest cluster, unless its caller names one', async () => {
   const options = fc.record(
     { endpoints: fc.constant('c:3'), clusterId: fc.constant('named') },
     { requiredKeys: [] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(localFiles('root', 'a:1'), localFiles('inner', 'b:2'), options, (root, inner, named) => {
       const dev = named.endpoints === undefined ? [inner, root].find((each) => each?.endpoints) : undefined;
       const { table, project } = inProject(root, inner, () => socketSettings({ ...named }));

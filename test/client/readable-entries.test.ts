@@ -11,7 +11,7 @@ const texts = fc.string({ unit: 'grapheme', maxLength: 8 });
 
 test('entries and events show their key and text, and keep their other fields', async () => {
   await using client = memoryStore({ time: 'virtual' });
-  const property = fc.asyncProperty(texts, fc.jsonValue({ maxDepth: 1 }), async (name, data) => {
+  const property = fc.property(texts, fc.jsonValue({ maxDepth: 1 }), async (name, data) => {
     const [key, text] = [`k/${name}`, JSON.stringify(data)];
     const { revision } = await client.kv.put(key, text);
     const entry = (await client.kv.get(key))!;

@@ -32,7 +32,7 @@ test('calls about one lease or instance give the same results whether or not eac
   const programs = fc.array(fc.constantFrom(...(Object.keys(CALLS) as (keyof typeof CALLS)[])));
   let id = 0;
   await fc.assert(
-    fc.asyncProperty(delays, programs, async (delay, program) => {
+    fc.property(delays, programs, async (delay, program) => {
       id += 2;
       const expected = [];
       for (const name of program) expected.push(await CALLS[name](client, id));

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { RoundTripSurvey } from '../../src/client/connections/round-trip-survey.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';
 
-test('the nearest link is the one with the fastest ping, in whatever order they are measured', () => {
+test('the nearest link is the one with the fastest ping, in whatever order they are measured', async () => {
   using clock = StoppedClock.ofClients();
   const pings = fc.tuple(fc.nat(200), fc.nat(200), fc.nat(200));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pings, { minLength: 1 }), (links) => {
       const survey = new RoundTripSurvey();
       let nearest: readonly number[] = [];

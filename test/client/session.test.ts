@@ -8,8 +8,8 @@ import { Queue } from '../../src/lib/base/queue.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';
 import { until } from '../support/until.ts';
 
-test('a session acknowledges a command only once all earlier commands are also settled', () => {
-  fc.assert(
+test('a session acknowledges a command only once all earlier commands are also settled', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 8 }),
       fc.array(fc.nat(20), { maxLength: 200 }),
@@ -36,13 +36,13 @@ test('a session acknowledges a command only once all earlier commands are also s
   );
 });
 
-test('a queue returns its items in order', () => {
+test('a queue returns its items in order', async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('push' as const), count: fc.integer({ min: 1, max: 2_000 }) }),
     fc.record({ kind: fc.constant('shift' as const), count: fc.integer({ min: 1, max: 2_000 }) }),
     fc.record({ kind: fc.constant('front' as const), count: fc.integer({ min: 0, max: 5 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       const queue = new Queue<number>();
       let model: number[] = [];

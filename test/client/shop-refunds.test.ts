@@ -13,7 +13,7 @@ test('every view of an order shows how much of it is refunded', async () => {
   ).user;
   await shop.products.add({ sku: 'mug', name: 'Mug', priceMinor: 3, stock: 1e6 });
   await fc.assert(
-    fc.asyncProperty(fc.nat(2), fc.array(fc.boolean()), async (excess, outcomes) => {
+    fc.property(fc.nat(2), fc.array(fc.boolean()), async (excess, outcomes) => {
       const { order, revision } = expectKind(
         await shop.orders.place({ userId, lines: [{ sku: 'mug', quantity: 1 }] }),
         'order',

@@ -32,7 +32,7 @@ const step = fc.record({
   renews: fc.boolean(),
 });
 
-test.each(fc.sample(fc.tuple(fc.array(step, { minLength: 12 })), cases(12)))(
+test.each(await fc.sample(fc.tuple(fc.array(step, { minLength: 12 })), { numRuns: cases(12) }))(
   'a session works until either clock reaches its expiry: program %#',
   async (steps) => {
     const { channel, client, users, token, userId, jump } = await logIn();

@@ -84,7 +84,7 @@ test('calls and watches follow transfers and a stopped leader, although no hands
     openGate?.();
   };
   await client.ready();
-  const transfer = fc.asyncProperty(fc.integer({ min: 1, max: 3 }), (id) =>
+  const transfer = fc.property(fc.integer({ min: 1, max: 3 }), (id) =>
     failOver(() => operator.leader.transfer(id)),
   );
   await fc.assert(transfer, { numRuns: cases(12), endOnFailure: true });

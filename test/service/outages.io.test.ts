@@ -40,7 +40,7 @@ test('a critical instance gets calls exactly if it has a grace period, is the re
   expect(registered?.deregisterAfterMs).toBe(GRACED.heartbeatGraceMs);
   const running = { web: remote(store), other: remote(store, 'other') };
   const faults = ['no-grace', 'other-id', 'other-service', 'drained', 'deleted'];
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.subarray(faults, { maxLength: 2 }),
     fc.boolean(),
     async (chosen, isUndone) => {

@@ -141,7 +141,7 @@ test('a server handles exactly the calls for its own services and for aliases', 
     maxLength: 4,
   });
   let round = 0;
-  const property = fc.asyncProperty(names, fc.boolean(), async (drawn, isJoinedTwice) => {
+  const property = fc.property(names, fc.boolean(), async (drawn, isJoinedTwice) => {
     round++;
     const [first = '', second = '', alias = '', crashed = ''] = drawn.map((name) => `${round}-${name}`);
     const server = await listen((_, response) => response.end('handled'));

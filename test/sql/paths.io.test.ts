@@ -96,7 +96,7 @@ test('unrelated fields change no answer about generated values', async () => {
   });
   const change = fc.constantFrom(...Object.values(SIBLINGS));
   await fc.assert(
-    fc.asyncProperty(values, change, change, async (all, outer, inner) => {
+    fc.property(values, change, change, async (all, outer, inner) => {
       await using client = memoryStore({ time: 'virtual' });
       await store(
         client,

@@ -20,7 +20,7 @@ const numbered = (length: number) => Array.from({ length }, (_, id) => ({ id, n:
 
 test('a refreshed snapshot equals a new one, with its types and the order of rows and fields', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.array(write, { maxLength: 5 }), { minLength: 3, maxLength: 5 }),
       async (rounds) => {
         await using client = memoryStore({ time: 'virtual' });

@@ -33,7 +33,7 @@ test('SELECT * returns every stored value with its type, whatever the other docu
     { maxLength: 6 },
   );
   await fc.assert(
-    fc.asyncProperty(documents, async (all) => {
+    fc.property(documents, async (all) => {
       await using client = memoryStore({ time: 'virtual' });
       const stored = all.map((fields, id) => ({ id, ...fields }));
       await store(client, 't', stored);
@@ -63,7 +63,7 @@ test('a parameter returns as it was passed', async () => {
   await fill(client.collection(tickets), 1);
   await using snapshot = await openSnapshot(client, ['tickets']);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       value.filter((each) => ![each].flat().some((item) => Object.is(item, -0))),
       async (given) => {
         expect((await snapshot.query('SELECT $1 AS v', [given as SqlValue])).rows).toEqual([{ v: given }]);

@@ -22,7 +22,7 @@ export class ShrinkingArbitrary<T> extends fc.Arbitrary<T> {
     return false;
   }
 
-  shrink(value: T): fc.Stream<fc.Value<T>> {
-    return fc.stream(this.#simplify(value)).map((each) => new fc.Value(each, undefined));
+  shrink(value: T): IteratorObject<fc.Value<T>> {
+    return this.#simplify(value).map((each) => new fc.Value(each, undefined));
   }
 }

@@ -26,25 +26,25 @@ function expectNoCrash(message: Uint8Array): void {
   }
 }
 
-test('client frames survive an encode and decode round trip', () => {
-  fc.assert(
+test('client frames survive an encode and decode round trip', async () => {
+  await fc.assert(
     fc.property(fc.array(clientFrame, { maxLength: 5 }), (frames) => {
       expect(decodeClientFrames(encodeClientFrames(frames))).toEqual(frames);
     }),
   );
 });
 
-test('server frames survive an encode and decode round trip', () => {
-  fc.assert(
+test('server frames survive an encode and decode round trip', async () => {
+  await fc.assert(
     fc.property(fc.array(serverFrame, { maxLength: 5 }), (frames) => {
       expect(decodeServerFrames(encodeServerFrames(frames))).toEqual(frames);
     }),
   );
 });
 
-test('a message built from pre-encoded events has the same bytes', () => {
+test('a message built from pre-encoded events has the same bytes', async () => {
   const eventsFrame = serverFrame.filter((frame) => frame.kind === 'watch-events');
-  fc.assert(
+  await fc.assert(
     fc.property(eventsFrame, (frame) => {
       const events = encodeEvents(frame.events);
       const message = Buffer.concat([encodeBeforeEvents(frame, events), events.bytes]);
@@ -53,25 +53,25 @@ test('a message built from pre-encoded events has the same bytes', () => {
   );
 });
 
-test('peer frames survive an encode and decode round trip', () => {
-  fc.assert(
+test('peer frames survive an encode and decode round trip', async () => {
+  await fc.assert(
     fc.property(fc.array(peerFrame, { maxLength: 5 }), (frames) => {
       expect(decodePeerFrames(encodePeerFrames(frames))).toEqual(frames);
     }),
   );
 });
 
-test('random bytes cause no error other than a StoreError', () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), expectNoCrash), { numRuns: 2000 });
-  fc.assert(
+test('random bytes cause no error other than a StoreError', async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), expectNoCrash), { numRuns: 2000 });
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (body) => expectNoCrash(sealMessage(body))),
     { numRuns: 2000 },
   );
 });
 
-test('a truncated message, or one with a flipped bit, is rejected', () => {
+test('a truncated message, or one with a flipped bit, is rejected', async () => {
   const frames = fc.array(peerFrame, { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(frames, fc.nat(), fc.nat({ max: 7 }), fc.boolean(), (sent, at, bit, cuts) => {
       const message = encodePeerFrames(sent);
       const damaged = message.slice(0, cuts ? at % message.length : message.length);
@@ -82,14 +82,14 @@ test('a truncated message, or one with a flipped bit, is rejected', () => {
   );
 });
 
-test('mutated messages cause no error other than a StoreError', () => {
+test('mutated messages cause no error other than a StoreError', async () => {
   const message = fc.oneof(
     fc.array(clientFrame, { maxLength: 3 }).map(encodeClientFrames),
     fc.array(serverFrame, { maxLength: 3 }).map(encodeServerFrames),
     fc.array(peerFrame, { maxLength: 3 }).map(encodePeerFrames),
   );
   const mutations = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(message, mutations, fc.nat(), (original, changes, cut) => {
       const mutated = original.slice(0, cut % 3 === 0 ? cut % (original.length + 1) : original.length);
       for (const [at, byte] of changes) {

@@ -75,7 +75,7 @@ test('whatever a receiver does with other alerts, it gets each message in time, 
   });
   const timeouts = fc.constantFrom({}, { timeoutMs: 10 * MINUTE_MS });
   await fc.assert(
-    fc.asyncProperty(fc.array(alerts, { minLength: 2, maxLength: 8 }), timeouts, async (plans, timeout) => {
+    fc.property(fc.array(alerts, { minLength: 2, maxLength: 8 }), timeouts, async (plans, timeout) => {
       using receiver = openOutbox((id, failures) => {
         const { reply, failsFirst } = plans[Number.parseInt(id)]!;
         return failsFirst && failures === 0 ? REJECT : reply;

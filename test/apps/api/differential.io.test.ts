@@ -150,7 +150,7 @@ test('HTTP and the client agree, however often a request with a key is repeated'
   await using api = await startApi(one.address(1));
   await using client = connect(other.address(1), { timeoutMs: 60_000 });
   for (const each of [client, api.client]) await each.collection(APP.items).ready();
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(write, { minLength: 1, maxLength: 3 }),
     fc.nat(2),
     async (writes, repeats) => {

@@ -14,7 +14,7 @@ test('queries and counts of several values agree with a filter, and return the E
     fc.array(stocks).map((values) => ({ index: 'byStock', anyOf: [values] })),
   );
   const extras = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.bigInt(), fc.uint8Array());
-  const property = fc.asyncProperty(ids, stocks, extras, queries, async (id, stock, extra, query) => {
+  const property = fc.property(ids, stocks, extras, queries, async (id, stock, extra, query) => {
     const { etag } = (await api.request(`PUT ${ITEMS}/${id}`, { stock, extra })).body;
     if (etag !== undefined) model.set(id, { id, stock, etag });
     const wanted = new Set<unknown>(query.anyOf[0]);

@@ -79,7 +79,7 @@ function documentWith(n: number, values: readonly (number | undefined)[]) {
 test('an unknown field is kept if it is sent back unchanged, and otherwise refused', async () => {
   const values = fc.array(fc.constantFrom(undefined, 1, 2), { minLength: 3, maxLength: 3 });
   const names = fc.constantFrom(...STRIPPING.map(({ name }) => name));
-  const property = fc.asyncProperty(names, values, values, fc.boolean(), async (name, old, sent, isPut) => {
+  const property = fc.property(names, values, values, fc.boolean(), async (name, old, sent, isPut) => {
     const [stored, given] = [documentWith(0, old), documentWith(1, sent)];
     await newer(name).upsert(stored, { replace: true });
     const what = `${isPut ? 'PUT' : 'PATCH'} /v1/collections/${name}/documents/a`;

@@ -7,7 +7,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 test('of overlapping saves and removals of a service, the last one counts', async () => {
   const directory = new AgentDirectory(temporaryDirectory());
   const definition = presenceOf('one');
-  const property = fc.asyncProperty(fc.array(fc.boolean(), { minLength: 2 }), async (saves) => {
+  const property = fc.property(fc.array(fc.boolean(), { minLength: 2 }), async (saves) => {
     const changes: Promise<void>[] = [];
     for (const [at, isSave] of saves.entries()) {
       changes.push(

@@ -32,10 +32,13 @@ async function startFixture(): Promise<ConsulFixture> {
   return fixture;
 }
 
-test.each([...EXAMPLES, ...fc.sample(plan, cases(12))])('an agent follows the model: %s', async (words) => {
-  const steps = words.split(' ').map((each) => [each.replace('-', ''), !each.startsWith('-')] as Step);
-  await checkAgentModel(await startFixture(), steps);
-});
+test.each([...EXAMPLES, ...(await fc.sample(plan, { numRuns: cases(12) }))])(
+  'an agent follows the model: %s',
+  async (words) => {
+    const steps = words.split(' ').map((each) => [each.replace('-', ''), !each.startsWith('-')] as Step);
+    await checkAgentModel(await startFixture(), steps);
+  },
+);
 
 test('a refused check returns to the service that had it, with its result, also after a kill', async () => {
   const fixture = await startFixture();

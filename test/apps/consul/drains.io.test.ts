@@ -34,13 +34,13 @@ function stepsOf<const Kind extends string>(...kinds: Kind[]) {
 test('at an agent, the status follows the model under drains, checks, maintenance, updates and restarts', async () => {
   const { fixture } = await setUp();
   const steps = stepsOf('drain', 'drain', 'failure', 'service', 'host', 'restart', 'register');
-  const property = fc.asyncProperty(steps, (generated) => checkAgentModel(fixture, generated));
+  const property = fc.property(steps, (generated) => checkAgentModel(fixture, generated));
   await fc.assert(property, { numRuns: cases(30), endOnFailure: true });
 });
 
 test('with join, the status follows the model under drains and readiness', async () => {
   const { fixture, statusOf, drain } = await setUp();
-  const property = fc.asyncProperty(stepsOf('drain', 'ready'), async (generated) => {
+  const property = fc.property(stepsOf('drain', 'ready'), async (generated) => {
     const model = { drain: false, ready: true };
     const options = { service: 'api', id: '1', store: fixture.client, ready: () => model.ready, noticeMs: 1 };
     await using service = await startService(options, () => undefined);

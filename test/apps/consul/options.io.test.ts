@@ -19,7 +19,7 @@ test('only the first name that is put under reaches the data, wherever a request
   const { fixture, one } = await start();
   const step = fc.tuple(fc.boolean(), fc.constantFrom('', 'default', '*', 'a', 'b'), fc.nat(3));
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom('namespace', 'partition'), fc.array(step), async (kind, steps) => {
+    fc.property(fc.constantFrom('namespace', 'partition'), fc.array(step), async (kind, steps) => {
       await fixture.client.kv.deletePrefix('.consul/scope/');
       await one.until('/v1/catalog/nodes?ns=c&partition=c', ({ status }) => status === 200);
       let recorded: string | undefined;

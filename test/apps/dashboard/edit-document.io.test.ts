@@ -81,7 +81,7 @@ function edit(
 
 test('an edit stores each value as it was shown, and leaves all other fields with their types', async () => {
   const { url } = await serve(cluster);
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fields,
     fields,
     fc.uniqueArray(name, { maxLength: 2 }),

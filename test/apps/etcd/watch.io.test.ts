@@ -173,7 +173,7 @@ test('a stream reports its progress on request, and never ahead of its events', 
 test('a watch gets progress notifications from the revision before its start, and none earlier', async () => {
   const client = begin();
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.nat(5), { minLength: 1, maxLength: 4 }), async (distances) => {
+    fc.property(fc.array(fc.nat(5), { minLength: 1, maxLength: 4 }), async (distances) => {
       const responses: WatchResponse[] = [];
       const send = async (response: Draft<'WatchResponse'>): Promise<void> =>
         void responses.push(withDefaults('WatchResponse', response));

@@ -20,7 +20,7 @@ function pageOf(schema: unknown, schemas: object = {}, routes = 1): string {
   return docsPage(MARKUP, { openapi: '3.1.0', info, paths, components: { schemas } });
 }
 
-test("any service's schema is rendered as text", () => {
+test("any service's schema is rendered as text", async () => {
   const key = fc.constantFrom(
     MARKUP,
     `$${MARKUP}`,
@@ -30,7 +30,7 @@ test("any service's schema is rendered as text", () => {
   const property = fc.property(schema, (each) => {
     expect(pageOf({ properties: { [MARKUP]: each } })).not.toContain('<img');
   });
-  fc.assert(property, { numRuns: cases(300) });
+  await fc.assert(property, { numRuns: cases(300) });
 });
 
 test('a recursive schema is shown once', () => {

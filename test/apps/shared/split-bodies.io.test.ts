@@ -142,7 +142,7 @@ async function forAllBodies(check: (value: string, split: Split) => Promise<void
     isPaced: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(lengths, splits, (length, split) => check(textOf(length), split)),
+    fc.property(lengths, splits, (length, split) => check(textOf(length), split)),
     {
       numRuns: cases(60),
       examples: [

@@ -54,7 +54,7 @@ test("all amounts of an order end equal to the provider's balances", async () =>
   const body = { lines: [{ sku: 'mug', quantity: TOTAL_MINOR / UNIT_MINOR }] };
   const close = (id: number, verb: string) =>
     shop.request(`POST /v1/orders/${id}/${verb}`, { token: SERVICE_KEY });
-  const property = fc.asyncProperty(history, async ({ fate, balances, steps, areKeysExpired }) => {
+  const property = fc.property(history, async ({ fate, balances, steps, areKeysExpired }) => {
     const { id } = (await shop.request('POST /v1/orders?checkout=true', { token, body })).body;
     const firstMinor = fate === 'shipped' ? TOTAL_MINOR : 0;
     if (fate === 'shipped') {

@@ -38,12 +38,12 @@ test('a command gets the endpoints, and the absolute paths of the CA and the cre
   });
 });
 
-test('inherited variables stay, credentials are not mixed, and the operator token is never added', () => {
+test('inherited variables stay, credentials are not mixed, and the operator token is never added', async () => {
   const names = [
     'PORT',
     ...['ENDPOINTS', 'CA', 'CERT', 'KEY', 'TOKEN', 'TOKEN_FILE'].map((name) => `KVORUM_${name}`),
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(names), fc.constantFrom(tokenFile, operatorFile), (set, file) => {
       const inherited = Object.fromEntries(set.map((name) => [name, 'other']));
       const env = environmentOf(inherited, { ...ALL, tokenFile: file });
@@ -77,8 +77,8 @@ test('a saved login passes on its CA, but not its token', () => {
   expect(withAuthorities([])).toEqual({ KVORUM_ENDPOINTS: 'https://a:1' });
 });
 
-test('unverified addresses travel with their cluster, and apply only to the same endpoints', () => {
-  fc.assert(
+test('unverified addresses travel with their cluster, and apply only to the same endpoints', async () => {
+  await fc.assert(
     fc.property(fc.string({ minLength: 1 }), (clusterId) => {
       const known = { clusterId, clusterNumber: 7, unverified: ['c:1', '[::1]:2'] };
       const env = environmentOf({}, { trustedEndpoints: 'a:1,b:1', known });

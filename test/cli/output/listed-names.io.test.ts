@@ -13,11 +13,11 @@ import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { until } from '../../support/until.ts';
 import { run } from '../run-cli.ts';
 
-const [NAME = ''] = fc.sample(
+const [NAME = ''] = await fc.sample(
   fc
     .shuffledSubarray(['ö', 'ß', 'ÿ', 'ж', '語', '𠮷'], { minLength: 3 })
     .map((letters) => `qq${letters.join('')}zz`),
-  1,
+  { numRuns: 1 },
 );
 
 const LINES = [

@@ -110,7 +110,7 @@ test('both paths agree, with duplicates, quotas, fences, another writer and fail
   await using fallback = await InProcessCluster.start(3);
   await using usual = await InProcessCluster.start(3);
   let count = 0;
-  const property = fc.asyncProperty(program, async (given) => {
+  const property = fc.property(program, async (given) => {
     const name = `items${count++}`;
     expect(await play(usual, connectAsUsual, name, given)).toEqual(
       await play(fallback, connectWithoutBulkCommands, name, given),

@@ -22,7 +22,7 @@ function apply(copy: Map<string, unknown>, { reset, changes }: ChangeBatch): voi
 
 test('after each batch, a copy equals the named collections at its revision, also if the feed restarts', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { maxLength: 8 }),
       fc.array(step, { maxLength: 20 }),
       fc.nat(5),

@@ -36,7 +36,7 @@ test('upsertBy writes the document with the same indexed values under its stored
     { requiredKeys: ['id', 'email'] },
   );
   const calls = fc.array(fc.record({ given, replace: fc.boolean(), isInTransaction: fc.boolean() }));
-  const property = fc.asyncProperty(calls, async (program) => {
+  const property = fc.property(calls, async (program) => {
     await using store = memoryStore({ time: 'virtual' });
     const model = new Map<number, { id: number; login: string }>();
     for (const { given: document, replace, isInTransaction } of program) {
@@ -98,7 +98,7 @@ test('on every path, an increment with `create` inserts a missing document and a
     hits: fc.option(fc.nat(3), { nil: undefined }),
     min: fc.constantFrom(0, -Infinity),
   });
-  const property = fc.asyncProperty(fc.array(call), async (program) => {
+  const property = fc.property(fc.array(call), async (program) => {
     await using store = memoryStore({ time: 'virtual' });
     const counters = store.collection(plain);
     const model = new Map<number, number>();

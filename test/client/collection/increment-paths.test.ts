@@ -36,7 +36,7 @@ test('a collection, a transaction and the HTTP API increment as the model does',
   const store = open();
   await store.collection(defineThings(z.object({ id: z.string() }))).ready();
   await fc.assert(
-    fc.asyncProperty(increments, async (increment) => {
+    fc.property(increments, async (increment) => {
       expect({
         collection: await send(store, increment, 'collection'),
         transaction: await send(store, increment, 'transaction'),

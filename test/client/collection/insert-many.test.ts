@@ -17,7 +17,7 @@ const document = fc.oneof(
 
 test('each document has the result of a single write', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.tuple(fc.array(document, { maxLength: 8 }), fc.boolean()), { maxLength: 3 }),
       fc.constantFrom(3, 100),
       async (calls, documentsMax) => {

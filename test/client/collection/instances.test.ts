@@ -22,7 +22,7 @@ const STORED = { id: 1, phone: '1', address: { city: 'Bonn', street: 'Markt' } }
 
 test('every merging write refuses undefined, or with ignoreUndefined takes only the defined fields', async () => {
   const value = fc.constantFrom(undefined, 'new');
-  const property = fc.asyncProperty(
+  const property = fc.property(
     value,
     value,
     fc.boolean(),

@@ -49,72 +49,67 @@ const programs = fc.record({
 const names = (items: Untyped[]) => items.map(({ name }) => name).join();
 
 test('through reads, updates and rewrites, each item keeps all its own values, or the write is refused', async () => {
-  const property = fc.asyncProperty(
-    programs,
-    async ({ members, changes, isAbove, hashes, fits, edit, call }) => {
-      await using store = memoryStore({ time: 'virtual' });
-      const change = (list: Untyped[]) => changes.reduce((each, name) => CHANGES[name](each), list);
-      const pin = hashes ? z.string().transform((text) => `#${text}`) : z.string();
-      const list = z.array(
-        z.object({
-          name: z.string(),
-          room: z.number(),
-          admin: z.string().optional(),
-          pin: pin.optional(),
-          level: z.number().default(1),
-        }),
-      );
-      const team = z.object({
-        id: z.number(),
-        title: z.string(),
-        members: isAbove ? list : list.transform(change),
-      });
-      const collection = define(
-        isAbove ? team.transform((each) => ({ ...each, members: change(each.members) })) : team,
-      );
-      const [raw, teams]: Untyped[] = [store.collection(RAW), store.collection(collection)];
-      await raw.insert({ id: 1, members, ...(fits && { title: 'old' }) });
-      const added = { name: 'bb', room: 9 };
-      const expectOwnValues = (items: Untyped[]) => {
-        for (const { label, level: _, ...item } of items) {
-          expect(item).toEqual([...members, added].find(({ name }) => name === item.name));
-          expect([undefined, `label of ${item.name}`]).toContain(label);
-        }
-      };
-      const read = (await teams.get(1)).members;
-      expectOwnValues(read);
-      const rest = read.slice(1);
-      const next = {
-        none: read,
-        add: [...read, added],
-        remove: rest,
-        replace: [added, ...rest],
-        rotate: [...rest, ...read.slice(0, 1)],
-      }[edit];
-      const patch = { id: 1, title: 'new', members: next };
-      const write = {
-        patch: () => teams.update(1, edit === 'none' ? { title: 'new' } : patch),
-        function: () => teams.update(1, () => patch),
-        upsert: () => teams.upsert(patch),
-        rewrite: () => store.migrate([defineMigration('001', { collection, rewrite: () => patch })]),
-      }[call];
-      const refusal = await write().then(
-        () => undefined,
-        ({ code }: Untyped) => code,
-      );
-      if (refusal !== undefined) {
-        expect(['BAD_REQUEST', 'MIGRATION_FAILED']).toContain(refusal);
-        expect(hashes || changes.some((name) => name !== 'label')).toBe(true);
-        expect((await raw.get(1)).members).toEqual(members);
-        return;
+  const property = fc.property(programs, async ({ members, changes, isAbove, hashes, fits, edit, call }) => {
+    await using store = memoryStore({ time: 'virtual' });
+    const change = (list: Untyped[]) => changes.reduce((each, name) => CHANGES[name](each), list);
+    const pin = hashes ? z.string().transform((text) => `#${text}`) : z.string();
+    const list = z.array(
+      z.object({
+        name: z.string(),
+        room: z.number(),
+        admin: z.string().optional(),
+        pin: pin.optional(),
+        level: z.number().default(1),
+      }),
+    );
+    const team = z.object({
+      id: z.number(),
+      title: z.string(),
+      members: isAbove ? list : list.transform(change),
+    });
+    const collection = define(
+      isAbove ? team.transform((each) => ({ ...each, members: change(each.members) })) : team,
+    );
+    const [raw, teams]: Untyped[] = [store.collection(RAW), store.collection(collection)];
+    await raw.insert({ id: 1, members, ...(fits && { title: 'old' }) });
+    const added = { name: 'bb', room: 9 };
+    const expectOwnValues = (items: Untyped[]) => {
+      for (const { label, level: _, ...item } of items) {
+        expect(item).toEqual([...members, added].find(({ name }) => name === item.name));
+        expect([undefined, `label of ${item.name}`]).toContain(label);
       }
-      const stored = (await raw.get(1)).members;
-      expectOwnValues(stored);
-      expect([names(change(next)), names(next) === names(members) && names(members)]).toContain(
-        names(stored),
-      );
-    },
-  );
+    };
+    const read = (await teams.get(1)).members;
+    expectOwnValues(read);
+    const rest = read.slice(1);
+    const next = {
+      none: read,
+      add: [...read, added],
+      remove: rest,
+      replace: [added, ...rest],
+      rotate: [...rest, ...read.slice(0, 1)],
+    }[edit];
+    const patch = { id: 1, title: 'new', members: next };
+    const write = {
+      patch: () => teams.update(1, edit === 'none' ? { title: 'new' } : patch),
+      function: () => teams.update(1, () => patch),
+      upsert: () => teams.upsert(patch),
+      rewrite: () => store.migrate([defineMigration('001', { collection, rewrite: () => patch })]),
+    }[call];
+    const refusal = await write().then(
+      () => undefined,
+      ({ code }: Untyped) => code,
+    );
+    if (refusal !== undefined) {
+      expect(['BAD_REQUEST', 'MIGRATION_FAILED']).toContain(refusal);
+      expect(hashes || changes.some((name) => name !== 'label')).toBe(true);
+      expect((await raw.get(1)).members).toEqual(members);
+      return;
+    }
+    const stored = (await raw.get(1)).members;
+    expectOwnValues(stored);
+    expect([names(change(next)), names(next) === names(members) && names(members)]).toContain(names(stored));
+  });
   await fc.assert(property, { numRuns: cases(150) });
 });
 

@@ -68,7 +68,7 @@ test('each migration changes each document once and in order, whichever runners 
     // For each round, the number of steps after which each of its concurrent runners stops.
     rounds: fc.array(fc.array(fc.nat(5), { minLength: 1, maxLength: 3 }), { maxLength: 3 }),
   });
-  const property = fc.asyncProperty(programs, async ({ length, flawed, rounds }) => {
+  const property = fc.property(programs, async ({ length, flawed, rounds }) => {
     await using store = memoryStore({ time: 'virtual' });
     const defects = new Map(flawed.filter(([id]) => id < length));
     await fill(store, length, defects);

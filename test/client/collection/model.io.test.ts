@@ -32,7 +32,7 @@ const ALL: Query = { index: 'id', range: { equal: [] }, reverse: false, limit: 1
 test('writes, expiry, queries and counts agree with the model', async () => {
   const step = fc.tuple(anyWrite, fc.constantFrom(0, 0, 0, 1_000), anyQuery);
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40, size: 'max' }), (steps) =>
+    fc.property(fc.array(step, { minLength: 10, maxLength: 40, size: 'max' }), (steps) =>
       inWorld([], async (world) => {
         for (const [write, ms, query] of steps) {
           await writeBoth(world, write);
@@ -50,7 +50,7 @@ test('writes, expiry, queries and counts agree with the model', async () => {
 test('cursors neither skip nor repeat an unchanged document, whatever is written between the pages', async () => {
   const between = fc.array(writes(0, 3), { minLength: 10, maxLength: 10 });
   await fc.assert(
-    fc.asyncProperty(writes(20, 30), anyQuery, between, (initial, { index, range, reverse }, batches) =>
+    fc.property(writes(20, 30), anyQuery, between, (initial, { index, range, reverse }, batches) =>
       inWorld(initial, async (world) => {
         const before = world.model.select({ index, range, reverse });
         const seen: Item[] = [];
@@ -73,7 +73,7 @@ test('cursors neither skip nor repeat an unchanged document, whatever is written
 test('a live query yields the result of the model, and then exactly its changes', async () => {
   const queries = fc.array(anyQuery, { minLength: 4, maxLength: 4 });
   await fc.assert(
-    fc.asyncProperty(writes(0, 15), queries, writes(10, 25), (initial, watched, later) =>
+    fc.property(writes(0, 15), queries, writes(10, 25), (initial, watched, later) =>
       inWorld(initial, async (world) => {
         const lives = watched.map(({ index, range, reverse }) => world.t.watch(index, { ...range, reverse }));
         const expectNext = async (at: number, changes: readonly object[]): Promise<void> => {
@@ -101,7 +101,7 @@ test('a live query yields the result of the model, and then exactly its changes'
 test('a transaction reads its own writes, and commits all of them or none', async () => {
   const steps = fc.array(fc.tuple(anyWrite, anyQuery), { minLength: 1, maxLength: 6 });
   await fc.assert(
-    fc.asyncProperty(writes(0, 20), steps, (initial, body) =>
+    fc.property(writes(0, 20), steps, (initial, body) =>
       inWorld(initial, async ({ store, t, model }) => {
         const draft = new Model(model);
         let duplicate: string | undefined;
@@ -130,7 +130,7 @@ test('a transaction reads its own writes, and commits all of them or none', asyn
 
 test('a transaction commits only if the page and the count that it has read still hold', async () => {
   await fc.assert(
-    fc.asyncProperty(writes(5, 20), anyQuery, anyQuery, writes(1, 4), (initial, paged, counted, concurrent) =>
+    fc.property(writes(5, 20), anyQuery, anyQuery, writes(1, 4), (initial, paged, counted, concurrent) =>
       inWorld(initial, async (world) => {
         let attempts = 0;
         const read = await world.store.transact(async (tx) => {
@@ -154,7 +154,7 @@ test('a transaction commits only if the page and the count that it has read stil
 
 test('the operations of a txn apply in order, and a duplicate undoes all of them', async () => {
   await fc.assert(
-    fc.asyncProperty(writes(0, 10), writes(1, 5), (initial, all) =>
+    fc.property(writes(0, 10), writes(1, 5), (initial, all) =>
       inWorld(initial, async ({ store, t, model }) => {
         const body = all.filter(({ kind }) => kind !== 'update');
         const draft = new Model(model);

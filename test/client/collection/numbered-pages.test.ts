@@ -24,7 +24,7 @@ test('an offset selects a slice of the query, as of the commit and with the writ
     tags: fc.oneof(fc.subarray([0, 1, 2, 3]), fc.constant(numbers(50))),
     page: fc.record({ offset: fc.nat(12), limit: fc.integer({ min: 1, max: 4 }), reverse: fc.boolean() }),
   });
-  const property = fc.asyncProperty(programs, async ({ stored, own, rivals, tags, page }) => {
+  const property = fc.property(programs, async ({ stored, own, rivals, tags, page }) => {
     await using store = memoryStore({ time: 'virtual' });
     const collection = store.collection(posts);
     await collection.ready();

@@ -43,7 +43,7 @@ test.each([z, z3 as never])(
       (patch) => store.transact((tx) => tx.collection(defined).update(1, patch)),
     );
     await Promise.all([profiles.insert({ id: 1, bio: '' }), plain.insert({ id: 1, bio: '' })]);
-    const property = fc.asyncProperty(patches, writes, async (patch, write) => {
+    const property = fc.property(patches, writes, async (patch, write) => {
       await write(patch);
       expect(await profiles.get(1)).toEqual(await plain.update(1, JSON.parse(JSON.stringify(patch))));
     });
@@ -73,7 +73,7 @@ test('concurrent increments below a missing parent equal transactions in call or
   const increments = fc.array(
     fc.tuple(fc.constantFrom('stats.views', 'stats.likes'), fc.integer({ min: -9, max: 9 }), options),
   );
-  const property = fc.asyncProperty(increments, async (calls) => {
+  const property = fc.property(increments, async (calls) => {
     await old.insertMany([{ id: 1 }, { id: 2 }], { replace: true });
     const expected = [];
     for (const call of calls)

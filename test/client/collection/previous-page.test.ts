@@ -26,7 +26,7 @@ test('any walk by `cursor` and `previous` returns the neighbouring documents in 
       size: 'max',
     }),
   });
-  const property = fc.asyncProperty(programs, async ({ values, groups, gte, reverse, moves, ...mode }) => {
+  const property = fc.property(programs, async ({ values, groups, gte, reverse, moves, ...mode }) => {
     await using store = memoryStore({ time: 'virtual' });
     const all = values.map((value, id) => ({ id, ...value }));
     await store.collection(rows).insertMany(all);

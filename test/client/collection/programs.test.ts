@@ -133,7 +133,7 @@ test('a program gives the results of the model, inside and outside transact', as
     minLength: 4,
     maxLength: 8,
   });
-  const property = fc.asyncProperty(fc.boolean(), groups, async (hasDerive, program) => {
+  const property = fc.property(fc.boolean(), groups, async (hasDerive, program) => {
     await using store = memoryStore({ time: 'virtual' });
     const byOwner = { ...indexes, byOwner: { on: ['owner'] } };
     const deriving = {
@@ -173,7 +173,7 @@ test('patches succeed although every attempt meets an increment, and lose none',
   const calls = fc.array(fc.tuple(fc.constantFrom('update', 'upsert', 'updateMany'), patch), {
     maxLength: 3,
   });
-  const property = fc.asyncProperty(calls, fc.constantFrom(undefined, 5_000), async (program, ttlMs) => {
+  const property = fc.property(calls, fc.constantFrom(undefined, 5_000), async (program, ttlMs) => {
     await using store = memoryStore({ time: 'virtual' });
     const counted = z.object({
       id: z.number(),
@@ -210,7 +210,7 @@ test('patches succeed although every attempt meets an increment, and lose none',
 test('a failed updateMany continues from its cursor, and changes each document once', async () => {
   useSmallSteps();
   const bad = fc.uniqueArray(fc.nat(249), { minLength: 1, maxLength: 3 });
-  const property = fc.asyncProperty(bad, fc.constantFrom(-300, 0, 120), async (keys, by) => {
+  const property = fc.property(bad, fc.constantFrom(-300, 0, 120), async (keys, by) => {
     await using store = memoryStore({ time: 'virtual' });
     const t = store.collection(
       define({ schema: z.object({ id: z.number(), points: z.number(), runs: z.number() }) }),

@@ -70,7 +70,7 @@ test('a chain of rewrites stores what its functions return in order, with defaul
     edits: fc.array(edit, { minLength: 1, maxLength: 4 }),
     rounds: fc.array(fc.array(fc.nat(4), { minLength: 1, maxLength: 2 }), { maxLength: 3 }),
   });
-  const property = fc.asyncProperty(programs, async ({ parts, length, edits, rounds }) => {
+  const property = fc.property(programs, async ({ parts, length, edits, rounds }) => {
     await using store = memoryStore({ time: 'virtual' });
     const things = Array.from({ length }, (_, at) => ({
       id: at,

@@ -76,7 +76,7 @@ const { typed } = fc.letrec<{ typed: Typed }>((tie) => ({
   ),
 }));
 
-test('without refinements, a shape has an issue exactly if its schema has', () => {
+test('without refinements, a shape has an issue exactly if its schema has', async () => {
   const samples = fc.tuple(typed, typed, typed).chain(([a, b, other]) =>
     fc.tuple(
       fc.constant(objectOf(a, b)),
@@ -94,7 +94,7 @@ test('without refinements, a shape has an issue exactly if its schema has', () =
         );
     }
   });
-  fc.assert(property, { numRuns: cases(150) });
+  await fc.assert(property, { numRuns: cases(150) });
 });
 
 const tree: z.ZodType = z.object({ children: z.array(z.lazy(() => tree)) });

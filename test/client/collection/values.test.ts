@@ -50,7 +50,7 @@ function exact(each: unknown): unknown {
 test('values and field names come back as they were stored, from every kind of read', async () => {
   const t = open().collection(things);
   await fc.assert(
-    fc.asyncProperty(document, async (stored) => {
+    fc.property(document, async (stored) => {
       await t.upsert(stored, { replace: true });
       await using live = t.watch();
       const reads = [(await live.next()).value, await t.get('x'), (await t.query('id')).documents[0]];
@@ -68,7 +68,7 @@ test('an upsert merges alike in the cluster and in a transaction', async () => {
   const store = open();
   const t = store.collection(things);
   await fc.assert(
-    fc.asyncProperty(document, document, async (stored, given) => {
+    fc.property(document, document, async (stored, given) => {
       await t.upsert(stored, { replace: true });
       await t.upsert({ ...stored, id: 'y' }, { replace: true });
       await store.txn().do(t.op.upsert(given)).commit();

@@ -111,7 +111,7 @@ async function checkMethod(entry: string, method: string): Promise<void> {
       return JSON.stringify([await run(), requests]);
     };
     for (const slot of await findSlots(client, entry, method)) {
-      for (const value of fc.sample(wrongValues, { seed: seed + report.calls, numRuns: values })) {
+      for (const value of await fc.sample(wrongValues, { seed: seed + report.calls, numRuns: values })) {
         label = `${entry} with ${inspect(value)} at ${inspect(slot)} of ${method}`;
         report.calls++;
         const usual = await observe(() => call(client, entry, method, () => undefined));

@@ -36,9 +36,9 @@ function failuresOf({ outcomes, lost }: LoadResult) {
   return [...lost, ...new Set(outcomes.flat().map(({ code }) => code))].filter((each) => each !== 'ok');
 }
 
-const groups = fc.sample(
+const groups = await fc.sample(
   fc.array(anyProgram, { minLength: PROGRAMS_PER_TEST, maxLength: PROGRAMS_PER_TEST }),
-  cases(3),
+  { numRuns: cases(3) },
 );
 
 test.for(groups)(
@@ -69,7 +69,7 @@ const anyPool = fc.record({
   atMs: fc.nat(1_000),
 });
 
-test.for(fc.sample(anyPool, cases(3)))(
+test.for(await fc.sample(anyPool, { numRuns: cases(3) }))(
   'a pool whose calls need less than half their timeout succeeds again after a stall (%j)',
   async ({ seed, width, call, deadline, atMs }) => {
     // Four calls complete in at most 150 ms.

@@ -187,14 +187,14 @@ test('a mirror stops when its client closes', async () => {
   await other.close();
 });
 
-test('replacing the keys of a mirror reports exactly the differences', () => {
+test('replacing the keys of a mirror reports exactly the differences', async () => {
   const puts = fc.uniqueArray(
     fc.record({ key: fc.constantFrom('a', 'b', 'c', 'd'), modRevision: fc.nat(3) }),
     {
       selector: ({ key }) => key,
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(puts, puts, (before, after) => {
       const mirrored = new MirroredKeys<number>();
       const named = (list: typeof before) => list.map((each) => ({ ...each, entry: each.modRevision }));

@@ -29,7 +29,7 @@ async function stored(client: Client, revision: number): Promise<Record<string, 
 
 test('of concurrent rollbacks, each is applied whole or not at all, and a mirror sees no mixture', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(state, { minLength: 2, maxLength: 4 }), async (states) => {
+    fc.property(fc.array(state, { minLength: 2, maxLength: 4 }), async (states) => {
       await using store = memoryStore();
       await store.past.keepPrefix('config/', { revisionsMax: 100 });
       const revisions: number[] = [];

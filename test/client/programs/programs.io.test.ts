@@ -98,6 +98,6 @@ test('the writes of generated programs do what the model says', async () => {
     'aborted signal': { signal: AbortSignal.abort() },
   };
   let count = 0;
-  const property = fc.asyncProperty(program, (each) => check(client, `accounts-${count++}`, each, options));
+  const property = fc.property(program, (each) => check(client, `accounts-${count++}`, each, options));
   await fc.assert(property, { numRuns: cases(300) });
 });

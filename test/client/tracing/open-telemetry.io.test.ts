@@ -114,7 +114,7 @@ const SENDERS: readonly ((client: Client, input: { text: string }) => Promise<un
 test("each job runs in its own sender's trace, however it is sent, and keeps that trace's sampling", async () => {
   const spans = collectSpans();
   const sends = fc.array(fc.record({ send: fc.constantFrom(...SENDERS), traceFlags: fc.nat(1) }));
-  const property = fc.asyncProperty(sends, async (calls) => {
+  const property = fc.property(sends, async (calls) => {
     await using store = memoryStore();
     const seen = new Map<string, unknown>();
     const traceIds = calls.map((_, at) => String(at + 1).padStart(32, 'a'));

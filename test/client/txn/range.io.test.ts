@@ -20,7 +20,7 @@ const anyOptions = fc.record(
 
 test('a range returns the first keys as they are at the commit, with the writes of the transaction', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       writes,
       writes,
       writes,

@@ -96,7 +96,7 @@ const codeOf = (work: Promise<unknown>): Promise<string | undefined> =>
 
 test('a transaction leaves the values and expiries of its writes in sequence, and fails if one of them would', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(steps, { maxLength: 8 }), async (program) => {
+    fc.property(fc.array(steps, { maxLength: 8 }), async (program) => {
       await using direct = memoryStore({ time: 'virtual' });
       await using atomic = memoryStore({ time: 'virtual' });
       const directOptions = await prepare(direct);

@@ -201,7 +201,7 @@ test('with a cancellation at any boundary, each effect has one key, no forbidden
     deployAt: fc.nat(12),
     bytesMax: fc.constantFrom(0, 1, 400),
   });
-  const property = fc.asyncProperty(programs, async (program) => {
+  const property = fc.property(programs, async (program) => {
     for (let cancelAt = 0, isReached = true; isReached; cancelAt++) {
       await using family = new Family(program, cancelAt);
       expect([await family.play(), family.problems], `cancelled at ${cancelAt}`).toEqual([[], []]);

@@ -321,7 +321,7 @@ export function testPrograms(site: Site, numRuns: number): void {
     captureWarnings();
     const channel = site();
     return fc.assert(
-      fc.asyncProperty(values, (given) => predicate(channel, ...given)),
+      fc.property(values, (given) => predicate(channel, ...given)),
       { numRuns, endOnFailure: true },
     );
   };

@@ -18,7 +18,7 @@ test('with any budget, a run with children, starts and undos ends, and the resul
     givesUp: fc.boolean(),
     bytesMax: fc.integer({ min: 5_000, max: 30_000 }),
   });
-  const property = fc.asyncProperty(programs, async ({ calls, givesUp, bytesMax }) => {
+  const property = fc.property(programs, async ({ calls, givesUp, bytesMax }) => {
     const store = open();
     const [books, pages] = [store.workflow(book), store.workflow(page)];
     await store.queue('page').configure({ bytesMax });

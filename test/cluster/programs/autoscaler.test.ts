@@ -34,8 +34,8 @@ test('kvorum run scales up within seconds under load, and afterwards scales down
   expect(changes.at(-1)?.reason).toBe('with one fewer, they would be busy at most 5 % of the time');
 });
 
-test('the number of instances never flaps under a steady load', () => {
-  fc.assert(
+test('the number of instances never flaps under a steady load', async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 0, max: 10, noNaN: true }), (load) => {
       const counts = [RANGE.min, ...follow(() => load, 1_000).map(({ count }) => count)];
       expect(counts).toEqual(counts.toSorted((one, other) => one - other));
@@ -47,8 +47,8 @@ test('the number of instances never flaps under a steady load', () => {
   );
 });
 
-test('an instance is stopped only if the others can carry the load', () => {
-  fc.assert(
+test('an instance is stopped only if the others can carry the load', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.double({ min: 0, max: 6, noNaN: true }), { minLength: 1, maxLength: 40 }),
       (loads) => {

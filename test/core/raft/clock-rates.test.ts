@@ -17,16 +17,16 @@ function isFoundFast(rate: number, driftMax: number, delaysMs: readonly number[]
   return found;
 }
 
-test('a clock within the allowed drift is never reported as too fast', () => {
+test('a clock within the allowed drift is never reported as too fast', async () => {
   const delays = fc.array(fc.integer({ min: 0, max: 90 }), { minLength: 2, maxLength: 60 });
   const rate = fc.double({ min: 0.3, max: 1 / (1 - 0.1), noNaN: true });
-  fc.assert(fc.property(rate, delays, (each, all) => !isFoundFast(each, 0.1, all)));
+  await fc.assert(fc.property(rate, delays, (each, all) => !isFoundFast(each, 0.1, all)));
 });
 
-test('a clock far beyond the allowed drift is soon detected if message latency is low', () => {
+test('a clock far beyond the allowed drift is soon detected if message latency is low', async () => {
   const delays = fc.array(fc.integer({ min: 0, max: 10 }), { minLength: 20, maxLength: 20 });
   const rate = fc.double({ min: 1.2, max: 3, noNaN: true });
-  fc.assert(fc.property(rate, delays, (each, all) => isFoundFast(each, 0.1, all)));
+  await fc.assert(fc.property(rate, delays, (each, all) => isFoundFast(each, 0.1, all)));
 });
 
 test('a clock that restarts is measured again from the beginning', () => {

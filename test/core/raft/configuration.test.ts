@@ -168,8 +168,8 @@ const overlap = (one: readonly NodeId[], other: readonly NodeId[]): boolean => {
   return shared + majority(other) > other.length;
 };
 
-test('in every step, any majority before and any majority after share a member', () => {
-  fc.assert(
+test('in every step, any majority before and any majority after share a member', async () => {
+  await fc.assert(
     fc.property(steps, (taken) => {
       for (const [before, after] of walk(three, taken)) {
         const shared = sides(before).some((one) => sides(after).some((other) => overlap(one, other)));
@@ -180,8 +180,8 @@ test('in every step, any majority before and any majority after share a member',
   );
 });
 
-test('configurations are the same after encoding and decoding, and ids are never reused', () => {
-  fc.assert(
+test('configurations are the same after encoding and decoding, and ids are never reused', async () => {
+  await fc.assert(
     fc.property(steps, (taken) => {
       for (const [before, after] of walk(three, taken)) {
         expect(decodeConfiguration(encodeConfiguration(after))).toEqual(after);

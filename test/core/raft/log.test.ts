@@ -50,9 +50,9 @@ test('a compaction removes the beginning of the log, and keeps the last removed 
   expect(() => log.compact(9)).toThrow('an entry that it holds');
 });
 
-test("the log's size in bytes is always that of its entries", () => {
+test("the log's size in bytes is always that of its entries", async () => {
   const commands = fc.array(fc.tuple(fc.constantFrom('append', 'truncate', 'compact'), fc.nat(20)));
-  fc.assert(
+  await fc.assert(
     fc.property(commands, (steps) => {
       const log = new Log(ORIGIN, [], PACK);
       for (const [step, number] of steps) {
@@ -102,11 +102,11 @@ test("two logs may agree below a log's base, where the terms are no longer known
   expect(log.lastAgreement({ index: 6, term: 9 })).toEqual({ index: 6, term: 0 });
 });
 
-test('above the computed agreement, two logs never contain the same entry', () => {
+test('above the computed agreement, two logs never contain the same entry', async () => {
   const terms = fc
     .array(fc.integer({ min: 1, max: 4 }), { maxLength: 12 })
     .map((list) => list.sort((a, b) => a - b));
-  fc.assert(
+  await fc.assert(
     fc.property(terms, terms, (one, other) => {
       const log = logOf(one);
       const last = logOf(other).last;
@@ -129,7 +129,7 @@ test('settled entries cannot be truncated', () => {
 const KINDS = ['noop', 'command', 'configuration'] as const;
 const LIMITS = { entriesMax: 5, bytesMax: 600 };
 
-test('settling entries does not change the content of the log', () => {
+test('settling entries does not change the content of the log', async () => {
   const steps = fc.array(
     fc.tuple(
       fc.constantFrom('append', 'append', 'settle', 'truncate', 'compact', 'reset'),
@@ -138,7 +138,7 @@ test('settling entries does not change the content of the log', () => {
     ),
     { maxLength: 60, size: 'max' },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (list, pack) => {
       const log = new Log(ORIGIN, [], pack);
       const plain = new Log(ORIGIN, [], 1e9);

@@ -76,7 +76,7 @@ function leaseRead(play: ScriptedCluster): void {
   play.settle();
 }
 
-test('whatever their logs, and in whatever order they notice a crash, the voters hold one election without a tick', () => {
+test('whatever their logs, and in whatever order they notice a crash, the voters hold one election without a tick', async () => {
   const cases = fc.constantFrom<number[]>([2, 3], [2, 3, 4], [2, 3, 4, 5]).chain((ids) =>
     fc.record({
       order: fc.shuffledSubarray(ids, { minLength: ids.length }),
@@ -84,7 +84,7 @@ test('whatever their logs, and in whatever order they notice a crash, the voters
       pausesAfter: fc.subarray(ids),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ order, behind, pausesAfter }) => {
       const play = ScriptedCluster.withLeader(order.length + 1, ON_DEMAND);
       play.tick(3);

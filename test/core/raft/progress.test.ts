@@ -123,11 +123,11 @@ test('after a failed snapshot, the leader probes the follower once it responds t
   expect(progress.isPaused).toBe(false);
 });
 
-test('matchIndex never decreases, and nextIndex always stays above it', () => {
+test('matchIndex never decreases, and nextIndex always stays above it', async () => {
   const calls = fc.array(
     fc.tuple(fc.constantFrom('accept', 'reject', 'beat', 'send', 'snapshot', 'fail'), fc.nat(30)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(calls, (steps) => {
       const progress = new Progress(11, 2);
       let match = 0;

@@ -15,12 +15,12 @@ test('a majority is more than half of the members, even if their number is even'
   ]);
 });
 
-test('any two majorities share a member', () => {
-  fc.assert(fc.property(indexes, (members) => 2 * majority(members) > members.length));
+test('any two majorities share a member', async () => {
+  await fc.assert(fc.property(indexes, (members) => 2 * majority(members) > members.length));
 });
 
-test('committedIndex is stored by a majority, and the next index is not', () => {
-  fc.assert(
+test('committedIndex is stored by a majority, and the next index is not', async () => {
+  await fc.assert(
     fc.property(indexes, (matched) => {
       const committed = committedIndex(matched);
       expect(holders(matched, committed)).toBeGreaterThanOrEqual(majority(matched));
@@ -37,8 +37,8 @@ test('committedIndex does not depend on the order of the members, and does not r
   expect(matched).toEqual([9, 10, 2]);
 });
 
-test('a vote is decided as soon as no further response can change it', () => {
-  fc.assert(
+test('a vote is decided as soon as no further response can change it', async () => {
+  await fc.assert(
     fc.property(votes, (cast) => {
       const all = (missing: boolean): number => cast.filter((vote) => vote ?? missing).length;
       const atBest = all(true) >= majority(cast);

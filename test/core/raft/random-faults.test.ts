@@ -10,8 +10,8 @@ const runs = fc.record({
   limits: fc.record({ ...LIMITS, committedBytesMax: fc.constantFrom(1, 1_000) }),
 });
 
-test('under random faults there is one leader per term and one history, and the cluster then makes progress', () => {
-  fc.assert(
+test('under random faults there is one leader per term and one history, and the cluster then makes progress', async () => {
+  await fc.assert(
     fc.property(runs, (run) => {
       const { cluster, witness, leader } = runWithFaults(run);
       const last = leader.lastIndex;

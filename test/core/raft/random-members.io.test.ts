@@ -14,9 +14,9 @@ const runs = fc.record({
   limits: fc.record({ ...LIMITS, diskStallTicks: fc.constantFrom(0, 10) }),
 });
 
-test('under random faults and membership changes there is one leader per term and one history', () => {
+test('under random faults and membership changes there is one leader per term and one history', async () => {
   let changed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(runs, (run) => {
       const { cluster, leader } = runWithFaults(run);
       const { configuration, lastIndex } = leader;

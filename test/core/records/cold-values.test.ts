@@ -126,8 +126,8 @@ const step = fc.oneof(
   fc.tuple(fc.constantFrom('purge', 'compact', 'toggleView', 'check')),
 );
 
-test('reads, views and audits give the same results, whenever values are offloaded', () => {
-  fc.assert(
+test('reads, views and audits give the same results, whenever values are offloaded', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 100, maxLength: 300 }), (steps) => {
       const node = new Node();
       for (const [name, ...values] of steps) Reflect.apply(node[name], node, values);

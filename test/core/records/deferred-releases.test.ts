@@ -37,9 +37,9 @@ function contentsOf(batch: HeldChanges): unknown[] {
   });
 }
 
-test('a batch of changes stays the same until it is closed, whatever happens to the records', () => {
+test('a batch of changes stays the same until it is closed, whatever happens to the records', async () => {
   const rounds = fc.array(fc.tuple(changes, changes, fc.nat(2)), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(rounds, (list) => {
       const tree = new RecordTree([], { codec: msgpackCodec, openRecordsMax: 2 });
       const batches: Batch[] = [];

@@ -30,8 +30,8 @@ const steps = fc.array(
   { maxLength: 60 },
 );
 
-test('buffered changes produce the same records, whenever the records are read', () => {
-  fc.assert(
+test('buffered changes produce the same records, whenever the records are read', async () => {
+  await fc.assert(
     fc.property(steps, (list) => {
       const [looked, unlooked] = [new Store([createKv()]), new Store([createKv()])];
       const ids = [0, 1, 2].map(() => [looked, unlooked].map((store) => store.open(3000))[0] ?? 0);

@@ -23,8 +23,8 @@ function read(arena: RecordArena, handle: Handle): Uint8Array {
   return page.subarray(arena.from, arena.to);
 }
 
-test('an arena chunk does not change until it is released', () => {
-  fc.assert(
+test('an arena chunk does not change until it is released', async () => {
+  await fc.assert(
     fc.property(steps, (list) => {
       const arena = new RecordArena();
       const stored: StoredChunk[] = [];

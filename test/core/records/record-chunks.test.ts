@@ -27,9 +27,9 @@ function textOf({ bytes, from, to }: ByteRange): string {
   return Buffer.from(bytes.subarray(from, to)).toString('latin1');
 }
 
-test('keys and values are stored unchanged, and keys are ordered by their bytes', () => {
+test('keys and values are stored unchanged, and keys are ordered by their bytes', async () => {
   const records = fc.array(fc.tuple(keys, values), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(records, fc.string(), (list, other) => {
       const chunks = new RecordChunks();
       const entries = list.map(([key, value], at) => {

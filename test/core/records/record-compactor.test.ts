@@ -19,13 +19,13 @@ function valuesOf(changes: RecordChanges): Map<string, unknown> {
   return new Map(Array.from(changes, ({ key, value }) => [key, value]));
 }
 
-test('whatever is inserted and deleted, memory returns to 1.5 times the records, each with 100 bytes for the tables', () => {
+test('whatever is inserted and deleted, memory returns to 1.5 times the records, each with 100 bytes for the tables', async () => {
   const phase = fc.record({
     bytes: fc.oneof(fc.nat(40), fc.nat(1_000), fc.nat(20_000)),
     totalBytes: fc.nat(6_000_000),
     keptPercent: fc.oneof(fc.nat(5), fc.nat(100)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(phase, { minLength: 1, maxLength: 4 }), fc.nat(), (phases, seed) => {
       const [tree, random] = [new RecordTree([], PACKING), new SeededRandom(seed)];
       const live = new Map<string, number>();
@@ -58,7 +58,7 @@ test('whatever is inserted and deleted, memory returns to 1.5 times the records,
   );
 });
 
-test('compaction changes nothing that a read, view, sweep, batch of changes or purge sees', () => {
+test('compaction changes nothing that a read, view, sweep, batch of changes or purge sees', async () => {
   const step = fc.record({
     from: fc.nat(300),
     count: fc.nat(300),
@@ -67,7 +67,7 @@ test('compaction changes nothing that a read, view, sweep, batch of changes or p
     opens: fc.constantFrom('nothing', 'nothing', 'view', 'sweep', 'batch', 'purge'),
     ticks: fc.constantFrom(0, 24, 25, TICKS),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 10 }), (steps) => {
       const tree = new RecordTree([], PACKING);
       const [model, stored] = [new Map<string, string>(), new Map<string, unknown>()];

@@ -114,8 +114,8 @@ function expectChanges(
   expectEqual(tree, model);
 }
 
-test('records may be loaded in any order, and the last value of each key wins', () => {
-  fc.assert(
+test('records may be loaded in any order, and the last value of each key wins', async () => {
+  await fc.assert(
     fc.property(openRecordsMax, loads, loads, (max, list, after) => {
       const tree = RecordTree.untracked({ codec: msgpackCodec, openRecordsMax: max });
       const model = new Map<string, Loaded>();
@@ -132,8 +132,8 @@ test('records may be loaded in any order, and the last value of each key wins', 
   );
 });
 
-test('records may be loaded in reverse, and the first value of each key wins', () => {
-  fc.assert(
+test('records may be loaded in reverse, and the first value of each key wins', async () => {
+  await fc.assert(
     fc.property(openRecordsMax, loads, loads, (max, list, after) => {
       const tree = RecordTree.untracked({ codec: msgpackCodec, openRecordsMax: max });
       const model = new Map<string, Loaded>();
@@ -182,8 +182,8 @@ function applyStep(
   }
 }
 
-test('records can be loaded, read and written together before changes are tracked', () => {
-  fc.assert(
+test('records can be loaded, read and written together before changes are tracked', async () => {
+  await fc.assert(
     fc.property(openRecordsMax, steps, loads, (max, list, after) => {
       const tree = RecordTree.untracked({ codec: msgpackCodec, openRecordsMax: max });
       const model = new Map<string, Loaded>();
@@ -210,8 +210,8 @@ test('many records that are loaded in random order become sorted', () => {
   expectEqual(tree, model);
 });
 
-test('deleting loaded records releases all their memory', () => {
-  fc.assert(
+test('deleting loaded records releases all their memory', async () => {
+  await fc.assert(
     fc.property(loads, (list) => {
       const chunks = new RecordChunks();
       const stored = [vi.spyOn(chunks, 'store'), vi.spyOn(chunks, 'storeBytes')];

@@ -5,8 +5,8 @@ import { RecordTree } from '../../../src/core/records/record-tree.ts';
 const bound = fc.oneof(fc.nat(3000).map(String), fc.constantFrom('', '5', '\u00ff'));
 const step = fc.record({ from: fc.nat(2500), count: fc.nat(400), isDeleted: fc.boolean() });
 
-test('count returns the number of records in a range', () => {
-  fc.assert(
+test('count returns the number of records in a range', async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 12 }),
       bound,

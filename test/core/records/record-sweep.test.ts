@@ -22,10 +22,10 @@ function sumOf(records: Iterable<readonly [string, unknown]>): SpaceChecksums | 
   return new RecordTree(records).sweep(msgpackCodec).step(Infinity);
 }
 
-test('a sweep covers the records as they were when it started', () => {
+test('a sweep covers the records as they were when it started', async () => {
   const step = fc.record({ kept: changes, undone: changes, taken: fc.boolean(), records: fc.nat(20) });
   const sweeps = fc.array(fc.array(step, { maxLength: 6 }), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, sweeps, (first, list) => {
       const tree = new RecordTree([], packing);
       apply(tree, first);
@@ -47,8 +47,8 @@ test('a sweep covers the records as they were when it started', () => {
   );
 });
 
-test('a different key, value, space or number of records gives a different checksum', () => {
-  fc.assert(
+test('a different key, value, space or number of records gives a different checksum', async () => {
+  await fc.assert(
     fc.property(changes, keys, fc.nat(9), (list, key, value) => {
       const tree = new RecordTree([], packing);
       apply(tree, list);

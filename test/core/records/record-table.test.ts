@@ -10,8 +10,8 @@ const NO_VALUE = new Uint8Array();
 const keys = fc.oneof(fc.nat(60).map(String), fc.string({ maxLength: 3 }));
 const steps = fc.array(fc.tuple(fc.constantFrom('add', 'unlink', 'free'), keys), { maxLength: 400 });
 
-test('a key is found until it is removed', () => {
-  fc.assert(
+test('a key is found until it is removed', async () => {
+  await fc.assert(
     fc.property(steps, (list) => {
       const chunks = new RecordChunks();
       const table = new RecordTable(chunks);

@@ -49,9 +49,9 @@ function sorted(map: ReadonlyMap<string, unknown>): RecordEntry<unknown>[] {
   return [...map].sort(([left], [right]) => (left < right ? -1 : 1));
 }
 
-test('a range returns the same records as a sorted array', () => {
+test('a range returns the same records as a sorted array', async () => {
   const options = fc.record({ limit: fc.option(fc.nat(20), { nil: undefined }), reverse: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(
       changes,
       bounds,
@@ -72,8 +72,8 @@ test('a range returns the same records as a sorted array', () => {
   );
 });
 
-test('a rollback undoes every change since the savepoint', () => {
-  fc.assert(
+test('a rollback undoes every change since the savepoint', async () => {
+  await fc.assert(
     fc.property(changes, changes, changes, (before, undone, after) => {
       const tree = new RecordTree();
       const map = new Map<string, unknown>();
@@ -93,8 +93,8 @@ test('a rollback undoes every change since the savepoint', () => {
   );
 });
 
-test('the taken changes reproduce the tree elsewhere, and exclude changes that were rolled back', () => {
-  fc.assert(
+test('the taken changes reproduce the tree elsewhere, and exclude changes that were rolled back', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(changes, changes), { maxLength: 5 }), (rounds) => {
       const tree = new RecordTree();
       const copy = new RecordTree();
@@ -117,8 +117,8 @@ test('the taken changes reproduce the tree elsewhere, and exclude changes that w
   );
 });
 
-test('a view does not change while the tree changes', () => {
-  fc.assert(
+test('a view does not change while the tree changes', async () => {
+  await fc.assert(
     fc.property(fc.array(changes, { maxLength: 6 }), (rounds) => {
       const tree = new RecordTree();
       const kept = rounds.map((list) => {
@@ -147,8 +147,8 @@ test('an iteration over a view continues correctly while the tree changes', () =
   expect(walk.next().done).toBe(true);
 });
 
-test('the size of a tree is the same after encoding and decoding all records', () => {
-  fc.assert(
+test('the size of a tree is the same after encoding and decoding all records', async () => {
+  await fc.assert(
     fc.property(changes, (list) => {
       const tree = new RecordTree();
       applyTo(tree, new Map(), list);
@@ -162,8 +162,8 @@ test('the size of a tree is the same after encoding and decoding all records', (
   );
 });
 
-test("a state machine's space contains exactly the records under its name", () => {
-  fc.assert(
+test("a state machine's space contains exactly the records under its name", async () => {
+  await fc.assert(
     fc.property(
       changes,
       keys,
@@ -251,12 +251,12 @@ test('a large space stays sorted through many changes', () => {
   expect([...tree.view().space('kv').range('', undefined)]).toEqual(sorted(expected));
 });
 
-test('packed records behave like unpacked ones in every operation', () => {
+test('packed records behave like unpacked ones in every operation', async () => {
   const openRecordsMax = fc.integer({ min: 1, max: 6 });
   const rounds = fc.array(fc.tuple(changes, changes, fc.array(keys, { maxLength: 20 }), fc.boolean()), {
     maxLength: 5,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(openRecordsMax, rounds, (max, list) => {
       const packed = new RecordTree([], { codec: msgpackCodec, openRecordsMax: max });
       const plain = new RecordTree();
@@ -369,8 +369,8 @@ function changedKeys(tree: RecordTree): string[] {
   return Array.from(tree.takeChanges(), ({ key }) => key).toSorted();
 }
 
-test('a tree that is loaded from storage is equal, and tracks later changes', () => {
-  fc.assert(
+test('a tree that is loaded from storage is equal, and tracks later changes', async () => {
+  await fc.assert(
     fc.property(changes, changes, (before, after) => {
       const plain = new RecordTree();
       const loaded = RecordTree.untracked({ codec: msgpackCodec, openRecordsMax: 2 });

@@ -39,8 +39,8 @@ function sortedKeys(list: readonly Uint8Array[]): string[] {
   return Array.from(sorted, (row) => textOf(list[rows.indexOf(row)]!));
 }
 
-test('rows are sorted by the bytes of their keys', () => {
-  fc.assert(
+test('rows are sorted by the bytes of their keys', async () => {
+  await fc.assert(
     fc.property(keys, (list) => {
       expect(sortedKeys(list)).toEqual(
         list.toSorted((left, right) => Buffer.compare(left, right)).map(textOf),

@@ -59,9 +59,9 @@ class AppendOnlyStorage {
   }
 }
 
-test('the ages in use contain all current records, also after restarts', () => {
+test('the ages in use contain all current records, also after restarts', async () => {
   const batch = fc.record({ list: changes, restarts: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(batch, { maxLength: 40 }), (batches) => {
       const storage = new AppendOnlyStorage();
       let tree = storage.read();

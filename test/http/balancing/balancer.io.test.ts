@@ -105,8 +105,8 @@ function runScenario({ seed, policy, steps }: Scenario): string {
   return ids.join('');
 }
 
-test('only usable instances are chosen, and a seed determines all choices', () => {
-  fc.assert(
+test('only usable instances are chosen, and a seed determines all choices', async () => {
+  await fc.assert(
     fc.property(scenario, (steps) => {
       const chosen = runScenario(steps);
       expect(runScenario(steps)).toBe(chosen);

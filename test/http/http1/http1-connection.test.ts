@@ -18,7 +18,7 @@ const MANY = [
   'GET /f HTTP/1.1\r\nHost: a\r\nA : b\r\n\r\n',
 ].join('');
 
-test('any fragmentation of the bytes gives the same requests and responses', () => {
+test('any fragmentation of the bytes gives the same requests and responses', async () => {
   const seen = (cuts: readonly number[], isLate: boolean): unknown => {
     const recorded = new RecordedConnection(isLate ? undefined : echo).read(MANY, cuts);
     // Each response lets the connection read the next request.
@@ -32,7 +32,7 @@ test('any fragmentation of the bytes gives the same requests and responses', () 
   });
   for (let at = 0; at < MANY.length; at++) expect(seen([at], false)).toEqual(whole);
   const cuts = fc.array(fc.nat(MANY.length), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(cuts, fc.boolean(), (offsets, isLate) => {
       expect(
         seen(

@@ -28,8 +28,8 @@ const message: fc.Arbitrary<Message> = fc.record({
   trailers: fc.option(fields),
 });
 
-test('a message arrives as it was sent, in both directions', () => {
-  fc.assert(
+test('a message arrives as it was sent, in both directions', async () => {
+  await fc.assert(
     fc.property(message, message, (request, response) => {
       using streams = new OpenedStreams();
       const [serverCalls, clientCalls] = [new RecordedCalls(), new RecordedCalls()];
@@ -95,7 +95,7 @@ const CONVERSATION =
   frame(FRAME.reset, 0, 7, '\0\0\0\u0008') +
   headers(2, ORDINARY);
 
-test('any fragmentation of the bytes gives the same callbacks and the same responses', () => {
+test('any fragmentation of the bytes gives the same callbacks and the same responses', async () => {
   const whole = play([]);
   const names = whole.split('\n').map((line) => line.replace(/ .*/, ''));
   const requests = ['head', 'body', 'head', 'body', 'trailers', 'head', 'trailers', 'head', 'reset'];
@@ -103,7 +103,7 @@ test('any fragmentation of the bytes gives the same callbacks and the same respo
   expect(names).toEqual([...requests, 'reset', 'reset', 'written']);
   for (let at = 1; at < CONVERSATION.length; at++) expect(play([at])).toBe(whole);
   const offsets = fc.array(fc.nat(CONVERSATION.length), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(offsets, (cuts) => play(cuts.toSorted((one, other) => one - other)) === whole),
     {
       numRuns: 200,

@@ -10,8 +10,8 @@ const large = fc.constantFrom<unknown>(
   -(2n ** 40n),
 );
 
-test('the cursor skips any value that msgpackr encodes, and reads the binary string after it', () => {
-  fc.assert(
+test('the cursor skips any value that msgpackr encodes, and reads the binary string after it', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(fc.anything(), fc.date(), large),
       fc.uint8Array({ maxLength: 300, size: 'max' }),

@@ -15,8 +15,8 @@ const steps = fc.array(
   { maxLength: 500 },
 );
 
-test('a rising map behaves like a Map, and is ordered by key', () => {
-  fc.assert(
+test('a rising map behaves like a Map, and is ordered by key', async () => {
+  await fc.assert(
     fc.property(steps, fc.constantFrom(0, 2 ** 31 - 300, 2 ** 48), (all, start) => {
       const map = new RisingMap<string>();
       const model = new Map<number, string>();

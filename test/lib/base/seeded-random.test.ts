@@ -17,8 +17,8 @@ test('a seed gives the same numbers on every host', () => {
   `);
 });
 
-test('different seeds give different numbers', () => {
-  fc.assert(
+test('different seeds give different numbers', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeInteger(), fc.maxSafeInteger(), (one, other) => {
       fc.pre(one !== other);
       expect(draw(new SeededRandom(one), 4)).not.toEqual(draw(new SeededRandom(other), 4));

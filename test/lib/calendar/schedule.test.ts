@@ -78,7 +78,7 @@ test('with a wildcard hour, every real hour counts, even where clocks shift by h
   expect(island.map((time) => time.slice(11))).toEqual(['14:00', '15:30', '16:30']);
 });
 
-test('the last and the next time enclose every timestamp, in all time zones', () => {
+test('the last and the next time enclose every timestamp, in all time zones', async () => {
   const zone = fc.constantFrom(
     'UTC',
     'Europe/Berlin',
@@ -88,7 +88,7 @@ test('the last and the next time enclose every timestamp, in all time zones', ()
   );
   const cron = fc.constantFrom('30 2 * * *', '0 * * * *', '0 0 * * *', '*/7 22-2 * * sun', '59 23 31 * *');
   const moment = fc.integer({ min: Date.parse('2000-01-01'), max: Date.parse('2040-01-01') });
-  fc.assert(
+  await fc.assert(
     fc.property(cron, zone, moment, (text, timeZone, nowMs) => {
       const schedule = of(text, timeZone);
       const [last, next] = [schedule.last(nowMs), schedule.next(nowMs)];

@@ -15,8 +15,8 @@ import { sealMessage } from '../../wire/seal-message.ts';
 
 const someBytes = fc.uint8Array({ maxLength: 300 });
 
-test('the checksum of concatenated chunks can be computed from the checksums of the chunks', () => {
-  fc.assert(
+test('the checksum of concatenated chunks can be computed from the checksums of the chunks', async () => {
+  await fc.assert(
     fc.property(someBytes, someBytes, (first, second) => {
       const whole = Buffer.concat([first, second]);
       expect(joinedCrc(crc32(first), crc32(second), second.length)).toBe(crc32(whole));

@@ -54,7 +54,7 @@ function add(list: EntryList, entry: Entry): void {
   expect(list.secondNumber()).toBe(changed);
 }
 
-test('a list that is written row by row has the same bytes as the encoded list of objects', () => {
+test('a list that is written row by row has the same bytes as the encoded list of objects', async () => {
   const pool = new BufferPool(2 ** 24);
   const codec = new MsgpackCodec({ bytes: 'views', allocate: pool.take });
   const list = (some: readonly Entry[]): unknown => {
@@ -68,7 +68,7 @@ test('a list that is written row by row has the same bytes as the encoded list o
     expect(written.length).toBe(some.length);
     return written.end();
   };
-  fc.assert(
+  await fc.assert(
     fc.property(entries, entries, fc.nat(300), (some, others, before) => {
       const head = 'x'.repeat(before);
       for (const values of [[some], [some, others]]) {

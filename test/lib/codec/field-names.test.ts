@@ -10,7 +10,7 @@ const values = fc
   .map(([seed, depth]) => awkwardValue(new SeededRandom(seed), depth));
 const roundTrip = (value: unknown): unknown => msgpackCodec.decode(msgpackCodec.encode(value));
 
-test('both encoders treat every field name as data', () => {
+test('both encoders treat every field name as data', async () => {
   let fastPaths = 0;
   const property = fc.property(values, (value) => {
     if (writePlain(value) !== undefined) fastPaths++;
@@ -18,7 +18,7 @@ test('both encoders treat every field name as data', () => {
     for (const neighbour of [0, -1, new Uint8Array(70_000)])
       expect(JSON.stringify((roundTrip([value, neighbour]) as unknown[])[0])).toBe(JSON.stringify(value));
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
   expect(fastPaths).toBeGreaterThan(50);
 });
 

@@ -27,8 +27,8 @@ const objects = fc.oneof(
 );
 const lists = fc.array(objects, { maxLength: 60, size: 'max' });
 
-test('objects with known or similar fields are decoded as by any other codec', () => {
-  fc.assert(
+test('objects with known or similar fields are decoded as by any other codec', async () => {
+  await fc.assert(
     fc.property(lists, fc.nat(), (list, cut) => {
       const encoded = msgpackCodec.encode(list);
       const short = encoded.subarray(0, cut % encoded.length);

@@ -24,8 +24,8 @@ const plainValue = fc.letrec<{ value: unknown }>((tie) => ({
   ),
 })).value;
 
-test('every plain value survives encoding and decoding', () => {
-  fc.assert(
+test('every plain value survives encoding and decoding', async () => {
+  await fc.assert(
     fc.property(plainValue, (value) => {
       for (const codec of [msgpackCodec, msgpackViewCodec])
         expectSame(codec.decode(codec.encode(value)), value);
@@ -43,9 +43,9 @@ test.each([61, 62, 252, 253, 0xffff - 3, 0xffff - 2])(
   },
 );
 
-test('a pre-encoded part gives the same bytes, whatever surrounds it', () => {
+test('a pre-encoded part gives the same bytes, whatever surrounds it', async () => {
   const besides = fc.constantFrom<readonly unknown[]>([], ['ä', -1], [new Uint8Array(70_000)]);
-  fc.assert(
+  await fc.assert(
     fc.property(plainValue, besides, (part, beside) => {
       const expected = msgpackCodec.encode([part, { part }, ...beside]);
       const encoded = new EncodedValue(msgpackCodec.encode(part), false);
@@ -57,8 +57,8 @@ test('a pre-encoded part gives the same bytes, whatever surrounds it', () => {
   );
 });
 
-test('the first items of an array can be decoded without the rest', () => {
-  fc.assert(
+test('the first items of an array can be decoded without the rest', async () => {
+  await fc.assert(
     fc.property(fc.array(plainValue, { maxLength: 40 }), fc.nat(8), fc.nat(20), (items, itemsMax, from) => {
       const encoded = msgpackCodec.encode(items);
       const bytes = new Uint8Array(from + encoded.length + 5).fill(0x91);
@@ -182,8 +182,8 @@ test.each([
   expect(() => msgpackCodec.decode(Uint8Array.from(bytes))).toThrow(RangeError);
 });
 
-test('decoding garbage gives a value or an Error, and never changes a prototype', () => {
-  fc.assert(
+test('decoding garbage gives a value or an Error, and never changes a prototype', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
         msgpackCodec.decode(bytes);

@@ -17,8 +17,8 @@ const { value: anything } = fc.letrec((tie) => ({
   object: fc.dictionary(fc.string({ maxLength: 3 }), tie('value'), { maxKeys: 4, noNullPrototype: true }),
 })); // prettier-ignore
 
-test('a cut encoding becomes the whole encoding when its large parts are inserted again', () => {
-  fc.assert(
+test('a cut encoding becomes the whole encoding when its large parts are inserted again', async () => {
+  await fc.assert(
     fc.property(anything, (value) => {
       const cut = msgpackCodec.cut(value, LARGE);
       const packed = packr.encode(value);

@@ -50,8 +50,8 @@ const common = fc.letrec<{ value: unknown }>((tie) => ({
 })).value;
 const rare = fc.constantFrom(-1, -(2 ** 31), undefined, '€', 'ä'.repeat(128), 'x'.repeat(0x1_0000));
 
-test('common values are encoded exactly as by msgpackr, and both readers decode them', () => {
-  fc.assert(
+test('common values are encoded exactly as by msgpackr, and both readers decode them', async () => {
+  await fc.assert(
     fc.property(common, (value) => {
       const written = Buffer.from(writePlain(value) ?? []);
       expect(written.equals(packr.encode(value))).toBe(true);
@@ -65,21 +65,21 @@ test('the longest byte array with a two-byte length stays on the fast path', () 
   for (const reader of [copying, viewing]) expectSame(reader.read(packr.encode(value)), value);
 });
 
-test('short texts of two-byte characters are encoded exactly as by msgpackr', () => {
+test('short texts of two-byte characters are encoded exactly as by msgpackr', async () => {
   const unit = fc.oneof(fc.nat(0x7f), fc.nat(0x7ff)).map((code) => String.fromCharCode(code));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 127, size: 'max' }), (text) => {
       expect(Buffer.from(writePlain([text, 1]) ?? []).equals(packr.encode([text, 1]))).toBe(true);
     }),
   );
 });
 
-test('any text is encoded exactly as by msgpackr, or left to it', () => {
+test('any text is encoded exactly as by msgpackr, or left to it', async () => {
   const units = fc.array(fc.constantFrom('x', 'ä', 'ж', '€', '😀', '\ud800', '\ufeff'), { maxLength: 3 });
   const length = fc
     .constantFrom(0, 27, 60, 250, 0xffff - 6)
     .chain((least) => fc.nat(8).map((more) => least + more));
-  fc.assert(
+  await fc.assert(
     fc.property(units, length, (start, filled) => {
       const value = [start.join('') + 'x'.repeat(filled), 1];
       const [written, encoded] = [writePlain(value), packr.encode(value)];
@@ -90,7 +90,7 @@ test('any text is encoded exactly as by msgpackr, or left to it', () => {
   );
 });
 
-test('earlier releases decoded any bytes of a text as today, except for a byte order mark', () => {
+test('earlier releases decoded any bytes of a text as today, except for a byte order mark', async () => {
   const odd = fc.constantFrom(
     [0xef, 0xbb, 0xbf],
     [0xc3],
@@ -100,7 +100,7 @@ test('earlier releases decoded any bytes of a text as today, except for a byte o
     [0xa4],
   );
   const start = fc.array(fc.oneof(odd, fc.array(fc.nat(0xff), { maxLength: 2 })), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(start, fc.nat(80), (parts, filled) => {
       const text = [...parts.flat(), ...Buffer.alloc(filled, 'x')];
       const encoded = Uint8Array.of(0x81, 0xd9, text.length, ...text, 0xd9, text.length, ...text);
@@ -114,8 +114,8 @@ test('earlier releases decoded any bytes of a text as today, except for a byte o
   );
 });
 
-test('rare values are encoded by msgpackr, and decode to themselves', () => {
-  fc.assert(
+test('rare values are encoded by msgpackr, and decode to themselves', async () => {
+  await fc.assert(
     fc.property(fc.array(common, { maxLength: 5 }), rare, fc.nat(5), (items, item, at) => {
       for (const value of [items.toSpliced(at, 0, item), { items, item }]) {
         expect(writePlain(value)).toBeUndefined();
@@ -137,8 +137,8 @@ test('an object with more than 65,535 fields is left to msgpackr', () => {
   expect(writePlain(value)).toBeUndefined();
 });
 
-test('incomplete values and extra bytes are not decoded', () => {
-  fc.assert(
+test('incomplete values and extra bytes are not decoded', async () => {
+  await fc.assert(
     fc.property(common, fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 3 }), (value, cut, more) => {
       const encoded = packr.encode(value);
       const short = encoded.subarray(0, cut % encoded.length);
@@ -149,8 +149,8 @@ test('incomplete values and extra bytes are not decoded', () => {
   );
 });
 
-test('random bytes are decoded as by msgpackr if they are a plain value, and otherwise refused', () => {
-  fc.assert(
+test('random bytes are decoded as by msgpackr if they are a plain value, and otherwise refused', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       try {
         checkMsgpack(bytes);

@@ -24,8 +24,8 @@ const value = fc.anything({
   maxDepth: 3,
 });
 
-test('the fast path writes the same text as the general one', () => {
-  fc.assert(
+test('the fast path writes the same text as the general one', async () => {
+  await fc.assert(
     fc.property(value, (given) => {
       // A bigint sends the whole list through the general path.
       expect(`[{"$bigint":"0"},${toTypedJson(given)}]`).toBe(toTypedJson([0n, given]));
@@ -35,9 +35,9 @@ test('the fast path writes the same text as the general one', () => {
   );
 });
 
-test('dates are formatted and parsed as by Date, also days beyond the end of a month', () => {
+test('dates are formatted and parsed as by Date, also days beyond the end of a month', async () => {
   const usual = fc.date({ min: new Date('1000-01-01'), max: new Date('9999-12-31'), noInvalidDate: true });
-  fc.assert(
+  await fc.assert(
     fc.property(usual, fc.constantFrom('00', '01', '28', '29', '30', '31', '32'), (date, day) => {
       const text = date.toISOString();
       expect(formatUsualDate(date)).toBe(text);

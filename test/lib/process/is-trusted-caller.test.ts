@@ -13,7 +13,7 @@ const address = fc.constantFrom(
   'for=10.0.0.2',
 );
 
-test('a caller is trusted by the flag, by its certificate, or if it and all clients that proxies name are local', () => {
+test('a caller is trusted by the flag, by its certificate, or if it and all clients that proxies name are local', async () => {
   const caller = fc.record({
     remoteAddress: fc.option(address, { nil: undefined }),
     named: fc.dictionary(
@@ -23,7 +23,7 @@ test('a caller is trusted by the flag, by its certificate, or if it and all clie
     trustedNetwork: fc.constantFrom(undefined, false, false, true),
     hasCertificate: fc.constantFrom(false, false, true),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(caller, ({ remoteAddress, named, ...options }) => {
       const headers = Object.fromEntries(Object.entries(named).map(([name, all]) => [name, all.join(', ')]));
       const isLocal = [remoteAddress, ...Object.values(named).flat()].every((each) =>

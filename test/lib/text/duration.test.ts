@@ -7,21 +7,21 @@ import {
   readDuration,
 } from '../../../src/lib/text/duration.ts';
 
-test('a duration survives formatting and parsing', () => {
-  fc.assert(
+test('a duration survives formatting and parsing', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeNat(), (timeMs) => {
       expect(durationWithin(durationText(timeMs), { min: 0 })).toBe(timeMs);
     }),
   );
 });
 
-test('the parts of a duration add up, whatever their units and spaces', () => {
+test('the parts of a duration add up, whatever their units and spaces', async () => {
   const part = fc.tuple(
     fc.nat(10_000),
     fc.constantFrom('ms', 's', 'm', 'h', 'd', 'w'),
     fc.constantFrom('', ' '),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { minLength: 1, maxLength: 5 }), (parts) => {
       const words = parts.map(([count, unit, space]) => `${count}${space}${unit}`);
       const sum = words.reduce((before, word) => before + (readDuration(word) ?? Number.NaN), 0);

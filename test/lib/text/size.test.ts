@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readSize, sizeText } from '../../../src/lib/text/size.ts';
 
-test('a unit is a power of 1,000 only if it ends with a plain B', () => {
+test('a unit is a power of 1,000 only if it ends with a plain B', async () => {
   const units = fc.constantFrom('k', 'm', 'g', 't');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(1_000), units, fc.constantFrom('', ' '), (count, unit, space) => {
       const power = 'kmgt'.indexOf(unit) + 1;
       const read = (ending: string) => readSize(`${count}${space}${unit}${ending}`);
@@ -14,8 +14,8 @@ test('a unit is a power of 1,000 only if it ends with a plain B', () => {
   );
 });
 
-test('formatting and parsing a size changes at most its last displayed digit', () => {
-  fc.assert(
+test('formatting and parsing a size changes at most its last displayed digit', async () => {
+  await fc.assert(
     fc.property(fc.nat(2 ** 31 - 1), (bytes) => {
       const read = readSize(sizeText(bytes)) ?? Number.NaN;
       expect(Math.abs(read - bytes)).toBeLessThanOrEqual(bytes / 19);

@@ -2,13 +2,13 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { auditLine } from '../../../src/node/audit/audit-line.ts';
 
-test('every change can be written as one line of JSON', () => {
+test('every change can be written as one line of JSON', async () => {
   const text = fc.oneof(
     fc.string(),
     fc.string({ unit: 'binary' }),
     fc.constantFrom('"', '\\', '\n', '\u2028'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, text, (user, address, machine, kind) => {
       const change = { by: { user, address }, index: 7, revision: 5, wallMs: 1_000, machine, kind } as const;
       const line = auditLine({ ...change, record: [[[kind, 'a"b', undefined]]] });

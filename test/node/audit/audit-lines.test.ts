@@ -29,8 +29,8 @@ const change: fc.Arbitrary<AppliedChange> = fc.record({
   ),
 });
 
-test('the line of a change does not depend on the changes before it', () => {
-  fc.assert(
+test('the line of a change does not depend on the changes before it', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 40 }), (changes) => {
       const lines = new AuditLines();
       for (const each of changes) expect(lines.add(each)).toBe(true);

@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { IncrementalScan } from '../../../src/node/clients/incremental-scan.ts';
 
-test('every item is visited once per interval, spread evenly over the ticks', () => {
-  fc.assert(
+test('every item is visited once per interval, spread evenly over the ticks', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 5, max: 40 }), (size, ticks) => {
       const items = new Set(Array.from({ length: size }, (_, at) => at));
       const visits = new Map<number, number>();

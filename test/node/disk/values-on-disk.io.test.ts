@@ -146,7 +146,7 @@ test('no result depends on which members have values on disk', async () => {
   const cluster = await Cluster.start([true, true, false], { blockingReadsMax: 1 });
   const collection = cluster.client.collection(posts);
   const model = new Map<number, ReturnType<typeof post>>();
-  for (const each of fc.sample(step, 120)) {
+  for (const each of await fc.sample(step, { numRuns: 120 })) {
     const before = model.get(each.id);
     if (each.kind === 'restart') await cluster.restart(each.id, each.isOn);
     else if (each.kind === 'put')
@@ -364,7 +364,7 @@ test.each(['stateBytesMax', 'diskValueBytesMax'])(
     const write = fc.tuple(fc.constantFrom(...Object.keys(writes)), fc.constantFrom(10, 2_000, 20_000));
     await fc.assert(
       // The client sends concurrent small inserts as one batch.
-      fc.asyncProperty(fc.array(write, { minLength: 20, maxLength: 40 }), async (concurrent) => {
+      fc.property(fc.array(write, { minLength: 20, maxLength: 40 }), async (concurrent) => {
         const sent = concurrent.map(([kind, length], at) => writes[kind]!(post(at + 1, length)));
         const codes = await Promise.all(
           sent.map((each) =>

@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { copyBytes } from '../../../src/node/storage/log/copy-bytes.ts';
 
-test('copying into and out of shared memory equals `set`, at every alignment', () => {
-  fc.assert(
+test('copying into and out of shared memory equals `set`, at every alignment', async () => {
+  await fc.assert(
     fc.property(fc.nat(1_500), fc.nat(9), fc.nat(9), (length, offset, at) => {
       const source = Uint8Array.from({ length }, (_, position) => (position % 251) + 1);
       const expected = new Uint8Array(2_000);

@@ -139,8 +139,8 @@ test.each([
   },
 );
 
-test('after power failures the log contains every acknowledged write, and nothing that was never written', () => {
-  fc.assert(
+test('after power failures the log contains every acknowledged write, and nothing that was never written', async () => {
+  await fc.assert(
     fc.property(seeds, (seed) => {
       const random = new SeededRandom(seed);
       const disk = new MemoryDisk();
@@ -165,8 +165,8 @@ test('after power failures the log contains every acknowledged write, and nothin
   );
 });
 
-test('a power failure loses no acknowledged write, and leaves the last write complete or absent', () => {
-  fc.assert(
+test('a power failure loses no acknowledged write, and leaves the last write complete or absent', async () => {
+  await fc.assert(
     fc.property(seeds, (seed) => {
       const random = new SeededRandom(seed);
       const dies = new Error('power cut');

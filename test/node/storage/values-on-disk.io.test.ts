@@ -154,7 +154,7 @@ const step = fc.oneof(
 
 test('values stay readable through garbage collection, purges, snapshots and restarts with or without the option', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) =>
+    fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) =>
       inTemporaryDirectory(async (directory) => {
         const node = new Node(directory);
         await node.open(ON);
@@ -325,7 +325,7 @@ test('a view keeps its values through any changes, garbage collection and a purg
     step.filter(([name]) => !['restart', 'receive', 'purge'].includes(name)),
     { minLength: 10, maxLength: 25 },
   );
-  const property = fc.asyncProperty(changes, changes, async (...rounds) => {
+  const property = fc.property(fc.tuple(changes, changes), async (rounds) => {
     const node = await filled();
     const views = [];
     for (const steps of rounds) {

@@ -306,7 +306,7 @@ const step = fc.oneof(
   })),
 );
 
-const CASES = fc.sample(fc.tuple(fc.array(step, { maxLength: 20, size: 'max' })), {
+const CASES = await fc.sample(fc.tuple(fc.array(step, { maxLength: 20, size: 'max' })), {
   numRuns: 1 + cases(18),
   examples: [[HANGING_RETRY]],
 });

@@ -163,7 +163,9 @@ function perform(plan: Plan, address: string, [kind, value]: readonly [string, s
   return actions[kind]!();
 }
 
-const CASES = fc.sample(fc.tuple(fc.array(step, { maxLength: 24, size: 'max' })), cases(30));
+const CASES = await fc.sample(fc.tuple(fc.array(step, { maxLength: 24, size: 'max' })), {
+  numRuns: cases(30),
+});
 
 test.each(CASES)(
   'after any disturbances, the status names a range that the destination restores: %j',

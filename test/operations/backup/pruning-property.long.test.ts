@@ -97,7 +97,7 @@ const REPEATED_SLOT = (
   ['next day', 'write', 'schedule', 'write', 'revert', 'schedule', 'command'] as const
 ).map((kind): Step => [kind, 2]);
 
-const CASES = fc.sample<[boolean, Step[]]>(fc.tuple(fc.boolean(), steps), {
+const CASES = await fc.sample<[boolean, Step[]]>(fc.tuple(fc.boolean(), steps), {
   numRuns: cases(30),
   examples: [
     [false, REPEATED_SLOT],

@@ -49,7 +49,7 @@ const SAME_INDEXES = [
 ]);
 
 /** Each case is a test, so that the timeout detects a hang however many cases there are. Shrinking would take too long. */
-const CASES = fc.sample(fc.tuple(options, steps), { numRuns: cases(30), examples: SAME_INDEXES });
+const CASES = await fc.sample(fc.tuple(options, steps), { numRuns: cases(30), examples: SAME_INDEXES });
 
 test.each(CASES)(
   'a restore gives one history or refuses, and only a rollback needs an operator: %j %j',

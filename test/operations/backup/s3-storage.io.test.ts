@@ -66,18 +66,13 @@ test('a listing is complete, however the service divides it into pages', async (
     '<NextContinuationToken>0-0</NextContinuationToken>',
   );
   await fc.assert(
-    fc.asyncProperty(
-      contents,
-      fc.array(fc.nat(2), { maxLength: 4 }),
-      lastTokens,
-      async (names, sizes, last) => {
-        fill(s3, ['other/a', ...names.map((name) => `main/${name}`)]);
-        s3.pageSizes = sizes;
-        s3.rewritePage = (xml) => xml.replace('false</IsTruncated>', `$&${last}`);
-        expect(await storage.list(DIRECTORY)).toEqual(names.filter((name) => !name.includes('/')));
-        expect(await storage.isDirectory(DIRECTORY)).toBe(names.length > 0);
-      },
-    ),
+    fc.property(contents, fc.array(fc.nat(2), { maxLength: 4 }), lastTokens, async (names, sizes, last) => {
+      fill(s3, ['other/a', ...names.map((name) => `main/${name}`)]);
+      s3.pageSizes = sizes;
+      s3.rewritePage = (xml) => xml.replace('false</IsTruncated>', `$&${last}`);
+      expect(await storage.list(DIRECTORY)).toEqual(names.filter((name) => !name.includes('/')));
+      expect(await storage.isDirectory(DIRECTORY)).toBe(names.length > 0);
+    }),
     { numRuns: 25, examples: [[['a'], [0, 0], '']] },
   );
 });

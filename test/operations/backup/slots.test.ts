@@ -70,8 +70,8 @@ const cadences = fc.record({
   weekday: fc.integer({ min: 0, max: 6 }),
 });
 
-test('every timestamp belongs to exactly one slot', () => {
-  fc.assert(
+test('every timestamp belongs to exactly one slot', async () => {
+  await fc.assert(
     fc.property(cadences, times, (when, nowMs) => {
       const { slotMs, nextMs } = slotAt(when, nowMs);
       expect(slotMs).toBeLessThanOrEqual(nowMs);

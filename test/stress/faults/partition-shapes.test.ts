@@ -6,8 +6,8 @@ import type { PartitionShape } from './partition-shapes.ts';
 
 const IDS = [1, 2, 3, 4, 5];
 
-test('every partition shape cuts some links between different nodes, each once', () => {
-  fc.assert(
+test('every partition shape cuts some links between different nodes, each once', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(...PARTITION_SHAPES),
       fc.integer(),

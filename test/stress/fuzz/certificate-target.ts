@@ -14,7 +14,7 @@ import {
 import type { Target } from './fuzz.ts';
 import { damage } from './mutate.ts';
 
-const PROFILES = fc.sample(anyProfile, { seed: 1, numRuns: 400 });
+const PROFILES = await fc.sample(anyProfile, { seed: 1, numRuns: 400 });
 const ROOT = foreignAuthority('root');
 const AUTHORITIES = readCertificates(ROOT.cert, 'ca');
 const READERS = [

@@ -17,11 +17,11 @@ const SAMPLES = 400;
 
 type Decode = (message: Uint8Array) => unknown;
 
-const client = samplesOf(fc.array(clientFrame, { minLength: 1, maxLength: 3 }).map(encodeClientFrames));
-const server = samplesOf(fc.array(serverFrame, { minLength: 1, maxLength: 3 }).map(encodeServerFrames));
-const peer = samplesOf(fc.array(peerFrame, { minLength: 1, maxLength: 3 }).map(encodePeerFrames));
+const client = await samplesOf(fc.array(clientFrame, { minLength: 1, maxLength: 3 }).map(encodeClientFrames));
+const server = await samplesOf(fc.array(serverFrame, { minLength: 1, maxLength: 3 }).map(encodeServerFrames));
+const peer = await samplesOf(fc.array(peerFrame, { minLength: 1, maxLength: 3 }).map(encodePeerFrames));
 
-function samplesOf(messages: fc.Arbitrary<Uint8Array>): readonly Uint8Array[] {
+function samplesOf(messages: fc.Arbitrary<Uint8Array>): Promise<readonly Uint8Array[]> {
   return fc.sample(messages, { seed: 1, numRuns: SAMPLES });
 }
 

@@ -31,7 +31,7 @@ async function seekGenerated(): Promise<PartitionResult> {
             cases: clientCases(Number(CASES)),
             shrinks: false,
           })
-        : checkSchedules(size, { SEED, CASES }, { shrinks: false });
+        : await checkSchedules(size, { SEED, CASES }, { shrinks: false });
     cases += report.cases;
     if (report.failure !== undefined) return { cases, violation: report.failure.split('\n')[1] };
   }

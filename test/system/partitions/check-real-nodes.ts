@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import type { Link } from '../../stress/faults/fault-network.ts';
+import { checkProperty } from '../../support/check-property.ts';
 import { checkClientLoad } from './client-load.ts';
 import { IDS, ProxiedProcesses } from './proxied-processes.ts';
 
@@ -59,15 +60,15 @@ export async function checkRealNodes(seed: number): Promise<RealReport> {
   cluster.network.inject(IDS.flatMap(LINKS['outgoing links']), { delayMs: PEER_DELAY_MS });
   const schedule: string[] = [];
   let calls = 0;
-  const property = fc.asyncProperty(fc.array(faults, { minLength: 3, maxLength: 5 }), async (steps) => {
+  const property = fc.property(fc.array(faults, { minLength: 3, maxLength: 5 }), async (steps) => {
     calls += await checkClientLoad(cluster.endpoints, `case-${schedule.length}`, async () => {
       for (const step of steps) await inject(cluster, step, (line) => schedule.push(line));
     });
   });
-  const { failed, numRuns, errorInstance } = await fc.check(property, {
+  const { failed, numRuns, errorInstance } = await checkProperty(property, {
     seed,
     numRuns: CASES,
-    unbiased: true,
+    plugins: [fc.unbiased()],
     endOnFailure: true,
   });
   return { cases: numRuns, calls, schedule, failure: failed ? errorMessage(errorInstance) : undefined };

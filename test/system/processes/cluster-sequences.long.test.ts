@@ -71,7 +71,7 @@ const EXAMPLES = [
   'kill 2, start, kill 1, start, kill 3, start, stop, restart 1, start',
 ];
 
-test.each([...EXAMPLES, ...fc.sample(sequence, cases(6))])(
+test.each([...EXAMPLES, ...(await fc.sample(sequence, { numRuns: cases(6) }))])(
   'a cluster follows the model: %s',
   async (steps) => {
     await using space = new Workspace();

@@ -57,7 +57,7 @@ test('any certificate gets the same verdict from every TLS port, and different h
   });
   const users = new Map<string | undefined, string>();
   const holdersByName = new Map<string, string>();
-  const property = fc.asyncProperty(anyProfile, anyIssuer, async (profile, issuer) => {
+  const property = fc.property(anyProfile, anyIssuer, async (profile, issuer) => {
     const holder = holderOf(profile);
     if (holder !== undefined && !users.has(holder)) {
       const user = `user-${users.size}`;

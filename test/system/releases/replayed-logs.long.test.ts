@@ -101,10 +101,10 @@ const notes: Subject['machines'][number] = {
   },
 };
 
-test('texts with byte order marks give the same results and records', () => {
+test('texts with byte order marks give the same results and records', async () => {
   const text = fc.tuple(fc.nat(4), awkwardTexts).map(([marks, rest]) => '\ufeff'.repeat(marks) + rest);
   const command = fc.record({ key: fc.constantFrom('a', 'b'), texts: fc.array(text, { maxLength: 2 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 40 }), (commands) => {
       const bodies = [
         ['clock', { raiseTo: PREVIOUS.protocol }],

@@ -8,8 +8,8 @@ import { Coverage } from '../../../src/testing/simulation/reports/coverage.ts';
 import { held, PACKING, recordsOf, StoredRecords } from '../../node/storage/contract/stored-records.ts';
 import { entry } from './properties/synthetic.ts';
 
-test('after a crash, the disk has all synced entries and a prefix of the unsynced ones', () => {
-  fc.assert(
+test('after a crash, the disk has all synced entries and a prefix of the unsynced ones', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 0, max: 4 }), { minLength: 1, maxLength: 10 }),
       fc.nat(10),

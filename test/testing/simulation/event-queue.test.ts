@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EventQueue } from '../../../src/testing/simulation/event-queue.ts';
 
-test('events run in time order, and in scheduling order at equal times', () => {
-  fc.assert(
+test('events run in time order, and in scheduling order at equal times', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 20 }), { maxLength: 200 }), (delays) => {
       const queue = new EventQueue();
       const seen: (readonly [number, number])[] = [];

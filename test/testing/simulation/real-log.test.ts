@@ -20,8 +20,8 @@ function write(disk: SimulatedDisk, from: number, count: number, pending: number
   }
 }
 
-test('after any crash, the log contains everything that was synced', () => {
-  fc.assert(
+test('after any crash, the log contains everything that was synced', async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.constantFrom(512, 4096), fc.nat(3), (seed, sectorBytes, pending) => {
       const random = new SeededRandom(seed);
       const disk = diskOf(seed, sectorBytes);

@@ -60,8 +60,8 @@ function steps(nodes: number): fc.Arbitrary<readonly ScheduleStep[]> {
 }
 
 for (const nodes of [3, 5]) {
-  test(`${nodes} nodes uphold every guarantee under random calls and faults`, () => {
-    fc.assert(
+  test(`${nodes} nodes uphold every guarantee under random calls and faults`, async () => {
+    await fc.assert(
       fc.property(
         fc.record({
           seed: fc.integer({ min: 0, max: 2 ** 31 }),

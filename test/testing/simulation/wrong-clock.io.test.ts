@@ -54,7 +54,7 @@ function simulate(seed: number, nodes: number, drive: (world: World) => void): v
   expect(failure).toBeUndefined();
 }
 
-test('with a node down, one wrong clock neither dates nor expires a credential', () => {
+test('with a node down, one wrong clock neither dates nor expires a credential', async () => {
   const step = fc.record({
     errorMs: fc.constantFrom(-365 * DAY_MS, -HOUR_MS, 0, HOUR_MS, 365 * DAY_MS),
     restarted: fc.subarray([0, 1]),
@@ -72,7 +72,7 @@ test('with a node down, one wrong clock neither dates nor expires a credential',
       }
     }),
   );
-  fc.assert(property, { numRuns: cases(45), endOnFailure: true });
+  await fc.assert(property, { numRuns: cases(45), endOnFailure: true });
 });
 
 test.each([365, -365])(

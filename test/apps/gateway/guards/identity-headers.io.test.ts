@@ -81,7 +81,7 @@ test("no header that any route treats as verified reaches that service with the 
   });
   onTestFinished(() => gateway.close());
   const seen = { verified: 0, passedOn: 0 };
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(route, { minLength: 1, maxLength: 4 }),
     fc.tuple(rules, rules, rules),
     spelling,

@@ -68,11 +68,11 @@ test('the first matching rule applies, and only once', () => {
   expect(['/a/new', '/a/1'].map((path) => rewritten({ rewrite }, path))).toEqual(['/b/create', '/b/1']);
 });
 
-test('no request leaves the prefix to which it is rewritten', () => {
+test('no request leaves the prefix to which it is rewritten', async () => {
   const parts = fc.constantFrom('.', '..', '%2e', '%2F', '%5c', '\\', '/', ';', '%3B', 'a', '%', '%25');
   const text = fc.array(parts, { maxLength: 5 }).map((each) => each.join(''));
   const route = { ...rule('/x{a}x/*', '/safe/{a}/*'), allowEncodedSlashes: true };
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (name, rest) => {
       const path = rewritten(route, `/x${name}x/${rest}`) ?? '';
       if (!path.startsWith('/safe')) return;

@@ -5,8 +5,8 @@ import { settingsIn, withFixedFields } from '../../../../src/apps/gateway/settin
 
 const flag = fc.option(fc.boolean(), { nil: undefined });
 
-test('a stored document loads with any value of a removed field, and a file with the one that always holds', () => {
-  fc.assert(
+test('a stored document loads with any value of a removed field, and a file with the one that always holds', async () => {
+  await fc.assert(
     fc.property(flag, flag, (sharedKey, hideKeys) => {
       const document = JSON.stringify({ sharedKey, policies: { known: { auth: 'key', hideKeys } } });
       const settings = { policies: { known: { auth: 'key' } } };

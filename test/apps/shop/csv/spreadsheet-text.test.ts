@@ -52,7 +52,7 @@ test.each([
   expect(toSpreadsheetText(text)).toBe(text);
 });
 
-test('any product is the same after an export and an import', () => {
+test('any product is the same after an export and an import', async () => {
   const signs = fc.constantFrom(...'=+-@\'",;\t\n\r 0123Eeaü€.'.split(''));
   const text = (maxLength: number): fc.Arbitrary<string> =>
     fc.string({
@@ -60,7 +60,7 @@ test('any product is the same after an export and an import', () => {
       maxLength,
     });
   const sku = fc.stringMatching(/^[\x21-\x7e]([\x20-\x7e]{0,20}[\x21-\x7e])?$/);
-  fc.assert(
+  await fc.assert(
     fc.property(
       sku,
       text(30),

@@ -52,7 +52,7 @@ test('keys with odd bytes, long runs, TTLs and flags survive an export and an im
   await using cluster = await InProcessCluster.start(1);
   const client = clientOf(cluster.endpoints);
   const { endpoints } = cluster;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(entry, { minLength: 1, maxLength: 4 }),
     fc.constantFrom('', 'app/'),
     fc.boolean(),
@@ -91,7 +91,7 @@ test('documents with odd text, long runs and TTLs survive an export and an impor
   const notes = client.collection(defineCollection('notes', { schema, key: 'id' }));
   const text = fc.oneof(fc.string({ unit: 'binary' }), longRun.map(String));
   const documents = fc.array(fc.tuple(text, fc.boolean()), { minLength: 1, maxLength: 3 });
-  const property = fc.asyncProperty(documents, async (texts) => {
+  const property = fc.property(documents, async (texts) => {
     for (const [id, [each, expires]] of texts.entries())
       await notes.insert({ id, text: each }, expires ? { ttlMs: 3_600_000 } : {});
     const file = join(temporaryDirectory(), 'notes.jsonl');
@@ -117,7 +117,7 @@ test('a snapshot of etcd with a flipped bit, or without its end, is refused befo
   const truncated = position
     .map((at) => SNAPSHOT.subarray(0, at | 1))
     .filter(({ length }) => length < SNAPSHOT.length);
-  const property = fc.asyncProperty(fc.oneof(flipped, truncated), async (bytes) => {
+  const property = fc.property(fc.oneof(flipped, truncated), async (bytes) => {
     const { status } = await run(['etcd', 'import', fileWith(bytes), '--continue'], cluster);
     expect(status).toBe(2);
   });

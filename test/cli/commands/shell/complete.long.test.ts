@@ -10,8 +10,8 @@ import { PROGRAM, run } from '../../run-cli.ts';
 const complete = async (line: string, endpoints: readonly string[] = []): Promise<readonly string[]> =>
   (await run(['complete', '--', line], { endpoints })).stdout.split('\n').filter((word) => word !== '');
 
-test('a quoted word is read back unchanged', () => {
-  fc.assert(
+test('a quoted word is read back unchanged', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string()), (words) => {
       const { words: read, isQuoted } = splitLine(words.map(shellQuote).join(' '));
       expect(read).toEqual(words);

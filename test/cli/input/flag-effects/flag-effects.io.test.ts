@@ -45,9 +45,9 @@ afterAll(() => {
   rmSync(fixture.directory, { recursive: true });
 });
 
-const [SAMPLE = []] = fc.sample(
+const [SAMPLE = []] = await fc.sample(
   fc.subarray([...TRIED], { minLength: cases(TRIED.length), maxLength: cases(TRIED.length) }),
-  1,
+  { numRuns: 1 },
 );
 
 test.each(SAMPLE)('each flag of "%s" has an effect, or is refused', async (path, command) => {

@@ -131,7 +131,7 @@ function isRefusal(error: unknown): true {
 
 test('each write stores what the model says, or is refused without a change', async () => {
   const steps = fc.array(step, { minLength: 8, maxLength: 20 });
-  const property = fc.asyncProperty(fc.tuple(deployment, deployment), steps, async (deployments, program) => {
+  const property = fc.property(fc.tuple(deployment, deployment), steps, async (deployments, program) => {
     await using store = memoryStore({ time: 'virtual' });
     const definitions = [definitionOf(deployments[0]), definitionOf(deployments[1])] as const;
     await store.collection(definitions[0]).ready();

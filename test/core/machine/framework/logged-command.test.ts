@@ -21,8 +21,8 @@ const logged: fc.Arbitrary<LoggedCommand> = fc.record({
   wallMs: fc.nat(),
 });
 
-test('a logged command survives an encode and decode round trip', () => {
-  fc.assert(
+test('a logged command survives an encode and decode round trip', async () => {
+  await fc.assert(
     fc.property(logged, (command) => {
       expect(decodeLogged(msgpackCodec, encodeLogged(msgpackCodec, command))).toEqual(command);
     }),

@@ -23,8 +23,8 @@ function expectCurrent(tree: RecordTree) {
   expect(cached).toEqual([tree.get(VERSION_KEY) ?? FIRST_VERSION, tree.get('root/machines') ?? []]);
 }
 
-test('the cluster version and the enabled state machines follow their records through changes and rollbacks', () => {
-  fc.assert(
+test('the cluster version and the enabled state machines follow their records through changes and rollbacks', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(change, fc.boolean())), (steps) => {
       const tree = new RecordTree();
       for (const [apply, isUndone] of steps) {

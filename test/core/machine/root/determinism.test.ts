@@ -49,8 +49,8 @@ const steps = fc.array(fc.record({ command: commands, passMs: fc.oneof(fc.consta
   maxLength: 50,
 });
 
-test('nodes reach the same state with and without restarts', () => {
-  fc.assert(
+test('nodes reach the same state with and without restarts', async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(7), (list, every) => {
       const steady = new Store(MACHINES);
       const restarting = new Store(MACHINES);

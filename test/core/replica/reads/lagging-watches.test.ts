@@ -99,9 +99,9 @@ const step = fc.oneof(
   fc.record({ snapshot: fc.constant(true) }),
 );
 
-test('a lagging watch yields the events of one that kept up, under any budget, compaction and snapshots', () => {
+test('a lagging watch yields the events of one that kept up, under any budget, compaction and snapshots', async () => {
   const budget = fc.constantFrom(1, 700, 20_000, 2 ** 20);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 25, maxLength: 40 }), budget, (steps, bytesMax) => {
       const store = newStore();
       const [live, lagging] = [new Watches(store, 2 ** 30), new Watches(store, bytesMax)];

@@ -114,7 +114,7 @@ test('a watch from a future revision gets no older event', () => {
   expect(drain(hub, history)).toEqual([3]);
 });
 
-test('every watch gets each selected event once and in order', () => {
+test('every watch gets each selected event once and in order', async () => {
   const watch = fc.integer({ min: 1, max: 6 });
   const key = fc.constantFrom('a', 'ab', 'b');
   const actions = fc.array(
@@ -131,7 +131,7 @@ test('every watch gets each selected event once and in order', () => {
     ),
     { maxLength: 40 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(actions, (all) => {
       const hub = new WatchHub(limits);
       const history = new History();

@@ -8,8 +8,8 @@ test('log time continues from the last timestamp, and follows the monotonic cloc
   expect(clock.stamp({ monotonicMs: 95.7, wallMs: 0 })).toBe(5_025);
 });
 
-test('a jump of the wall clock does not change log time', () => {
-  fc.assert(
+test('a jump of the wall clock does not change log time', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -(10 ** 12), max: 10 ** 12 }), (wallMs) => {
       const clock = new LogClock(100, { monotonicMs: 0, wallMs: 0 });
       expect(clock.stamp({ monotonicMs: 10, wallMs })).toBe(110);

@@ -30,9 +30,9 @@ test('log time stands still while commands wait for stalled state writes', () =>
   expect(advances).toEqual([0, 500]);
 });
 
-test('no ten minutes skip more than one, and the budget returns afterwards', () => {
+test('no ten minutes skip more than one, and the budget returns afterwards', async () => {
   const stalls = fc.array(fc.record({ afterMs: fc.nat(200_000), ms: fc.nat(50_000) }), { size: 'medium' });
-  fc.assert(
+  await fc.assert(
     fc.property(stalls, (all) => {
       const budget = new StallBudget();
       const skips: { atMs: number; ms: number }[] = [];

@@ -127,11 +127,11 @@ const recordsOf = fc
   .chain((keys) => fc.tuple(fc.constant(keys.sort()), fc.array(fc.nat(3), { minLength: 60, maxLength: 60 })))
   .map(([keys, values]) => keys.map((key, at) => [`m/${key}`, values[at]] as RecordEntry<unknown>));
 
-test('a snapshot arrives intact despite lost, duplicate and late messages and leader changes', () => {
-  fc.assert(
+test('a snapshot arrives intact despite lost, duplicate and late messages and leader changes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(recordsOf, { minLength: 1, maxLength: 4 }),
-      fc.infiniteStream(fc.integer({ min: 0, max: 11 })),
+      fc.iterator(fc.integer({ min: 0, max: 11 }), { minLength: Infinity }),
       fc.constantFrom(10, 40, 200),
       (states, luck, chunkBytes) => {
         const to = new Follower();
@@ -396,8 +396,8 @@ test('a newer snapshot replaces one in progress', () => {
   expectWhole(to, records);
 });
 
-test('malformed and unexpected chunks add no records', () => {
-  fc.assert(
+test('malformed and unexpected chunks add no records', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.uint8Array({ maxLength: 60 }),

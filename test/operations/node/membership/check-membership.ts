@@ -2,6 +2,7 @@
 
 import { deepStrictEqual, strictEqual } from 'node:assert';
 import * as fc from 'fast-check';
+import { checkProperty } from '../../../support/check-property.ts';
 import { World } from '../../../support/virtual/world.ts';
 import { MembershipModel } from './membership-model.ts';
 import { OperatedCluster } from './operated-cluster.ts';
@@ -9,7 +10,7 @@ import { EXAMPLES, type Step, steps } from './operator-steps.ts';
 
 const { seed, count } = JSON.parse(process.argv[2]!) as { readonly seed: number; readonly count: number };
 
-const details = await fc.check(fc.asyncProperty(steps, play), {
+const details = await checkProperty(fc.property(steps, play), {
   seed,
   numRuns: EXAMPLES.length + count,
   examples: EXAMPLES.map((example) => [example]),

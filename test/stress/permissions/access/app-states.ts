@@ -133,7 +133,7 @@ export async function checkApp(
   expect(await readContents(cluster.admin)).toEqual(before);
 
   if (name !== 'healthy') return;
-  const valid = fc.sample(fc.constantFrom(...all.filter(isValid)), running.samples.length);
+  const valid = await fc.sample(fc.constantFrom(...all.filter(isValid)), { numRuns: running.samples.length });
   for (const [at, sample] of running.samples.entries()) await expectServed([[sample, valid[at]!]]);
 }
 

@@ -19,7 +19,7 @@ test('reads, comparisons, watches and deletions cover the secrets only if their 
   const { client } = await setUpNode();
   const { kv } = client;
   const ranges = fc.subarray(BOUNDS, { minLength: 2, maxLength: 2 });
-  const property = fc.asyncProperty(ranges, async ([from = '', to = '']) => {
+  const property = fc.property(ranges, async ([from = '', to = '']) => {
     const revisions = await Promise.all(KEYS.map(async (key) => (await kv.put(key, 'x')).revision));
     const revision = Math.max(...revisions);
     const isNamed = from.startsWith(GATEWAY_SECRETS);

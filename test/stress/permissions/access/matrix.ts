@@ -1,8 +1,8 @@
-import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { IS_THOROUGH } from '../../../support/cases.ts';
 import { until } from '../../../support/until.ts';
 import type { Caller, NearRole } from './callers.ts';
+import { sampleSubsets } from './sample-subsets.ts';
 
 /** Every protected resource contains this text. */
 export const MARKER = 'classified';
@@ -39,9 +39,8 @@ export function cellsOf(
   callers: readonly Caller[],
   count: number = Infinity,
 ): Cell[] {
-  const length = IS_THOROUGH ? callers.length : Math.min(count, callers.length);
-  const subsets = fc.shuffledSubarray([...callers], { minLength: length, maxLength: length });
-  const chosen = fc.sample(subsets, { numRuns: samples.length, unbiased: true });
+  const size = IS_THOROUGH ? callers.length : Math.min(count, callers.length);
+  const chosen = sampleSubsets(callers, { size, count: samples.length });
   return samples.flatMap((sample, at) => chosen[at]!.map((caller): Cell => [sample, caller]));
 }
 

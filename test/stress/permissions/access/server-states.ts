@@ -1,9 +1,9 @@
 /** The states of its cluster and of its own credentials in which every server other than a node is tested. */
 
-import * as fc from 'fast-check';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../../support/cases.ts';
 import type { DisturbedCluster } from './disturbed-cluster.ts';
+import { sampleSubsets } from './sample-subsets.ts';
 
 export interface ServerState {
   /** Size of the cluster; 1 by default. */
@@ -71,6 +71,5 @@ export function nodesFor(names: readonly StateName[]): number {
 /** Returns all items in the daily run, and otherwise `count` that the seed chooses. */
 export function choose<Item>(items: readonly Item[], count: number): readonly Item[] {
   if (IS_THOROUGH) return items;
-  const subsets = fc.shuffledSubarray([...items], { minLength: count, maxLength: count });
-  return fc.sample(subsets, { numRuns: 1, unbiased: true })[0]!;
+  return sampleSubsets(items, { size: count, count: 1 })[0]!;
 }

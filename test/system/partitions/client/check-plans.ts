@@ -1,6 +1,7 @@
 /** The child process of `checkClient`. */
 
 import * as fc from 'fast-check';
+import { checkProperty } from '../../../support/check-property.ts';
 import { ShrinkingArbitrary } from '../../../support/shrinking-arbitrary.ts';
 import type { ClientReport, ClientRequest } from './check-client.ts';
 import { plans } from './generate-plans.ts';
@@ -41,8 +42,8 @@ async function checkGenerated({
   replay,
   shrinks = true,
 }: ClientRequest): Promise<string | undefined> {
-  const details = await fc.check(
-    fc.asyncProperty(new ShrinkingArbitrary(plans(nodes), simplerPlans), checkPlan),
+  const details = await checkProperty(
+    fc.property(new ShrinkingArbitrary(plans(nodes), simplerPlans), checkPlan),
     {
       // Each cluster size gets its own plans.
       seed: seed ^ (nodes << 24),

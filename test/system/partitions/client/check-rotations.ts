@@ -11,6 +11,7 @@ import type { ClientOptions } from '../../../../src/client/options.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { HashThreads } from '../../../../src/lib/passwords/hash-threads.ts';
 import { retry } from '../../../../src/lib/process/retry.ts';
+import { checkProperty, describeFailure } from '../../../support/check-property.ts';
 import { injectFault } from '../../../support/virtual/inject-fault.ts';
 import { VirtualCluster } from '../../../support/virtual/virtual-cluster.ts';
 import { idle, type VirtualProcess } from '../../../support/virtual/virtual-process.ts';
@@ -85,13 +86,12 @@ HashThreads.prototype.hash = async ({ password, salt }) =>
   createHash('sha256').update(password).update(salt).digest();
 
 const { seed, cases } = JSON.parse(process.argv[2]!) as { readonly seed: number; readonly cases: number };
-const details = await fc.check(fc.asyncProperty(plans, runCase), {
+const details = await checkProperty(fc.property(plans, runCase), {
   seed,
   numRuns: cases,
   examples: [[DELAYED_HANDSHAKE]],
-  includeErrorInReport: true,
 });
-console.info(JSON.stringify({ cases: details.numRuns, failure: fc.defaultReportMessage(details) }));
+console.info(JSON.stringify({ cases: details.numRuns, failure: await describeFailure(details) }));
 
 async function runCase({ nodes, standby, steps, ...plan }: Plan): Promise<void> {
   const world = new World({ seed: plan.seed, latencyMs: 1 });

@@ -6,6 +6,7 @@ import * as fc from 'fast-check';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { evaluateCluster } from '../../../../src/client/cluster/evaluate-cluster.ts';
 import { HEDGE_MS } from '../../../../src/client/connections/link.ts';
+import { checkProperty, describeFailure } from '../../../support/check-property.ts';
 import { VirtualCluster } from '../../../support/virtual/virtual-cluster.ts';
 import { idle } from '../../../support/virtual/virtual-process.ts';
 import { World } from '../../../support/virtual/world.ts';
@@ -33,8 +34,8 @@ const plans = fc.record({
 });
 
 const { seed, cases } = JSON.parse(process.argv[2]!) as { readonly seed: number; readonly cases: number };
-const details = await fc.check(
-  fc.asyncProperty(plans, async ({ topology, nodes, steps, ...plan }) => {
+const details = await checkProperty(
+  fc.property(plans, async ({ topology, nodes, steps, ...plan }) => {
     const world = new World({ seed: plan.seed, latencyMs: 1 });
     const cluster = new VirtualCluster(world, nodes);
     checkConnections(world);
@@ -58,9 +59,9 @@ const details = await fc.check(
     };
     await world.run(() => world.spawn(hostOfApp(0)).call(main));
   }),
-  { seed, numRuns: cases, includeErrorInReport: true },
+  { seed, numRuns: cases },
 );
-console.info(JSON.stringify({ cases: details.numRuns, failure: fc.defaultReportMessage(details) }));
+console.info(JSON.stringify({ cases: details.numRuns, failure: await describeFailure(details) }));
 
 async function makeCall(
   client: Client,

@@ -68,7 +68,7 @@ test('sign-ups, sign-ins and resets get the same responses as on PostgreSQL', as
   await (await getMigrations({ database: pool, user })).runMigrations();
   const succeeded = new Set<string>();
   const modes = fc.constantFrom<object>({}, { requireEmailVerification: true }, { autoSignIn: false });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     modes,
     fc.array(step, { minLength: 25, maxLength: 40 }),
     async (mode, steps) => {

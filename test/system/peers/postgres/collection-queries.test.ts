@@ -288,7 +288,7 @@ test('a collection agrees with PostgreSQL', { timeout: 900_000 }, async () => {
   const sql = await server.connect();
   try {
     await fc.assert(
-      fc.asyncProperty(program, (given) => check(sql, given)),
+      fc.property(program, (given) => check(sql, given)),
       { numRuns: cases(300), endOnFailure: true },
     );
   } finally {

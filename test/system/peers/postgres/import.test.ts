@@ -131,7 +131,7 @@ test('an import with --schema gives equal values, or refuses the file', async ()
   const library = new URL('../../../../dist/package/index.js', import.meta.url).href;
   const counts = { imported: 0, refused: 0 };
   let tables = 0;
-  const property = fc.asyncProperty(table, async ({ columns, schemas, rows, zone }) => {
+  const property = fc.property(table, async ({ columns, schemas, rows, zone }) => {
     const name = `t${tables++}`;
     await postgres.query(
       `drop table if exists t; create table t (id integer, ${columns.map(({ sql }, at) => `c${at} ${sql}`).join()})`,

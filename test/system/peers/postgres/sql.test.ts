@@ -85,30 +85,25 @@ test('joins, groups, windows and filters give equal rows, also with mixed types 
   const db = await postgres.connect();
   let rowsCompared = 0;
   await fc.assert(
-    fc.asyncProperty(
-      documents,
-      documents,
-      fc.array(query, { minLength: 10 }),
-      async (one, other, queries) => {
-        await using client = memoryStore({ time: 'virtual' });
-        for (const [name, given] of Object.entries({ one, other })) {
-          const all = [...FIRST, ...given].map((fields, id) => ({ id, ...fields }));
-          await store(client, name, all);
-          await db.query(`DROP TABLE IF EXISTS ${name}; CREATE TABLE ${name} (id integer, doc jsonb)`);
-          await db.query(
-            `INSERT INTO ${name} SELECT (value->>'id')::integer, value FROM jsonb_array_elements($1)`,
-            [JSON.stringify(all)],
-          );
+    fc.property(documents, documents, fc.array(query, { minLength: 10 }), async (one, other, queries) => {
+      await using client = memoryStore({ time: 'virtual' });
+      for (const [name, given] of Object.entries({ one, other })) {
+        const all = [...FIRST, ...given].map((fields, id) => ({ id, ...fields }));
+        await store(client, name, all);
+        await db.query(`DROP TABLE IF EXISTS ${name}; CREATE TABLE ${name} (id integer, doc jsonb)`);
+        await db.query(
+          `INSERT INTO ${name} SELECT (value->>'id')::integer, value FROM jsonb_array_elements($1)`,
+          [JSON.stringify(all)],
+        );
+      }
+      await using snapshot = await openSnapshot(client, ['one', 'other']);
+      for (const each of queries)
+        for (const [at, statement] of statementsOf(each, 0).entries()) {
+          const { rows } = await db.query(statementsOf(each, 1)[at]!);
+          expect((await snapshot.query(statement)).rows).toEqual(rows);
+          rowsCompared += rows.length;
         }
-        await using snapshot = await openSnapshot(client, ['one', 'other']);
-        for (const each of queries)
-          for (const [at, statement] of statementsOf(each, 0).entries()) {
-            const { rows } = await db.query(statementsOf(each, 1)[at]!);
-            expect((await snapshot.query(statement)).rows).toEqual(rows);
-            rowsCompared += rows.length;
-          }
-      },
-    ),
+    }),
     { numRuns: cases(150) },
   );
   expect(rowsCompared).toBeGreaterThan(1_000);

@@ -140,9 +140,9 @@ const operationArbitrary = fc
     return { ...common, value, expect: seen, output: swapped };
   });
 
-test('the search gives the same result as trying every order', () => {
+test('the search gives the same result as trying every order', async () => {
   let illegal = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operationArbitrary, { maxLength: 6 }), (operations) => {
       const legal = bruteForce(operations);
       if (!legal) illegal++;

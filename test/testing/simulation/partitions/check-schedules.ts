@@ -4,6 +4,7 @@ import { builtInSubject, execute } from '../../../../src/testing/simulation/run.
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
 import type { NetworkSwarm, Swarm } from '../../../../src/testing/simulation/swarm.ts';
 import type { World } from '../../../../src/testing/simulation/world.ts';
+import { checkProperty } from '../../../support/check-property.ts';
 import { ShrinkingArbitrary } from '../../../support/shrinking-arbitrary.ts';
 import { type PartitionProperty, PROPERTIES } from './partition-properties.ts';
 import { type Schedule, schedules } from './partition-schedule.ts';
@@ -55,13 +56,13 @@ const OUTCOMES = {
 };
 
 /** Runs `CASES` schedules of `SEED`, and shrinks the first that fails. `REPLAY` is fast-check's path to a single one. */
-export function checkSchedules(
+export async function checkSchedules(
   nodes: number,
   { SEED, CASES, REPLAY }: NodeJS.ProcessEnv,
   { shrinks = true, scenario = () => PROPERTIES, file = 'partitions.test' }: CheckOptions = {},
-): Report {
+): Promise<Report> {
   const counts = { observed: {}, faults: {} };
-  const details = fc.check(
+  const details = await checkProperty(
     fc.property(new ShrinkingArbitrary(schedules(nodes), simplerSchedules), (schedule) =>
       runCase(nodes, schedule, scenario, counts),
     ),

@@ -7,7 +7,7 @@ test.for(CLUSTER_SIZES)(
   '%i nodes read every kept revision exactly, with expiry, leases, compaction and restarts',
   { timeout: 0 },
   async (nodes, { annotate }) => {
-    const { cases, observed, failure } = checkSchedules(nodes, process.env, {
+    const { cases, observed, failure } = await checkSchedules(nodes, process.env, {
       scenario: keptHistory,
       file: 'kept-history',
     });

@@ -8,7 +8,7 @@ test.for(CLUSTER_SIZES)(
   '%i nodes keep their guarantees',
   { timeout: 0 },
   async (nodes, { annotate, task }) => {
-    const { cases, observed, faults, failure } = checkSchedules(nodes, process.env);
+    const { cases, observed, faults, failure } = await checkSchedules(nodes, process.env);
     if (failure !== undefined) throw new Error(failure);
     // A few cases may observe nothing, but a whole run that does has checked nothing.
     if (cases >= PARTITION_CASES) expect(Object.values(observed)).not.toContain(0);

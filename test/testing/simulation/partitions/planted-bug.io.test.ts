@@ -8,7 +8,7 @@ import type { Report } from './check-schedules.ts';
 
 const BUILD_DIRECTORY = 'dist/test/testing/simulation/partitions';
 const PROGRAM = `import { checkSchedules } from './${BUILD_DIRECTORY}/check-schedules.js';
-console.log(JSON.stringify(checkSchedules(parseInt(process.argv[1]), process.env)));`;
+console.log(JSON.stringify(await checkSchedules(parseInt(process.argv[1]), process.env)));`;
 
 async function checkIn(cwd: string, name: string, env: Record<string, string>): Promise<Report> {
   const { stdout, stderr } = await startNode(['--input-type=module', '--eval', PROGRAM, name], { cwd, env })

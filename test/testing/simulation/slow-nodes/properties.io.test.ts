@@ -4,11 +4,11 @@ import { cases } from '../../../support/cases.ts';
 import { SLOW_PARTS, slowDown } from '../partitions/slow-node.ts';
 import { LoadedCluster } from './loaded-cluster.ts';
 
-const RUNS = { numRuns: cases(24), unbiased: true, endOnFailure: true };
+const RUNS = { numRuns: cases(24), plugins: [fc.unbiased()], endOnFailure: true };
 const clusters = fc.record({ seed: fc.nat(), nodes: fc.constantFrom(3, 5) });
 const faults = fc.record({ part: fc.constantFrom(...SLOW_PARTS), byMs: fc.integer({ min: 150, max: 500 }) });
 
-test('one slow node stops slowing the cluster within 15 s, and is named with the cause', () => {
+test('one slow node stops slowing the cluster within 15 s, and is named with the cause', async () => {
   const property = fc.property(clusters, faults, fc.constantFrom(0, 0, 1), (options, { part, byMs }, nth) =>
     LoadedCluster.run(options, (cluster) => {
       const id = [cluster.leader, ...cluster.followers][nth]!;
@@ -21,13 +21,13 @@ test('one slow node stops slowing the cluster within 15 s, and is named with the
     }),
   );
   // In this example, a node stays busy for a fraction of a microsecond.
-  fc.assert(property, {
+  await fc.assert(property, {
     ...RUNS,
     examples: [[{ seed: 913470304, nodes: 3 }, { part: 'disk', byMs: 490 }, 0]],
   });
 });
 
-test('equally slow nodes keep their leader, and none is named', () => {
+test('equally slow nodes keep their leader, and none is named', async () => {
   const stalls = fc.record({ part: fc.constant('disk' as const), byMs: fc.integer({ min: 800, max: 3000 }) });
   const property = fc.property(clusters, fc.oneof(faults, stalls), (options, { part, byMs }) =>
     LoadedCluster.run(options, (cluster) => {
@@ -38,7 +38,7 @@ test('equally slow nodes keep their leader, and none is named', () => {
       expect([cluster.term, cluster.named]).toEqual([term, []]);
     }),
   );
-  fc.assert(property, {
+  await fc.assert(property, {
     ...RUNS,
     examples: [
       [
@@ -49,7 +49,7 @@ test('equally slow nodes keep their leader, and none is named', () => {
   });
 });
 
-test('slowness that ends within 6 s, or two hiccups, cause no handover and no alarm', () => {
+test('slowness that ends within 6 s, or two hiccups, cause no handover and no alarm', async () => {
   const gaps = fc.integer({ min: 2000, max: 3500 });
   const property = fc.property(
     clusters,
@@ -77,5 +77,5 @@ test('slowness that ends within 6 s, or two hiccups, cause no handover and no al
         }
       }),
   );
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });

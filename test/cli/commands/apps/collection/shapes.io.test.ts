@@ -141,7 +141,7 @@ test('without a shape, a bound of another type than the stored values causes a w
   expect(await kvorum('count days --where id<"2026-02-01"')).toMatchObject({ stdout: '1\n', stderr: '' });
 });
 
-test('a condition compares values of one type, and null only by equality', () => {
+test('a condition compares values of one type, and null only by equality', async () => {
   const types: readonly (readonly [text: string, value: unknown][])[] = [
     [
       ['-1.5', -1.5],
@@ -187,7 +187,7 @@ test('a condition compares values of one type, and null only by equality', () =>
       ]);
     },
   );
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('an import converts before the schema runs, and names what it would lose', async () => {

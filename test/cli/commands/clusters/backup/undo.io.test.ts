@@ -81,29 +81,23 @@ test.each(['prefix', 'collection'] as const)(
         exists ||= value !== undefined;
       }
     };
-    const property = fc.asyncProperty(
-      writes,
-      writes,
-      writes,
-      writes,
-      async (before, mistake, later, last) => {
-        await apply(before);
-        const earlier = [...model];
-        const window = await windowOf(() => apply(mistake));
-        const left = [...model];
-        const isFromWindow = (key: number): boolean =>
-          model[key] === left[key] ||
-          mistake.some((write) => write[0] === key && write[1] !== undefined && write[1] === model[key]);
-        for (const between of [later, last, []]) {
-          await apply(between);
-          for (const key of model.keys()) if (isFromWindow(key)) model[key] = earlier[key];
-          expect(await undo(...items.flags, ...window, '--yes')).toMatchObject(
-            exists ? { status: 0 } : { status: 1, stderr: expect.stringContaining('COLLECTION_UNKNOWN') },
-          );
-          expect(await Promise.all([...model.keys()].map(items.read))).toEqual(model);
-        }
-      },
-    );
+    const property = fc.property(writes, writes, writes, writes, async (before, mistake, later, last) => {
+      await apply(before);
+      const earlier = [...model];
+      const window = await windowOf(() => apply(mistake));
+      const left = [...model];
+      const isFromWindow = (key: number): boolean =>
+        model[key] === left[key] ||
+        mistake.some((write) => write[0] === key && write[1] !== undefined && write[1] === model[key]);
+      for (const between of [later, last, []]) {
+        await apply(between);
+        for (const key of model.keys()) if (isFromWindow(key)) model[key] = earlier[key];
+        expect(await undo(...items.flags, ...window, '--yes')).toMatchObject(
+          exists ? { status: 0 } : { status: 1, stderr: expect.stringContaining('COLLECTION_UNKNOWN') },
+        );
+        expect(await Promise.all([...model.keys()].map(items.read))).toEqual(model);
+      }
+    });
     const onlyDeletion: Write[] = [[4, undefined]];
     await fc.assert(property, { numRuns: 1 + cases(24), examples: [[[], onlyDeletion, [], []]] });
   },

@@ -80,8 +80,8 @@ function sortable(value: Value): unknown {
   return Array.from(value, (character) => character.codePointAt(0)?.toString(16).padStart(6, '0')).join('');
 }
 
-test('encoded values sort as the values do, and text by code point', () => {
-  fc.assert(
+test('encoded values sort as the values do, and text by code point', async () => {
+  await fc.assert(
     fc.property(
       pair,
       ([one, other]) => order(encode(one), encode(other)) === order(sortable(one), sortable(other)),
@@ -90,8 +90,8 @@ test('encoded values sort as the values do, and text by code point', () => {
   );
 });
 
-test('types sort as null, boolean, number, bigint, date, text, bytes', () => {
-  fc.assert(
+test('types sort as null, boolean, number, bigint, date, text, bytes', async () => {
+  await fc.assert(
     fc.property(fc.tuple(...TYPES), (values) => {
       const encoded = [...values.map((value) => encode(value)), INDEX_END];
       expect(encoded.toSorted()).toEqual(encoded);
@@ -101,8 +101,8 @@ test('types sort as null, boolean, number, bigint, date, text, bytes', () => {
 
 test.each(['binary', 'alphabetical'] as const)(
   'no %s encoding is a prefix of that of another value',
-  (collation) => {
-    fc.assert(
+  async (collation) => {
+    await fc.assert(
       fc.property(fc.oneof(pair, fc.tuple(text, text)), ([one, other]) => {
         const isEqual = order(sortable(one), sortable(other)) === 0;
         const encoded = encode(one, collation);
@@ -115,9 +115,9 @@ test.each(['binary', 'alphabetical'] as const)(
 
 test.each(['binary', 'alphabetical'] as const)(
   'a %s prefix selects every text that starts with it',
-  (collation) => {
+  async (collation) => {
     const whole = text.filter((each) => each.isWellFormed());
-    fc.assert(
+    await fc.assert(
       fc.property(whole, whole, (start, rest) =>
         encode(start + rest, collation).startsWith(encodeTextPrefix(start, collation)),
       ),
@@ -125,12 +125,12 @@ test.each(['binary', 'alphabetical'] as const)(
   },
 );
 
-test('a key is decoded as it was, and sorts as a binary value', () => {
+test('a key is decoded as it was, and sorts as a binary value', async () => {
   const key = fc.oneof(
     text.filter((each) => each.isWellFormed()),
     fc.double({ noNaN: true, noDefaultInfinity: true }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(key, (each) => decodeKey(encodeKey(each)) === each && encodeKey(each) === encode(each)),
     { ...runs, examples: [['\ufeffa'], ['\x01\x01\0\x01\x02'], [-0]] },
   );

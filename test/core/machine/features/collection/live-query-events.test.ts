@@ -15,7 +15,7 @@ const change = (collection: string, before: readonly string[], after: readonly s
 const filterOf = (from: string, to: string): LiveQueryFilter =>
   LiveQueryFilter.of({ key: `a#${from}`, to: `a#${to}`, prefix: false })!;
 
-test('the search finds exactly the events that the filter selects, once and in order', () => {
+test('the search finds exactly the events that the filter selects, once and in order', async () => {
   const entry = fc.constantFrom('#1', '#2', 'x#', 'x#1', 'x#11', 'x#2', 'y#1');
   const entries = fc.array(entry, { maxLength: 3 });
   const collection = fc.constantFrom('a', 'a', 'ab');
@@ -25,7 +25,7 @@ test('the search finds exactly the events that the filter selects, once and in o
       return { revision: 1, machine: COLLECTIONS, kind, key: `${name}/`, value: 'x' };
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event), entry, entry, (drawn, from, to) => {
       const events = drawn.map((each, revision) => ({ ...each, revision }));
       const filter = filterOf(from, to);

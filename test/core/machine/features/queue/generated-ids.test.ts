@@ -20,9 +20,9 @@ function finish(jobs: Jobs, customId: string, generatedId?: string): number {
 const find = (jobs: Jobs, customId: string) =>
   jobs.store.ask<Untyped>(QUEUE, { kind: 'run', queue: 'q', customId });
 
-test('eviction takes only generated IDs without a result, and every ID leaves no record in the end', () => {
+test('eviction takes only generated IDs without a result, and every ID leaves no record in the end', async () => {
   const step = fc.constantFrom('own', 'with-result', 'without-result', 'evict', 'wait');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
       const jobs = new Jobs();
       const model = new Map<string, { evictableMs: number; exists: boolean }>();

@@ -173,10 +173,10 @@ test('a requeued job does not stop the next scheduled time from ending a retry d
   expect(jobs.receive()).toMatchObject([{ id: delayed }]);
 });
 
-test('delivery never exceeds the rate limit, and no message starves', () => {
+test('delivery never exceeds the rate limit, and no message starves', async () => {
   const rate = { max: 5, perMs: 1_000 };
   const step = fc.record({ ms: fc.nat(400), sent: fc.nat(4), max: fc.integer({ min: 1, max: 9 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const jobs = new Jobs();
       const given: number[] = [];

@@ -114,8 +114,8 @@ const STEP = fc.oneof(
   fc.record({ kind: fc.constant('pass'), ms: fc.integer({ min: 1, max: 200 }) }),
 );
 
-test('any sequence of commands agrees with the model, and a drained queue leaves no record', () => {
-  fc.assert(
+test('any sequence of commands agrees with the model, and a drained queue leaves no record', async () => {
+  await fc.assert(
     fc.property(fc.array(STEP, { maxLength: 60, size: 'max' }), (steps) => {
       const jobs = new Jobs();
       const model = new QueueModel();

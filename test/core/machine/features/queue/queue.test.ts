@@ -220,7 +220,7 @@ interface Model {
   state: 'waiting' | 'out' | 'failed';
 }
 
-test('no message is lost, duplicated or delivered out of order, compared with a simple model', () => {
+test('no message is lost, duplicated or delivered out of order, compared with a simple model', async () => {
   const position = fc.nat(4);
   const step = fc.oneof(
     {
@@ -247,7 +247,7 @@ test('no message is lost, duplicated or delivered out of order, compared with a 
     fc.constant({ kind: 'restart' as const }),
     fc.constant({ kind: 'upgrade' as const }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const store = new Store(builtInMachines());
       store.tick({ raiseTo: PROTOCOL_11 });

@@ -76,7 +76,7 @@ test('an instance becomes critical without heartbeats, recovers with one, and is
   expect(all(store.tree).filter(([key]) => key.startsWith('registry/'))).toEqual([['registry/n', 0]]);
 });
 
-test('the registry behaves like a simple list with deadlines', () => {
+test('the registry behaves like a simple list with deadlines', async () => {
   const names = fc.record({ service: fc.constantFrom('a', 'a-b', 'a0'), id: fc.constantFrom('1', '2') });
   const steps = fc.array(
     fc.oneof(
@@ -97,7 +97,7 @@ test('the registry behaves like a simple list with deadlines', () => {
     status: string;
     deadlineMs: number;
   }
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const store = new Store([registry]);
       const model = new Map<string, Known>();

@@ -161,10 +161,10 @@ function raise(version: number, changes: readonly Change[]): void {
   expect(shop.count('ot')).toBe(2 * (shop.orders.length + shop.refundsDue));
 }
 
-test('lists contain the same items as a full scan, even while their indexes are being built', () => {
+test('lists contain the same items as a full scan, even while their indexes are being built', async () => {
   const change = fc.record({ kind: fc.constantFrom(...CHANGES), at: fc.nat({ max: 9_999 }) });
   const changes = fc.array(change, { minLength: 30, maxLength: 60 });
-  fc.assert(fc.property(fc.constantFrom(PROTOCOL_2, PROTOCOL_6), changes, raise), { numRuns: 10 });
+  await fc.assert(fc.property(fc.constantFrom(PROTOCOL_2, PROTOCOL_6), changes, raise), { numRuns: 10 });
 });
 
 test('a list of products on sale reads few more records than it returns', () => {

@@ -274,8 +274,8 @@ const earlierCommand = fc.oneof(
 
 test.each([PROTOCOL_20, 21])(
   'an order that cluster version %i stored keeps its state and amounts under the new rules',
-  (version) => {
-    fc.assert(
+  async (version) => {
+    await fc.assert(
       fc.property(
         fc.subarray([a, confirm]),
         fc.array(earlierCommand, { maxLength: 12, size: 'max' }),

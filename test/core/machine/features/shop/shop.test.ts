@@ -213,7 +213,7 @@ const LEGAL: Readonly<Record<string, readonly string[]>> = {
   cancelled: ['cancelled'],
 };
 
-test('random commands never lose stock, and produce equal records on every node', () => {
+test('random commands never lose stock, and produce equal records on every node', async () => {
   const pick = fc.nat(5);
   const steps = fc.array(
     fc.oneof(
@@ -237,7 +237,7 @@ test('random commands never lose stock, and produce equal records on every node'
     ),
     { maxLength: 80 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const store = new Store([shop]);
       const mirror = new Store([shop]);

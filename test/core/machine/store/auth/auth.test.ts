@@ -166,10 +166,10 @@ test('an expired token is deleted, and a join token admits only one node', () =>
   expect(store.ask('kvorum-auth', { kind: 'tokens' })).toMatchObject({ tokens: [{ used: true }] });
 });
 
-test('a set of key ranges contains exactly the keys of its ranges', () => {
+test('a set of key ranges contains exactly the keys of its ranges', async () => {
   const key = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 3 });
   const span = fc.record({ from: key, to: fc.option(key, { nil: undefined }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(span, { maxLength: 5 }), key, key, (given, from, to) => {
       const spans = new Spans(given.filter((each) => each.to === undefined || each.from < each.to));
       const has = (each: string): boolean =>

@@ -33,9 +33,9 @@ function setUp(raiseTo: number) {
   return { store, steps, status, ask };
 }
 
-test('only a new mapping admits a refused certificate, and the list of revocations agrees', () => {
+test('only a new mapping admits a refused certificate, and the list of revocations agrees', async () => {
   const step = fc.constantFrom('map', 'revoke', 'disable', 'deleteUser', 'deleteMapping', 'expire');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(step, fc.constantFrom('ann', 'bob'))), (program) => {
       const { steps, status, ask } = setUp(PROTOCOL_VERSION);
       const isRefused = ({ user, isRevoked } = status()) =>

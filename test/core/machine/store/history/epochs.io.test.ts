@@ -59,12 +59,12 @@ function perform(store: Store, step: { kind: string; [field: string]: unknown })
   }
 }
 
-test('every key can be read at each revision that the store retains', () => {
+test('every key can be read at each revision that the store retains', async () => {
   const limits = fc.record({
     ageMs: fc.integer({ min: 50, max: 3000 }),
     bytesMax: fc.integer({ min: 500, max: 8000 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(steps, { minLength: 20, maxLength: 200 }), limits, (list, past) => {
       const store = new Store(builtInMachines(), { revisionsMax: 10, bytesMax: 1e9, past }).upgrade();
       const states: State[] = [new Map(), new Map()];

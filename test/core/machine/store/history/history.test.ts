@@ -22,12 +22,12 @@ const events = fc.array(
 
 const packings = fc.constantFrom(undefined, { codec: msgpackCodec, openRecordsMax: 2 });
 
-test('the history retains the latest revisions within its limits, each complete and in order', () => {
+test('the history retains the latest revisions within its limits, each complete and in order', async () => {
   const limits = fc.record({
     revisionsMax: fc.integer({ min: 1, max: 60 }),
     bytesMax: fc.integer({ min: 100, max: 6000 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(events, { maxLength: 100 }),
       limits,

@@ -62,8 +62,8 @@ const action: fc.Arbitrary<readonly [machine: string, body: object]> = fc.oneof(
   ),
 );
 
-test('under any changes of rules, a kept prefix reads from its floor on as in a store that never compacts', () => {
-  fc.assert(
+test('under any changes of rules, a kept prefix reads from its floor on as in a store that never compacts', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { minLength: 10, maxLength: 60, size: 'max' }), (actions) => {
       const [store, whole] = [newStore(), newStore()];
       for (const [machine, body] of actions) {
@@ -101,9 +101,9 @@ test('under any changes of rules, a kept prefix reads from its floor on as in a 
   );
 });
 
-test('the searches for a kept prefix agree with trying every prefix', () => {
+test('the searches for a kept prefix agree with trying every prefix', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '\0', '\xff'), minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(text), text, (candidates, name) => {
       const all = candidates.filter(
         (each) => !candidates.some((other) => other !== each && each.startsWith(other)),

@@ -92,8 +92,8 @@ function compare(store: Store, model: Model): void {
   expect([...found]).toEqual(model.events.filter(([revision]) => revision > compactedRevision));
 }
 
-test('imports mix with other changes, compactions and restarts as the model says', () => {
-  fc.assert(
+test('imports mix with other changes, compactions and restarts as the model says', async () => {
+  await fc.assert(
     fc.property(
       fc.array(steps, { minLength: 10, maxLength: 40 }),
       fc.constantFrom(10, 1_000),

@@ -40,8 +40,8 @@ const ranges = fc.record(
   { requiredKeys: ['kind', 'from'] },
 );
 
-test('a pre-encoded range result equals the ordinary result, despite concurrent changes', () => {
-  fc.assert(
+test('a pre-encoded range result equals the ordinary result, despite concurrent changes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(changes, { maxLength: 30, size: 'max' }),
       fc.array(changes, { maxLength: 4 }),

@@ -128,13 +128,13 @@ test('a listing of one level has a single item for each common prefix', () => {
 const orders = fc.constantFrom<KvOrder>('version', 'createRevision', 'modRevision', 'value');
 const limits = fc.option(fc.nat(30), { nil: undefined });
 
-test('a range can be filtered and sorted like a list of all its entries', () => {
+test('a range can be filtered and sorted like a list of all its entries', async () => {
   const puts = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c', 'd', 'e'), fc.string({ maxLength: 2 })), {
     minLength: 5,
     maxLength: 25,
   });
   const filters = fc.record({ modRevisionMin: limits, modRevisionMax: limits, createRevisionMin: limits });
-  fc.assert(
+  await fc.assert(
     fc.property(
       puts,
       filters,

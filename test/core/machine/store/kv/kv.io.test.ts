@@ -98,7 +98,7 @@ function range(
   return store.ask('kv', { kind: 'range', ...query });
 }
 
-test('a parsed command survives encoding unchanged, so a leader need not decode its own commands', () => {
+test('a parsed command survives encoding unchanged, so a leader need not decode its own commands', async () => {
   const { parseCommand } = createKv();
   const more = fc.constantFrom(
     { kind: 'put', key: 'a', value: bytes('b'), ttlMs: 1500, fence: undefined },
@@ -106,7 +106,7 @@ test('a parsed command survives encoding unchanged, so a leader need not decode 
     { kind: 'touch', key: 'a', ttlMs: 1000 },
     { kind: 'add', key: 'a', by: -0, min: -5, endsAfterMs: 2000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(commands, more), (command) => {
       const parsed = parseCommand(command);
       if (parsed.kind !== 'parsed') throw new Error(parsed.message);
@@ -115,8 +115,8 @@ test('a parsed command survives encoding unchanged, so a leader need not decode 
   );
 });
 
-test('every command has the same result as on a map, and its events describe each change', () => {
-  fc.assert(
+test('every command has the same result as on a map, and its events describe each change', async () => {
+  await fc.assert(
     fc.property(fc.array(commands, { maxLength: 40 }), fc.nat(40), (list, restartAt) => {
       const store = new Store([createKv()]);
       const model: Model = new Map();
@@ -147,14 +147,14 @@ test('every command has the same result as on a map, and its events describe eac
   );
 });
 
-test('a range returns the same entries as a sorted list, page by page', () => {
+test('a range returns the same entries as a sorted list, page by page', async () => {
   const puts = fc.array(fc.tuple(keys, values), { maxLength: 40 });
   const bounds = fc.oneof(
     fc.record({ prefix: prefixes }),
     fc.record({ from: prefixes }),
     fc.record({ from: keys, to: keys }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(puts, bounds, fc.integer({ min: 1, max: 8 }), fc.boolean(), (list, bound, limit, reverse) => {
       const store = new Store([createKv()]);
       for (const [key, value] of list) store.run('kv', { kind: 'put', key, value });
@@ -223,8 +223,8 @@ test.each([FIRST_VERSION, PROTOCOL_VERSION])(
   },
 );
 
-test('identical commands create identical records, even if one node restarts in between', () => {
-  fc.assert(
+test('identical commands create identical records, even if one node restarts in between', async () => {
+  await fc.assert(
     fc.property(fc.array(commands, { maxLength: 30 }), fc.nat(30), (list, restartAt) => {
       const left = new Store([createKv()]);
       const right = new Store([createKv()]);
@@ -303,15 +303,15 @@ test('a malformed command or query is rejected with the field name and a code', 
   `);
 });
 
-test('input is either rejected or parsed unchanged', () => {
+test('input is either rejected or parsed unchanged', async () => {
   const kv = createKv();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.anything(), (anything) => {
       expect(kv.parseCommand(anything).kind).toBe('malformed');
       expect(kv.parseQuery(anything).kind).toBe('malformed');
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(commands, (command) => {
       const parsed = kv.parseCommand(command);
       expect(parsed).toEqual({ kind: 'parsed', value: command });

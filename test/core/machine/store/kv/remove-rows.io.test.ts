@@ -176,7 +176,7 @@ const step = fc.oneof(
   fc.tuple(fc.constantFrom('openSnapshot', 'closeSnapshots', 'shrink', 'write', 'restart')),
 );
 
-test('range deletions, revocations, expiry and compaction follow the model through rollbacks, snapshots and restarts', () => {
+test('range deletions, revocations, expiry and compaction follow the model through rollbacks, snapshots and restarts', async () => {
   const property = fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), (steps) => {
     const model = new Model();
     for (const [name, ...values] of steps) Reflect.apply(model[name], model, values);
@@ -185,5 +185,5 @@ test('range deletions, revocations, expiry and compaction follow the model throu
     model.openSnapshot();
     model.closeSnapshots();
   });
-  fc.assert(property, { numRuns: cases(30), endOnFailure: true });
+  await fc.assert(property, { numRuns: cases(30), endOnFailure: true });
 });

@@ -154,7 +154,7 @@ test('a put without a TTL clears the old TTL, and a touch changes only the TTL',
   expect(exists(store, 'c')).toBe(false);
 });
 
-test('keys expire exactly when a simple model says so, and leave no records behind', () => {
+test('keys expire exactly when a simple model says so, and leave no records behind', async () => {
   const key = fc.constantFrom('a', 'b', 'c');
   const lease = fc.constantFrom(id(1), id(2));
   const ttlMs = fc.integer({ min: 1, max: 60 });
@@ -173,7 +173,7 @@ test('keys expire exactly when a simple model says so, and leave no records behi
     fc.record({ kind: fc.constant('wait'), ms: fc.nat(30) }),
     fc.constant({ kind: 'restart' }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const store = opened();
       const held = new Map<string, { ttlMs: number; endMs: number }>();

@@ -167,7 +167,7 @@ interface ModelRequest {
   readonly allowed: number;
 }
 
-test('locks are granted in the same fair order as in a simple model, and leave no records behind', () => {
+test('locks are granted in the same fair order as in a simple model, and leave no records behind', async () => {
   const lease = fc.integer({ min: 1, max: 3 });
   const name = fc.constantFrom('a', 'aa');
   const allowed = fc.constantFrom(1, 2, 3, HOLDERS_MAX);
@@ -177,7 +177,7 @@ test('locks are granted in the same fair order as in a simple model, and leave n
     fc.record({ kind: fc.constant('end' as const), lease }),
     fc.constant({ kind: 'restart' as const }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const store = opened();
       const model = new Map<string, { held: ModelRequest[]; line: ModelRequest[] }>([

@@ -189,8 +189,8 @@ const request = fc.oneof(
   fc.constant(['kvorum-lease', { kind: 'grant', ttlMs: 20, id: '12345678' }] as const),
 );
 
-test('the counts of a quota always equal a recount, and no command exceeds a quota', () => {
-  fc.assert(
+test('the counts of a quota always equal a recount, and no command exceeds a quota', async () => {
+  await fc.assert(
     fc.property(fc.array(request, { maxLength: 60 }), fc.nat(60), (requests, restartAt) => {
       const store = opened();
       requests.forEach(([machine, body], at) => {

@@ -68,7 +68,7 @@ test('a retry gets a large result unchanged, before and after it is persisted', 
   expect(apply(packed, 2, 'short')).toMatchObject({ result: { count: 2 } });
 });
 
-test('each command is applied once, and every retry gets the first result', () => {
+test('each command is applied once, and every retry gets the first result', async () => {
   const steps = fc.array(
     fc.oneof(
       {
@@ -84,7 +84,7 @@ test('each command is applied once, and every retry gets the first result', () =
     ),
     { maxLength: 120 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const store = new Store([journal]);
       const id = store.open(10_000);
