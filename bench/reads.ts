@@ -39,7 +39,14 @@ try {
   await cluster.start();
   await using client = connect(cluster.endpoints);
   await client.ready({ timeoutMs: 30_000 });
-  await fill({ put: async (key, value) => void (await client.kv.put(key, value)) }, { keys: KEYS });
+  await fill(
+    {
+      put: async (key, value) => {
+        await client.kv.put(key, value);
+      },
+    },
+    { keys: KEYS },
+  );
   console.log(table(await measureAll(client)));
 } finally {
   await cluster.stop();
@@ -52,8 +59,9 @@ async function measureAll(client: Client): Promise<ReadonlyMap<string, readonly 
   for (let round = 1; round <= Number(flags.rounds); round++) {
     for (const inFlight of IN_FLIGHT) {
       for (const [kind, options] of Object.entries(KINDS)) {
-        const get = async (sequence: number): Promise<void> =>
-          void (await client.kv.get(keyOf(sequence, KEYS), options));
+        const get = async (sequence: number): Promise<void> => {
+          await client.kv.get(keyOf(sequence, KEYS), options);
+        };
         const result = await runLoad(get, { inFlight, warmUpMs: durationMs / 3, durationMs });
         const name = `${kind.padEnd(30)}${String(inFlight).padStart(6)}`;
         results.set(name, [...(results.get(name) ?? []), result]);

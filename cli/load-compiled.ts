@@ -1,6 +1,6 @@
 /**
  * Loads a CommonJS file using V8's code cache from an earlier start. Without the cache, parsing and compiling take a
- * third of the run time of a short command. Node's `enableCompileCache` provides such a cache, but Node 20 lacks it.
+ * third of the run time of a short command. Unlike Node's `enableCompileCache`, it removes old cache files.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';

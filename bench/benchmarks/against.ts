@@ -269,7 +269,12 @@ const LOADS: readonly Load[] = [
     start: async (bench, build) => {
       const target = await startCluster(bench, build);
       const run = startWorkflows(target, build.exported);
-      return { target, operation: async (sequence) => void (await run(sequence)) };
+      return {
+        target,
+        operation: async (sequence) => {
+          await run(sequence);
+        },
+      };
     },
   },
   {
@@ -382,13 +387,19 @@ async function startDeletions(
       iteration++;
       if (hasLease) lease = (await leases.grant({ ttlMs: HOUR_MS })).id;
       const options = lease === undefined ? {} : { lease };
-      await runAll(async (at) => void (await kv.put(`${iteration}/${at}`, value, options)), {
-        count,
-        inFlight: 256,
-      });
+      await runAll(
+        async (at) => {
+          await kv.put(`${iteration}/${at}`, value, options);
+        },
+        {
+          count,
+          inFlight: 256,
+        },
+      );
     },
-    operation: async () =>
-      void (await (lease === undefined ? kv.deletePrefix(`${iteration}/`) : leases.revoke(lease))),
+    operation: async () => {
+      await (lease === undefined ? kv.deletePrefix(`${iteration}/`) : leases.revoke(lease));
+    },
   };
 }
 
@@ -423,8 +434,9 @@ async function startIdleWatches(bench: Bench, build: Build, prefix: string): Pro
   void readToEnd(client.watch({ prefix }));
   return {
     target,
-    operation: async (sequence) =>
-      void (await client.kv.put(`large/${sequence % 100}`, LARGE_VALUE, { timeoutMs: 60_000 })),
+    operation: async (sequence) => {
+      await client.kv.put(`large/${sequence % 100}`, LARGE_VALUE, { timeoutMs: 60_000 });
+    },
   };
 }
 
@@ -435,7 +447,9 @@ async function startPathWatches(bench: Bench, build: Build): Promise<Loaded> {
   const name = 'p'.repeat(PATH_LENGTH);
   return {
     target,
-    operation: async (sequence) => void (await client.kv.put(`other/${sequence % 2_000}/${name}`, 'v')),
+    operation: async (sequence) => {
+      await client.kv.put(`other/${sequence % 2_000}/${name}`, 'v');
+    },
   };
 }
 
@@ -475,8 +489,9 @@ async function startCounter(bench: Bench, build: Build): Promise<Loaded> {
   const options = { firstPort: bench.nextPort(), nodeFlags: ['--machine', module], ...build };
   const target = await bench.start(await KvorumTarget.create(options));
   const counter = target.client.machine('counter');
-  const operation = async (sequence: number): Promise<void> =>
-    void (await counter.command({ kind: 'add', name: keyOf(sequence, bench.keys) }));
+  const operation = async (sequence: number): Promise<void> => {
+    await counter.command({ kind: 'add', name: keyOf(sequence, bench.keys) });
+  };
   return { target, operation };
 }
 
@@ -486,5 +501,10 @@ async function startGateway(bench: Bench, { program }: Build): Promise<Loaded> {
   const target = await bench.start(new ProxyTarget('kvorum', port, await startService(), { program }));
   const { origin, pathname } = new URL(target.url);
   const caller = new HttpCaller(origin, Infinity);
-  return { target, operation: async () => void (await caller.get(pathname)) };
+  return {
+    target,
+    operation: async () => {
+      await caller.get(pathname);
+    },
+  };
 }

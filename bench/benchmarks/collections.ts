@@ -186,7 +186,9 @@ async function deleteAll(store: TicketStore, count: number): Promise<void> {
 
 async function measureBulk(store: TicketStore, count: number, index: string): Promise<Measurements> {
   const actions = {
-    load: async () => void (await store.load(count)),
+    load: async () => {
+      await store.load(count);
+    },
     index: () => store.addIndex(index),
     deletion: () => deleteAll(store, count),
   };

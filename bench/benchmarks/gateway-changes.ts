@@ -38,8 +38,9 @@ export const GATEWAY_CHANGES_BENCHMARK: Benchmark = {
     };
     await change();
     const caller = new HttpCaller(target.url, CONNECTIONS);
-    const send = async (sequence: number): Promise<void> =>
-      void (await caller.post(`/service-${sequence % ROUTES}/1`, {}));
+    const send = async (sequence: number): Promise<void> => {
+      await caller.post(`/service-${sequence % ROUTES}/1`, {});
+    };
     await untilServed(send);
     if (!bench.isQuick) await measure(send, putPlainKey, bench);
     const measureWith = (action: () => Promise<void>) => (): Promise<Measurements> =>

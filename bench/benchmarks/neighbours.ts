@@ -135,7 +135,12 @@ async function fillKeys(setting: Setting, count: number): Promise<Setting> {
 }
 
 function repeat(count: number, inFlight: number, call: (at: number) => Promise<unknown>): Promise<void> {
-  return runAll(async (at) => void (await call(at)), { count, inFlight });
+  return runAll(
+    async (at) => {
+      await call(at);
+    },
+    { count, inFlight },
+  );
 }
 
 async function measureBeside(client: HeavyClient, work: Work): Promise<Measurements> {

@@ -22,7 +22,10 @@ export const SHOP_BENCHMARK: Benchmark = {
       await HttpFront.create({ firstPort: bench.nextPort() }, ['shop', 'serve']),
     );
     const { order, login } = await open(target);
-    if (!bench.isQuick) await warmUp(async () => void (await order()), ORDERS_IN_FLIGHT);
+    if (!bench.isQuick)
+      await warmUp(async () => {
+        await order();
+      }, ORDERS_IN_FLIGHT);
     return [
       { name: 'kvorum', measure: () => measureBoth(order, login, bench) },
       { name: 'without', measure: () => measure(order, ORDERS_IN_FLIGHT, bench) },
@@ -57,7 +60,9 @@ async function measure(
   { warmUpMs, durationMs }: Bench,
 ): Promise<Measurements> {
   const load = { inFlight, warmUpMs, durationMs };
-  const { perSecond, p50Ms, p99Ms } = await runLoad(async () => void (await operation()), load);
+  const { perSecond, p50Ms, p99Ms } = await runLoad(async () => {
+    await operation();
+  }, load);
   return { perSecond, p50Ms, p99Ms };
 }
 

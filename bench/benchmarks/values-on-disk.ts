@@ -47,7 +47,12 @@ async function measure(bench: Bench, nodeFlags: readonly string[]): Promise<Meas
   };
   const readMicros = async (times: number, read: (at: number) => Promise<unknown>): Promise<number> => {
     const reading = (from: number) => (): Promise<void> =>
-      runAll(async (at) => void (await read(((from + at) * 7_919) % count)), { inFlight: 32, count: times });
+      runAll(
+        async (at) => {
+          await read(((from + at) * 7_919) % count);
+        },
+        { inFlight: 32, count: times },
+      );
     await reading(0)();
     return microsEach(times, reading(times));
   };

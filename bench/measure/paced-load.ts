@@ -23,7 +23,9 @@ export async function runPaced(
   const start = (sequence: number, dueMs: number): void => {
     operations++;
     const ended = operation(sequence)
-      .catch(() => void failures++)
+      .catch(() => {
+        failures++;
+      })
       .then(() => {
         latencies.record(performance.now() - dueMs);
         pending.delete(ended);

@@ -13,8 +13,9 @@ const [perSecond, getEvery, ...endpoints] = process.argv.slice(2);
 const [scheme] = endpoints[0]?.split(':') ?? [];
 const call =
   scheme === 'postgres' ? await postgresWriter() : scheme === 'http' ? await etcdCaller() : kvorumCaller();
-const operation = async (at: number): Promise<void> =>
-  void (await call(`others/${at % 100}`, (at + 1) % Number(getEvery) === 0 ? 'get' : 'put'));
+const operation = async (at: number): Promise<void> => {
+  await call(`others/${at % 100}`, (at + 1) % Number(getEvery) === 0 ? 'get' : 'put');
+};
 let isFinished = false;
 process.once('message', () => (isFinished = true));
 process.once('disconnect', () => process.exit());

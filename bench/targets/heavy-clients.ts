@@ -45,8 +45,9 @@ export function connectHeavyKvorum({ cluster }: KvorumTarget): HeavyClient {
     put: (key, value) => client.kv.put(key, value),
     fill: (count, keyAt, value, lease) =>
       runAll(
-        async (at) =>
-          void (await client.kv.put(keyAt(at), value, lease === undefined ? {} : { lease: BigInt(lease) })),
+        async (at) => {
+          await client.kv.put(keyAt(at), value, lease === undefined ? {} : { lease: BigInt(lease) });
+        },
         { count, inFlight: 1_000 },
       ),
     readPage: (prefix) => client.kv.range({ prefix }, { limit: 10_000 }),

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../lib/base/get-or-insert.ts';
 import { DurationHistogram } from '../lib/metrics/duration-histogram.ts';
 import type { DurationSample } from '../lib/metrics/metrics-text.ts';
 
@@ -8,7 +7,7 @@ export class DurationTable {
 
   note(labels: Readonly<Record<string, string>>, ms: number): void {
     const key = JSON.stringify(labels);
-    const row = getOrInsert(this.#rows, key, () => ({ labels, durations: new DurationHistogram() }));
+    const row = this.#rows.getOrInsertComputed(key, () => ({ labels, durations: new DurationHistogram() }));
     row.durations.observe(ms);
   }
 

@@ -7,11 +7,9 @@ export type FetchDispatcher = NonNullable<RequestInit['dispatcher']>;
 
 /**
  * Global symbol under which `fetch` stores its default dispatcher: the only way to the dispatcher class, which Node
- * does not export. Node's `fetch` comes from undici, which changed the symbol in version 8.
+ * does not export.
  */
-const GLOBAL_DISPATCHER = Symbol.for(
-  `undici.globalDispatcher.${Number.parseInt(process.versions['undici'] ?? '', 10) >= 8 ? 2 : 1}`,
-);
+const GLOBAL_DISPATCHER = Symbol.for('undici.globalDispatcher.2');
 const CONNECT_TIMEOUT_MS = 1_000;
 
 interface CachedPool {

@@ -2,7 +2,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { bindListener } from '../client/bind-context.ts';
 import type { Client } from '../client/client.ts';
 import { StoreError } from '../lib/base/errors.ts';
-import { getOrInsert } from '../lib/base/get-or-insert.ts';
 import { checkArguments } from '../lib/base/read-options.ts';
 import type { DurationSample } from '../lib/metrics/metrics-text.ts';
 import { sleep, waitAtMost } from '../lib/process/retry.ts';
@@ -126,8 +125,7 @@ export class Service implements AsyncDisposable {
   /** Returns a client for another service, by its name in the registry. */
   call(name: string): RemoteService {
     checkArguments(arguments, { call: 'call()', count: 1, fail: wrongOption });
-    return getOrInsert(
-      this.#remoteServices,
+    return this.#remoteServices.getOrInsertComputed(
       name,
       () => new RemoteService(name, this.client.registry, this.#dependencies.tls),
     );

@@ -2,7 +2,6 @@ import type { DocumentKey } from '../core/machine/features/collection/collection
 import type { JsonObject } from '../core/machine/features/collection/document-json.ts';
 import { encodeKey } from '../core/machine/features/collection/index-keys.ts';
 import { byteOrder } from '../lib/base/binary-string.ts';
-import { groupBy } from '../lib/base/group-by.ts';
 import { partitionPoint } from '../lib/base/partition-point.ts';
 
 /** The last document of each key; undefined if it was removed. */
@@ -91,7 +90,7 @@ export class DocumentBlocks {
   #byBlock(keys: Iterable<DocumentKey>): readonly (readonly [number, readonly DocumentKey[]])[] {
     const blockOf = (key: DocumentKey): number =>
       Math.max(0, partitionPoint(this.#blocks, ({ first }) => compareKeys(first, key) <= 0) - 1);
-    return [...groupBy(keys, blockOf)].sort(([a], [b]) => b - a);
+    return [...Map.groupBy(keys, blockOf)].sort(([a], [b]) => b - a);
   }
 
   #pack(documents: readonly JsonObject[]): readonly Block[] {

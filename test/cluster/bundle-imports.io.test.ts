@@ -46,6 +46,10 @@ test('the licence of each bundled library is included', () => {
   expect(components.filter(({ name, version }) => !licences.includes(`${name} ${version}`))).toEqual([]);
 });
 
+test.for(['dashboard', 'play'])('the page of %s uses no getOrInsert, which older browsers lack', (name) => {
+  expect(read(`${name}/page.js`)).not.toContain('.getOrInsert');
+});
+
 test('the CommonJS files require no package that is only an ES module, which Jest could not load', () => {
   const scripts = readdirSync(PACKAGE).filter((name) => name.endsWith('.cjs'));
   const required = scripts.flatMap((name) => loadedBy(read(name).replaceAll(/import\("[^"]+"\)/g, '')));

@@ -55,7 +55,7 @@ export async function openServer(
     handler && onlyHttp1(handler, refusal),
   );
   limitConnections(server, limits.connectionsMax);
-  // Lifts Node 20's limit of 1,000 headers, beyond which it drops even Content-Length. `maxHeaderSize` still applies.
+  // Lifts Node's limit on the number of headers. `maxHeaderSize` still applies.
   server.maxHeadersCount = 0;
   server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
     refuse(socket, error, problemOfClient(error, limits).with(refusal)),

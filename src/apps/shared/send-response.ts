@@ -34,10 +34,6 @@ function send(
   headers: Readonly<Record<string, string>>,
   text: string,
 ): void {
-  // Use `Object.assign`, because on Node 20 an object literal with a field after a spread costs microseconds.
-  response.writeHead(
-    status,
-    Object.assign({}, COMMON_HEADERS, headers, { 'content-length': Buffer.byteLength(text) }),
-  );
+  response.writeHead(status, { ...COMMON_HEADERS, ...headers, 'content-length': Buffer.byteLength(text) });
   response.end(text);
 }

@@ -1,6 +1,5 @@
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import { getOrInsert } from '../../lib/base/get-or-insert.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';
 import type { MemberAddress } from '../../wire/client-frames.ts';
 import {
@@ -258,7 +257,7 @@ export class EndpointTable {
   }
 
   #endpointAt(address: string): Endpoint {
-    return getOrInsert(this.#endpoints, address, () => ({ source: 'probe' }));
+    return this.#endpoints.getOrInsertComputed(address, () => ({ source: 'probe' }));
   }
 }
 

@@ -1,6 +1,5 @@
 import type { BegunAttempt } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { withFields } from '../../lib/base/with-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { Transaction } from '../txn/transact.ts';
 import { Attempt } from './attempt.ts';
@@ -66,7 +65,7 @@ export class OpenAttempts {
     const attempt: Attempt = new Attempt(begun, {
       channel,
       name,
-      options: withFields(options, { retryMs: options.retryMs ?? retryMs }),
+      options: { ...options, retryMs: options.retryMs ?? retryMs },
       makeTransaction,
       makeKey: () => makeKey(name, begun),
       onEnd: () => {

@@ -1,4 +1,4 @@
-import { type OnReadOpts, Socket } from 'node:net';
+import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { readBuffered } from '../../lib/process/read-buffered.ts';
 import { inheritClientAddress } from './proxy-protocol.ts';
 
@@ -18,7 +18,7 @@ export function sharedReads(take: BytesHandler): OnReadOpts {
 
 /** Node's undocumented handle of a socket's native connection. */
 interface SocketWithHandle {
-  _handle: object | null;
+  _handle: SocketConstructorOpts['handle'] | null;
 }
 
 /**
@@ -29,7 +29,7 @@ interface SocketWithHandle {
 export function withSharedReads(accepted: Socket, take: BytesHandler): Socket {
   const first = readBuffered(accepted);
   const inner = accepted as unknown as SocketWithHandle;
-  const options = { handle: inner._handle, allowHalfOpen: true, onread: sharedReads(take) };
+  const options = { handle: inner._handle ?? undefined, allowHalfOpen: true, onread: sharedReads(take) };
   const socket = new Socket(options);
   inheritClientAddress(socket, accepted);
   inner._handle = null;

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../base/get-or-insert.ts';
 import { cumulativeBuckets } from './duration-histogram.ts';
 import { countAbove, type LatencyBuckets, increaseSince, latencyQuantile } from './latency-buckets.ts';
 import {
@@ -146,7 +145,9 @@ function keyOf({ kind, labels }: MetricsRowSample): string {
 }
 
 function seriesOf({ lines }: Row, name: MetricName): Float64Array {
-  return getOrInsert(lines, name, () => new Float64Array(SPANS_MAX).fill(isCounter(name) ? 0 : Number.NaN));
+  return lines.getOrInsertComputed(name, () =>
+    new Float64Array(SPANS_MAX).fill(isCounter(name) ? 0 : Number.NaN),
+  );
 }
 
 /** Whether a metric is a counter. In an interval without a sample, a counter is 0, and any other metric is unknown. */

@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { groupBy } from '../base/group-by.ts';
 
 /** Linux counts CPU time in hundredths of a second on all common platforms. */
 const TICK_MS = 10;
@@ -16,7 +15,7 @@ interface ProcessSample {
 /** Returns the CPU time in ms of each process and its descendants, in the order of `pids`; 0 if it has exited. */
 export async function readCpuTimes(pids: readonly number[]): Promise<readonly number[]> {
   const all = await (process.platform === 'linux' ? observeByProc() : observeByPs());
-  const children = groupBy(all, ({ parent }) => parent);
+  const children = Map.groupBy(all, ({ parent }) => parent);
   const used = (each: ProcessSample): number =>
     (children.get(each.pid) ?? []).reduce((sum, child) => sum + used(child), each.usedMs);
   return pids.map((pid) => all.filter((each) => each.pid === pid).reduce((sum, each) => sum + used(each), 0));

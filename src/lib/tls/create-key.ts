@@ -10,5 +10,5 @@ export interface CreatedKey {
 /** Creates a key pair for a certificate. */
 export function createKey(): CreatedKey {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  return { publicKey, privateKey, key: String(privateKey.export({ type: 'pkcs8', format: 'pem' })) };
+  return { publicKey, privateKey, key: privateKey.export({ type: 'pkcs8', format: 'pem' }) };
 }

@@ -42,7 +42,7 @@ export function loadTls({ ca, cert, key }: TlsPem, names: TlsNames = {}): Loaded
   const options = {
     ...(ca === undefined ? {} : { ca: authorities.map(String) }),
     ...(cert === undefined ? {} : { cert: own.map(String).join('') }),
-    ...(privateKey === undefined ? {} : { key: String(privateKey.export({ type: 'pkcs8', format: 'pem' })) }),
+    ...(privateKey === undefined ? {} : { key: privateKey.export({ type: 'pkcs8', format: 'pem' }) }),
   };
   try {
     // Trust an intermediate CA even without its root. Servers handle this case in `PresentedCertificate`.

@@ -43,7 +43,7 @@ export function renewalOf(certificate: X509Certificate, key: string, publicKey: 
 }
 
 export function publicKeyText(key: KeyObject): string {
-  return String(key.export({ type: 'spki', format: 'pem' }));
+  return key.export({ type: 'spki', format: 'pem' });
 }
 
 /**

@@ -205,6 +205,8 @@ function toWebStream(source: AsyncIterator<Uint8Array>): ReadableStream<Uint8Arr
       if (next.done === true) controller.close();
       else controller.enqueue(next.value);
     },
-    cancel: async () => void (await source.return?.()),
+    cancel: async () => {
+      await source.return?.();
+    },
   });
 }

@@ -1,11 +1,10 @@
-/** The part of undici's interface that `fetch` uses, in all of its versions. */
+/** The part of undici's interface that `fetch` uses. */
 interface Dispatching {
   dispatch(options: object, handler: Handler): boolean;
   close(): Promise<void>;
 }
 
-/** `fetch` has `onError(error)` up to undici 7, and `onResponseError(controller, error)` from then on. */
-type Handler = Partial<Record<'onError' | 'onResponseError', (...values: unknown[]) => void>>;
+type Handler = Partial<Record<'onResponseError', (...values: unknown[]) => void>>;
 
 /**
  * A pool with a configured CA, for a process whose global dispatcher was replaced, and so may trust other CAs. It loads
@@ -22,11 +21,7 @@ export class OwnDispatcher implements Dispatching {
   dispatch(options: object, handler: Handler): boolean {
     (this.#pool ??= this.#createPool())
       .then((own) => own.dispatch(options, handler))
-      .catch((error: unknown) =>
-        handler.onResponseError === undefined
-          ? handler.onError?.(error)
-          : handler.onResponseError(undefined, error),
-      );
+      .catch((error: unknown) => handler.onResponseError?.(undefined, error));
     return true;
   }
 

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../lib/base/get-or-insert.ts';
 import type { DurationSample } from '../../lib/metrics/metrics-text.ts';
 import type { MetricsRowKind, MetricsRowLabels, MetricsRowSample } from '../../lib/metrics/recent-metrics.ts';
 
@@ -19,7 +18,7 @@ export function groupRequests(
   for (const { labels: all = {}, durations } of requests) {
     const labels = subjectOf(all);
     const key = `${labels.service}\n${labels.route}\n${labels.instance}`;
-    const group = getOrInsert(groups, key, () => ({ labels, good: [], failed: [] }));
+    const group = groups.getOrInsertComputed(key, () => ({ labels, good: [], failed: [] }));
     durations.addTo(isFailure(all) ? group.failed : group.good);
   }
   return Array.from(groups.values(), ({ labels, good, failed }) => {

@@ -1,4 +1,3 @@
-import { groupBy } from '../../lib/base/group-by.ts';
 import type { GaugeName } from '../../lib/metrics/recent-metrics.ts';
 import { HourSlots } from './hour-slots.ts';
 import type { MetricsSource, UnresponsiveSource, ReportedMetrics } from './reported-metrics.ts';
@@ -72,7 +71,7 @@ function matchesService(service = '', only: string): boolean {
 }
 
 function serviceDrafts(subjects: RowsBySubject): readonly TrafficRowDraft<ServiceTraffic>[] {
-  const looks = groupBy(subjects.all('instance'), ({ labels }) => labels.service ?? '');
+  const looks = Map.groupBy(subjects.all('instance'), ({ labels }) => labels.service ?? '');
   const availabilities = new Map(
     Array.from(
       looks,

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../lib/base/get-or-insert.ts';
 import type { MetricsRowKind, MetricsRowLabels } from '../../lib/metrics/recent-metrics.ts';
 import { HourSlots } from './hour-slots.ts';
 import type { ReportedMetrics } from './reported-metrics.ts';
@@ -47,9 +46,9 @@ export class RowsBySubject {
 
   #rowsOf(kind: MetricsRowKind, reported: MetricsRowLabels): SubjectRows {
     const labels = withSortedServices(reported);
-    const ofKind = getOrInsert(this.#subjects, kind, () => new Map<string, SubjectRows>());
+    const ofKind = this.#subjects.getOrInsertComputed(kind, () => new Map<string, SubjectRows>());
     const key = `${labels.service ?? ''}\n${labels.route ?? ''}\n${labels.instance ?? ''}`;
-    return getOrInsert(ofKind, key, () => ({ labels, byGateways: [], byInstances: [] }));
+    return ofKind.getOrInsertComputed(key, () => ({ labels, byGateways: [], byInstances: [] }));
   }
 }
 

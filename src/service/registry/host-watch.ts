@@ -1,6 +1,5 @@
 import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { isHostLost } from '../../http/sockets/is-host-lost.ts';
-import { getOrInsert } from '../../lib/base/get-or-insert.ts';
 import { discardConnections } from '../instance-connections.ts';
 
 /** Interval in ms between probes of an instance's host while a call waits for its response, and before the first one. */
@@ -50,7 +49,7 @@ export class HostWatch implements Disposable {
 }
 
 function sharedProbe(instance: ServiceInstance): Promise<boolean> {
-  return getOrInsert(pendingProbes, instance, () =>
+  return pendingProbes.getOrInsertComputed(instance, () =>
     isHostLost(instance, PROBE_TIMEOUT_MS).finally(() => pendingProbes.delete(instance)),
   );
 }

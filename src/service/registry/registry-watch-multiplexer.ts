@@ -1,7 +1,6 @@
 import { EventEmitter, on } from 'node:events';
 import type { RegistryClient, RegistryEvent } from '../../client/registry-client.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { getOrInsert } from '../../lib/base/get-or-insert.ts';
 
 /**
  * Maximum number of services with a dedicated watch. Further services share a single watch, because nodes limit
@@ -16,7 +15,7 @@ const MULTIPLEXERS = new WeakMap<RegistryClient, RegistryWatchMultiplexer>();
 
 /** Returns the watch multiplexer that all subscribers on this client share. */
 export function watchMultiplexerOf(registry: RegistryClient): RegistryWatchMultiplexer {
-  return getOrInsert(MULTIPLEXERS, registry, () => new RegistryWatchMultiplexer(registry));
+  return MULTIPLEXERS.getOrInsertComputed(registry, () => new RegistryWatchMultiplexer(registry));
 }
 
 /** Delivers the changes of any number of services over a limited number of watches. */

@@ -7,8 +7,7 @@ const WAITING = new WeakMap<Socket, Set<ServerResponse>>();
 const CLOSING = new WeakSet<Socket>();
 
 /**
- * Tracks the response to a new request, which HTTP pipelining may queue behind earlier responses. Ensures that a
- * queued response emits `close` when its client disconnects; Node 20 does not emit that event.
+ * Tracks the response to a new request, which HTTP pipelining may queue behind earlier responses.
  *
  * Returns false if the connection will close after an earlier response. The request must then be ignored
  * (RFC 9112, section 9.6), and the client will resend it.
@@ -29,10 +28,6 @@ function closeTogether(socket: Socket): Set<ServerResponse> {
   WAITING.set(socket, waiting);
   socket.once('close', () => {
     for (const each of waiting) each.destroy();
-    // Emits `close` for the responses that are still queued. Newer versions of Node have emitted it by this time.
-    setImmediate(() => {
-      for (const each of waiting) each.emit('close');
-    });
   });
   return waiting;
 }

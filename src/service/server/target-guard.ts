@@ -9,7 +9,6 @@ import {
   TARGET_FIELD,
   targetSuffix,
 } from '../../http/target-field.ts';
-import { getOrInsert } from '../../lib/base/get-or-insert.ts';
 import { PROCESS_BOUNDARY } from '../../lib/process/connection-boundary.ts';
 import type { HostPort } from '../registry/reachable-address.ts';
 
@@ -37,7 +36,7 @@ export class TargetGuard {
   #hasWarned = false;
 
   constructor(server: object, joined: JoinedServices) {
-    this.#joins = getOrInsert(JOINS, server, () => new Set<JoinedServices>()).add(joined);
+    this.#joins = JOINS.getOrInsertComputed(server, () => new Set<JoinedServices>()).add(joined);
     this.#joined = joined;
   }
 

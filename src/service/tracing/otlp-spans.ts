@@ -1,5 +1,5 @@
 /** Encodes spans as an OTLP JSON `ExportTraceServiceRequest`: ids in hex, enums as numbers, 64-bit integers as strings. */
-import { groupBy } from '../../lib/base/group-by.ts';
+import { present } from '../../lib/base/assert.ts';
 import type { HandledRequest, RequestPart } from '../handled-request.ts';
 import { newSpanId, type TraceContext } from './trace-context.ts';
 
@@ -26,9 +26,9 @@ const ERROR = { code: 2 };
 
 /** Encodes requests, and all calls made on their behalf, as OTLP spans. */
 export function otlpSpans(requests: readonly TracedRequest[], source: SpanSource): object {
-  const byInstance = groupBy(requests, ({ request }) => `${request.service}\n${request.instance}`);
+  const byInstance = Map.groupBy(requests, ({ request }) => `${request.service}\n${request.instance}`);
   const resourceSpans = Array.from(byInstance.values(), (group) => {
-    const { service, instance } = group[0].request;
+    const { service, instance } = present(group[0], 'a group has a request').request;
     const resource = {
       'service.name': source.service ?? service,
       'service.instance.id': instance || undefined,

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer as createPlainServer } from 'node:http';
-import { createServer } from 'node:http2';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -52,7 +52,7 @@ test('an instance becomes critical after the configured number of failed HTTP ch
 test('checks may use gRPC, TCP or a TTL, and may run scripts if the operator allows it', async () => {
   const agent = await fixture.agent({ runsScripts: true });
   const grpc = createServer();
-  grpc.on('stream', (stream) => {
+  grpc.on('stream', (stream: ServerHttp2Stream) => {
     stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
     stream.end(Buffer.from([0, 0, 0, 0, 2, 8, 1]));

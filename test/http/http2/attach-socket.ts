@@ -13,7 +13,7 @@ export function attachSocket(socket: Socket, connection: HttpConnection): () => 
     if (connection.isFull) socket.pause();
     else socket.resume();
   };
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     connection.read(bytes);
     write();
   });

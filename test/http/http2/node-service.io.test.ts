@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, type Http2Server } from 'node:http2';
+import { createServer, type Http2Server, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Http2Connection } from '../../../src/http/http2/http2-connection.ts';
@@ -27,7 +27,7 @@ afterEach(() => {
 });
 
 test('a node:http2 service receives a long body, and its response arrives with trailers', async () => {
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     stream.respond({ ':status': 200, 'x-asked': JSON.stringify(headers) }, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ sum: 'y' }));
     stream.pipe(stream);
@@ -55,7 +55,7 @@ test('a node:http2 service receives a long body, and its response arrives with t
 });
 
 test('a hundred concurrent requests share one connection to a service', async () => {
-  server.on('stream', (stream, { ':path': path }) => {
+  server.on('stream', (stream: ServerHttp2Stream, { ':path': path }) => {
     stream.additionalHeaders({ ':status': 103 });
     stream.respond({ ':status': 200 });
     stream.end(path);

@@ -96,7 +96,9 @@ async function firstBytes(self: number | undefined): Promise<Buffer> {
   const listener = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => listener.once('listening', resolve));
   const bytes = new Promise<Buffer>((resolve) =>
-    listener.once('connection', (socket) => socket.once('data', (data) => resolve(data) ?? socket.destroy())),
+    listener.once('connection', (socket) =>
+      socket.once('data', (data: Buffer) => resolve(data) ?? socket.destroy()),
+    ),
   );
   const dialled = dialSecurely(`127.0.0.1:${(listener.address() as AddressInfo).port}`, {
     tls: { context: createSecureContext() },

@@ -38,7 +38,7 @@ export class Http1LoadConnection implements LoadConnection {
 
   #open(): Socket {
     const socket = connect({ host: this.#url.hostname, port: Number(this.#url.port), noDelay: true });
-    socket.on('data', (bytes) => this.#onData(bytes));
+    socket.on('data', (bytes: Buffer) => this.#onData(bytes));
     // Events of an earlier socket do not concern the current request.
     const fail = (problem: string): void => {
       if (this.#socket === socket) this.#onEnd(problem);

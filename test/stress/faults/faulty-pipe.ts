@@ -36,7 +36,7 @@ export class FaultyPipe {
   constructor(options: FaultyPipeOptions) {
     this.#options = options;
     const { from, to } = options;
-    from.on('data', (chunk) => this.#take(chunk));
+    from.on('data', (chunk: Buffer) => this.#take(chunk));
     from.on('close', () => this.#hold(undefined));
     to.on('drain', () => this.pump());
     to.on('close', () => {

@@ -1,4 +1,5 @@
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
+import { createFileSystemLayer } from 'typescript/fs';
 import { API } from 'typescript/sync';
 import { type Mutant, mutatedSources } from './mutant.ts';
 
@@ -13,18 +14,15 @@ interface MutatedFile {
  * that uses a renamed variable would otherwise count as found by its `ReferenceError`. A mutant may leave code unused.
  */
 export function compileErrors(root: string, mutants: readonly Mutant[]): readonly string[] {
-  let applied: ReadonlyMap<string, MutatedFile> = new Map();
-  const readFile = (path: string): string | undefined =>
-    applied.get(relative(root, path).replaceAll('\\', '/'))?.source;
-  const api = new API({ cwd: root, fs: { readFile } });
+  const api = new API({ cwd: root });
   const config = join(root, 'tsconfig.json');
   try {
+    const original = api.createSnapshot({ openProjects: [config] });
     return inRounds(root, mutants).flatMap((round) => {
-      const changed = [...applied.keys(), ...round.keys()].map((file) => join(root, file));
-      applied = round;
-      const snapshot = api.updateSnapshot({ openProjects: [config], fileChanges: { changed } });
-      const { program } = snapshot.getProject(config)!;
-      const errors = [...round].flatMap(([file, { mutant }]) =>
+      const files = [...round].map(([file, { source }]) => [join(root, file), source] as const);
+      using snapshot = original.update({ fileSystem: createFileSystemLayer(files), ensurePrograms: true });
+      const { program } = snapshot.getConfiguredProject(config)!;
+      return [...round].flatMap(([file, { mutant }]) =>
         [
           ...program.getSyntacticDiagnostics(join(root, file)),
           ...program.getSemanticDiagnostics(join(root, file)),
@@ -32,8 +30,6 @@ export function compileErrors(root: string, mutants: readonly Mutant[]): readonl
           .filter(({ reportsUnnecessary }) => reportsUnnecessary !== true)
           .map(({ code, text }) => `${mutant}: TS${code} ${text}`),
       );
-      snapshot.dispose();
-      return errors;
     });
   } finally {
     api.close();

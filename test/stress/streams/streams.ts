@@ -6,7 +6,7 @@
 
 import { once } from 'node:events';
 import { createServer as createHttp1Server, get } from 'node:http';
-import { type ClientHttp2Session, connect, createServer } from 'node:http2';
+import { type ClientHttp2Session, connect, createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { scriptFlags } from '../../../bench/script-flags.ts';
 import { systemLimits } from '../../../src/lib/process/system-limits.ts';
@@ -23,7 +23,7 @@ const count = Number(flags.streams);
 process.once('SIGINT', () => process.exit(130));
 
 let arrived = 0;
-const service = createServer().on('stream', (stream, { ':path': path }) => {
+const service = createServer().on('stream', (stream: ServerHttp2Stream, { ':path': path }) => {
   stream.on('error', () => undefined);
   if (path === '/other') return stream.respond({ ':status': 200 }, { endStream: true });
   arrived++;

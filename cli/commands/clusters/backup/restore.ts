@@ -89,7 +89,8 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
     if (!json)
       note(`revision ${header.revision} of cluster ${header.clusterId} can be restored to ${directory}`);
     // A dry run reports no losses, because a full restore accepts only an empty directory.
-    return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
+    await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] }));
+    return;
   }
   const { header, clusterId, nodeId, authMode } = await restoreBackup(source.bytes(), directory, {
     checkHeader,

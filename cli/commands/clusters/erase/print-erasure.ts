@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
-import { groupBy } from '../../../../src/lib/base/group-by.ts';
+import { present } from '../../../../src/lib/base/assert.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { note, print, printJson, printTable, printWarning } from '../../../output/output.ts';
@@ -77,10 +77,10 @@ function backupRows(backups: BackupCopies | undefined): readonly Row[] {
 }
 
 function archiveRows(archives: ArchiveCopies | undefined): readonly Row[] {
-  const directories = groupBy(archives?.files ?? [], ({ host, path }) => `${host}:${dirname(path)}`);
+  const directories = Map.groupBy(archives?.files ?? [], ({ host, path }) => `${host}:${dirname(path)}`);
   return [...directories.values()].flatMap((files): readonly Row[] => {
-    const { host } = files[0];
-    const directory = dirname(files[0].path);
+    const { host, path: first } = present(files[0], 'a group has a file');
+    const directory = dirname(first);
     if (files.length > NAMED_MAX)
       return [['archive', host, directory, `${files.length} files; --json lists them`]];
     return files.map(({ path }) => ['archive', host, directory, path.slice(directory.length + 1)]);

@@ -105,7 +105,7 @@ async function runWorker(
         if (options === undefined) resolve();
         else worker.postMessage(options, []);
       };
-      worker.on('error', (cause) => {
+      worker.on('error', (cause: Error) => {
         const replay = options === undefined ? '' : `; replay: ${replayOf(options, workerData.test)}`;
         reject(new Error(`a thread of the simulator died: ${cause.message}${replay}`, { cause }));
       });

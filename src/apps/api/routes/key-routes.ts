@@ -7,7 +7,6 @@ import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
 import type { Watch } from '../../../client/watch.ts';
 import { INTERNAL_KEY_PREFIX, RANGE_LIMIT_MAX } from '../../../core/machine/store/keys/kv-limits.ts';
 import { prefixEnd } from '../../../core/records/records.ts';
-import { groupBy } from '../../../lib/base/group-by.ts';
 import { EventStream } from '../../shared/event-stream.ts';
 import { invalidFieldsProblem } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
@@ -179,7 +178,7 @@ async function sendChanges(
   try {
     for (let batch; (batch = await watch.take()) !== undefined; sent = batch.revision) {
       const visible = batch.events.filter((event) => !isHidden(event, prefix));
-      for (const [revision, events] of groupBy(visible, (event) => event.revision)) {
+      for (const [revision, events] of Map.groupBy(visible, (event) => event.revision)) {
         const changes = events.map(({ kind, keyBytes, value }) => ({
           kind,
           key: textOrBytes(keyBytes),

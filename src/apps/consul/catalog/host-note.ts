@@ -1,5 +1,4 @@
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { parseJsonOr } from '../../../lib/base/parse-json.ts';
 
 /** An address for one kind of caller, such as those in the same network (`lan`). */
@@ -51,7 +50,9 @@ const known = new WeakMap<ServiceInstance, HostNote>();
 export function noteOf(instance: ServiceInstance): HostNote {
   const { hostNote } = instance;
   // Ignore invalid JSON, because any client can write `hostNote`.
-  return hostNote === undefined ? EMPTY : getOrInsert(known, instance, () => parseJsonOr(hostNote, EMPTY));
+  return hostNote === undefined
+    ? EMPTY
+    : known.getOrInsertComputed(instance, () => parseJsonOr(hostNote, EMPTY));
 }
 
 /** Returns the address of an instance's host. */

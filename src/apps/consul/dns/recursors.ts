@@ -110,7 +110,7 @@ function queryOverTcp(query: Buffer, { address, port }: HostPort): Promise<Buffe
     socket.on('timeout', () => end(undefined));
     socket.on('error', () => end(undefined));
     socket.on('close', () => end(undefined));
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       received = Buffer.concat([received, bytes]);
       if (received.length < 2) return;
       const size = 2 + received.readUInt16BE(0);

@@ -126,7 +126,7 @@ function serveConnection(
   let rest = Buffer.alloc(0);
   connection.setTimeout(IDLE_MS, () => connection.destroy());
   connection.on('error', () => connection.destroy());
-  connection.on('data', (bytes) => {
+  connection.on('data', (bytes: Buffer) => {
     rest = Buffer.concat([rest, bytes]);
     while (rest.length >= 2 && rest.length >= 2 + rest.readUInt16BE(0)) {
       const end = 2 + rest.readUInt16BE(0);

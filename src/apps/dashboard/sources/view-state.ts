@@ -1,6 +1,5 @@
 import type { Client } from '../../../client/client.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import { reuseIfEqual } from '../view/reuse-if-equal.ts';
@@ -39,9 +38,8 @@ export class ViewState {
    */
   static of(source: ViewSource, context: Omit<SourceContext, 'signal'>): ViewState {
     const query = context.query.toString();
-    const stateByQuery = getOrInsert(states, context.client, () => new Map());
-    return getOrInsert(
-      stateByQuery,
+    const stateByQuery = states.getOrInsertComputed(context.client, () => new Map());
+    return stateByQuery.getOrInsertComputed(
       query,
       () => new ViewState(source, context, () => stateByQuery.delete(query)),
     );

@@ -1,7 +1,6 @@
 import type { Client } from '../../../client/client.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { ReadOptions } from '../../../client/options.ts';
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { DEFAULT_DOCUMENT } from '../../shared/shop-mark.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
 import type { UnservedRow } from '../dashboard-update.ts';
@@ -41,7 +40,7 @@ export class RouteTargets {
     for (const route of this.#routes)
       for (const name of route.services.filter(isDown)) {
         if (route.isDefault && table.row(name) === undefined) continue;
-        getOrInsert(found, name, () => []).push(route);
+        found.getOrInsertComputed(name, () => []).push(route);
       }
     return Array.from(found, ([service, routes]) => ({
       service,

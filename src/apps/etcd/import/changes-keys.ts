@@ -1,7 +1,6 @@
 /** Decides whether requests of etcd would change its keys. Before version 3.5, a database does not record those that did not. */
 
 import { toBinary } from '../../../client/bytes.ts';
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { isWithin } from '../keys/keys-of.ts';
 import { type Message, MESSAGES } from '../messages/messages.ts';
 
@@ -42,7 +41,7 @@ async function examine(
   const byKey = new Map<string, Selection[]>();
   const ranges: Selection[] = [];
   for (const each of selections)
-    (each.range_end.length > 0 ? ranges : getOrInsert(byKey, toBinary(each.key), () => [])).push(each);
+    (each.range_end.length > 0 ? ranges : byKey.getOrInsertComputed(toBinary(each.key), () => [])).push(each);
   const findings = new Map<Selection, boolean>();
   for await (const entry of entries) {
     const named = byKey.get(toBinary(entry.key)) ?? [];

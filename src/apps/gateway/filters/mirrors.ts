@@ -40,7 +40,10 @@ export class Mirrors {
   }
 
   send(upstream: Upstream, { original, body, timeoutMs, requestFor }: RequestCopy): void {
-    if (this.#open >= this.#max || body === undefined) return void this.dropped++;
+    if (this.#open >= this.#max || body === undefined) {
+      this.dropped++;
+      return;
+    }
     let instanceId: string | undefined;
     const done = (): void => {
       this.#open--;

@@ -4,21 +4,7 @@ import type { BodySink, ServerCall } from '../../../http/forwarding/server-call.
 import type { Fields } from '../../../http/message.ts';
 import { type Coding, codingFor, compressHead } from './compressed-head.ts';
 
-/** The zstd functions of `node:zlib`, which only newer Node releases have. */
-interface Zstandard {
-  readonly createZstdCompress?: (options: ZstandardOptions) => Transform;
-  readonly zstdCompressSync?: (bytes: Uint8Array, options: ZstandardOptions) => Buffer;
-}
-
-interface ZstandardOptions {
-  readonly flush?: number;
-  readonly params: Readonly<Record<number, number>>;
-}
-
-const { createZstdCompress, zstdCompressSync }: Zstandard = zlib as object;
 const { constants } = zlib;
-/** Constants of the zstd library, which the typings of older Node releases lack. */
-const ZSTD = { flush: 1, windowLog: 101 };
 /** Compression window of 2 ** 17 bytes (128 KiB), so that each compressor needs less than 1 MiB. */
 const WINDOW_BITS = 17;
 
@@ -30,10 +16,10 @@ const GZIP = { level: 1 };
 const BROTLI = {
   params: { [constants.BROTLI_PARAM_QUALITY]: 4, [constants.BROTLI_PARAM_LGWIN]: WINDOW_BITS },
 };
-const ZSTANDARD = { params: { [ZSTD.windowLog]: WINDOW_BITS } };
+const ZSTANDARD = { params: { [constants.ZSTD_c_windowLog]: WINDOW_BITS } };
 
-/** Content codings that this Node release supports, cheapest first. */
-const CODINGS: readonly Coding[] = createZstdCompress === undefined ? ['gzip', 'br'] : ['zstd', 'gzip', 'br'];
+/** The content codings, cheapest first. */
+const CODINGS: readonly Coding[] = ['zstd', 'gzip', 'br'];
 
 interface HeadToSend {
   readonly status: number;
@@ -133,7 +119,7 @@ export class CompressedResponse implements BodySink {
 
 function compressShort(coding: Coding, bytes: Uint8Array): Buffer {
   if (coding === 'br') return zlib.brotliCompressSync(bytes, BROTLI);
-  if (coding === 'zstd' && zstdCompressSync !== undefined) return zstdCompressSync(bytes, ZSTANDARD);
+  if (coding === 'zstd') return zlib.zstdCompressSync(bytes, ZSTANDARD);
   return zlib.gzipSync(bytes, GZIP);
 }
 
@@ -141,7 +127,6 @@ function compressShort(coding: Coding, bytes: Uint8Array): Buffer {
 function openCompressor(coding: Coding): Transform {
   if (coding === 'br')
     return zlib.createBrotliCompress({ ...BROTLI, flush: constants.BROTLI_OPERATION_FLUSH });
-  if (coding === 'zstd' && createZstdCompress !== undefined)
-    return createZstdCompress({ ...ZSTANDARD, flush: ZSTD.flush });
+  if (coding === 'zstd') return zlib.createZstdCompress({ ...ZSTANDARD, flush: constants.ZSTD_e_flush });
   return zlib.createGzip({ ...GZIP, flush: constants.Z_SYNC_FLUSH });
 }

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
 import { Upstream, type UpstreamDependencies } from './upstream.ts';
 
@@ -44,7 +43,7 @@ export class Upstreams {
 
   /** Returns a service's upstream. A removed one is recreated, since a request from an earlier configuration may need it. */
   of(name: string, table: RouteTable): Upstream {
-    return getOrInsert(this.#all, name, () => new Upstream(table.serviceOf(name), this.#dependencies));
+    return this.#all.getOrInsertComputed(name, () => new Upstream(table.serviceOf(name), this.#dependencies));
   }
 
   close(): void {

@@ -4,7 +4,6 @@
  * another route to the same service. This check routes the loose reading too.
  */
 
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import type { GatewayRoute, RoutedRequest, RouteTable } from '../gateway-route.ts';
 import type { IndexedRoute } from './path-tree.ts';
 import { RouteIndex } from './route-index.ts';
@@ -25,7 +24,7 @@ const HAS_OTHER_SPELLING = /[A-Z;%]|\/$/;
 export function* compileBypassCheck(routes: Iterable<IndexedRoute>): Slices<RouteTable['findBypassed']> {
   const byService = new Map<string, IndexedRoute[]>();
   for (const each of routes)
-    for (const { service } of each.route.targets) getOrInsert(byService, service, () => []).push(each);
+    for (const { service } of each.route.targets) byService.getOrInsertComputed(service, () => []).push(each);
   const checked = new Map<string, LooseRoutes>();
   for (const [service, group] of byService) {
     if (new Set(group.map(({ route }) => accessRulesOf(route))).size === 1) continue;

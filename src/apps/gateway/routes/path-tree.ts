@@ -1,5 +1,3 @@
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
-import { groupBy } from '../../../lib/base/group-by.ts';
 import type { GatewayRoute, RoutedRequest } from '../gateway-route.ts';
 import type { Preflight } from './preflight.ts';
 import { compareMatches, matchesRequest, matchKey, type RouteMatch } from './route-match.ts';
@@ -29,7 +27,7 @@ export function addRoute(root: PathNode, indexed: IndexedRoute): void {
   let node = root;
   for (const part of path.split('/').slice(1)) {
     node.below ??= new Map();
-    node = getOrInsert(node.below, part, () => ({}));
+    node = node.below.getOrInsertComputed(part, () => ({}));
   }
   if (isPrefix) (node.prefix ??= []).push(indexed);
   else (node.exact ??= []).push(indexed);
@@ -51,7 +49,7 @@ export function* settle(node: PathNode, versioned: Set<GatewayRoute>): Slices<vo
 }
 
 function noteVersions(node: PathNode, routes: readonly IndexedRoute[], versioned: Set<GatewayRoute>): void {
-  for (const group of groupBy(routes, ({ match }) => matchKey(match)).values()) {
+  for (const group of Map.groupBy(routes, ({ match }) => matchKey(match)).values()) {
     if (new Set(group.map(versionOf)).size === 1) continue;
     for (const each of group) {
       const versions = group.filter((other) => areVersions(each, other));

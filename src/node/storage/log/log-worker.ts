@@ -280,7 +280,7 @@ class LogWorker {
     }
   }
 
-  #post(reply: LogReply, transfer: readonly ArrayBuffer[] = []): void {
+  #post(reply: LogReply, transfer: ArrayBuffer[] = []): void {
     this.#port.postMessage(reply, transfer);
   }
 }

@@ -45,8 +45,6 @@ export class S3Connection {
     // Docker Compose sets a missing variable to an empty string, which the SDK would treat as a value.
     for (const [name, value] of Object.entries(process.env))
       if (name.startsWith('AWS_') && value === '') Reflect.deleteProperty(process.env, name);
-    // The SDK is bundled, so its warning about the Node.js versions of its later releases does not concern users.
-    process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
     const settings = readS3Settings(process.env);
     const { addressing, ca, retryBudgetMs } = settings;
     const { config } = new S3Client();

@@ -1,6 +1,4 @@
 import { present } from '../../../lib/base/assert.ts';
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
-import { groupBy } from '../../../lib/base/group-by.ts';
 import type { History, HistoryOperation, RegisterValue } from './history.ts';
 
 export interface LinearizabilityOptions {
@@ -43,7 +41,7 @@ export function checkLinearizable(
 ): LinearizabilityResult {
   const violations: LinearizabilityViolation[] = [];
   const undecided: string[] = [];
-  for (const [key, all] of groupBy(history, (operation) => operation.key)) {
+  for (const [key, all] of Map.groupBy(history, (operation) => operation.key)) {
     const operations = relevant(all);
     const result = new Search(operations, options.stepsMax ?? STEPS_MAX).run();
     if (result.kind === 'illegal') violations.push({ key, operations, explained: result.explained });
@@ -195,7 +193,7 @@ class Search {
   }
 
   #remember(state: RegisterValue): boolean {
-    const same = getOrInsert(this.#visited, this.#hash, () => []);
+    const same = this.#visited.getOrInsertComputed(this.#hash, () => []);
     const bits = this.#linearized;
     for (const each of same) {
       if (each.state === state && each.bits.every((word, at) => word === bits[at])) return false;

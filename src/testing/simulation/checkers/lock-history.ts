@@ -7,7 +7,6 @@ import type {
   LockEvent,
   LockResult,
 } from '../../../core/machine/store/lock/lock-requests.ts';
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { claimResult } from './claim-result.ts';
@@ -144,7 +143,7 @@ class LockModel {
   }
 
   #queueOf(name: string): LockQueue {
-    return getOrInsert(this.#queues, name, () => ({ holders: [], waiting: [] }));
+    return this.#queues.getOrInsertComputed(name, () => ({ holders: [], waiting: [] }));
   }
 
   #holds(name: string, fencingToken: number): boolean {

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { FileSystem, OpenFile } from '../../../node/storage/log/file-system.ts';
 
@@ -67,7 +66,7 @@ export class MemoryDisk implements FileSystem {
   copy(options: MemoryDiskOptions = {}): MemoryDisk {
     const copies = new Map<Inode, Inode>();
     const copied = (inode: Inode): Inode =>
-      getOrInsert(copies, inode, () => ({
+      copies.getOrInsertComputed(inode, () => ({
         current: inode.current.slice(),
         durable: inode.durable.slice(),
         dirty: new Set(inode.dirty),

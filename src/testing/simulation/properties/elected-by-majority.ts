@@ -1,5 +1,4 @@
 import type { NodeId, Term } from '../../../lib/base/flavor.ts';
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { claim } from '../violation.ts';
 import { isQuorum, keyInTerm, type Property, type TurnView } from './property.ts';
 
@@ -27,6 +26,6 @@ export class ElectedByMajority implements Property {
   }
 
   #votersOf(candidate: NodeId, term: Term): Set<NodeId> {
-    return getOrInsert(this.#voters, keyInTerm(candidate, term), () => new Set());
+    return this.#voters.getOrInsertComputed(keyInTerm(candidate, term), () => new Set());
   }
 }

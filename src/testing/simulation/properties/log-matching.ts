@@ -1,7 +1,6 @@
 import type { Entry } from '../../../core/raft/entry.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
-import { getOrInsert } from '../../../lib/base/get-or-insert.ts';
 import { claim } from '../violation.ts';
 import { type Property, sameEntry, type TurnView } from './property.ts';
 
@@ -32,7 +31,7 @@ export class LogMatching implements Property {
 
   #check(id: NodeId, raft: RaftInspection, entry: Entry): void {
     const previousTerm = entry.index === 1 ? 0 : raft.termAt(entry.index - 1);
-    const known = getOrInsert(this.#entries, entry.index, () => []);
+    const known = this.#entries.getOrInsertComputed(entry.index, () => []);
     const same = known.find((each) => each.entry.term === entry.term);
     if (same === undefined) {
       known.push({ entry, previousTerm });

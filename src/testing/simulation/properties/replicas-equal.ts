@@ -1,6 +1,6 @@
 import type { EncodedRecord } from '../../../core/replica/snapshots/snapshot-chunk.ts';
+import { assert } from '../../../lib/base/assert.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
-import { groupBy } from '../../../lib/base/group-by.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import { deepEqual, sameBytes } from '../deep-equal.ts';
 import { claim } from '../violation.ts';
@@ -23,15 +23,16 @@ const NAME = 'replicas are equal';
  * @throws Violation
  */
 export function checkReplicasEqual<State extends ReplicaState>(states: readonly State[]): readonly State[] {
-  const groups = groupBy(states, (state) => state.appliedIndex);
-  return Array.from(groups.values(), (group) => {
-    compare(group);
-    return group[0];
+  const groups = Map.groupBy(states, (state) => state.appliedIndex);
+  return Array.from(groups.values(), ([first, ...others]) => {
+    assert(first !== undefined, 'a group has a state');
+    compare(first, others);
+    return first;
   });
 }
 
 /** Iterates over all states in lockstep, comparing each record with that of the first state. */
-function compare([first, ...others]: readonly [ReplicaState, ...ReplicaState[]]): void {
+function compare(first: ReplicaState, others: readonly ReplicaState[]): void {
   if (others.length === 0) return;
   const walks = others.map((state) => ({ id: state.id, walk: state.records[Symbol.iterator]() }));
   for (const record of first.records) {

@@ -2,7 +2,7 @@ import {
   createHash,
   createHmac,
   createPublicKey,
-  type JsonWebKey,
+  type webcrypto,
   type KeyObject,
   randomUUID,
   verify,
@@ -187,7 +187,7 @@ export class TestAuthority {
     const { nonce, url, jwk, kid } = JSON.parse(decode(head)) as {
       readonly nonce: string;
       readonly url: string;
-      readonly jwk?: JsonWebKey;
+      readonly jwk?: webcrypto.JsonWebKey;
       readonly kid?: string;
     };
     if (!this.#nonces.delete(nonce) || this.#requests++ % 2 === 1) return undefined;
@@ -244,7 +244,7 @@ function isBound({ payload = {}, url, key }: SignedRequest, secret: string): boo
     signature,
   } = payload['externalAccountBinding'] as Record<string, string>;
   const hmac = createHmac('sha256', Buffer.from(secret, 'base64url')).update(`${head}.${bound}`);
-  const named = createPublicKey({ key: JSON.parse(decode(bound)) as JsonWebKey, format: 'jwk' });
+  const named = createPublicKey({ key: JSON.parse(decode(bound)) as webcrypto.JsonWebKey, format: 'jwk' });
   return (
     hmac.digest('base64url') === signature &&
     named.equals(key) &&

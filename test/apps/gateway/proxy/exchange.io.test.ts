@@ -61,7 +61,7 @@ test('the TLS ClientHello never names an IP address as the server', async () => 
   const hello = new Promise<Buffer>((resolve) => (greet = resolve));
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
-    socket.once('data', (bytes) => {
+    socket.once('data', (bytes: Buffer) => {
       greet(bytes);
       socket.destroy();
     });

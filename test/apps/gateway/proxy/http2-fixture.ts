@@ -12,7 +12,7 @@ export async function startHttp2(
 ): Promise<{ readonly url: string; readonly server: Http2Server; readonly sessions: ServerHttp2Session[] }> {
   const sessions: ServerHttp2Session[] = [];
   const server = createServer({ settings });
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     stream.on('error', () => undefined);
     onStream(stream, headers);
   });

@@ -7,7 +7,6 @@ import { ALL_CALLS } from '../../../../src/apps/etcd/all-calls.ts';
 import { serveEtcd } from '../../../../src/apps/etcd/serve-etcd.ts';
 import { toLeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { LEASE_REQUESTS } from '../../../../src/core/machine/store/keys/lease-requests.ts';
-import { getOrInsert } from '../../../../src/lib/base/get-or-insert.ts';
 import { type App, checkApp } from './app-states.ts';
 import { type Caller, createCallers } from './callers.ts';
 import type { DisturbedCluster } from './disturbed-cluster.ts';
@@ -156,7 +155,7 @@ async function prepare({ admin, authority, ca }: DisturbedCluster): Promise<App>
   const unknown = authority.user('unknown');
   const agents = new Map<Caller, Agent>();
   const agentOf = (caller: Caller): Agent =>
-    getOrInsert(agents, caller, () => {
+    agents.getOrInsertComputed(caller, () => {
       const secureContext = createSecureContext({ ca, ...(caller.certificate ?? unknown) });
       // A revocation must also reach a certificate without an open connection.
       const agent = new Agent({ secureContext, keepAlive: caller.entitled !== 'formerly', maxSockets: 4 });

@@ -138,9 +138,9 @@ test("a Consul agent's DNS refuses another host until authentication is on, and 
   const resolve = (host = other) => host.read('dns', `dns://${SERVER}:8600`);
   expect([await resolve(), await resolve(server)]).toEqual(['403 []', expect.stringContaining('10.9.9.9')]);
   await server.must('auth enable --admin ann --password-file password');
-  await expect.poll(resolve).toContain('10.9.9.9');
+  await expect.poll(() => resolve()).toContain('10.9.9.9');
   await server.must('auth disable --yes --token-file local/operator-token');
-  await expect.poll(resolve).toBe('403 []');
+  await expect.poll(() => resolve()).toBe('403 []');
 });
 
 test('a node without TLS does not start, and does not join, where other hosts reach it', async () => {

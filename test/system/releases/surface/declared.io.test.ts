@@ -5,13 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Command } from 'commander';
-import {
-  API,
-  type Checker,
-  type Symbol as TypeScriptSymbol,
-  SymbolFlags,
-  type Type,
-} from 'typescript/async';
+import { API, type Checker, type Symbol as TypeScriptSymbol, SymbolFlags, type Type } from 'typescript/async';
 import { expect, test } from 'vitest';
 import type { BuiltCommit } from '../../../../bench/targets/built-commit.ts';
 import { EXIT_STATUS } from '../../../../cli/output/exit-status.ts';
@@ -140,8 +134,8 @@ async function exportsOf(root: string): Promise<Surface> {
   writeFileSync(config, JSON.stringify({ compilerOptions, files: entries.map(({ file }) => file) }));
   const api = new API({ cwd: root });
   try {
-    const snapshot = await api.updateSnapshot({ openProjects: [config] });
-    const { checker, program } = present(snapshot.getProject(config), 'the project opens');
+    const snapshot = await api.createSnapshot({ openProjects: [config] });
+    const { checker, program } = present(snapshot.getConfiguredProject(config), 'the project opens');
     const surface: Record<string, readonly string[]> = {};
     const add = async (entry: string, exported: TypeScriptSymbol): Promise<void> => {
       const symbol = exported.flags & SymbolFlags.Alias ? await checker.getAliasedSymbol(exported) : exported;

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../../lib/base/get-or-insert.ts';
 import type { Records } from '../../../records/records.ts';
 import { getRole, permissionsOfRoles, roleKey, rolesWithin, type UserRecord } from './auth-records.ts';
 import { ANY_SERVICE_ROLE } from './auth-requests.ts';
@@ -15,7 +14,7 @@ export function keepRegistrations(records: Records): void {
   // Most users share their roles, so each combination is examined once.
   const decisions = new Map<string, boolean>();
   const holders = [...records.range<UserRecord>('u', 'v')].filter(([, { roles }]) =>
-    getOrInsert(decisions, roles.join(' '), () => losesRegistration(records, roles)),
+    decisions.getOrInsertComputed(roles.join(' '), () => losesRegistration(records, roles)),
   );
   if (holders.length === 0) return;
   // An existing role of this name may have other permissions.

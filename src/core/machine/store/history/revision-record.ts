@@ -1,6 +1,5 @@
 import { assert } from '../../../../lib/base/assert.ts';
 import { isBinary } from '../../../../lib/base/binary-string.ts';
-import { groupBy } from '../../../../lib/base/group-by.ts';
 import { PlainnessError, sizeOf } from '../../../records/size-of.ts';
 import type { MachineEvent } from '../../framework/machine.ts';
 
@@ -56,7 +55,7 @@ function byMachine(
   machine: string,
   events: readonly (MachineEvent | CrossMachineEvent)[],
 ): ReadonlyMap<string, readonly MachineEvent[]> {
-  return groupBy(events, (event) => ('machine' in event ? event.machine : machine));
+  return Map.groupBy(events, (event) => ('machine' in event ? event.machine : machine));
 }
 
 function toEventRecord({ kind, key, value }: MachineEvent): EventRecord {

@@ -1,5 +1,4 @@
 import type { Order, OrderState, Product } from '../../../../core/machine/features/shop/shop-types.ts';
-import { getOrInsert } from '../../../../lib/base/get-or-insert.ts';
 import { archivedIn, claimAt, unitsOf, type ShopRule, type ShopStep } from './shop-step.ts';
 
 interface Held {
@@ -46,7 +45,7 @@ export class StockIsConserved implements ShopRule {
   }
 
   #heldOf(productId: number): Held {
-    return getOrInsert(this.#heldUnits, productId, () => ({ reserved: 0, sold: 0 }));
+    return this.#heldUnits.getOrInsertComputed(productId, () => ({ reserved: 0, sold: 0 }));
   }
 
   #supply({ applied, first }: ShopStep): void {

@@ -1,6 +1,5 @@
 /** Describes a run for operators, in the terms in which they see jobs. */
 
-import { withFields } from '../../../../../lib/base/with-fields.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
 import type { ReadRecords } from '../../../../records/records.ts';
 import { SHOWN_VALUE_BYTES_MAX } from '../queue-limits.ts';
@@ -81,7 +80,7 @@ export function stepsOf(run: Run, calls: Iterable<StoredCall>): readonly StoredS
     const value = call.signal?.value ?? call.value;
     bytes += value?.length ?? 0;
     const step = call.kind === 'wait' ? waitOf(call, call.task) : stepOf(run, call, call.task);
-    steps.push(value === undefined || bytes > SHOWN_VALUE_BYTES_MAX ? step : withFields(step, { value }));
+    steps.push(value === undefined || bytes > SHOWN_VALUE_BYTES_MAX ? step : { ...step, value });
   }
   if (ending?.outcome === undefined) return steps;
   return [...steps, { name: ending.reason, state: 'gave-up', wallMs: ending.wallMs }];

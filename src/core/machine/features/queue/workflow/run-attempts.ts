@@ -1,6 +1,5 @@
 /** Rules 3 and 4: attempts at steps and undos are recorded before they begin, and until one has an outcome. */
 
-import { withFields } from '../../../../../lib/base/with-fields.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
 import type { StoredCall, StoredWorkflow, Task } from './stored-workflow.ts';
 import type { AttemptReport, BegunAttempt } from './workflow-types.ts';
@@ -47,7 +46,7 @@ export function reportAttempt(run: StoredWorkflow, report: AttemptReport, wallMs
   };
   const { head } = run;
   if (call.undo === undefined)
-    run.putCall(withFields(call, { task, value, order: task.state === 'due' ? undefined : ++head.order }));
+    run.putCall({ ...call, task, value, order: task.state === 'due' ? undefined : ++head.order });
   else {
     run.putCall({ ...call, undo: task });
     head.ending &&= { ...head.ending, dueWallMs: dueWallMs ?? 0 };
