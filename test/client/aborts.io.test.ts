@@ -65,7 +65,9 @@ test.each(['during', 'after'])('calls %s close() fail with CLOSED, and open no c
   await client.kv.put('key', '');
   const node = cluster.node(1);
   let connections = 0;
-  node.onConnection = () => void connections++;
+  node.onConnection = () => {
+    connections++;
+  };
   const closing = client.close();
   if (when === 'after') await closing;
   const calls = [

@@ -536,7 +536,9 @@ function observe(endpoint: string, options: ClientOptions = {}): ObservedClient 
     ...options,
     timeoutMs: 60_000,
     backoffMaxMs: 20,
-    onConnection: (event) => void (event.kind === 'unreachable' && failed.push(event.endpoint)),
+    onConnection: (event) => {
+      event.kind === 'unreachable' && failed.push(event.endpoint);
+    },
   });
   let isReplaced = false;
   void client.replaced.then(() => (isReplaced = true));

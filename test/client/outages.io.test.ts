@@ -138,8 +138,9 @@ test('a slow handshake with the new leader causes no relay, but a silent one doe
   const open = (name: keyof typeof routes, handshakeTimeoutMs: number) =>
     clientOf([cluster.address(1)], {
       handshakeTimeoutMs,
-      onConnection: (event) =>
-        void (event.kind === 'connected' && event.leader && (routes[name] = event.endpoint)),
+      onConnection: (event) => {
+        event.kind === 'connected' && event.leader && (routes[name] = event.endpoint);
+      },
     });
   const [patient, hasty] = [open('patient', HOUR_MS), open('hasty', 1_500)];
   await Promise.all([patient.ready(), hasty.ready()]);
@@ -156,7 +157,9 @@ test('after an outage, a client does not hedge a slow handshake', async () => {
   let failures = 0;
   const client = clientOf(endpoints, {
     handshakeTimeoutMs: HOUR_MS,
-    onConnection: ({ kind }) => void (kind === 'unreachable' && failures++),
+    onConnection: ({ kind }) => {
+      kind === 'unreachable' && failures++;
+    },
   });
   const links = IDS.map((id) => ['client', id] as const);
   await cluster.leader();

@@ -247,7 +247,9 @@ test('a client does not move to a silent follower for the leader that it once re
   const client = clientOf([cluster.node(1).address], {
     ...PATIENT,
     pingIntervalMs: 50,
-    onConnection: ({ kind, endpoint }) => void (kind === 'connected' && connected.push(endpoint)),
+    onConnection: ({ kind, endpoint }) => {
+      kind === 'connected' && connected.push(endpoint);
+    },
   });
   await client.ready();
   cluster.node(1).silent = true;

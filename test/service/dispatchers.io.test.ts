@@ -19,7 +19,7 @@ const collectGarbage = () => pause(1).then(() => (runInNewContext('gc') as () =>
 
 function replaceDispatcher(replace: (original: Untyped) => object): void {
   // Node creates its dispatcher on first use.
-  void new Headers();
+  new Headers().has('a');
   const globals: Untyped = globalThis;
   for (const name of [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))) {
     const original = globals[name];

@@ -25,8 +25,9 @@ test.each(['http1', 'h2'] as const)(
   async (protocol) => {
     const { client: store } = await setUp(1);
     const responses: Writable[] = [];
-    const handle = (_: unknown, response: Writable) =>
-      void (responses.push(response) && response.write('first '));
+    const handle = (_: unknown, response: Writable) => {
+      responses.push(response) && response.write('first ');
+    };
     const server = (protocol === 'h2' ? http2.createServer(handle) : http.createServer(handle)).listen(
       0,
       '127.0.0.1',

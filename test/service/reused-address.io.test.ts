@@ -247,8 +247,9 @@ test.for([true, false])(
   'a proxy whose address another service advertises, with sharesAddress: %s',
   async (sharesAddress) => {
     const warnings: string[] = [];
-    const onWarning = ({ code, message }: NodeJS.ErrnoException): void =>
-      void (code === 'KVORUM_MISDIRECTED' && warnings.push(message));
+    const onWarning = ({ code, message }: NodeJS.ErrnoException): void => {
+      code === 'KVORUM_MISDIRECTED' && warnings.push(message);
+    };
     process.on('warning', onWarning);
     onTestFinished(() => void process.off('warning', onWarning));
     const service = `api-${sharesAddress}`;

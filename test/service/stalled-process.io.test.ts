@@ -7,15 +7,18 @@ import { RunningTimer } from '../../src/http/sockets/running-timer.ts';
 import { Deadline } from '../../src/lib/process/deadline.ts';
 
 const CLOCKS: Readonly<Record<string, (onOver: () => void) => void>> = {
-  'a gateway that waits for an answer': (onOver) =>
-    void new CallDeadline(
+  'a gateway that waits for an answer': (onOver) => {
+    new CallDeadline(
       { startMs: performance.now(), rpc: undefined, head: { fields: [] } },
       { timeoutMs: 20 },
       { onTimeout: onOver, onQuiet: () => undefined },
-    ),
+    );
+  },
   'a service that calls another one': (onOver) =>
     new Deadline(20).signal.addEventListener('abort', onOver, { once: true }),
-  'a gateway that asks an instance how it is': (onOver) => void new RunningTimer(20, onOver),
+  'a gateway that asks an instance how it is': (onOver) => {
+    new RunningTimer(20, onOver);
+  },
   'a client of the store': (onOver) => {
     const deadlines: Deadlines = new Deadlines(() => {
       onOver();
@@ -56,7 +59,8 @@ test.each(Object.keys(CLOCKS))(
 test('after a gateway was suspended, an instance gets several I/O rounds before the timeout fires', async () => {
   const order: string[] = [];
   await new Promise<void>((resolve) => {
-    void new RunningTimer(20, () => {
+    // oxlint-disable-next-line no-new
+    new RunningTimer(20, () => {
       order.push('over');
       resolve();
     });

@@ -30,7 +30,7 @@ export async function drainAcceptBacklog(server: Server, ports: readonly Server[
   let accepted = 0;
   server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
     if (event === 'connection') accepted++;
-    return Reflect.apply(emit, server, [event, ...args]) === true;
+    return Reflect.apply(emit, server, [event, ...args]);
   };
   // Skips the current event-loop iteration, whose poll may have run before the last connections arrived.
   await nextTurn();

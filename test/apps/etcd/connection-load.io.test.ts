@@ -54,7 +54,10 @@ test('a call is served among thousands of PINGs', async () => {
   const flood = async (): Promise<void> => {
     for (let sent = 0; sent < 500; sent++)
       await new Promise<void>((resolve) => {
-        caller.session.ping(() => resolve(void acknowledged++));
+        caller.session.ping(() => {
+          acknowledged++;
+          resolve();
+        });
       });
   };
   const floods = Array.from({ length: 8 }, flood);

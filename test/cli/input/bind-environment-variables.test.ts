@@ -6,7 +6,9 @@ import { bindEnvironmentVariables } from '../../../cli/input/bind-environment-va
 function flagsOf(args: readonly string[], variables: Readonly<Record<string, string>>): unknown {
   for (const [name, value] of Object.entries(variables)) {
     process.env[name] = value;
-    onTestFinished(() => void delete process.env[name]);
+    onTestFinished(() => {
+      delete process.env[name];
+    });
   }
   let given: unknown;
   const command = new Command('serve')
@@ -40,7 +42,9 @@ test('an environment variable with an invalid value is named in the error', () =
 
 test('an environment variable can replace a required flag', () => {
   process.env['KVORUM_TRIED_SERVICE'] = 'search';
-  onTestFinished(() => void delete process.env['KVORUM_TRIED_SERVICE']);
+  onTestFinished(() => {
+    delete process.env['KVORUM_TRIED_SERVICE'];
+  });
   const command = new Command('run').exitOverride().requiredOption('--service <name>', '');
   expect(bindEnvironmentVariables(command, 'KVORUM_TRIED_').parse([], { from: 'user' }).opts()).toEqual({
     service: 'search',

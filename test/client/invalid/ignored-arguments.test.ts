@@ -207,7 +207,11 @@ test.each<[string, Call]>([
   ],
 ])('a call works with %s', async (_, call) => {
   await using client = memoryStore({ time: 'virtual' });
-  await expect((async () => void (await call(client)))()).resolves.toBeUndefined();
+  await expect(
+    (async () => {
+      await call(client);
+    })(),
+  ).resolves.toBeUndefined();
 });
 
 test('an unknown field of a document that contains itself is refused', async () => {

@@ -46,7 +46,9 @@ test('an erasure leaves nothing of a run that was deleted from the history', asy
   await using client = connect(endpoints);
   const marks = [markOf('j'), markOf('q'), markOf('z')] as const;
   const notes = client.workflow(defineWorkflow('note', { input: fields, history: 'full' }));
-  notes.work(async (_, each) => void (await each.step('a', () => marks[2])), off);
+  notes.work(async (_, each) => {
+    await each.step('a', () => marks[2]);
+  }, off);
   await notes.start({ text: marks[0] }, { id: marks[1] });
   await until('the end', async () => (await listedIds(client)).length === 1);
   const holders = (): readonly string[] => filesHolding(local.directory.dataPath(1), marks);

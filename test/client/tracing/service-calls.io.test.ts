@@ -34,7 +34,9 @@ test.each([false, true])(
       received.push([headers['traceparent'], headers['tracestate']]);
       response.writeHead(url === '/' ? 200 : 404).end();
     });
-    const call = async (path: string) => void (await (await stock.call('stock').fetch(path)).text());
+    const call = async (path: string) => {
+      await (await stock.call('stock').fetch(path)).text();
+    };
     await using orders = await inOwnSpan('startup', () =>
       startService({ service: 'orders', store }, (_, response) => {
         void call('/')

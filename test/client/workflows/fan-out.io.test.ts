@@ -16,7 +16,9 @@ test('a fan-out and its fan-in take a number of commits and replays that grows l
   };
   const t = await play(site, parent, {
     child: (_run, _t, { at }) => at,
-    onBoundary: () => void boundaries++,
+    onBoundary: () => {
+      boundaries++;
+    },
   });
   expect(await t.flow.result(t.id, { timeoutMs: 240_000 })).toBe((CHILDREN * (CHILDREN - 1)) / 2);
   expect(boundaries / 2).toBeLessThan(3 * CHILDREN);

@@ -17,7 +17,13 @@ export function testSteps(site: Site): void {
     const handler: Handler = async (run) => {
       for (let at = 0; at < 20; at++) results.push(await run.step(`s${at}`, () => value));
     };
-    await (await play(site, handler, { onBoundary: () => void boundaries++ })).is('completed');
+    await (
+      await play(site, handler, {
+        onBoundary: () => {
+          boundaries++;
+        },
+      })
+    ).is('completed');
     expect(boundaries / 2).toBe(21);
     for (const result of results) expect([result === value, result]).toEqual([false, value]);
   });

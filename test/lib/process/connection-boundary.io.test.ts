@@ -97,6 +97,8 @@ test('the server of an API survives a handler that rejects', async () => {
     port,
     limits: SERVER_LIMITS,
   });
-  onTestFinished(async () => void (await once(server.close(), 'close')));
+  onTestFinished(async () => {
+    await once(server.close(), 'close');
+  });
   await expectOneFailure(() => probe(`http://127.0.0.1:${port}`));
 });

@@ -45,7 +45,7 @@ test.each([
 
 test.each([
   [cert, 'a.pem contains no private key, but a certificate'],
-  [String(encrypted), 'The key in a.pem is protected by a passphrase'],
+  [encrypted, 'The key in a.pem is protected by a passphrase'],
   [`${key}${CA.key}`, 'a.pem contains several private keys'],
   [key.replace(/\n.{9}/, '\n'), 'a.pem contains a corrupt private key'],
 ])('a file without a usable key is rejected with a clear message', (pem, message) => {

@@ -104,7 +104,9 @@ test('nodes without subjects form a cluster, and a client outlives its replaced 
   let connections = 0;
   const client = clientOf([cluster.address(1), cluster.address(2)], {
     tls: { ca: ROOT.cert, ...issue(HOUR_MS) },
-    onConnection: ({ kind }) => void (kind === 'connected' && connections++),
+    onConnection: ({ kind }) => {
+      kind === 'connected' && connections++;
+    },
   });
   const event = client.watch({ key: 'last' }).next();
   await client.kv.put('first', '1');

@@ -187,7 +187,9 @@ test('a file is deleted only if reading it back shows damage', async () => {
   const storage = await openStorage(PATH);
   s3.faultOf = ({ method }) => (method === 'GET' ? DENIED : undefined);
   await expect(
-    write(storage, Buffer.from('good'), async (stored) => void (await buffer(stored))),
+    write(storage, Buffer.from('good'), async (stored) => {
+      await buffer(stored);
+    }),
   ).rejects.toThrow('AccessDenied');
   expect(s3.keys(/./)).toEqual(['main/file']);
   await expect(

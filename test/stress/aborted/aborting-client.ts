@@ -65,7 +65,9 @@ export class AbortingClient {
     const isRude = random.chance(0.5);
     return new Promise((resolve) => {
       const socket = connect({ host: this.#url.hostname, port: Number(this.#url.port) });
-      const go = (): void => void (isRude ? resetSocket(socket) : socket.destroy());
+      const go = (): void => {
+        isRude ? resetSocket(socket) : socket.destroy();
+      };
       socket.on('error', () => undefined);
       socket.on('close', () => resolve());
       if (moment === 'answer')

@@ -123,7 +123,9 @@ class RandomCall {
         else call.sendHead(status, fields, isEnd);
         return call;
       },
-      onFailure: ({ status }) => void (call.hasHead || call.respond(status, [])),
+      onFailure: ({ status }) => {
+        call.hasHead || call.respond(status, []);
+      },
       onCallerWait: () => ignore,
     };
   }

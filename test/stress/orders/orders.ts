@@ -66,10 +66,9 @@ try {
 async function run(): Promise<boolean> {
   await using client = connect(cluster.endpoints, { timeoutMs: TIMEOUT_MS });
   const old = startWorker(library);
-  const start = async (order: number): Promise<void> =>
-    void (await client
-      .workflow(ORDER)
-      .start({ order, cents: centsOf(order), isDeclined: isDeclined(order) }));
+  const start = async (order: number): Promise<void> => {
+    await client.workflow(ORDER).start({ order, cents: centsOf(order), isDeclined: isDeclined(order) });
+  };
   await runAll(start, { inFlight: 100, count });
   // All runs are now held back from the only worker.
   await pause(IDLE_SECONDS * 1_000);

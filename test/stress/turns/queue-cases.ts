@@ -102,7 +102,9 @@ export const WORKFLOW_CASES: readonly TurnCase[] = [
         async (_, handle) => {
           for (let round = 0; round < 38; round++)
             await Promise.all(list(500, (at) => handle.step(`step-${round}-${at}`, () => at)));
-          await handle.step('last', () => void finished++);
+          await handle.step('last', () => {
+            finished++;
+          });
           await handle.sleep('rest', DAY_MS);
         },
         { concurrency: COPIES, signals: false },

@@ -79,7 +79,12 @@ export function task(name: string, run: TurnCase['run']): TurnCase {
 }
 
 export function repeat(count: number, call: (at: number) => Promise<unknown>, inFlight = 256): Promise<void> {
-  return runAll(async (at) => void (await call(at)), { count, inFlight });
+  return runAll(
+    async (at) => {
+      await call(at);
+    },
+    { count, inFlight },
+  );
 }
 
 export function list<Item>(length: number, make: (at: number) => Item): Item[] {

@@ -51,9 +51,13 @@ async function run(): Promise<boolean> {
   order.work(
     async (_, each) => {
       calls.handler++;
-      await each.step('charge', () => void calls.charge++);
+      await each.step('charge', () => {
+        calls.charge++;
+      });
       await each.waitFor('paid', { timeoutMs: 3 * DAY_MS });
-      await each.step('ship', () => void calls.ship++);
+      await each.step('ship', () => {
+        calls.ship++;
+      });
     },
     { concurrency: IN_FLIGHT, signals: false },
   );

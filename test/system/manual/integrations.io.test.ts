@@ -157,7 +157,9 @@ test("socket.io: a room's messages reach another instance in order, and acknowle
   const holder = new Server(two.server, { adapter: socketAdapter(clients[1]) });
   holder.on('connection', (socket) => void socket.join('room'));
   const socket = io(two.url, { transports: ['websocket'] });
-  onTestFinished(async () => void (socket.close(), await Promise.all([sender.close(), holder.close()])));
+  onTestFinished(async () => {
+    (socket.close(), await Promise.all([sender.close(), holder.close()]));
+  });
   const received: unknown[] = [];
   socket.on('message', (message) => received.push(message)).on('ask', (reply) => reply('here'));
   await expect.poll(() => sender.in('room').fetchSockets()).toHaveLength(1);

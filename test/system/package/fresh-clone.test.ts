@@ -73,7 +73,9 @@ test('the transcript works as printed, and npx builds nothing', async () => {
     const add = (line: string) => line.startsWith('still looking for the leader') || (printed += `${line}\n`);
     createInterface(child.stdout).on('line', add);
     child.on('close', () => (isClosed = true));
-    onTestFinished(() => void (isClosed || process.kill(-child.pid!, 'SIGKILL')));
+    onTestFinished(() => {
+      isClosed || process.kill(-child.pid!, 'SIGKILL');
+    });
     const isWatch = words.includes('watch');
     await until(words.join(' '), () => isClosed || (isWatch && printed.split('\n').length > output.length));
     expect(masked(printed.trimEnd().split('\n')), `$ ${words.join(' ')}`).toEqual(masked(output));

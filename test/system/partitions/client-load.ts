@@ -44,7 +44,10 @@ export async function checkClientLoad(
         async () =>
           increments.push(await kv.put(counter, '')),
     ),
-    (nth) => record({ op: 'put', value: `${nth}` }, async () => void (await writer.kv.put(key, `${nth}`))),
+    (nth) =>
+      record({ op: 'put', value: `${nth}` }, async () => {
+        await writer.kv.put(key, `${nth}`);
+      }),
     ...READS.map((how) => () => record({ op: 'get' }, async () => (await reader.kv.get(key, how))?.text())),
   ]);
 

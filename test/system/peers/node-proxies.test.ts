@@ -42,7 +42,9 @@ test.for(PROGRAMS)('a reload of %s fails no call, and loses no lock or event', a
       const state = { disconnects: 0, puts: 0 };
       const client = clientOf([`https://127.0.0.1:${proxy.port}`], {
         tls: { ca: authority.pair.cert },
-        onConnection: ({ kind }) => void (kind === 'disconnected' && state.disconnects++),
+        onConnection: ({ kind }) => {
+          kind === 'disconnected' && state.disconnects++;
+        },
       });
       return { key, state, client, lock: await client.locks.mutex(key).lock({ ttlMs: 5_000 }) };
     }),

@@ -25,7 +25,9 @@ test.each(['sh', 'bash', 'zsh', 'fish'])(
   'what a start prints works in a new %s in another directory',
   async (shell) => {
     const cwd = copyClone();
-    onTestFinished(async () => void (await runAsProcess(['cluster', 'stop'], { cwd })));
+    onTestFinished(async () => {
+      await runAsProcess(['cluster', 'stop'], { cwd });
+    });
     const start = `dist/package/kvorum.js cluster start --detach --no-consul --port ${clusterPort()}`;
     const { stderr } = await startNode(start.split(' '), { cwd }).ended;
     const printed = stderr.split('another terminal:\n')[1]!;

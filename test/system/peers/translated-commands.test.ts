@@ -83,7 +83,9 @@ test('redis-cli', async () => {
     cwd: temporaryDirectory(),
     stdio: 'ignore',
   });
-  onTestFinished(async () => void (server.kill() && (await once(server, 'exit'))));
+  onTestFinished(async () => {
+    server.kill() && (await once(server, 'exit'));
+  });
   const tool = (words: readonly string[]) => output('redis-cli', ['-p', port, ...words]);
   await until('Redis', async () => (await tool(['ping'])) === 'PONG\n');
   const reset = "redis.call('flushdb') redis.call('mset', unpack(ARGV)) redis.call('expire', 'kn', 900)";

@@ -17,7 +17,9 @@ const LIBRARY = new URL('../../../dist/package/index.js', import.meta.url).href;
 
 function createProject(files?: Readonly<Record<string, string>>): Project {
   const project = new Project(files);
-  onTestFinished(async () => void (await project.start('cluster stop').ended));
+  onTestFinished(async () => {
+    await project.start('cluster stop').ended;
+  });
   return project;
 }
 

@@ -142,9 +142,15 @@ test('a workflow signs a user up, whom SQL then finds', async () => {
   });
   const body = { name: 'Ann', email: 'ann@example.com', password: 'correct horse' };
   const signUp = client.workflow(defineWorkflow('sign-up', {}));
-  signUp.work((_, run) => run.step('create', async () => void (await auth.api.signUpEmail({ body }))), {
-    signals: false,
-  });
+  signUp.work(
+    (_, run) =>
+      run.step('create', async () => {
+        await auth.api.signUpEmail({ body });
+      }),
+    {
+      signals: false,
+    },
+  );
   await signUp.result(await signUp.start({}));
   expect(await kvorum('sql', 'SELECT email FROM "auth.user"')).toContain(body.email);
 });

@@ -111,7 +111,10 @@ test("commands in a subdirectory use the project's cluster, and a start there wa
   mkdirSync(inner);
   writeFileSync(join(root, 'package.json'), '{}');
   const words = ['cluster', 'start', '--nodes', '1', '--detach', '--no-consul', '--port', own.port];
-  for (const cwd of [root, inner]) onTestFinished(async () => void (await run(['cluster', 'stop'], { cwd })));
+  for (const cwd of [root, inner])
+    onTestFinished(async () => {
+      await run(['cluster', 'stop'], { cwd });
+    });
   await run(words, { cwd: root });
   const stopped = await run(['cluster', 'stop'], { cwd: inner });
   expect(stopped).toMatchObject({ status: 0, stderr: expect.stringContaining(join(root, '.kvorum')) });

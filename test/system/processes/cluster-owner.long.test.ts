@@ -19,7 +19,9 @@ function createProject() {
   const cwd = temporaryDirectory();
   const path = join(cwd, '.kvorum');
   const cli = (line: string, options?: RunOptions) => runAsProcess(line.split(' '), { cwd, ...options });
-  onTestFinished(async () => void (await cli('cluster stop')));
+  onTestFinished(async () => {
+    await cli('cluster stop');
+  });
   const start = `cluster start --nodes 1 --detach --port ${clusterPort()}`;
   return { cwd, path, cli, start, open: () => LocalCluster.open({ path }) };
 }

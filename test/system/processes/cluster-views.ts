@@ -96,13 +96,11 @@ export async function expectAlert({ hook }: ViewSources, state: string, alert?: 
     const last = new Map(
       hook.received.map(({ message }) => [message.id.replace(/(?:begin|end)$/, ''), message]),
     );
-    return (
-      [...last.values()]
-        .filter((message) => message.state === 'begin' && NODE_ALERTS.test(message.name))
-        // Without a leader, an alert that fired while the nodes failed one after the other cannot resolve.
-        .filter(({ name }) => alert !== 'no-leader' || name === alert)
-        .map(({ name, subject, severity }) => `${severity} ${name} ${subject}`.trimEnd())
-    );
+    return [...last.values()]
+      .filter((message) => message.state === 'begin' && NODE_ALERTS.test(message.name))
+      // Without a leader, an alert that fired while the nodes failed one after the other cannot resolve.
+      .filter(({ name }) => alert !== 'no-leader' || name === alert)
+      .map(({ name, subject, severity }) => `${severity} ${name} ${subject}`.trimEnd());
   };
   await expect
     .poll(open, { ...POLL, message: `${state}: alerts` })

@@ -11,7 +11,9 @@ const TABLE_LINES = 7;
 test('the first steps stay on a screen of 80 by 24, and commands know the agent and a stored partition', async () => {
   const cwd = temporaryDirectory();
   const cli = (line: string) => runAsProcess(line.split(' '), { cwd });
-  onTestFinished(async () => void (await cli('cluster stop')));
+  onTestFinished(async () => {
+    await cli('cluster stop');
+  });
   const port = clusterPort();
   const started = startNode(
     ['--import', TERMINAL, PROGRAM, 'cluster', 'start', '--shop', '--port', String(port)],

@@ -85,7 +85,9 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
       cwd,
       env: variables,
     });
-    onTestFinished(async () => void (host.process.kill('SIGTERM'), await host.ended));
+    onTestFinished(async () => {
+      (host.process.kill('SIGTERM'), await host.ended);
+    });
     return host;
   };
   const untilWhole = () =>

@@ -171,7 +171,12 @@ async function expectRecordsOfProtocol13(client: Client): Promise<void> {
   const queue = client.queue('order');
   let calls = 0;
   captureWarnings();
-  await using _ = job.work(() => void calls++, { signals: false });
+  await using _ = job.work(
+    () => {
+      calls++;
+    },
+    { signals: false },
+  );
   const { value: waiting } = await queue.list({ state: 'delayed' }).next();
   const signal = { kind: 'signal', queue: 'order', id: waiting!.id, name: 'paid', value: Buffer.from('995') };
   await client.machine('kvorum-queue').command(signal);

@@ -19,7 +19,12 @@ test.each<readonly [string, Use]>([
   ['the result', (_, id) => id],
   ['a key', (records, id) => records.put(`order/${id}`, true)],
   ['a value', (records, id) => records.put('last', { id })],
-  ['a condition', (records, id) => void (id === 1 && records.put('first', true))],
+  [
+    'a condition',
+    (records, id) => {
+      id === 1 && records.put('first', true);
+    },
+  ],
 ])('a counter in a variable fails the command if it affects %s', async (_, use) => {
   await using store = memoryStore({ machines: [ordersWith(use)] });
   await expect(store.machine('orders').command({ kind: 'add' })).rejects.toMatchObject({

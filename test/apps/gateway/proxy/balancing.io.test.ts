@@ -101,7 +101,9 @@ test.each([
 
 test('an instance gets no second health check before the first has completed', async () => {
   const checks = { silent: 0, quick: 0 };
-  const silent = await startInstance(() => void checks.silent++);
+  const silent = await startInstance(() => {
+    checks.silent++;
+  });
   const quick = await startInstance((_, response) => response.end(String(++checks.quick)));
   const settings = { services: { a: [silent, quick] }, service: { health: '/' } };
   await startGateway(settings, { limits: { healthCheckMs: 1 } });

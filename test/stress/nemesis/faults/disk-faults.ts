@@ -44,7 +44,9 @@ export async function turnOff(
   const dark = await Promise.all(own.map((disk) => disk.isPoweredOff()));
   return {
     count: own.length === 0 ? 1 : dark.filter(Boolean).length,
-    turnOn: async () => void (await Promise.all(own.map((disk) => disk.remount()))),
+    turnOn: async () => {
+      await Promise.all(own.map((disk) => disk.remount()));
+    },
   };
 }
 

@@ -128,7 +128,10 @@ async function processOrder(seat: WorkloadClient, { orderId, totalMinor }: Order
     await seat.pause();
     return outcome === 'ok';
   };
-  if (seat.random.chance(0.2)) return void (await step('cancel', () => orders.cancel(orderId)));
+  if (seat.random.chance(0.2)) {
+    await step('cancel', () => orders.cancel(orderId));
+    return;
+  }
   if (seat.random.chance(0.5)) {
     const payment = { provider: 'card', reference: `${orderId}`, amountMinor: totalMinor } as const;
     const report = (): Promise<boolean> =>

@@ -58,7 +58,9 @@ function hostIn(namespace: string, cwd: string) {
     let text = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (text += data));
     child.stdin.end();
-    onTestFinished(async () => void (child.kill('SIGKILL'), await ended));
+    onTestFinished(async () => {
+      (child.kill('SIGKILL'), await ended);
+    });
     const printed = (pattern: RegExp) =>
       until(`${pattern} from ${line}`, () => {
         if (child.exitCode !== null) throw new Error(text);

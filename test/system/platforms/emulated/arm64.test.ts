@@ -100,7 +100,9 @@ test('a node on arm64 has the state hash of two nodes on x64, over all built-in 
   using received = vi.spyOn(StateAudit.prototype, 'addHash');
   const { machines } = await import(pathToFileURL(join(project.path, 'stats.mjs')).href);
   const nodes = await Promise.all([1, 2].map((id) => startNode(nodeConfig({ ...settingsOf(id), machines }))));
-  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop()))));
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.stop()));
+  });
   await using client = connect(endpoints.slice(0, 2), { timeoutMs: TIMEOUT_MS });
   await until({ what: 'the cluster version', timeoutMs: TIMEOUT_MS }, () =>
     nodes.every((node) => node.status().clusterVersion === PROTOCOL_VERSION),

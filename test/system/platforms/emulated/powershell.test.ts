@@ -18,7 +18,9 @@ const WINDOWS_HINTS = `Object.defineProperty(process, 'platform', {
 test('the hints after a start run in PowerShell', async () => {
   const project = new Project({ 'hints.cjs': WINDOWS_HINTS });
   const cwd = project.path;
-  onTestFinished(async () => void (await project.start('cluster stop --dir', DIRECTORY).ended));
+  onTestFinished(async () => {
+    await project.start('cluster stop --dir', DIRECTORY).ended;
+  });
   const words = `cluster start --shop --detach --port ${clusterPort()} --dir`.split(' ');
   const { stderr } = await startNode(['--require', './hints.cjs', PROGRAM, ...words, DIRECTORY], { cwd })
     .ended;

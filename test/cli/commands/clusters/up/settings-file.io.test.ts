@@ -106,7 +106,9 @@ test('a configuration file with a BOM and CRLF line endings has the same meaning
 
 test('environment variables override the file, and section settings override top-level settings', async () => {
   process.env['KVORUM_GATEWAY_PORT'] = '8443';
-  onTestFinished(() => void delete process.env['KVORUM_GATEWAY_PORT']);
+  onTestFinished(() => {
+    delete process.env['KVORUM_GATEWAY_PORT'];
+  });
   const { programs } = await loadSite(site('timeout: 7s\ngateway: { port: 443, timeout: 9s }\nshop:\n'));
   const [gateway, shop] = programs;
   expect(gateway?.settings.find(({ field }) => field === 'port')).toMatchObject({
