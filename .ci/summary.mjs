@@ -7,14 +7,13 @@ const SLOWEST_FILES = 10;
 const checks = readChecks(process.argv[2]);
 const times = readLines(join(process.argv[2], 'times')).map((line) => {
   // The decimal separator of bash's `time` follows the locale.
-  const [stage, wall, user, system, node] = line.replaceAll(',', '.').split(' ');
-  return { stage, node, wall: Number(wall), cpu: Number(user) + Number(system) };
+  const [stage, wall, user, system] = line.replaceAll(',', '.').split(' ');
+  return { stage, wall: Number(wall), cpu: Number(user) + Number(system) };
 });
 
 console.log();
-printRow('STAGE', ['WALL s', 'CPU s', 'PASSED', 'FAILED', 'SKIPPED', 'NODE.JS']);
-for (const [name, node] of new Map(times.map((time) => [time.stage, time.node])))
-  printSums(name, ({ stage }) => stage === name, node);
+printRow('STAGE', ['WALL s', 'CPU s', 'PASSED', 'FAILED', 'SKIPPED']);
+for (const name of new Set(times.map(({ stage }) => stage))) printSums(name, ({ stage }) => stage === name);
 printSums('total', () => true);
 
 const files = checks
@@ -34,11 +33,10 @@ if (checks.some(({ failed, isFinal }) => failed > 0 && !isFinal))
 console.log(`${sum(checks, 'passed')} passed, ${sum(checks, 'failed')} failed`);
 process.exitCode = sum(checks, 'failed') === 0 ? 0 : 1;
 
-function printSums(name, isIncluded, node = '') {
+function printSums(name, isIncluded) {
   printRow(name, [
     ...['wall', 'cpu'].map((field) => Math.round(sum(times.filter(isIncluded), field))),
     ...['passed', 'failed', 'skipped'].map((field) => sum(checks.filter(isIncluded), field)),
-    node,
   ]);
 }
 
@@ -51,5 +49,5 @@ function sum(items, field) {
 }
 
 function printRow(name, cells) {
-  console.log((name.padEnd(14) + cells.map((cell) => String(cell).padStart(9)).join('')).trimEnd());
+  console.log(name.padEnd(14) + cells.map((cell) => String(cell).padStart(9)).join(''));
 }

@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - run: .ci/run static
 
@@ -27,6 +27,9 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: npm audit --omit=dev
 
   test:
@@ -40,7 +43,7 @@ jobs:
         stages: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '["--all"]' || '["test", "io", "releases package", "browser nemesis"]') }}
     # The tests need Debian's packages, and root for loop devices and network namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     steps:
       - uses: actions/checkout@v6
@@ -55,6 +58,8 @@ jobs:
             .kvorum/builds
           key: ${{ matrix.stages }}-${{ hashFiles('package-lock.json', 'test/system/releases/releases.ts') }}
       - uses: mamba-org/setup-micromamba@v3
+        # Only daily stages install programs from conda-forge.
+        if: matrix.stages == '--all'
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 300
     # The build needs Debian's packages, and root for mounts.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     steps:
       - uses: actions/checkout@v6

@@ -22,7 +22,6 @@ function checkOut(npm: string, files = {}): string {
     'cluster/build/setup.mjs': "import { writeFileSync } from 'node:fs';\nwriteFileSync('built', '');",
     '.ci/install': '#!/bin/sh\ntest -e built',
     '.ci/portability': '#!/bin/sh',
-    'test/support/on-nodes.mjs': '',
     '.ci/wine': '#!/bin/sh\nexec "$@"',
     'bin/actionlint': '#!/bin/sh',
     'bin/npm': `#!/bin/sh\n${npm}`,
@@ -32,12 +31,8 @@ function checkOut(npm: string, files = {}): string {
 }
 
 function runIn(clone: string, ...words: readonly string[]) {
-  return runWith({}, clone, words);
-}
-
-function runWith(env: NodeJS.ProcessEnv, clone: string, words: readonly string[]) {
   const PATH = [join(clone, 'bin'), dirname(process.execPath), process.env['PATH']].join(delimiter);
-  return spawnSync(join(clone, '.ci/run'), words, { env: { ...env, PATH }, encoding: 'utf8' });
+  return spawnSync(join(clone, '.ci/run'), words, { env: { PATH }, encoding: 'utf8' });
 }
 
 const runCi = (words: readonly string[], npm: string) => runIn(checkOut(npm), ...words);
@@ -76,68 +71,26 @@ test('static checks come first, and a failure there ends the run', () => {
   expect([status, stdout.match(/^--- \w+/gm)]).toEqual([1, ['--- static']]);
 });
 
-/** A Node.js that reports another version. */
-const nodeOf = (version: string) =>
-  `#!/bin/sh\nif [ "$1" = --version ]; then echo v${version}; else exec '${process.execPath}' "$@"; fi`;
-const PRINTS_NODE = 'echo "ran $(node --version)"';
-
-test('each stage prints its version of Node.js, and its commands run on it', () => {
-  const clone = checkOut(PRINTS_NODE, {
-    'bin/node': nodeOf('20.19.0'),
-    'newest/node': nodeOf('26.1.0'),
-    '.ci/install':
-      '#!/bin/sh\n[ "$*" != "node 26" ] || { mkdir -p .kvorum/node-26/node-only && cp newest/node .kvorum/node-26/node-only; }',
-  });
-  const versions = {
-    io: '26.1.0',
-    test: '20.19.0',
-    browser: '26.1.0',
-    nemesis: '26.1.0',
-  };
-  const { status, stdout } = runWith({ CI: 'true' }, clone, Object.keys(versions));
-  expect([status, stdout.match(/^(--- |ran )[^,\n]*/gm)]).toEqual([
+test('a run prints its version of Node.js, and its commands run on it', () => {
+  const { status, stdout } = runCi(['test'], 'echo "ran $(node --version)"');
+  expect([status, stdout.match(/^(Node\.js|ran) .*/gm)]).toEqual([
     0,
-    Object.entries(versions).flatMap(([stage, version]) => [
-      `--- ${stage} on Node.js ${version}`,
-      `ran v${version}`,
-    ]),
+    [`Node.js ${process.version}`, `ran ${process.version}`],
   ]);
-  expect(stdout).toMatch(/^io( +\d+){5} +26\.1\.0$/m);
+  expect(stdout).toMatch(/^test( +\d+){5}$/m);
 });
 
-test("the stage `environments` runs `io` on the host's Node.js, and `npm test` on the newest", () => {
-  const clone = checkOut('echo "ran $* on $(node --version)"', {
-    'bin/node': nodeOf('20.19.0'),
-    '.kvorum/node-26/node-only/node': nodeOf('26.1.0'),
+test('the stage `environments` runs commands as processes, and the portability check with its tools', () => {
+  const clone = checkOut('echo "ran npm $* with CLI=$CLI"', {
+    '.ci/install': '#!/bin/sh\necho "ran install $*"',
+    '.ci/portability': '#!/bin/sh\necho "ran portability"',
   });
-  const { status, stdout } = runIn(clone, 'environments', 'package');
+  const { status, stdout } = runIn(clone, 'environments');
   expect({ status, commands: stdout.match(/^ran .*/gm) }).toEqual({
     status: 0,
-    commands: [
-      'ran run test:io on v20.19.0',
-      'ran test -- test/cli/ on v20.19.0',
-      'ran test on v26.1.0',
-      'ran run test:project -- package on v20.19.0',
-    ],
+    commands: ['ran install faults', 'ran npm test -- test/cli/ with CLI=process', 'ran portability'],
   });
 });
-
-test.for([
-  [{ CI: 'true' }, 1],
-  [{}, 0],
-] as const)(
-  "without the newest Node.js, a stage uses the host's, and fails only in CI: %o",
-  ([env, status]) => {
-    const clone = checkOut(PRINTS_NODE, {
-      'bin/node': nodeOf('20.19.0'),
-      '.ci/install': '#!/bin/sh\n[ "$1" != node ]',
-    });
-    expect(runWith(env, clone, ['io'])).toMatchObject({
-      status,
-      stdout: expect.stringMatching(/^Node\.js 26 is missing[^]*^ran v20\.19\.0$/m),
-    });
-  },
-);
 
 const seedsOf = (...words: string[]) => new Set(runCi(words, 'echo "seed $SEED"').stdout.match(/^seed .*/gm));
 

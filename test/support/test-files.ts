@@ -181,39 +181,5 @@ export const PLATFORM: readonly string[] = ['test/system/platforms/*.test.ts'];
 /** Run by the project `emulated` on Linux: they need `.ci/install emulators`. */
 export const EMULATED: readonly string[] = ['test/system/platforms/emulated/*.test.ts'];
 
-/** Run by on-nodes.mjs on several versions of Node: they depend on its Unicode data, or on undocumented parts. */
-export const NODES: readonly string[] = [
-  'test/apps/gateway/https/client-certificates.io.test.ts',
-  'test/apps/gateway/https/https.io.test.ts',
-  'test/apps/gateway/https/service-tls.io.test.ts',
-  'test/apps/gateway/proxy/aborted-requests.long.test.ts',
-  'test/apps/gateway/proxy/response-bytes.io.test.ts',
-  'test/apps/gateway/proxy/bad-requests.io.test.ts',
-  'test/apps/gateway/proxy/expectations.io.test.ts',
-  'test/apps/gateway/proxy/header-count.io.test.ts',
-  'test/apps/gateway/proxy/http2.io.test.ts',
-  'test/apps/gateway/proxy/built-in-framing.io.test.ts',
-  'test/apps/gateway/proxy/request-headers.io.test.ts',
-  'test/apps/gateway/proxy/shutdown.io.test.ts',
-  'test/apps/gateway/proxy/streams.io.test.ts',
-  'test/apps/gateway/proxy/uploads.io.test.ts',
-  'test/apps/gateway/proxy/http2-translation.io.test.ts',
-  'test/apps/shared/split-bodies.io.test.ts',
-  'test/lib/process/read-buffered.test.ts',
-  'test/lib/tls/tls-port.io.test.ts',
-  'test/client/access.io.test.ts',
-  'test/core/machine/features/collection/index-keys.test.ts',
-  'test/node/clients/relay.io.test.ts',
-  'test/node/http/ignored-upgrade.io.test.ts',
-  'test/node/tls/tls.io.test.ts',
-  'test/node/tls/tls-peers.io.test.ts',
-  'test/service/calls.io.test.ts',
-  'test/service/dispatchers.io.test.ts',
-  'test/service/http-interceptor.io.test.ts',
-  'test/service/tls.io.test.ts',
-  'test/system/processes/foreign-certificates.io.test.ts',
-  'test/system/partitions/shipped-client.io.test.ts',
-];
-
-/** Run with the tests of the package, which they install, and by on-nodes.mjs on the newest Node. */
+/** Run with the tests of the package, which they install. */
 export const SAMPLES: readonly string[] = ['test/system/manual/samples.io.test.ts'];
