@@ -101,7 +101,7 @@ async function bundle(root: string, name: string): Promise<string> {
     input: 'bench/instructions/counted-process.ts',
     external: [/^node:/, /^(level|@node-rs)\b/, 'msgpackr-extract', 'bufferutil', 'utf-8-validate'],
     platform: 'node',
-    transform: { target: 'node20' },
+    transform: { target: 'node26' },
     plugins: [sources, NUMBERS_AS_CONSTANTS],
     logLevel: 'warn',
   });

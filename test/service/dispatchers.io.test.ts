@@ -1,4 +1,4 @@
-/** What a call needs from `fetch`, whose dispatchers and signals differ between the versions of Node. */
+/** What a call needs from `fetch`, whose dispatchers and signals may change with a release of Node.js. */
 
 import { writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -15,7 +15,7 @@ import { until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
 import { createInstalledProject, runIn } from '../package/installed.ts';
 import { compile, STRIPPABLE } from './project.ts';
-import { RUNS_TYPESCRIPT, type Sample, SAMPLES, setPort, writeSample } from './samples.ts';
+import { type Sample, SAMPLES, setPort, writeSample } from './samples.ts';
 
 const directory = temporaryDirectory();
 const project = join(directory, 'project');
@@ -77,7 +77,7 @@ const npx = (...words: readonly string[]): Promise<string> =>
 
 beforeAll(async () => {
   await createInstalledProject(project, [
-    '@types/node@20',
+    '@types/node@26',
     '@grpc/grpc-js@1',
     'zod@4',
     '@duckdb/node-api@2.0.0-r.1',
@@ -85,7 +85,7 @@ beforeAll(async () => {
   const first = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   withStore = write('with-store', [first, first + 1, first + 2]);
   withoutStore = write('without-store', unreachable.ports);
-  expect(compile(project, { ...STRIPPABLE, noEmit: RUNS_TYPESCRIPT })).toEqual([]);
+  expect(compile(project, { ...STRIPPABLE, noEmit: true })).toEqual([]);
   await npx('cluster', 'start', '--detach', '--port', String(first), '--machine', pathOf('counter.ts'));
 });
 

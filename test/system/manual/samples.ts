@@ -3,9 +3,6 @@ import { join } from 'node:path';
 import { type CodeBlock, codeBlocks, FRAMEWORKS, INTEGRATIONS, PAGES, TUTORIAL } from './pages.ts';
 import { writeBlock } from './project.ts';
 
-/** Whether the manual says that this Node.js runs the samples without a compiler. */
-export const RUNS_TYPESCRIPT: boolean = Number.parseInt(process.versions.node, 10) >= 24;
-
 /** A sample program from the manual. */
 export interface Sample extends CodeBlock {
   readonly name: string;
@@ -42,8 +39,7 @@ export const SAMPLES: readonly Sample[] = PAGES.flatMap(codeBlocks)
 
 /**
  * Writes a sample into a project, and returns the path of the file to run. JavaScript files share a directory,
- * since they import each other. TypeScript goes into its page's directory, and must still be compiled unless
- * `RUNS_TYPESCRIPT`.
+ * since they import each other. TypeScript goes into its page's directory.
  *
  * @param nodes - ports of nodes 1 to 3, which replace the ports in the manual
  */
@@ -52,10 +48,7 @@ export function writeSample(directory: string, sample: Sample, nodes: readonly n
     /127\.0\.0\.1:740([123])/g,
     (_, id: string) => `127.0.0.1:${nodes[Number(id) - 1]}`,
   );
-  if (sample.language === 'ts') {
-    const source = writeBlock(directory, { ...sample, text });
-    return RUNS_TYPESCRIPT ? source : source.replace(/\.ts$/, '.js');
-  }
+  if (sample.language === 'ts') return writeBlock(directory, { ...sample, text });
   mkdirSync(directory, { recursive: true });
   const path = join(directory, sample.file ?? `line-${sample.line}.js`);
   writeFileSync(path, text);

@@ -1,4 +1,4 @@
-/** Tests the package as users get it: installed in a new project, compiled against, and run on each Node version. */
+/** Tests the package as users get it: installed in a new project, compiled against, and run. */
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,6 @@ import { createInstalledProject, runIn } from './installed.ts';
 
 const directory = temporaryDirectory();
 const project = join(directory, 'project');
-const NODES = ['20', '22', '24'];
 const TYPESCRIPTS = ['5.9', '7.0'];
 const RESOLUTIONS = [
   ['nodenext', 'nodenext'],
@@ -50,8 +49,8 @@ await using client = connect();
 const { revision } = await client.kv.put('greeting', 'hi');
 const text: string | undefined = (await client.kv.get('greeting'))?.text();
 const calls = client.machine(counter);
-const { result } = await calls.command({ kind: 'add', name: process.version, by: 2 });
-const total: number = result + (await calls.query({ kind: 'read', name: process.version })).result;
+const { result } = await calls.command({ kind: 'add', name: 'visits', by: 2 });
+const total: number = result + (await calls.query({ kind: 'read', name: 'visits' })).result;
 for await (const event of client.watch({ key: 'greeting', fromRevision: revision })) {
   console.log(text, event.kind, total);
   break;
@@ -62,9 +61,8 @@ const run = (program: string, args: readonly string[], options: object = {}): Pr
   runIn(project, program, args, options);
 
 beforeAll(async () => {
-  const nodes = NODES.map((major) => `node${major}@npm:node-${process.platform}-${process.arch}@${major}`);
   const compilers = TYPESCRIPTS.map((version) => `typescript${version}@npm:typescript@${version}`);
-  await createInstalledProject(project, ['@types/node@20', ...nodes, ...compilers]);
+  await createInstalledProject(project, ['@types/node@26', ...compilers]);
   writeFileSync(join(project, 'counter.ts'), COUNTER);
   writeFileSync(join(project, 'program.ts'), PROGRAM);
 });
@@ -91,18 +89,14 @@ test.each(TYPESCRIPTS.flatMap((version) => RESOLUTIONS.map((each) => [version, .
   },
 );
 
-test('the sample program works with a cluster on every version of Node', async () => {
+test('the sample program works with a cluster', async () => {
   const port = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   const endpoints = [0, 1, 2].map((n) => `127.0.0.1:${port + n}`).join(',');
   const env = { ...process.env, KVORUM_ENDPOINTS: endpoints };
   const cluster = ['--no', 'kvorum', 'cluster'];
   await run('npx', [...cluster, 'start', '--detach', '--port', String(port), '--machine', './counter.js']);
   try {
-    for (const major of NODES) {
-      const node = join(project, 'node_modules', `node${major}`, 'bin/node');
-      expect(await run(node, ['--version'])).toMatch(new RegExp(`^v${major}\\.`));
-      expect(await run(node, ['program.js'], { env })).toBe('hi put 4');
-    }
+    expect(await run(process.execPath, ['program.js'], { env })).toBe('hi put 4');
   } finally {
     await run('npx', [...cluster, 'stop']);
   }

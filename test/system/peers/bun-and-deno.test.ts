@@ -56,7 +56,7 @@ await startNode(nodeConfig({ id: 1, clusterId: 'test', members, directory: 'data
 const cluster = ProcessCluster.forAll(3);
 
 describe.each(RUNTIMES)('$name', ({ name, command }) => {
-  const refusal = `a Kvorum node cannot run on ${name}: run it with Node.js 20.19 or later`;
+  const refusal = `a Kvorum node cannot run on ${name}: run it with Node.js 26 or later`;
 
   test('the client puts, gets and watches, and the process exits after close', async () => {
     const outcome = await run([...command, script(CLIENT), name, ...cluster().endpoints]);

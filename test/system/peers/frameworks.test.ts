@@ -15,7 +15,7 @@ import { until } from '../../support/until.ts';
 import { codeBlocks, FRAMEWORKS } from '../manual/pages.ts';
 import { createInstalledProject, runIn } from '../package/installed.ts';
 
-const COMMON = ['zod@4', 'typescript@5', '@types/node@20'];
+const COMMON = ['zod@4', 'typescript@5', '@types/node@26'];
 const NEXT = ['next@16.5.3', 'react@19', 'react-dom@19', '@types/react@19'];
 const NEST = [
   ...['common', 'core', 'platform-express', 'testing'].map((name) => `@nestjs/${name}@12`),

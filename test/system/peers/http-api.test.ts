@@ -122,7 +122,7 @@ test('curl works as in the guide, a validator accepts the document, and a genera
   const tools = [
     '@seriousme/openapi-schema-validator@2.11.0',
     'swagger-typescript-api@13.14.0',
-    '@types/node@20',
+    '@types/node@26',
   ];
   await runIn(cwd, 'npm', ['install', '--silent', '--no-audit', '--no-fund', ...tools]);
   expect(JSON.parse(await runIn(cwd, 'node_modules/.bin/validate-api', ['openapi.json']))).toMatchObject({

@@ -1,4 +1,4 @@
-/** Keyv 6 declares a later Node.js than this package does, so it is no development dependency. */
+/** Runs the guide's Keyv store with Keyv 6, in a project that has installed the package. */
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -152,7 +152,7 @@ test("a caller's hop-by-hop headers do not reach an HTTP/2 service", async () =>
 test('a call that fails immediately reports its error, even though the caller is still sending', async () => {
   const { url } = await startHttp2((stream) => {
     const trailers = { 'grpc-status': '7', 'grpc-message': 'no' };
-    // Node then resets the unread stream with NO_ERROR. On Node.js 26, `close()` would do so before the headers are sent.
+    // Node then resets the unread stream with NO_ERROR. `close()` would do so before the headers are sent.
     stream.respond({ ':status': 200, 'content-type': 'application/grpc', ...trailers }, { endStream: true });
   });
   const session = await openTo(url, 'grpc');
