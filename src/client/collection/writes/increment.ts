@@ -158,8 +158,8 @@ export function incrementOperation(
 }
 
 /** Whether the option `initial` could create a field in a document whose variant of a union has no number there. */
-export function mayMixVariants({ shape }: DefinedCollection, { field, initial }: IncrementField): boolean {
-  return initial !== undefined && hasVariantWithoutNumber(shape.accepted, field.split('.'));
+export function mayMixVariants(defined: DefinedCollection, { field, initial }: IncrementField): boolean {
+  return initial !== undefined && hasVariantWithoutNumber(defined.shape.accepted, field.split('.'));
 }
 
 function hasVariantWithoutNumber(shape: Shape, [name, ...rest]: readonly string[]): boolean {
