@@ -7,6 +7,8 @@ import { ClusterError } from './cluster-error.ts';
 import { probeStatus } from './probe-status.ts';
 
 const RESPONSE_TIMEOUT_MS = 1_000;
+/** Longer than for a status, since a timeout fails the command, and the host may only be busy. */
+const CUT_TIMEOUT_MS = 10_000;
 
 /**
  * Fetches a node's status; undefined if it does not respond in time.
@@ -61,9 +63,16 @@ export async function postCut(
   let refusal = '';
   for (const way of authHeaderCandidates(token)) {
     const headers = { 'content-type': 'application/json', ...way };
-    const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
+    const signal = AbortSignal.timeout(CUT_TIMEOUT_MS);
     const url = new URL(`http://${address}/faults`);
-    const response = await sendRequest({ url, method: 'POST', headers, body, signal, agent: false });
+    const response = await sendRequest({ url, method: 'POST', headers, body, signal, agent: false }).catch(
+      () => {
+        throw new ClusterError(
+          'node-failed',
+          `the node at ${address} did not confirm the partition; repeat the command`,
+        );
+      },
+    );
     refusal = `${response.statusCode} ${await text(response)}`;
     if (refusal.startsWith('2')) return;
   }
