@@ -47,6 +47,13 @@ test('a certificate without a URI has no identity', () => {
   expect(identityOf(read(issueCertificate(CA, { hosts: ['demo.example'] })))).toBeUndefined();
 });
 
+test('a certificate with malformed alternative names is for no host', () => {
+  const bytes = Buffer.from(read(issueCertificate(CA, { hosts: ['demo.example'] })).raw);
+  // The length of the name now exceeds its extension.
+  bytes[bytes.lastIndexOf('demo.example') - 1] = 0x7f;
+  expect(problemOfHost(new X509Certificate(bytes), 'demo.example')).toContain('no host at all');
+});
+
 test('host names and addresses are accepted in all their forms', () => {
   const hosts = ['bücher.example', '*.example.com', '127.0.0.1', '::1', '2001:db8::ff:1', '::ffff:1.2.3.4'];
   const certificate = read(issueCertificate(CA, { hosts }));
