@@ -30,3 +30,11 @@ export function creditsIn({ refunds = [] }: Order): number {
   for (const { state, creditMinor = 0 } of refunds) if (state !== 'failed') sum += creditMinor;
   return sum;
 }
+
+/** Returns the sum of the refunds that exceeded what the shop held, and have not failed. */
+export function exceededIn({ refunds = [] }: Order): number {
+  let sum = 0;
+  for (const { state, exceeded, amountMinor } of refunds)
+    if (exceeded === true && state !== 'failed') sum += amountMinor;
+  return sum;
+}

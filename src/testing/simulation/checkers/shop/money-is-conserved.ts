@@ -1,5 +1,5 @@
 import type { Order, OrderState } from '../../../../core/machine/features/shop/shop-types.ts';
-import { creditsIn } from './money-balances.ts';
+import { creditsIn, exceededIn } from './money-balances.ts';
 import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /** Order states in which the order's total is owed to the shop, whether or not it has been paid yet. */
@@ -77,10 +77,7 @@ function checkMoney(step: ShopStep, before: Order | undefined, after: Order): vo
   const what = (): string =>
     `order ${after.orderId} is ${after.state} and costs ${price}; ${captured} captured, ${refunded} refunded, ${due} due`;
   const isRefundedMore = refunded > (before === undefined ? 0 : moneyOf(before).refunded);
-  const exceeded = (after.refunds ?? []).reduce(
-    (sum, each) => (each.exceeded === true && each.state !== 'failed' ? sum + each.amountMinor : sum),
-    0,
-  );
+  const exceeded = exceededIn(after);
   const isWithinLimit =
     refunded - exceeded <= captured ||
     (failed > 0 && (!isRefundedMore || refunded - exceeded <= captured + failed));

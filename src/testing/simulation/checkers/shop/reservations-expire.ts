@@ -1,5 +1,5 @@
 import type { Order } from '../../../../core/machine/features/shop/shop-types.ts';
-import { authorisedIn, creditsIn, heldIn } from './money-balances.ts';
+import { authorisedIn, creditsIn, exceededIn, heldIn } from './money-balances.ts';
 import { claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 const RESERVE_MS = 900_000;
@@ -68,7 +68,9 @@ export class ReservationsExpire implements ShopRule {
     const endMs = this.#expiries.get(orderId);
     const previousMs = this.#previous.get(orderId);
     if (endMs === undefined) return;
-    const missing = Math.max(0, totalMinor - creditsIn(order)) - heldIn(order) - authorisedIn(order);
+    // A refund that exceeded what the shop held does not count against the payments.
+    const paid = heldIn(order) + exceededIn(order);
+    const missing = Math.max(0, totalMinor - creditsIn(order)) - paid - authorisedIn(order);
     if (missing <= 0 && previousMs === undefined) {
       this.#previous.set(orderId, endMs);
       this.#expiries.set(orderId, step.timeMs + EXTENDED_MS);
