@@ -111,6 +111,8 @@ test('a certificate issued before its user was deleted, or before a revocation, 
   auth({ kind: 'delete-user', name: 'bob' });
   auth({ kind: 'put-user', name: 'bob', roles: ['observer'] });
   expect(await checked(first)).toContain('create a new one');
+  expect(await checked(made())).toContain('create a new one');
+  store.timeMs += 1_000;
   const second = made();
   expect(await checked(second)).toBe('bob');
   store.timeMs += hour;

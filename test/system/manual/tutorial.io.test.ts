@@ -29,10 +29,13 @@ async function untilEvent(events: AsyncIterable<Uint8Array>, text: string): Prom
 
 test("the tutorial's tests pass in vitest", async () => {
   const vitest = join(ROOT, 'node_modules/vitest/vitest.mjs');
-  const { status, stdout } = await startNode([vitest, 'run', '--reporter=json', '--testTimeout=60000'], {
-    cwd: createTutorialProject(),
-  }).ended;
-  expect({ status, ...JSON.parse(stdout) }).toMatchObject({ status: 0, numPassedTests: 2 });
+  const cwd = createTutorialProject();
+  const flags = ['--reporter=json', '--outputFile=report.json', '--testTimeout=60000'];
+  const { status } = await startNode([vitest, 'run', ...flags], { cwd }).ended;
+  expect({ status, ...JSON.parse(readFileSync(join(cwd, 'report.json'), 'utf8')) }).toMatchObject({
+    status: 0,
+    numPassedTests: 2,
+  });
 });
 
 test('under `kvorum dev`, a claim waits across a restart, and its approval reaches the live query', async () => {
