@@ -59,6 +59,7 @@ function isOutstanding(order: Order): boolean {
   const { state, totalMinor, refundDueMinor = 0, payments = [], refunds = [] } = order;
   if (refundDueMinor > 0 || authorisedIn(order) > 0 || refunds.some((refund) => refund.state === 'pending'))
     return true;
-  if (!payments.some((payment) => payment.state === 'failed')) return false;
-  return heldIn(order) < 0 || (state === 'confirmed' && heldIn({ ...order, refunds: [] }) < totalMinor);
+  const hasFailed = state === 'confirmed' && payments.some((payment) => payment.state === 'failed');
+  const uncaptured = hasFailed ? totalMinor - heldIn({ ...order, refunds: [] }) : 0;
+  return Math.max(uncaptured, -heldIn(order)) > (order.writtenOffMinor ?? 0);
 }
