@@ -22,6 +22,7 @@ import {
   findView,
   type ModelCollection,
   type ModelIndex,
+  EARLY_UNIQUENESS_VERSION,
   ModelRefusal,
   type Moment,
   violatorsOf,
@@ -204,13 +205,20 @@ function followRecords(
       claim(index !== undefined, NAME, () => `${at}, ${name} has the index ${record.name}`);
       if ((index.id ?? record.id) !== record.id) {
         claim(isRetry && index.state !== 'ready', NAME, () => `${at}, ${record.name} is built again`);
-        index = { ...index, state: 'building', violators: violatorsOf(record, collection) };
+        index = {
+          ...index,
+          state: 'building',
+          lacksEntries: false,
+          violators: violatorsOf(record, collection),
+        };
         if (record.state === 'ready') coverage.count('failed index ready after a retry');
       }
       if (record.lackedSpace === true && index.state === 'building') {
         claim(isStop(entry), NAME, () => `${at}, ${record.name} lacks space, but no leader has said so`);
         coverage.count('backfill stopped for lack of space');
       }
+      if (record.state === 'failed' && (entry.clusterVersion ?? Infinity) < EARLY_UNIQUENESS_VERSION)
+        index = { ...index, lacksEntries: true };
       followBuild(collection, index, record, coverage);
     }
   }

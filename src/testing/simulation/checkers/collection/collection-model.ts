@@ -33,6 +33,8 @@ export interface ModelIndex {
   readonly state: IndexStatus['state'];
   /** Whether it has failed without its entries. */
   readonly lackedSpace?: boolean | undefined;
+  /** Whether it failed at a cluster version at which a failed index kept no entries. */
+  readonly lacksEntries?: boolean;
   /** Keys of the documents that violated the index at any time during its build. */
   readonly violators: readonly number[];
 }
@@ -44,7 +46,7 @@ export interface ModelCollection {
 }
 
 /** Before this cluster version, only a ready index enforces uniqueness. */
-const EARLY_UNIQUENESS_VERSION = 22;
+export const EARLY_UNIQUENESS_VERSION = 22;
 /** Before this cluster version, a step of a deletion has at most 100 documents and 1,000 records. */
 const LARGER_DELETIONS_VERSION = 22;
 
@@ -217,7 +219,8 @@ export class CollectionModel {
         index.state !== 'ready' &&
         addsUniqueValue(index.definition, before?.ticket, ticket)
       ) {
-        if (index.state === 'building' || index.lackedSpace === true) reasons.push('index-not-ready');
+        if (index.state === 'building' || index.lackedSpace === true || index.lacksEntries === true)
+          reasons.push('index-not-ready');
         else if (found.length > 1) reasons.push('duplicate');
       }
       if (found.length === 0) continue;
