@@ -34,14 +34,21 @@ test('the first event of a stream arrives before the second one is sent', async 
   expect(client.isClosed).toBe(false);
 });
 
-test('a response of 1 GiB needs less than 50 MiB of memory', async () => {
+test('a response of 1 GiB needs less than 50 MiB of memory, apart from garbage', async () => {
   const { deployment } = shared;
   const url = await startInstance((_, response) => void Readable.from(chunks()).pipe(response));
   await deployment.apply({ routes: [{ path: '/large', to: 'large' }], services: { large: { urls: [url] } } });
   const before = await deployment.first.holdings();
   const [response] = (await once(get(`${deployment.url}/large`), 'response')) as [IncomingMessage];
   let bytes = 0;
-  for await (const part of response) bytes += (part as Buffer).length;
+  let collectedAt = 0;
+  for await (const part of response) {
+    bytes += (part as Buffer).length;
+    if (bytes - collectedAt < 16 * MEBIBYTE) continue;
+    // This collects garbage. V8 would wait for about 64 MiB of dead buffers, whatever the gateway holds.
+    await deployment.first.holdings();
+    collectedAt = bytes;
+  }
   expect(bytes).toBe(CHUNKS * CHUNK.length);
   const { residentBytesMax } = await deployment.first.holdings();
   expect((residentBytesMax - before.residentBytes) / MEBIBYTE).toBeLessThan(50);
