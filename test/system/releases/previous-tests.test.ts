@@ -3,8 +3,17 @@
  * package. Tests that are changed along with the product cannot show that a user's program still works.
  */
 
-import { chmodSync, cpSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import type { JsonTestResults } from 'vitest/node';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -257,6 +266,7 @@ test("the last release's tests pass with this build, apart from the listed chang
   rmSync(join(checkout, 'dist/package'), { recursive: true });
   cpSync(join(ROOT, 'dist/package'), join(checkout, 'dist/package'), { recursive: true });
   cpSync(join(ROOT, 'dist/src'), join(checkout, 'dist/src'), { recursive: true, filter: isDeclaration });
+  provideDependencies(checkout);
 
   const report = join(temporaryDirectory(), 'report.json');
   await runIn(
@@ -288,6 +298,18 @@ test("the last release's tests pass with this build, apart from the listed chang
     outdated: CHANGES.filter((change) => !failures.some((failure) => excuses(change, failure))),
   }).toEqual({ unlisted: [], outdated: [] });
 });
+
+/** Gives the copied package this build's dependencies, both in the checkout and once it is packed and installed. */
+function provideDependencies(checkout: string): void {
+  const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const manifest = join(checkout, 'package.json');
+  writeFileSync(manifest, JSON.stringify({ ...JSON.parse(readFileSync(manifest, 'utf8')), dependencies }));
+  for (const name of Object.keys(dependencies)) {
+    const link = join(checkout, 'dist/package/node_modules', name);
+    mkdirSync(dirname(link), { recursive: true });
+    symlinkSync(join(ROOT, 'node_modules', name), link);
+  }
+}
 
 function excuses(change: Change, failed: Change): boolean {
   return failed.test === change.test && failed.failure.includes(change.failure);
