@@ -39,6 +39,16 @@ test.each([
   expect(stdout).toBe('');
 });
 
+test.each([[[]], [['--json']]])(
+  'too many arguments are counted but not printed, since one may be a password: %j',
+  async (flags) => {
+    const { status, stdout, stderr } = await run(['login', 'ann', 'secret.\nsecret', ...flags]);
+    expect(stdout + stderr).toContain('Expected 1 argument but got 2.');
+    expect(stdout + stderr).not.toContain('secret');
+    expect(status).toBe(2);
+  },
+);
+
 test('an invalid setting is reported with its flag or variable', async () => {
   const variable = await run(['get', 'a'], { env: { KVORUM_ENDPOINTS: '"nowhere"\r' } });
   expect(variable.stderr).toMatch(/KVORUM_ENDPOINTS: an endpoint must be host:port, not "nowhere"/);
