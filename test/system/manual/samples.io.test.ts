@@ -80,7 +80,7 @@ beforeAll(async () => {
     '@types/node@26',
     '@grpc/grpc-js@1',
     'zod@4',
-    '@duckdb/node-api@2.0.0-r.1',
+    '@duckdb/node-api@2.0.1-r.2',
   ]);
   const first = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   withStore = write('with-store', [first, first + 1, first + 2]);

@@ -88,7 +88,7 @@ beforeAll(async () => {
     'webpack@5',
     'webpack-cli@7',
     '@vercel/ncc@0.45',
-    '@duckdb/node-api@2.0.0-r.1',
+    '@duckdb/node-api@2.0.1-r.2',
     'jest@30',
     'jest-environment-jsdom@30',
     'typescript@5',
