@@ -28,6 +28,10 @@ function closeTogether(socket: Socket): Set<ServerResponse> {
   WAITING.set(socket, waiting);
   socket.once('close', () => {
     for (const each of waiting) each.destroy();
+    // Node.js has emitted `close` for the queued responses by this time, but Deno never does.
+    setImmediate(() => {
+      for (const each of waiting) each.emit('close');
+    });
   });
   return waiting;
 }

@@ -45,6 +45,30 @@ console.log(await flow.result(id));
 await client.close();
 `;
 
+const SERVICE = `
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { createConnection } from 'node:net';
+import { connect } from 'kvorum';
+import { join } from 'kvorum/service';
+const [name, ...endpoints] = process.argv.slice(2);
+const store = connect(endpoints);
+const closes = [];
+const server = createServer((_, response) => {
+  if (closes.push(once(response, 'close')) === 3) server.emit('all');
+}).listen(0, '127.0.0.1');
+await once(server, 'listening');
+const service = await join(server, { service: name.toLowerCase(), store, signals: false, noticeMs: 0 });
+const socket = createConnection(server.address().port, '127.0.0.1');
+socket.write('GET / HTTP/1.1\\r\\nHost: a\\r\\n\\r\\n'.repeat(3));
+await once(server, 'all');
+socket.destroy();
+await Promise.all(closes);
+await service.close();
+await store.close();
+console.log('closed');
+`;
+
 const NODE = `
 import { nodeConfig, startNode, StoreError } from 'kvorum';
 const members = [{ id: 1, address: process.argv[2] }];
@@ -66,6 +90,11 @@ describe.each(RUNTIMES)('$name', ({ name, command }) => {
   test('a workflow runs', async () => {
     const outcome = await run([...command, script(WORKFLOW), name, ...cluster().endpoints]);
     expect(outcome).toEqual({ status: 0, stdout: '3\n', stderr: '', created: [] });
+  });
+
+  test('the pipelined responses of a service close when their client disconnects', async () => {
+    const outcome = await run([...command, script(SERVICE), name, ...cluster().endpoints]);
+    expect(outcome).toMatchObject({ status: 0, stdout: 'closed\n' });
   });
 
   test('startNode rejects, and creates no file', async () => {
