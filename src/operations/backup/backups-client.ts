@@ -19,6 +19,7 @@ import {
 } from '../../core/machine/features/backup/backup-requests.ts';
 import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { unlessCode } from '../../lib/base/unless-code.ts';
 
 type FieldsOf<Kind> = Omit<Extract<LogCommand, { readonly kind: Kind }>, 'kind'>;
 
@@ -97,9 +98,9 @@ export class BackupsClient {
 
   /** Records that the files of these runs are gone. Below protocol 22, that is left to a later pruning. */
   async markDeleted(ids: readonly number[], options: CallOptions = {}): Promise<void> {
-    await this.#machine.command({ kind: 'mark-deleted', ids }, options).catch((error: unknown) => {
-      if (!(error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED')) throw error;
-    });
+    const command = this.#machine.command({ kind: 'mark-deleted', ids }, options);
+    // A node of the previous release does not know the command.
+    await unlessCode(command, 'VERSION_UNSUPPORTED', 'BAD_REQUEST');
   }
 
   /** Begins a new range of shipped log entries, and closes the plan's previous one. */
