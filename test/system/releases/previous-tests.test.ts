@@ -231,10 +231,80 @@ const CHANGES: readonly Change[] = [
     failure: 'upgrade-check.io.test.ts:80:',
     entry: 'roles `alerts` and `eraser`',
   },
+  {
+    test: 'a dry run agrees with the import of an etcd snapshot',
+    failure: 'It would lack 1 user',
+    entry: '`etcd import` fails if it would skip anything',
+  },
+  {
+    test: 'kvorum etcd import --follow warns that changes may be pending while the source etcd is unavailable',
+    failure: 'etcd.io.test.ts:48:',
+    entry: 'if `--follow` could not catch up',
+  },
+  {
+    test: '["node","--join","h:1","--dir","/does/not/exist","--dry-run"] is rejected as bad usage',
+    failure: 'usage.io.test.ts:37:',
+    entry: '`--dry-run` of `node` and `run`',
+  },
+  {
+    test: 'on three hosts with TLS and RBAC, the application has least privilege, and survives a lost host',
+    failure: 'cannot open kvorum-site/roles.sh',
+    entry: 'and no `roles.sh`',
+  },
+  {
+    test: '`kvorum init` creates one directory for all hosts, and only its owner can read the secrets',
+    failure: 'init.io.test.ts:25:',
+    entry: 'and no `roles.sh`',
+  },
+  {
+    test: '`kvorum init` generates a site with a service of its own user, and without the shop',
+    failure: 'admin-password-file',
+    entry: 'A new site from `init` has authentication on',
+  },
+  {
+    test: 'register --keep takes its registration back from a draining successor, as join does',
+    failure: 'service.io.test.ts:95:',
+    entry: 'from a successor that drains',
+  },
+  {
+    test: 'erase reports its end, and restoring keys from an earlier backup then warns',
+    failure: 'erase.io.test.ts:46:',
+    entry: '`backup restore` of a state from before a known erasure',
+  },
+  {
+    test: 'a restore also warns of an erasure in a cluster that was restored from the same one',
+    failure: 'erase.io.test.ts:68:',
+    entry: '`backup restore` of a state from before a known erasure',
+  },
+  {
+    test: 'a restore names a truncated segment, skips a damaged backup, and warns of a later erasure',
+    failure: 'continuous-backup.io.test.ts:308:',
+    entry: '`backup restore` of a state from before a known erasure',
+  },
+  {
+    test: 'a dry run, a restore and a drill refuse and warn alike, and an interrupted restore can be repeated',
+    failure: 'continuous-backup.io.test.ts:361:',
+    entry: '`backup restore` of a state from before a known erasure',
+  },
+  {
+    test: 'the refusals of a European spreadsheet name each flag that it needs',
+    failure: 'import.io.test.ts:256:',
+    entry: 'stores the CSV column `NAME` in the field `name`',
+  },
+  {
+    test: "a period's orders are exported with their payments and refunds, and no cell is a formula",
+    failure: 'order-money.io.test.ts:78:',
+    entry: '`shop order export` fails if archived orders',
+  },
+  {
+    test: 'the encryption library is a separate file of the package, and its licences are included',
+    failure: 'encrypted-backups.io.test.ts:123:',
+    entry: 'are now installed as dependencies',
+  },
 ];
 
 /**
- * Removes races from that release's tests, and updates reworded messages where the failure would hide a test's other
+ * Removes races from that release's tests, and updates reworded messages or takes the changelog's steps where a failure would hide a test's other
  * cases. Empty it with each release too.
  */
 const PATCH = join(ROOT, 'test/system/releases/previous-tests.patch');
