@@ -537,7 +537,7 @@ function observe(endpoint: string, options: ClientOptions = {}): ObservedClient 
     timeoutMs: 60_000,
     backoffMaxMs: 20,
     onConnection: (event) => {
-      event.kind === 'unreachable' && failed.push(event.endpoint);
+      if (event.kind === 'unreachable') failed.push(event.endpoint);
     },
   });
   let isReplaced = false;

@@ -139,7 +139,7 @@ test('a slow handshake with the new leader causes no relay, but a silent one doe
     clientOf([cluster.address(1)], {
       handshakeTimeoutMs,
       onConnection: (event) => {
-        event.kind === 'connected' && event.leader && (routes[name] = event.endpoint);
+        if (event.kind === 'connected' && event.leader) routes[name] = event.endpoint;
       },
     });
   const [patient, hasty] = [open('patient', HOUR_MS), open('hasty', 1_500)];
@@ -158,7 +158,7 @@ test('after an outage, a client does not hedge a slow handshake', async () => {
   const client = clientOf(endpoints, {
     handshakeTimeoutMs: HOUR_MS,
     onConnection: ({ kind }) => {
-      kind === 'unreachable' && failures++;
+      if (kind === 'unreachable') failures++;
     },
   });
   const links = IDS.map((id) => ['client', id] as const);

@@ -248,7 +248,7 @@ test('a client does not move to a silent follower for the leader that it once re
     ...PATIENT,
     pingIntervalMs: 50,
     onConnection: ({ kind, endpoint }) => {
-      kind === 'connected' && connected.push(endpoint);
+      if (kind === 'connected') connected.push(endpoint);
     },
   });
   await client.ready();

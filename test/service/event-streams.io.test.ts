@@ -26,7 +26,7 @@ test.each(['http1', 'h2'] as const)(
     const { client: store } = await setUp(1);
     const responses: Writable[] = [];
     const handle = (_: unknown, response: Writable) => {
-      responses.push(response) && response.write('first ');
+      if (responses.push(response)) response.write('first ');
     };
     const server = (protocol === 'h2' ? http2.createServer(handle) : http.createServer(handle)).listen(
       0,

@@ -248,7 +248,7 @@ test.for([true, false])(
   async (sharesAddress) => {
     const warnings: string[] = [];
     const onWarning = ({ code, message }: NodeJS.ErrnoException): void => {
-      code === 'KVORUM_MISDIRECTED' && warnings.push(message);
+      if (code === 'KVORUM_MISDIRECTED') warnings.push(message);
     };
     process.on('warning', onWarning);
     onTestFinished(() => void process.off('warning', onWarning));

@@ -8,6 +8,7 @@ import { Deadline } from '../../src/lib/process/deadline.ts';
 
 const CLOCKS: Readonly<Record<string, (onOver: () => void) => void>> = {
   'a gateway that waits for an answer': (onOver) => {
+    // oxlint-disable-next-line no-new -- it starts its own timer
     new CallDeadline(
       { startMs: performance.now(), rpc: undefined, head: { fields: [] } },
       { timeoutMs: 20 },
@@ -17,6 +18,7 @@ const CLOCKS: Readonly<Record<string, (onOver: () => void) => void>> = {
   'a service that calls another one': (onOver) =>
     new Deadline(20).signal.addEventListener('abort', onOver, { once: true }),
   'a gateway that asks an instance how it is': (onOver) => {
+    // oxlint-disable-next-line no-new -- it starts its own timer
     new RunningTimer(20, onOver);
   },
   'a client of the store': (onOver) => {
@@ -59,7 +61,7 @@ test.each(Object.keys(CLOCKS))(
 test('after a gateway was suspended, an instance gets several I/O rounds before the timeout fires', async () => {
   const order: string[] = [];
   await new Promise<void>((resolve) => {
-    // oxlint-disable-next-line no-new
+    // oxlint-disable-next-line no-new -- it starts its own timer
     new RunningTimer(20, () => {
       order.push('over');
       resolve();

@@ -105,7 +105,7 @@ test('nodes without subjects form a cluster, and a client outlives its replaced 
   const client = clientOf([cluster.address(1), cluster.address(2)], {
     tls: { ca: ROOT.cert, ...issue(HOUR_MS) },
     onConnection: ({ kind }) => {
-      kind === 'connected' && connections++;
+      if (kind === 'connected') connections++;
     },
   });
   const event = client.watch({ key: 'last' }).next();

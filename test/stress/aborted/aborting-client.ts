@@ -66,7 +66,8 @@ export class AbortingClient {
     return new Promise((resolve) => {
       const socket = connect({ host: this.#url.hostname, port: Number(this.#url.port) });
       const go = (): void => {
-        isRude ? resetSocket(socket) : socket.destroy();
+        if (isRude) resetSocket(socket);
+        else socket.destroy();
       };
       socket.on('error', () => undefined);
       socket.on('close', () => resolve());

@@ -124,7 +124,7 @@ class RandomCall {
         return call;
       },
       onFailure: ({ status }) => {
-        call.hasHead || call.respond(status, []);
+        if (!call.hasHead) call.respond(status, []);
       },
       onCallerWait: () => ignore,
     };

@@ -158,7 +158,8 @@ test("socket.io: a room's messages reach another instance in order, and acknowle
   holder.on('connection', (socket) => void socket.join('room'));
   const socket = io(two.url, { transports: ['websocket'] });
   onTestFinished(async () => {
-    (socket.close(), await Promise.all([sender.close(), holder.close()]));
+    socket.close();
+    await Promise.all([sender.close(), holder.close()]);
   });
   const received: unknown[] = [];
   socket.on('message', (message) => received.push(message)).on('ask', (reply) => reply('here'));

@@ -74,7 +74,7 @@ test('the transcript works as printed, and npx builds nothing', async () => {
     createInterface(child.stdout).on('line', add);
     child.on('close', () => (isClosed = true));
     onTestFinished(() => {
-      isClosed || process.kill(-child.pid!, 'SIGKILL');
+      if (!isClosed) process.kill(-child.pid!, 'SIGKILL');
     });
     const isWatch = words.includes('watch');
     await until(words.join(' '), () => isClosed || (isWatch && printed.split('\n').length > output.length));

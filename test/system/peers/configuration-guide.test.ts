@@ -30,7 +30,7 @@ async function startNginx(directory: string): Promise<string> {
   const nginx = spawn(command, ['-g', 'daemon off;'], { stdio: 'ignore' });
   const exited = once(nginx, 'exit');
   onTestFinished(async () => {
-    nginx.kill() && (await exited);
+    if (nginx.kill()) await exited;
   });
   const url = `http://127.0.0.1:${port}/mode`;
   await until('nginx', () =>

@@ -43,7 +43,7 @@ test.for(PROGRAMS)('a reload of %s fails no call, and loses no lock or event', a
       const client = clientOf([`https://127.0.0.1:${proxy.port}`], {
         tls: { ca: authority.pair.cert },
         onConnection: ({ kind }) => {
-          kind === 'disconnected' && state.disconnects++;
+          if (kind === 'disconnected') state.disconnects++;
         },
       });
       return { key, state, client, lock: await client.locks.mutex(key).lock({ ttlMs: 5_000 }) };

@@ -84,7 +84,7 @@ test('redis-cli', async () => {
     stdio: 'ignore',
   });
   onTestFinished(async () => {
-    server.kill() && (await once(server, 'exit'));
+    if (server.kill()) await once(server, 'exit');
   });
   const tool = (words: readonly string[]) => output('redis-cli', ['-p', port, ...words]);
   await until('Redis', async () => (await tool(['ping'])) === 'PONG\n');

@@ -86,7 +86,8 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
       env: variables,
     });
     onTestFinished(async () => {
-      (host.process.kill('SIGTERM'), await host.ended);
+      host.process.kill('SIGTERM');
+      await host.ended;
     });
     return host;
   };

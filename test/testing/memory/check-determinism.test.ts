@@ -22,7 +22,7 @@ test.each<readonly [string, Use]>([
   [
     'a condition',
     (records, id) => {
-      id === 1 && records.put('first', true);
+      if (id === 1) records.put('first', true);
     },
   ],
 ])('a counter in a variable fails the command if it affects %s', async (_, use) => {

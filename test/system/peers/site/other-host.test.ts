@@ -59,7 +59,8 @@ function hostIn(namespace: string, cwd: string) {
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (text += data));
     child.stdin.end();
     onTestFinished(async () => {
-      (child.kill('SIGKILL'), await ended);
+      child.kill('SIGKILL');
+      await ended;
     });
     const printed = (pattern: RegExp) =>
       until(`${pattern} from ${line}`, () => {
