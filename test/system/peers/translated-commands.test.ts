@@ -27,8 +27,8 @@ interface Peer {
   readonly expiring?: string;
 }
 
-/** Lines, separated by semicolons, by what their output has in common with the tool's. All but `warned` must leave the same keys. */
-type Lines = Readonly<Partial<Record<keyof typeof OUTPUT | 'refused' | 'warned', string>>>;
+/** Lines, separated by semicolons, by what their output has in common with the tool's. All must leave the same keys. */
+type Lines = Readonly<Partial<Record<keyof typeof OUTPUT | 'refused', string>>>;
 
 const OUTPUT = { keys: /\bk[anz][a-z/]*/g, values: /\bv[a-z]\b/g, numbers: /-?\d+/g, nothing: /\0/g };
 
@@ -50,11 +50,7 @@ async function compare(peer: Peer, lines: Lines, { isSorted = true } = {}): Prom
       for (const [key, value] of Object.entries(SEED))
         await kv.put(key, value, key === peer.expiring ? { ttlMs: 900_000 } : {});
       const words = line.replace('FILE', file).split(' ');
-      const { status, stdout, stderr } = await run(words, { endpoints, input: INPUT });
-      expect
-        .soft({ line, warns: /^warning: .* but Kvorum /m.test(stderr) })
-        .toEqual({ line, warns: kind === 'warned' });
-      if (kind === 'warned') continue;
+      const { status, stdout } = await run(words, { endpoints, input: INPUT });
       const theirs = kind === 'refused' ? '' : await peer.tool(words);
       const extractOutput = (printed: string): readonly string[] => {
         const found = printed.match(OUTPUT[kind as keyof typeof OUTPUT] ?? OUTPUT.keys) ?? [];
@@ -102,12 +98,11 @@ test('redis-cli', async () => {
     values: 'GET ka; MGET ka ky kz; getdel ka; getset ka x; getset kn 1; SET ka x GET',
     numbers:
       'dbsize; exists ka ka ky; INCR kn; decr ky; incrby kn -3; decrby kn 5; DECRBY kn -5; DEL ka kz; unlink ka ky',
-    nothing: `SET ka -x EX 900; SET ka -h; SET ka -Version; SET ka -5; SET ka x NX; SET ky -x NX PX 900000; SET kn 1;
+    nothing: `SET ka -; SET ka @FILE EX 900; getset ka -; setnx ky @FILE; setex ka 900 -; psetex ka 900000 @FILE;
+      SET ka -x EX 900; SET ka -h; SET ka -Version; SET ka -5; SET ka x NX; SET ky -x NX PX 900000; SET kn 1;
       SET kn 1 KEEPTTL; SET ky 1 KEEPTTL; setnx ka x; setnx ky -x; setex ka 900 -x; psetex ka 900000 -x; expire ka 900;
       expire ky 900; pexpire ka 900000; pttl kn`,
-    warned:
-      'keys ka; scan 0 match ka/; SET ka -; SET ka @FILE EX 900; getset ka -; setnx ky @FILE; setex ka 900 -; psetex ka 900000 @FILE',
-    refused: String.raw`scan 0 match ka; keys k?; keys k\a*; SET ky x XX; expire kn 5 NX; expire ka 0; INCR ka; mset ka 1`,
+    refused: String.raw`keys ka; scan 0 match ka/; scan 0 match ka; keys k?; keys k\a*; SET ky x XX; expire kn 5 NX; expire ka 0; INCR ka; mset ka 1`,
   };
   await compare(peer, lines, { isSorted: false });
 });
@@ -138,9 +133,8 @@ test('etcdctl', async () => {
         'get ka --print-value-only; get ka --prefix --print-value-only; put ka x --prev-kv; del ka --prev-kv',
       nothing: `del ka/ --prefix; del kab --from-key; del kab --from-key=false; put ka x --ignore-lease; put ky x --ignore-lease;
       put ka --prev-kv -- @FILE`,
-      warned: 'get ka kz --keys-only; del ka kz -w json; put ka @FILE --prev-kv; put ka - --ignore-lease',
-      refused:
-        'put ka --ignore-value; get ka --prefix --sort-by MODIFY; del ka --from-key=0; watch ka kz --rev 1',
+      refused: `get ka kz --keys-only; del ka kz -w json; put ka @FILE --prev-kv; put ka - --ignore-lease;
+      put ka --ignore-value; get ka --prefix --sort-by MODIFY; del ka --from-key=0; watch ka kz --rev 1`,
     },
   );
 });
@@ -167,8 +161,8 @@ test('consul', async () => {
       values: 'kv get ka; kv get -stale ka; kv get -recurse=false ka; kv get -recurse=true ka',
       nothing: `kv put ka -; kv put ka @FILE; kv put ka -h; kv put -cas -modify-index=1 ka x; kv put -cas -modify-index 1 ka -x; kv delete ka;
       kv delete -recurse ka/; kv delete -recurse=false ka; kv delete -cas -modify-index=1 ka`,
-      warned: 'kv get /ka; kv get -keys -recurse ka; kv delete -recurse /',
-      refused: 'kv put -cas ka x; kv delete -cas ka; kv put -base64 ka eA==; kv put -acquire ka x',
+      refused:
+        'kv get /ka; kv delete -recurse /; kv put -cas ka x; kv delete -cas ka; kv put -base64 ka eA==; kv put -acquire ka x',
     },
   );
 });

@@ -71,7 +71,7 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     why: 'the agent has no settings or figures of Consul',
     requests: ['GET /v1/agent/self'],
-    at: /^\.(?:DebugConfig|Coord|Stats\..*): /,
+    at: /^\.(?:DebugConfig\.(?!EnableRemoteScriptChecks)\w+|Coord|Stats\..*): /,
   },
   {
     why: 'the agent knows only the name of its host',

@@ -156,6 +156,8 @@ class Pair {
     }
     const ids = (await this.select(step.query)).map((row) => row['id']);
     const [name, { reverse: _, ...range }] = optionsOf(step.query);
+    // A bulk write refuses an empty `equal`.
+    if (Reflect.get(range, 'equal')?.length === 0) Reflect.deleteProperty(range, 'equal');
     if (step.kind === 'deleteMany') await this.rows('DELETE FROM docs WHERE id = ANY($1)', [ids]);
     else await this.rows('UPDATE docs SET doc = doc || $2 WHERE id = ANY($1)', [ids, step.patch]);
     const count = await (step.kind === 'deleteMany'
