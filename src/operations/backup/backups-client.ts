@@ -1,6 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import { expectKind } from '../../client/machine-client.ts';
 import type { CallOptions, ReadOptions } from '../../client/options.ts';
+import { unlessUnsupported } from '../../client/unless-unsupported.ts';
 import {
   BACKUP_REQUESTS,
   type BackupHistory,
@@ -19,7 +20,6 @@ import {
 } from '../../core/machine/features/backup/backup-requests.ts';
 import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { unlessCode } from '../../lib/base/unless-code.ts';
 
 type FieldsOf<Kind> = Omit<Extract<LogCommand, { readonly kind: Kind }>, 'kind'>;
 
@@ -98,9 +98,7 @@ export class BackupsClient {
 
   /** Records that the files of these runs are gone. Below protocol 22, that is left to a later pruning. */
   async markDeleted(ids: readonly number[], options: CallOptions = {}): Promise<void> {
-    const command = this.#machine.command({ kind: 'mark-deleted', ids }, options);
-    // A node of the previous release does not know the command.
-    await unlessCode(command, 'VERSION_UNSUPPORTED', 'BAD_REQUEST');
+    await unlessUnsupported(this.#machine.command({ kind: 'mark-deleted', ids }, options));
   }
 
   /** Begins a new range of shipped log entries, and closes the plan's previous one. */

@@ -1,6 +1,6 @@
 import { sendCommand } from '../../../../src/client/collection/collection-channel.ts';
+import { unlessUnsupported } from '../../../../src/client/unless-unsupported.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
-import { StoreError } from '../../../../src/lib/base/errors.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { printWarning } from '../../../output/output.ts';
 
@@ -19,17 +19,11 @@ export class TtlReader {
   async read(keys: readonly DocumentKey[]): Promise<readonly (number | null)[]> {
     if (!this.#isSupported) return keys.map(() => 0);
     const { client, call } = this.#cli;
-    try {
-      const command = { kind: 'time-to-live', ...this.#address, keys } as const;
-      return (await sendCommand<'time-to-live'>(client.channel, command, call)).leftMs;
-    } catch (error) {
-      // A node of the previous release does not know the command. An export must work during its upgrade too.
-      const isEarly =
-        error instanceof StoreError && ['VERSION_UNSUPPORTED', 'BAD_REQUEST'].includes(error.code);
-      if (!isEarly) throw error;
-      this.#isSupported = false;
-      printWarning('this export has no TTLs, which the cluster reports only once every node is upgraded');
-      return this.read(keys);
-    }
+    const command = { kind: 'time-to-live', ...this.#address, keys } as const;
+    const reply = await unlessUnsupported(sendCommand<'time-to-live'>(client.channel, command, call));
+    if (reply !== undefined) return reply.leftMs;
+    this.#isSupported = false;
+    printWarning('this export has no TTLs, which the cluster reports only once every node is upgraded');
+    return this.read(keys);
   }
 }
