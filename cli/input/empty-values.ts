@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { badUsage } from '../output/failure.ts';
 import { readWords } from './argument-aliases.ts';
 
-const BOUNDS = ['--gt', '--gte', '--lt', '--lte', '--starts-with'];
+const BOUNDS = ['--gt', '--gte', '--lt', '--lte', '--starts-with', '--starts-with-ignore-case'];
 const VALUES = ['--equal', '--or'];
 
 /**

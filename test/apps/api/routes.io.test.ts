@@ -57,6 +57,7 @@ test.each<[string, unknown, string, Record<string, string>?]>([
   ['POST /v1/collections/items/query', { equal: [{ anyOf: ['a'] }] }, 'body /equal/0'],
   ['POST /v1/collections/items/query', { equal: ['a', 'b'] }, 'body /equal'],
   ['POST /v1/collections/items/query', { anyOf: ['a'] }, 'body /anyOf/0'],
+  ['POST /v1/collections/items/query', { startsWithIgnoreCase: 'a' }, 'body /startsWithIgnoreCase'],
   ['POST /v1/collections/items/count', { index: 'byStock', gt: 1, lt: '7' }, 'body /lt'],
   ['POST /v1/workflows/approval/runs/a/signals/none', {}, 'body '],
   ['POST /v1/transactions', { operations: [{ op: 'toString' }] }, 'body /operations/0/op'],

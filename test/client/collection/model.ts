@@ -65,7 +65,15 @@ type Bound = Exclude<Value, null>;
 
 export interface Query {
   readonly index: IndexName;
-  readonly range: { equal: Value[]; gt?: Bound; gte?: Bound; lt?: Bound; lte?: Bound; startsWith?: string };
+  readonly range: {
+    equal: Value[];
+    gt?: Bound;
+    gte?: Bound;
+    lt?: Bound;
+    lte?: Bound;
+    startsWith?: string;
+    startsWithIgnoreCase?: string;
+  };
   readonly reverse: boolean;
   readonly limit: number;
 }
@@ -129,6 +137,9 @@ export const anyQuery: fc.Arbitrary<Query> = fc
       fc.constant({}),
       bound('gt', 'gte', 'lt', 'lte'),
       ...(texts.length > 0 ? [bound('startsWith')] : []),
+      ...(texts.length > 0 && index !== 'id' && index !== 'byCode' && index !== 'byPlace'
+        ? [bound('startsWithIgnoreCase')]
+        : []),
     );
     const range = fc.tuple(equal, bounds).map(([first, rest]) => ({ equal: first, ...rest }));
     return fc.record({
@@ -182,15 +193,15 @@ export class Model {
     const found = Array.from(this.#stored.values(), (each) => each.item).filter((each) => {
       const values = valuesOf(each, index);
       if (values.includes(undefined)) return false;
-      const { equal, gt, gte, lt, lte, startsWith } = range;
+      const { equal, gt, gte, lt, lte, startsWith, startsWithIgnoreCase } = range;
       if (equal.some((value, at) => compare(values[at], value, false) !== 0)) return false;
       const [next, isFolded] = [values[equal.length], isAlphabetical(equal.length)];
       const holds = (bound: Bound | undefined, ...signs: number[]): boolean =>
         bound === undefined ||
         (typeRank(next) === typeRank(bound) && signs.includes(compare(next, bound, isFolded)));
-      const fold = (text: string): string => (isFolded ? text.toLowerCase() : text);
-      if (startsWith !== undefined)
-        return typeof next === 'string' && fold(next).startsWith(fold(startsWith));
+      if (startsWith !== undefined) return typeof next === 'string' && next.startsWith(startsWith);
+      if (startsWithIgnoreCase !== undefined)
+        return typeof next === 'string' && next.toLowerCase().startsWith(startsWithIgnoreCase.toLowerCase());
       return holds(gt, 1) && holds(gte, 0, 1) && holds(lt, -1) && holds(lte, 0, -1);
     });
     found.sort((one, other) => {

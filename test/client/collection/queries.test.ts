@@ -93,11 +93,6 @@ test('what a combination cannot do is refused with the reason', async () => {
     [() => t.getBy('byViews', 1), refusal('needs a unique index')],
     [() => t.getBy('byEmail', null as never), refusal('none may be null')],
     [() => t.getMany('12' as never), refusal('needs a list')],
-    [() => t.deleteMany('byDue', { startsWith: 'acme/' }), refusal('also matches ACME/')],
-    [
-      () => store.transact((tx) => tx.collection(tickets).updateMany('byDue', { startsWith: 'a' }, {})),
-      refusal('ACME/'),
-    ],
     [() => t.deleteMany('byViews', { lt: undefined }), refusal('"lt" in deleteMany() is undefined')],
     [() => t.deleteMany('id', null as never), refusal('must be an object')],
     [() => t.deleteMany(undefined as never), refusal('needs the name of an index')],

@@ -39,6 +39,11 @@ const CHANGES: readonly Change[] = [
     entry: 'A collection works only with a client of the same release',
   },
   {
+    test: 'commands select by list items, alternatives and other fields, and write many documents',
+    failure: 'collection.io.test.ts:112:',
+    entry: 'bulk writes now accept them',
+  },
+  {
     test: 'under derive without derived, the commands accept a kind once it is stored in that field',
     failure: 'shapes.io.test.ts:284:',
     entry: 'a collection with derived fields',

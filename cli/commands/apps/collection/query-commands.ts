@@ -1,7 +1,6 @@
 import { type Command, Option } from 'commander';
 import { documentCells } from '../../../../src/client/collection/collection-text.ts';
 import { type PlainObject, isPlain } from '../../../../src/client/collection/plain-objects.ts';
-import { checkWrittenRange } from '../../../../src/client/collection/queries/index-range.ts';
 import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -165,13 +164,11 @@ async function writeMany(
     if (!isMistake || flags.force === true) return printWarning(message);
     throw badUsage(printable(`${message}; correct the condition, or add --force`));
   });
-  const { index, range, collation } = selected;
+  const { index, range } = selected;
   const defined = await openDefined(cli, name, flags);
   const collection = defined ?? selected.collection;
   if (patch !== undefined && defined === undefined)
     await checkWrite(await cli.client.collections.shapesOf(name, cli.call), patch, emptied(patch), flags);
-  // Check the range first, so that neither a dry run nor the prompt announces a change that the write would refuse.
-  checkWrittenRange({ name: index, collation }, range);
   const verb = patch === undefined ? 'Delete' : 'Update';
   const look = async () => ({
     question: `${verb} them?`,

@@ -29,7 +29,7 @@ interface QueryValue {
   readonly at: number;
 }
 
-const BOUNDS = ['gt', 'gte', 'lt', 'lte', 'startsWith'] as const;
+const BOUNDS = ['gt', 'gte', 'lt', 'lte', 'startsWith', 'startsWithIgnoreCase'] as const;
 const ADVICE = `${SCHEMA_ADVICE} Select several values like "anyOf":[["open","done"]].`;
 
 /** Describes a value that an index holds. */
@@ -58,6 +58,7 @@ export function rangeFields(value: TSchema): TProperties {
     lt: bound('less than'),
     lte: bound('at most'),
     startsWith: optionalText('The next field starts with this'),
+    startsWithIgnoreCase: optionalText('The next field starts with this, ignoring case and accents'),
   };
 }
 
@@ -78,7 +79,9 @@ export function readRange(defined: DefinedCollection, fields: PlainObject): Quer
   } & Omit<AnyIndexRange, 'equal'>;
   const names = [defined.key, ...defined.indexes.map(({ name }) => name)];
   if (!names.includes(index)) throw invalidBodyField('/index', `must be one of ${names.join(', ')}`);
-  const { on } = indexOf(defined, index);
+  const { on, collation } = indexOf(defined, index);
+  if (bounds.startsWithIgnoreCase !== undefined && collation === 'binary')
+    throw invalidBodyField('/startsWithIgnoreCase', 'needs an index that is not binary, so use startsWith');
   const range = { equal: [...equal, ...lists.map((list) => anyOf(...list))], ...bounds };
   const values = on.flatMap((_, at): readonly QueryValue[] => {
     if (at < equal.length) return [{ value: equal[at] ?? null, pointer: `/equal/${at}`, at }];

@@ -18,7 +18,21 @@ import type { CallOptions } from '../../options.ts';
 import type { CollectionChannel } from '../collection-channel.ts';
 import type { PlainObject } from '../plain-objects.ts';
 import { type FilterOptions, pageAfter, type PageSpan, selector } from '../queries/pager.ts';
+import type { PrefixFilter } from '../queries/prefix-filter.ts';
 import { byRevision, sameEvent } from './merged-writes.ts';
+
+/** The documents that a `LiveSource` reads. */
+export interface LiveSelection extends FilterOptions<never> {
+  readonly span: Omit<PageSpan, 'limit'>;
+  readonly hasPrefix: PrefixFilter | undefined;
+  /** Whether rows have an empty document, so that a count holds little in memory. */
+  readonly keysOnly?: boolean;
+}
+
+/** Returns the options of the next request. */
+type NextCall = () => CallOptions & { readonly signal: AbortSignal };
+
+const NO_FIELDS: PlainObject = {};
 
 /** A document in the result of a live query. */
 export interface LiveRow {
@@ -53,19 +67,20 @@ export class LiveSource {
   readonly #span: Omit<PageSpan, 'limit'>;
   readonly #ranges: readonly IndexKeyRange[];
   readonly #select: ReturnType<typeof selector>;
-  readonly #call: CallOptions & { readonly signal: AbortSignal };
+  readonly #hasPrefix: PrefixFilter;
+  readonly #call: NextCall;
 
   constructor(
     channel: CollectionChannel,
-    span: Omit<PageSpan, 'limit'>,
-    filter: FilterOptions<never>['filter'],
-    call: CallOptions & { readonly signal: AbortSignal },
+    { span, filter, hasPrefix = () => true, keysOnly = false }: LiveSelection,
+    call: NextCall,
   ) {
     this.hasFilter = filter !== undefined;
     this.#channel = channel;
     this.#span = span;
     this.#ranges = rangesOf(span);
-    this.#select = selector(channel.defined, filter);
+    this.#select = keysOnly ? () => NO_FIELDS : selector(channel.defined, filter);
+    this.#hasPrefix = hasPrefix;
     this.#call = call;
   }
 
@@ -79,14 +94,14 @@ export class LiveSource {
     const rowsByKey = new Map<DocumentKey, LiveRow>();
     let revision: number | undefined;
     for (let page = { ...this.#span, limit: Math.min(count, PAGE_DOCUMENTS_MAX) }; ;) {
-      const { documents, last, revision: readRevision } = await this.#channel.page(page, this.#call);
+      const { documents, last, revision: readRevision } = await this.#channel.page(page, this.#call());
       revision ??= readRevision;
       for (const row of documents.map((json) => this.#rowOf(json)))
         if (row !== undefined) rowsByKey.set(row.key, row);
       const hasMore = last !== undefined && rowsByKey.size < count;
       // Catching up with each page keeps a long read independent of the history's retention.
       if (readRevision > revision && (!hasMore || count === Infinity)) {
-        const timeoutMs = this.#call.timeoutMs ?? this.#channel.cluster.timeoutMs;
+        const timeoutMs = this.#call().timeoutMs ?? this.#channel.cluster.timeoutMs;
         revision = await withTimeout(this.#catchUp(rowsByKey, revision, readRevision), timeoutMs);
       }
       if (hasMore) {
@@ -108,7 +123,7 @@ export class LiveSource {
    */
   async resume(revision: number): Promise<LiveSnapshot> {
     const { reverse: _, ...span } = this.#span;
-    const { revision: now } = await this.#channel.read({ kind: 'count', ...span }, this.#call);
+    const { revision: now } = await this.#channel.read({ kind: 'count', ...span }, this.#call());
     if (span.index.name !== '' && revision < now && (await this.#wasBuiltBetween(revision, now))) {
       const message = `the index ${span.index.name} of ${JSON.stringify(span.collection)} was not ready yet at revision ${revision}, so it lacks changes since then`;
       const advice = 'Start the live query again without afterRevision.';
@@ -133,7 +148,7 @@ export class LiveSource {
     const target = { machine: COLLECTIONS, key, to, prefix: false, ...(progress && { progress }) };
     await using watch = this.#channel.cluster.watch(
       target,
-      { fromRevision: after + 1, signal: this.#call.signal },
+      { fromRevision: after + 1, signal: this.#call().signal },
       sameEvent,
     );
     yield { revision: after, writes: [] };
@@ -165,7 +180,7 @@ export class LiveSource {
   async #wasBuiltBetween(after: number, until: number): Promise<boolean> {
     const { collection, index } = this.#span;
     const target = { machine: COLLECTIONS, key: `${collection}/`, prefix: false, progress: true };
-    const options = { fromRevision: after + 1, signal: this.#call.signal };
+    const options = { fromRevision: after + 1, signal: this.#call().signal };
     await using watch = this.#channel.cluster.watch(target, options, sameEvent);
     for (;;) {
       const taken = await watch.take();
@@ -189,7 +204,10 @@ export class LiveSource {
     const { key, document, before } = value as DocumentChange;
     const start = `${index.name}#`;
     const wasInSpan = before.some((entry) =>
-      this.#ranges.some(({ from, to }) => entry >= start + from && entry < start + to),
+      this.#ranges.some(
+        ({ from, to, skipped }) =>
+          entry >= start + from && entry < start + to && this.#hasPrefix(entry.slice(start.length + skipped)),
+      ),
     );
     return {
       key,
@@ -202,7 +220,8 @@ export class LiveSource {
   #rowOf(json: JsonObject): LiveRow | undefined {
     const key = json[this.#channel.defined.key] as DocumentKey;
     const [position] = positionsIn(this.#span, key, json);
-    const document = position === undefined ? undefined : this.#select(json);
-    return position === undefined || document === undefined ? undefined : { key, position, document };
+    if (position === undefined || !this.#hasPrefix(position)) return undefined;
+    const document = this.#select(json);
+    return document && { key, position, document };
   }
 }

@@ -7,7 +7,8 @@ import { PagedItems } from '../../paged-items.ts';
 import type { CollectionChannel } from '../collection-channel.ts';
 import { type AnyIndexRange, RANGE_OPTIONS, spanOf } from '../queries/index-range.ts';
 import type { FilterOptions, PageOptions } from '../queries/pager.ts';
-import { LiveSource } from './live-source.ts';
+import { prefixFilter } from '../queries/prefix-filter.ts';
+import { type LiveSelection, type LiveSnapshot, LiveSource } from './live-source.ts';
 
 /** Makes a scan consistent. */
 export interface SnapshotOptions {
@@ -30,16 +31,25 @@ export function scanSnapshot(
     isRead = true;
     readUntypedFields(options, { call: 'scan() of a snapshot', known: KNOWN });
     const span = { ...spanOf(channel.defined, index, options), reverse: options.reverse ?? false };
-    const stop = new AbortController();
-    const signal = options.signal === undefined ? stop.signal : eitherSignal([stop.signal, options.signal]);
-    const source = new LiveSource(channel, span, filter, {
-      ...pickFields(options, CALL_OPTIONS),
-      signal,
-    });
-    try {
-      return (await source.snapshot(Infinity)).rows.map(({ document }) => document);
-    } finally {
-      stop.abort();
-    }
+    const hasPrefix = prefixFilter(channel.defined, index, options);
+    const call = pickFields(options, CALL_OPTIONS);
+    const { rows } = await readLiveSnapshot(channel, { span, hasPrefix, filter }, () => call);
+    return rows.map(({ document }) => document);
   }, options.signal);
+}
+
+/** Reads all selected documents at one revision. */
+export async function readLiveSnapshot(
+  channel: CollectionChannel,
+  selection: LiveSelection,
+  call: () => CallOptions,
+): Promise<LiveSnapshot> {
+  const stop = new AbortController();
+  const given = call().signal;
+  const signal = given === undefined ? stop.signal : eitherSignal([stop.signal, given]);
+  try {
+    return await new LiveSource(channel, selection, () => ({ ...call(), signal })).snapshot(Infinity);
+  } finally {
+    stop.abort();
+  }
 }

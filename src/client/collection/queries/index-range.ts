@@ -34,8 +34,10 @@ export interface ValueBounds<Value> {
   readonly gte?: NonNullable<Value> | undefined;
   readonly lt?: NonNullable<Value> | undefined;
   readonly lte?: NonNullable<Value> | undefined;
-  /** Selects text by its prefix. An alphabetical index ignores case and accents here. */
+  /** Selects text by its prefix, which it compares as `equal` does. */
   readonly startsWith?: ([Extract<Value, string>] extends [never] ? never : string) | undefined;
+  /** Selects text by its prefix, and ignores case and accents. It needs an index that is not binary. */
+  readonly startsWithIgnoreCase?: ([Extract<Value, string>] extends [never] ? never : string) | undefined;
 }
 
 /** Alternatives for one value of `equal`. Create it with `anyOf`. */
@@ -92,15 +94,18 @@ export const RANGE_OPTIONS = {
   lt: true,
   lte: true,
   startsWith: true,
+  startsWithIgnoreCase: true,
 } as const;
 
 export const COUNT_ADVICE = 'To apply a filter, count the documents of `scan`.';
 const LIST_ADVICE = 'An index on a list is queried by equality. Name the item, or several with anyOf().';
 const ANY_OF_ADVICE = 'Select several values with anyOf(...values).';
+const BINARY_ADVICE = 'Use `startsWith`, or an index of this field with the default collation.';
 const TYPE_ADVICE = 'Convert the value, since the schema does not parse the values of a query.';
 
 /**
- * Returns the positions that a range of an index selects; without an index, of the primary key.
+ * Returns the positions that a range of an index selects; without an index, of the primary key. For `startsWith`, the
+ * caller must also apply `prefixFilter`.
  *
  * @throws StoreError INDEX_UNKNOWN, BAD_REQUEST
  */
@@ -109,12 +114,12 @@ export function spanOf(
   indexName: string | undefined,
   range: AnyIndexRange,
 ): IndexSpan {
-  const { equal = [], gt, gte, lt, lte, startsWith } = range;
+  const { equal = [], gt, gte, lt, lte, startsWith, startsWithIgnoreCase } = range;
   const values = new QueryValues(collection, indexName ?? collection.key);
   const { index } = values;
   if (!Array.isArray(equal))
     throw values.invalid(`needs a list for equal, with values of ${index.on.join(', ')}`);
-  const hasBounds = [gt, gte, lt, lte, startsWith].some((bound) => bound !== undefined);
+  const hasBounds = [gt, gte, lt, lte, startsWith, startsWithIgnoreCase].some((bound) => bound !== undefined);
   if (equal.length + Number(hasBounds) > index.on.length)
     throw values.invalid(`has more values than the index has fields (${index.on.join(', ')})`);
   if (index.each !== undefined && equal.length <= index.on.indexOf(index.each))
@@ -154,7 +159,7 @@ export function countedSpan(
 /**
  * Like `spanOf`, for `deleteMany` and `updateMany`.
  *
- * @throws StoreError BAD_REQUEST if the range may select more than its caller means
+ * @throws StoreError BAD_REQUEST without the name of an index
  */
 export function writtenSpan(
   collection: DefinedCollection,
@@ -166,22 +171,7 @@ export function writtenSpan(
     const advice = `For all documents, name the key field ${collection.key}.`;
     throw new StoreError('BAD_REQUEST', 'a write of many documents needs the name of an index', { advice });
   }
-  checkWrittenRange({ name: indexName, collation: span.index.collation }, range);
   return span;
-}
-
-/** @throws StoreError BAD_REQUEST if the range of a write may select more than its caller means */
-export function checkWrittenRange(
-  { name: indexName, collation }: Pick<IndexDefinition, 'name' | 'collation'>,
-  range: AnyIndexRange,
-): void {
-  const invalid = (problem: string, advice: string): StoreError =>
-    new StoreError('BAD_REQUEST', `a write of many documents ${problem}`, { advice, indexName });
-  if (range.startsWith !== undefined && collation !== 'binary')
-    throw invalid(
-      `cannot use startsWith on ${indexName}, which ignores case and accents, so that acme/ also matches ACME/`,
-      "Use `equal`, a filter, or an index with `collation: 'binary'`.",
-    );
 }
 
 /** Encodes and checks the values of one query. */
@@ -219,7 +209,7 @@ class QueryValues {
 
   /** Returns the positions that the bounds select, starting at this field of the index. */
   bounds(
-    { gt, gte, lt, lte, startsWith }: AnyIndexRange,
+    { gt, gte, lt, lte, startsWith, startsWithIgnoreCase }: AnyIndexRange,
     at: number,
   ): { readonly from: string; readonly to: string } {
     const end = endOfIndex(this.index);
@@ -229,10 +219,13 @@ class QueryValues {
       if (low > from) from = low;
       if (high < to) to = high;
     };
-    if (startsWith !== undefined) {
-      if (typeof startsWith !== 'string') throw this.invalid('needs text for startsWith');
-      this.#requireKind(startsWith, at);
-      const prefix = encodeTextPrefix(startsWith, this.index.collation);
+    if (startsWithIgnoreCase !== undefined && this.index.collation === 'binary')
+      throw this.invalid('cannot ignore case, since it sorts text by code point', BINARY_ADVICE);
+    for (const [bound, text] of Object.entries({ startsWith, startsWithIgnoreCase })) {
+      if (text === undefined) continue;
+      if (typeof text !== 'string') throw this.invalid(`needs text for ${bound}`);
+      this.#requireKind(text, at);
+      const prefix = encodeTextPrefix(text, this.index.collation);
       narrow(prefix, endOf(prefix));
     }
     for (const [bound, value] of Object.entries({ gt, gte, lt, lte })) {

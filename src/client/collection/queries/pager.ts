@@ -2,6 +2,7 @@
 
 import { inspect } from 'node:util';
 import {
+  PAGE_DOCUMENT_BYTES_MAX,
   PAGE_DOCUMENTS_MAX,
   QUERY_SCAN_DOCUMENTS,
 } from '../../../core/machine/features/collection/collection-limits.ts';
@@ -21,6 +22,7 @@ import { PagedItems } from '../../paged-items.ts';
 import type { DefinedCollection } from '../define-collection.ts';
 import type { PlainObject } from '../plain-objects.ts';
 import { type AnyIndexRange, spanOf } from './index-range.ts';
+import { type PrefixFilter, prefixFilter } from './prefix-filter.ts';
 
 /** Selects one page of a query. */
 export interface PageOptions {
@@ -83,6 +85,8 @@ export interface ReadPage<Document = Positioned> {
   readonly revision: number;
 }
 
+type PageReader = (page: PageSpan) => Promise<ReadPage>;
+
 /** How a cursor reads on from its position: in the query's order or against it, and with that position or without. */
 interface Heading {
   readonly isBackward: boolean;
@@ -106,11 +110,14 @@ export class Pager {
   #start: (Heading & { readonly position: string }) | undefined;
   /** The page that the options select, in the order in which it is read. */
   readonly page: PageSpan;
+  /** Undefined if the range selects the whole span. */
+  readonly hasPrefix: PrefixFilter | undefined;
 
   /** @throws StoreError BAD_REQUEST, INDEX_UNKNOWN */
   constructor(defined: DefinedCollection, index: string | undefined, options: QueryOptions) {
     const { limit = LIMIT_DEFAULT, reverse = false, cursor, scanLimit = QUERY_SCAN_DOCUMENTS } = options;
     this.#span = spanOf(defined, index, options);
+    this.hasPrefix = prefixFilter(defined, index, options);
     checkLimit(limit);
     checkOffset(options);
     if (!tryOr(() => scanLimit >= 1, false))
@@ -152,23 +159,31 @@ export class Pager {
   async read(
     readStored: (page: PageSpan) => Promise<ReadPage<JsonObject>>,
   ): Promise<DocumentPage<PlainObject>> {
+    const readPositioned: PageReader = async (page) => {
+      const stored = await readStored(page);
+      return { ...stored, documents: positioned(this.#defined, page, stored.documents) };
+    };
     if (this.#options.filter !== undefined || this.#options.offset !== undefined)
-      return this.fill(async (page) => {
-        const stored = await readStored(page);
-        return { ...stored, documents: positioned(this.#defined, page, stored.documents) };
-      });
+      return this.fill(readPositioned);
+    if (this.hasPrefix !== undefined) return this.fill(readPositioned, PAGE_DOCUMENT_BYTES_MAX);
     const { documents, last, revision } = await readStored(this.page);
     const read = documents.map((json) => this.#defined.shape.read(json));
     return this.pageOf(read, last, revision);
   }
 
-  /** Reads on until the page is full, the span ends, or the filter has seen `scanLimit` documents. */
-  async fill(read: (page: PageSpan) => Promise<ReadPage>): Promise<DocumentPage<PlainObject>> {
+  /**
+   * Reads on until the page is full, the span ends, or the filter has seen `scanLimit` documents.
+   *
+   * @param bytesMax - size of the documents at which the page is full too
+   */
+  async fill(readSpan: PageReader, bytesMax: number = Infinity): Promise<DocumentPage<PlainObject>> {
+    const read = this.hasPrefix === undefined ? readSpan : withPrefix(readSpan, this.hasPrefix);
     const { filter, scanLimit = QUERY_SCAN_DOCUMENTS } = this.#options;
     const { limit } = this.page;
     const select = selector(this.#defined, filter);
     const matches = new Map<DocumentKey, PlainObject>();
     let scanned = 0;
+    let bytes = 0;
     let offset = this.#options.offset ?? 0;
     const skip = (count: number, position: string): void => {
       offset -= count;
@@ -193,9 +208,11 @@ export class Pager {
           skip(1, position);
           continue;
         }
+        if (bytesMax < Infinity) bytes += Buffer.byteLength(JSON.stringify(json));
         const document = select(json);
         if (document !== undefined) matches.set(key, document);
-        if (matches.size === limit) return pageUpTo(at === documents.length - 1 ? last : position);
+        if (matches.size === limit || bytes >= bytesMax)
+          return pageUpTo(at === documents.length - 1 ? last : position);
       }
       scanned += documents.length;
       if (last === undefined || (filter !== undefined && scanned >= scanLimit)) return pageUpTo(last);
@@ -205,10 +222,10 @@ export class Pager {
 
   /** The span without `gt`, `gte`, `lt` and `lte`, which may move from page to page. */
   get #unbounded(): IndexSpan {
-    const { equal, startsWith, gt, gte, lt, lte } = this.#options;
+    const { equal, startsWith, startsWithIgnoreCase, gt, gte, lt, lte } = this.#options;
     return (gt ?? gte ?? lt ?? lte) === undefined
       ? this.#span
-      : spanOf(this.#defined, this.#index, { equal, startsWith });
+      : spanOf(this.#defined, this.#index, { equal, startsWith, startsWithIgnoreCase });
   }
 
   #writeCursor(position: string, heading: Heading): string {
@@ -248,6 +265,25 @@ export class Pager {
     ]);
     return orderedKey(hashOf(query) >>> 0);
   }
+}
+
+/**
+ * Returns a reader that omits the other spellings of a prefix. Its pages may exceed their limit, and skip no offset. They
+ * end with a selected document, so that no cursor reveals an omitted one.
+ */
+function withPrefix(read: PageReader, hasPrefix: PrefixFilter): PageReader {
+  let limit = 0;
+  return async ({ offset = 0, ...page }) => {
+    for (let rest = page; ;) {
+      // Each further read is larger, so that many omitted documents need few round trips.
+      limit = Math.min(Math.max(offset + page.limit, 2 * limit), PAGE_DOCUMENTS_MAX);
+      const { documents: all, last, revision } = await read({ ...rest, limit });
+      const documents = all.filter(({ position }) => hasPrefix(position));
+      if (last === undefined) return { documents, last, revision };
+      if (documents.length > 0) return { documents, last: documents.at(-1)?.position, revision };
+      rest = pageAfter(rest, last);
+    }
+  };
 }
 
 /** @throws StoreError BAD_REQUEST */

@@ -94,6 +94,8 @@ test('commands select by list items, alternatives and other fields, and write ma
     );
   expect(await idsOf('query posts byTag --equal 2 --or 3')).toEqual([3, 2, 1]);
   expect(await idsOf('query posts byTag --equal 2 --or 3 --gt 6 --where slug=Post1')).toEqual([1]);
+  expect(await idsOf('query posts bySlug --starts-with póst')).toEqual([]);
+  expect(await idsOf('query posts bySlug --starts-with-ignore-case póst')).toEqual([1, 2, 3]);
   expect(await idsOf('get posts 3 1')).toEqual([3, 1]);
   expect(await idsOf('get posts POST2 --by bySlug')).toEqual([2]);
   expect((await kvorum('collection query posts byTag --equal 2 --or 3 --count')).stdout).toBe('3\n');
@@ -105,8 +107,8 @@ test('commands select by list items, alternatives and other fields, and write ma
       kvorum('collection query posts byTag --or 2'),
       kvorum('collection increment posts 1 slug'),
       kvorum('collection delete-many posts id'),
-      kvorum('collection delete-many posts bySlug --starts-with post --yes'),
-      kvorum('collection delete-many posts bySlug --starts-with post --dry-run'),
+      kvorum('collection delete-many posts id --starts-with-ignore-case post --yes'),
+      kvorum('collection delete-many posts id --starts-with-ignore-case post --dry-run'),
       kvorum('collection update-many posts id --set [] --yes'),
     ]),
   ).toMatchObject([
@@ -115,8 +117,8 @@ test('commands select by list items, alternatives and other fields, and write ma
     endedWith(2, 'must follow an --equal'),
     endedWith(2, 'slug'),
     endedWith(2, '--yes'),
-    endedWith(2, 'ignores case'),
-    endedWith(2, 'ignores case'),
+    endedWith(2, 'cannot ignore case'),
+    endedWith(2, 'cannot ignore case'),
     endedWith(2, 'needs an object'),
   ]);
   expect(await kvorum('collection delete-many posts --where id!=null --dry-run')).toMatchObject({
