@@ -1,7 +1,10 @@
-/** A client and nodes whose protocol version is below its minimum. */
+/** A client and nodes whose protocol version is below its minimum, or below that of a request. */
 
 import { expect, onTestFinished, test } from 'vitest';
-import { PROTOCOL_VERSION_MIN } from '../../src/lib/base/version.ts';
+import { MACHINES } from '../../src/core/machine/root/versions/machines-requests.ts';
+import { MVCC_REQUESTS } from '../../src/core/machine/store/history/mvcc-requests.ts';
+import type { StoreError } from '../../src/lib/base/errors.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../src/lib/base/version.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { until } from '../support/until.ts';
 import { clientOf, refusingEndpoint } from './fixture.ts';
@@ -61,4 +64,24 @@ test('a client works with nodes of the minimum protocol', async () => {
   const watch = client.watch({ key: 'a', fromRevision: (await client.kv.put('a', '1')).revision });
   expect((await watch.next()).value?.text()).toBe('1');
   expect(await client.status(cluster.address(1))).toMatchObject({ clusterVersion: PROTOCOL_VERSION_MIN });
+});
+
+test.each([
+  [PROTOCOL_VERSION_MIN, 'VERSION_UNSUPPORTED', []],
+  [PROTOCOL_VERSION, 'BAD_REQUEST', 'BAD_REQUEST'],
+])('a new request that a node of protocol %i cannot parse fails with %s', async (protocol, code, rules) => {
+  const cluster = await start(1, protocol);
+  const client = clientOf(cluster.endpoints);
+  await client.kv.put('a', '1');
+  cluster.fault = (frame) =>
+    (frame.kind === 'command' && frame.session !== undefined) || frame.kind === 'query'
+      ? 'BAD_REQUEST'
+      : undefined;
+  await expect(client.past.keepPrefix('a/', { revisionsMax: 1 })).rejects.toMatchObject({ code });
+  await expect(client.past.revisions('a/').next()).rejects.toMatchObject({ code });
+  const commands = [{ machine: MVCC_REQUESTS.name, body: { kind: 'keep-prefix' } }];
+  await expect(client.machine(MACHINES).query({ kind: 'dry-run', commands })).rejects.toMatchObject({ code });
+  expect(await client.past.prefixes().catch((error: StoreError) => error.code)).toEqual(rules);
+  await expect(client.kv.put('a', '2')).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+  await expect(client.kv.get('a')).rejects.toMatchObject({ code: 'BAD_REQUEST' });
 });
