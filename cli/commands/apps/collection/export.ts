@@ -1,6 +1,9 @@
 import type { Command } from 'commander';
+import { sendCommand } from '../../../../src/client/collection/collection-channel.ts';
 import type { PlainObject } from '../../../../src/client/collection/plain-objects.ts';
+import { unlessUnsupported } from '../../../../src/client/unless-unsupported.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
 import { refuseIfUnused } from '../../../input/unused-input.ts';
@@ -11,7 +14,6 @@ import { EXPORT_MODE, toStdout } from '../../keys/export.ts';
 import { formatDocumentLine } from './document-line.ts';
 import { onCollection, statusOf } from './on-collection.ts';
 import { startProgress } from './progress.ts';
-import { TtlReader } from './ttl-reader.ts';
 
 const HELP = `
 Each line is one document, in key order, as typed JSON: a date is {"$date":"2026-01-31T12:00:00.000Z"}, and bytes are
@@ -74,18 +76,18 @@ async function writeDocuments(
     progress(`read ${Math.min(++read, total)} of ${total} documents`);
     return true;
   };
-  const ttls = new TtlReader(cli, name, key);
+  const address = { collection: name, keyField: key };
   const keyOf = (document: PlainObject): DocumentKey => document[key] as DocumentKey;
   // A snapshot also has the documents that are gone once their TTLs are read. Those keep the TTL that they had before it.
   const earlier = new Map<DocumentKey, number>();
   for await (const batch of inBatches(flags.snapshot === true ? collection.scan(key, call) : [])) {
     const keys = batch.map(keyOf);
-    for (const [at, leftMs] of (await ttls.read(keys)).entries())
+    for (const [at, leftMs] of (await readTtls(cli, { ...address, keys })).entries())
       if (leftMs !== 0) earlier.set(keys[at] as DocumentKey, leftMs ?? 1);
   }
   const documents = collection.scan(key, { ...call, ...(flags.snapshot && { snapshot: true, filter }) });
   for await (const batch of inBatches(documents)) {
-    const times = await ttls.read(batch.map(keyOf));
+    const times = await readTtls(cli, { ...address, keys: batch.map(keyOf) });
     let lines = '';
     for (const [at, document] of batch.entries()) {
       const leftMs = times[at] ?? (flags.snapshot && (earlier.get(keyOf(document)) ?? 0));
@@ -102,6 +104,26 @@ async function writeDocuments(
   // Check that the collection still exists. A dropped collection reads as empty, so the export would look complete.
   await statusOf(cli, name);
   return count;
+}
+
+/** Returns for each key the ms until its document expires; 0 if it never does, and null if it is gone. */
+async function readTtls(
+  { client, call }: CliContext,
+  documents: {
+    readonly collection: string;
+    readonly keyField: string;
+    readonly keys: readonly DocumentKey[];
+  },
+): Promise<readonly (number | null)[]> {
+  const command = { kind: 'time-to-live', ...documents } as const;
+  const reply = await unlessUnsupported(sendCommand<'time-to-live'>(client.channel, command, call));
+  if (reply !== undefined) return reply.leftMs;
+  const message =
+    "an export needs the documents' TTLs, which the cluster reports only once every node is upgraded";
+  throw new StoreError('VERSION_UNSUPPORTED', message, {
+    advice:
+      "Finish the upgrade, or run `npx kvorum backup save`. If no document expires, you can also export with the nodes' own release.",
+  });
 }
 
 async function* inBatches<Item>(

@@ -48,14 +48,14 @@ test('`collection put` keeps the TTL of an exported line', async () => {
   expect((await run(['collection', 'export', 'copy'], { endpoints })).stdout).toBe(`${lines.join('\n')}\n`);
 });
 
-test('a cluster that is not yet upgraded is exported without TTLs, and with a warning', async () => {
+test('a cluster that is not yet upgraded is not exported, since its TTLs would be lost', async () => {
   const { cluster, client } = await setUp(1);
   await client.collection(sessions).insert({ id: 1 }, { ttlMs: 5_000 });
   cluster.fault = (frame) =>
     frame.kind === 'command' && frame.machine === 'kvorum-collection' ? 'VERSION_UNSUPPORTED' : undefined;
   expect(await run(['collection', 'export', 'sessions'], { endpoints: cluster.endpoints })).toEqual({
-    status: 0,
-    stdout: '{"id":1}\n',
-    stderr: expect.stringContaining('has no TTLs') as string,
+    status: 6,
+    stdout: '',
+    stderr: expect.stringContaining("needs the documents' TTLs") as string,
   });
 });
