@@ -32,15 +32,18 @@ export function isHidden(path: string): boolean {
 export function listDirectory(root: string): {
   readonly files: readonly string[];
   readonly directories: readonly string[];
+  /** The hidden files and directories, without their contents. */
+  readonly hidden: readonly string[];
 } {
   const files: string[] = [];
   const directories: string[] = [];
+  const hidden: string[] = [];
   const visit = (within: string): void => {
     for (const entry of readdirSync(join(root, within), { withFileTypes: true })) {
       const path = within + entry.name;
-      if (isHidden(entry.name)) continue;
-      if (entry.name.includes('\ufffd')) throw refusal(root, path, 'has a name that is not UTF-8');
-      if (entry.isFile()) files.push(path);
+      if (isHidden(entry.name)) hidden.push(path);
+      else if (entry.name.includes('\ufffd')) throw refusal(root, path, 'has a name that is not UTF-8');
+      else if (entry.isFile()) files.push(path);
       else if (entry.isDirectory()) {
         directories.push(path);
         visit(`${path}/`);
@@ -49,7 +52,7 @@ export function listDirectory(root: string): {
     }
   };
   visit('');
-  return { files, directories };
+  return { files, directories, hidden };
 }
 
 function refusal(root: string, path: string, problem: string): Error {

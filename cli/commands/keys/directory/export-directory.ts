@@ -37,9 +37,12 @@ export async function exportDirectory(
   const prefix = readDirectoryPrefix(flags);
   const { entries, revision } = await readKeySnapshot(client.kv, { prefix }, call);
   const files = toFiles([...entries.values()], prefix);
-  const existing = existsSync(directory) ? listDirectory(directory) : { files: [], directories: [] };
+  const existing = existsSync(directory)
+    ? listDirectory(directory)
+    : { files: [], directories: [], hidden: [] };
   if (existing.files.length > 0 && flags.force !== true)
     throw badUsage(`${directory} is not empty: add --force to replace its files`);
+  checkHiddenFilesStay(files, existing.hidden);
   const others = existing.files.filter((path) => !files.has(path));
   if (flags.prune !== true) checkUnobstructed(files, others, existing.directories);
   const pruned = flags.prune === true ? others : [];
@@ -84,6 +87,17 @@ function isFileName(name: string): boolean {
 
 function parentsOf(path: string): readonly string[] {
   return Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
+}
+
+/** Refuses a key in place of a directory that `--prune` cannot remove, because it never deletes a hidden file. */
+function checkHiddenFilesStay(files: Files, hidden: readonly string[]): void {
+  for (const path of hidden) {
+    const parent = parentsOf(path).find((each) => files.has(each));
+    if (parent !== undefined)
+      throw badUsage(
+        `${JSON.stringify(parent)} must become a file, but contains the hidden ${JSON.stringify(path)}: move or delete that; nothing was written`,
+      );
+  }
 }
 
 /** Refuses a file where the keys need a directory, and the reverse. */

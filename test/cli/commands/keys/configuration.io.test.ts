@@ -189,6 +189,18 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
   expect((await kvorum('import --prefix config/ --prune', directory)).stderr).toBe('nothing differs\n');
 });
 
+test('export prunes nothing if a key would replace a directory with a hidden file', async () => {
+  const { kvorum, publish } = await setUp();
+  await publish({ a: '1' });
+  const directory = directoryOf({ 'a/b/.keep': '', 'a/c': '', old: '' });
+  const before = readdirSync(directory, { recursive: true });
+  expect(await kvorum('export --prefix config/ --force --prune', directory)).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('a/b/.keep'),
+  });
+  expect(readdirSync(directory, { recursive: true })).toEqual(before);
+});
+
 test('a command runs at the start, once for a burst, and once more for all changes during a run', async () => {
   const { client, endpoints, publish } = await setUp();
   const cwd = temporaryDirectory();
