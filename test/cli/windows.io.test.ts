@@ -51,3 +51,14 @@ test('login, a write and logout work', async () => {
       status: 0,
     });
 });
+
+test('export refuses a key with a backslash, which could leave the directory', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const { address } = cluster.members[0]!;
+  await using client = connect(address, { timeoutMs: 60_000 });
+  await client.kv.put(String.raw`config/a\..\..\b`, '');
+  const cwd = temporaryDirectory();
+  const line = `export --prefix config/ repo/ --timeout 60s --endpoints ${address}`;
+  expect((await runOnWindows(line, cwd)).stderr).toContain('cannot be the path of a file');
+  expect(readdirSync(cwd)).toEqual([]);
+});

@@ -7,6 +7,7 @@ import type { KeyValue } from '../../../../src/client/kv/key-value.ts';
 import { readKeySnapshot } from '../../../../src/client/mvcc/replace-keys.ts';
 import { unlessMissing } from '../../../../src/lib/files/disk-error.ts';
 import { makeDirectory, persistFileBy } from '../../../../src/lib/files/persist-file.ts';
+import { ALLOWS_BACKSLASH_IN_NAMES } from '../../../../src/lib/platform/files.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import type { CliContext, DataFlags } from '../../../connection/data-command.ts';
 import { writeSteps } from '../../../connection/write-steps.ts';
@@ -82,7 +83,8 @@ function toFiles(entries: readonly KeyValue[], prefix: string): Files {
 }
 
 function isFileName(name: string): boolean {
-  return /^[^\\\p{Cc}]+$/u.test(name) && Buffer.byteLength(name) <= NAME_BYTES_MAX;
+  if (name.includes('\\') && !ALLOWS_BACKSLASH_IN_NAMES) return false;
+  return /^\P{Cc}+$/u.test(name) && Buffer.byteLength(name) <= NAME_BYTES_MAX;
 }
 
 function parentsOf(path: string): readonly string[] {

@@ -170,7 +170,7 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
   const exporting = (...more: string[]) => kvorum('export --prefix config/', directory, ...more);
   expect((await exporting()).stderr).toContain('add --force');
   expect((await exporting('--force')).stderr).toContain('add --prune');
-  for (const key of ['config/run.sh/a', 'config/a//b', 'config/', 'config/a\\b']) {
+  for (const key of ['config/run.sh/a', 'config/a//b', 'config/', 'config/a\nb']) {
     await client.kv.put(key, '');
     expect((await exporting('--force', '--prune')).stderr).toContain('cannot be the path of a file');
     await client.kv.delete(key);
@@ -199,6 +199,16 @@ test('export prunes nothing if a key would replace a directory with a hidden fil
     stderr: expect.stringContaining('a/b/.keep'),
   });
   expect(readdirSync(directory, { recursive: true })).toEqual(before);
+});
+
+test('a name with a backslash survives an import and an export', async () => {
+  const { kvorum, publish, stored } = await setUp();
+  const name = String.raw`srv-my\x2ddata.mount`;
+  await publish({ [name]: 'unit' });
+  expect(await stored()).toEqual({ [name]: 'unit' });
+  const directory = directoryOf({});
+  expect(await kvorum('export --prefix config/', directory)).toMatchObject({ status: 0 });
+  expect(readdirSync(directory)).toEqual([name]);
 });
 
 test('a command runs at the start, once for a burst, and once more for all changes during a run', async () => {
