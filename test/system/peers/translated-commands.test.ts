@@ -157,6 +157,7 @@ test('consul', async () => {
   await compare(
     { tool, reset, dump },
     {
+      // `kv get -keys -recurse` lists all levels, as current releases of Consul do. Consul 1.7 ignores that `-recurse`.
       keys: 'kv get -recurse ka; kv get -keys ka/; kv get -keys; kv get -detailed ka; kv export ka/; kv export',
       values: 'kv get ka; kv get -stale ka; kv get -recurse=false ka; kv get -recurse=true ka',
       nothing: `kv put ka -; kv put ka @FILE; kv put ka -h; kv put -cas -modify-index=1 ka x; kv put -cas -modify-index 1 ka -x; kv delete ka;
