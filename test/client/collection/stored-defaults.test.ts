@@ -41,3 +41,37 @@ test('a constant default needs no migration until it gets an index, and one defi
   expect(seen.size).toBe(100);
   await expect(store.collection(defineThings(schema, { indexes })).ready()).rejects.toThrow('misses it');
 });
+
+test.each([
+  ['a random default', z.string().default(randomUUID)],
+  ['a time as default', z.date().default(() => new Date())],
+])('without ready(), a read refuses a document until a write has stored %s', async (_, value) => {
+  const store = open();
+  await store.collection(defineThings(before)).insertMany([{ id: 1 }, { id: 2 }, { id: 3 }]);
+  const collection = defineThings(before.extend({ constant: z.number().default(1), value }));
+  const t = store.collection(collection);
+  for (const read of [
+    () => t.get(1),
+    () => t.getMany([1]),
+    () => t.query('id'),
+    () => store.transact((tx) => tx.collection(collection).get(1)),
+  ])
+    await expect(read()).rejects.toMatchObject({
+      code: 'BAD_REQUEST',
+      message: expect.stringContaining('generated default at value'),
+      advice: expect.stringContaining('defineMigration'),
+    });
+  expect(await t.update(1, {})).toEqual(await t.get(1));
+  await t.upsert({ id: 2 });
+  expect(await t.get(2)).toEqual(await t.get(2));
+  await store.migrate([defineMigration('store-defaults', { collection })]);
+  expect(await t.get(3)).toEqual(await t.get(3));
+});
+
+test("after ready(), an old deployment's insert fails no read", async () => {
+  const store = open();
+  const t = store.collection(defineThings(before.extend({ value: z.string().default(randomUUID) })));
+  await t.ready();
+  await store.collection(defineThings(before)).insert({ id: 1 });
+  expect(await t.get(1)).toEqual({ id: 1, value: expect.any(String) });
+});

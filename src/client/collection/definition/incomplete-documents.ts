@@ -3,7 +3,6 @@
 import type { IndexDefinition } from '../../../core/machine/features/collection/collection-types.ts';
 import { type JsonObject, valueAt } from '../../../core/machine/features/collection/document-json.ts';
 import { heldEntries, indexEntries } from '../../../core/machine/features/collection/index-keys.ts';
-import { StoreError } from '../../../lib/base/errors.ts';
 import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
 import type { CallOptions } from '../../options.ts';
 import { type CollectionChannel, sendQuery } from '../collection-channel.ts';
@@ -13,6 +12,7 @@ import { copyOf, nested, patched, type PlainObject, toJson, valueIn } from '../p
 import { pageAfter, Pager } from '../queries/pager.ts';
 import { findDifferences, isSame } from './differences.ts';
 import { waitForClockTick } from './document-parser.ts';
+import { generatedDefaultError, incompleteError } from './incomplete-error.ts';
 import { pathsOf } from './index-paths.ts';
 
 /**
@@ -39,27 +39,22 @@ export async function requireCompleteDocuments(
 }
 
 function checkPage(defined: DefinedCollection, documents: readonly JsonObject[]): void {
-  const { shape, indexes } = defined;
+  const { name, key, shape, indexes } = defined;
   const completed = documents.flatMap((json) => {
     const stored = fromTaggedValue(copyOf(json));
-    const read = shape.read(copyOf(json));
+    const read = shape.withDefaults(copyOf(json));
     const indexed = withNewDerivedFields(defined, read);
     if (isSame(stored, indexed)) return [];
     const indexedJson = toJson(indexed) as JsonObject;
     const index = indexes.find((each) => !isSame(entriesOf(each, json), entriesOf(each, indexedJson)));
     if (index === undefined) return isSame(stored, read) ? [] : [{ json, read }];
     const path = pathsOf(index).find((each) => !isSame(valueAt(json, each), valueAt(indexedJson, each)));
-    throw incompleteError(defined, json, `${path}, so the index ${index.name} misses it`);
+    throw withKey(incompleteError(name, `${path}, so the index ${index.name} misses it`), json[key]);
   });
   if (completed.length > 0) waitForClockTick();
   for (const { json, read } of completed) {
-    const [path] = findDifferences(read, shape.read(copyOf(json))).changed;
-    if (path !== undefined)
-      throw incompleteError(
-        defined,
-        json,
-        `the generated default at ${path.join('.')}, so each read gives another`,
-      );
+    const [path] = findDifferences(read, shape.withDefaults(copyOf(json))).changed;
+    if (path !== undefined) throw withKey(generatedDefaultError(name, path), json[key]);
   }
 }
 
@@ -77,16 +72,4 @@ function withNewDerivedFields({ shape }: DefinedCollection, read: PlainObject): 
 
 function entriesOf(index: IndexDefinition, json: JsonObject): unknown {
   return heldEntries(indexEntries(index, json));
-}
-
-function incompleteError({ name, key }: DefinedCollection, json: JsonObject, missing: string): unknown {
-  const error = new StoreError(
-    'BAD_REQUEST',
-    `a document of ${JSON.stringify(name)} does not store ${missing}`,
-    {
-      advice:
-        "Before ready(), run a migration without a function, under a new name: client.migrate([defineMigration('store-defaults', { collection })]).",
-    },
-  );
-  return withKey(error, json[key]);
 }

@@ -222,7 +222,7 @@ function firstIncrement(channel: CollectionChannel, command: IncrementField, tex
   const { name, shape } = channel.defined;
   const { key, field, by } = command;
   const path = field.split('.');
-  const read = forKey(key, () => shape.read(JSON.parse(text)));
+  const read = forKey(key, () => shape.withDefaults(JSON.parse(text)));
   const initial = command.initial ?? shape.startOf(read, path);
   const started = incrementCommand(channel, [key, field, by], { ...command, initial });
   const sum = incremented(initial, started);
