@@ -28,6 +28,8 @@ export const USE_AGE_ADVICE =
   'For SSH keys, plugins, passphrases and ASCII armor, pipe the backup through the `age` program, with - as the file.';
 
 const MAGIC = 'age-encryption.org/';
+/** Type of the header's stanza that holds a stamp. Readers of the age format ignore stanzas of unknown types. */
+const STAMP_STANZA = 'kvorum-stamp';
 const ARMOR_MAGIC = '-----BEGIN AGE ENCRYPTED FILE-----';
 /** Precedes an X25519 private key in PKCS #8 (RFC 8410, section 7). */
 const X25519_PKCS8_START: Buffer = Buffer.from('302e020100300506032b656e04220420', 'hex');
@@ -37,22 +39,35 @@ export function isEncrypted(start: Uint8Array): boolean {
   return startsWith(start, MAGIC);
 }
 
-/** Encrypts a stream to the recipients, with backpressure. Without recipients, returns it unchanged. */
+/** Returns the stamp with which a file was encrypted, if any. */
+export function readStamp(file: Uint8Array): string | undefined {
+  if (!isEncrypted(file)) return undefined;
+  const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
+  const header = bytes.toString('latin1', 0, bytes.indexOf('\n---'));
+  return new RegExp(`^-> ${STAMP_STANZA} (\\w+)$`, 'm').exec(header)?.[1];
+}
+
+/**
+ * Encrypts a stream to the recipients, with backpressure. Without recipients, returns it unchanged.
+ *
+ * @param stamp - letters and digits that stay readable without a key
+ */
 export async function encryptStream(
   plain: AsyncIterable<Uint8Array>,
   recipients: Recipients,
+  stamp?: string,
 ): Promise<EncryptedStream> {
   if (recipients.length === 0) return { bytes: plain, identities: [] };
-  const { Encrypter } = await import('age-encryption');
-  const encrypter = new Encrypter();
+  const age = await import('age-encryption');
+  const encrypter = new age.Encrypter();
   for (const recipient of recipients) encrypter.addRecipient(recipient);
   const identities: Identity[] = [];
-  // This extra recipient adds nothing to the file. It captures the file's random key, with which the writer can decrypt
-  // and verify what it has stored.
+  // This extra recipient adds only the stamp to the file. It captures the file's random key, with which the writer can
+  // decrypt and verify what it has stored.
   encrypter.addRecipient({
     wrapFileKey: (fileKey) => {
       identities.push({ unwrapFileKey: () => fileKey });
-      return [];
+      return stamp === undefined ? [] : [new age.Stanza([STAMP_STANZA, stamp], new Uint8Array())];
     },
   });
   return { bytes: await encrypter.encrypt(toWebStream(plain[Symbol.asyncIterator]())), identities };

@@ -21,14 +21,16 @@ const GZIP_MAGIC: Buffer = Buffer.from([0x1f, 0x8b]);
 /** The compression level. Higher levels need twice the CPU time, and save only a few percent. */
 const GZIP_LEVEL = 3;
 
-/** Compresses and encrypts a stream, with backpressure. */
+/** Compresses and encrypts a stream, with backpressure. See `encryptStream` for `stamp`. */
 export function encodeStream(
   plain: AsyncIterable<Uint8Array>,
   recipients: Recipients,
+  stamp?: string,
 ): Promise<EncryptedStream> {
   return encryptStream(
     through(plain, () => createGzip({ level: GZIP_LEVEL })),
     recipients,
+    stamp,
   );
 }
 

@@ -72,7 +72,9 @@ test.each([false, true])('shipping continues after a crash; encrypted: %s', asyn
   await site.isShipped(await site.write());
   await site.crash();
   expect(await site.isShipped(await site.write())).toBe(true);
-  expect(await site.shipping.ranges()).toHaveLength(isEncrypted ? 2 : 1);
+  expect(await site.shipping.ranges()).toHaveLength(1);
+  await site.shipping.stop();
+  expect((await site.run('backup', 'prune', '--yes')).stderr).not.toContain('--delete-lost');
   expect(await site.restore()).toEqual(site.moments.at(-1)?.keys);
 });
 

@@ -4,16 +4,18 @@
  * case, the extra entries belong to a history that the cluster has lost.
  */
 
+import type { Entry } from '../../../core/raft/entry.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
-import { AGE_SUFFIX } from '../age-stream.ts';
+import { historyStamp } from '../../../node/backup/history-stamp.ts';
+import { AGE_SUFFIX, readStamp } from '../age-stream.ts';
 import type { BackupsClient } from '../backups-client.ts';
 import type { BackupNames } from '../plan/backup-names.ts';
 import type { Inventory } from '../plan/inventory.ts';
-import { childPath } from '../storage/backup-storage.ts';
+import { type BackupStorage, childPath, isAccessFailure, isDamage } from '../storage/backup-storage.ts';
 import type { LogReader } from './log-reader.ts';
-import type { SegmentFile } from './segment-names.ts';
+import type { LogSpan, SegmentFile } from './segment-names.ts';
 import { SegmentReader } from './segment-reader.ts';
 
 /** A file whose entries the cluster lacks, or that cannot be compared with the cluster's log. */
@@ -74,24 +76,59 @@ export async function compareUnrecorded(
 export async function compareWithLog(
   segment: SegmentFile,
   afterIndex: Index,
-  { inventory, reader, signal }: Destination,
+  destination: Destination,
 ): Promise<'different' | 'same' | 'compacted' | 'unknown'> {
-  const stored = new SegmentReader({ storage: inventory.withSignal(signal).storage, identities: [] });
-  const chunks = segment.path.endsWith(AGE_SUFFIX) ? undefined : await stored.tryRead(segment);
-  if (chunks === undefined) return 'unknown';
-  const entries = chunks.flatMap((chunk) => [...chunk.entries()]).filter(({ index }) => index > afterIndex);
+  const { storage } = destination.inventory.withSignal(destination.signal);
   try {
-    for (let at = 0, next = entries[0]; next !== undefined; next = entries[at]) {
-      const own = [...(await reader.read(next.index - 1, signal)).entries()].slice(0, entries.length - at);
-      if (own.length === 0) throw new StoreError('TOO_BUSY', `no node has applied entry ${next.index} yet`);
-      for (const { term, data } of own) {
-        const entry = entries[at++];
-        if (entry?.term !== term || !equalBytes(entry.data, data)) return 'different';
-      }
+    if (segment.path.endsWith(AGE_SUFFIX))
+      return (await hasOwnStamp(segment, storage, destination)) ? 'same' : 'unknown';
+    const chunks = await new SegmentReader({ storage, identities: [] }).tryRead(segment);
+    if (chunks === undefined) return 'unknown';
+    const entries = chunks.flatMap((chunk) => [...chunk.entries()]).filter(({ index }) => index > afterIndex);
+    const [first] = entries;
+    if (first === undefined) return 'same';
+    const span = { afterIndex: first.index - 1, lastIndex: first.index - 1 + entries.length };
+    let at = 0;
+    for await (const { term, data } of readEntries(span, destination)) {
+      const entry = entries[at++];
+      if (entry?.term !== term || !equalBytes(entry.data, data)) return 'different';
     }
     return 'same';
   } catch (error) {
     if (error instanceof StoreError && error.code === 'REVISION_COMPACTED') return 'compacted';
     throw error;
+  }
+}
+
+/**
+ * Whether an encrypted segment has the stamp of the cluster's entries. Another stamp proves no rollback, since a
+ * damaged header cannot be recognized without a key.
+ */
+async function hasOwnStamp(
+  segment: SegmentFile,
+  storage: BackupStorage,
+  destination: Destination,
+): Promise<boolean> {
+  const file = await storage.readWhole(segment.path).catch((error: unknown) => {
+    if (isDamage(error) || isAccessFailure(error)) return undefined;
+    throw error;
+  });
+  const stamp = file && readStamp(file);
+  if (stamp === undefined) return false;
+  const entries: Entry[] = [];
+  for await (const entry of readEntries(segment, destination)) entries.push(entry);
+  return stamp === historyStamp(entries);
+}
+
+/** Yields these entries of the cluster's log. */
+async function* readEntries(
+  { afterIndex, lastIndex }: LogSpan,
+  { reader, signal }: Destination,
+): AsyncGenerator<Entry> {
+  for (let index = afterIndex; index < lastIndex;) {
+    const entries = [...(await reader.read(index, signal)).entries()].slice(0, lastIndex - index);
+    if (entries.length === 0) throw new StoreError('TOO_BUSY', `no node has applied entry ${index + 1} yet`);
+    yield* entries;
+    index += entries.length;
   }
 }

@@ -3,6 +3,8 @@ import type { BackupList } from '../../../core/machine/features/backup/backup-re
 import { present } from '../../../lib/base/assert.ts';
 import { DAY_MS } from '../../../lib/base/time-units.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
+import { historyStamp } from '../../../node/backup/history-stamp.ts';
+import { decodeLogChunks } from '../../../node/backup/log-chunk.ts';
 import { TrialNode } from '../../../node/backup/trial-node.ts';
 import type { Recipients } from '../age-stream.ts';
 import { decodeStream, encodeStream } from '../backup-encoding.ts';
@@ -78,7 +80,11 @@ export class StorageTarget implements BackupTarget {
         logDirectory,
         (name) => name.startsWith(files) && /\.log(?:\.age)?$/.test(name),
       );
-    const { bytes } = await encodeStream(Readable.from(chunks), this.recipients);
+    const entries = Iterator.from(chunks)
+      .flatMap((chunk) => decodeLogChunks(chunk))
+      .flatMap((chunk) => chunk.entries());
+    const stamp = this.recipients.length === 0 ? undefined : historyStamp(entries);
+    const { bytes } = await encodeStream(Readable.from(chunks), this.recipients, stamp);
     await storage.write(childPath(logDirectory, segmentName(task, this.recipients)), bytes, { signal });
     this.#hasStoredSegment = true;
   }
