@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { readClusterNumber, readRootState } from '../../core/machine/framework/root-records.ts';
+import { mayContainSecret } from '../../core/machine/store/auth/may-contain-secret.ts';
 import { readErasures } from '../../core/machine/store/history/erasure-records.ts';
 import { MVCC } from '../../core/machine/store/history/mvcc-requests.ts';
 import type { Entry } from '../../core/raft/entry.ts';
@@ -12,7 +13,7 @@ import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { type HttpRoute, type NodeHttpResponse, refusal } from '../http/http.ts';
 import { digestInLog } from './command-digest.ts';
 import { encodeLogChunk, type LogChunkHeader } from './log-chunk.ts';
-import { mayContainSecret, redactEntry } from './redact-secrets.ts';
+import { redactEntry } from './redact-secrets.ts';
 
 /** What the log route needs from the node. */
 export interface LogSource {

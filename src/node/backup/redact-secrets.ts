@@ -11,6 +11,7 @@ import { TXN } from '../../core/machine/root/txn/txn-requests.ts';
 import { commandsIn } from '../../core/machine/root/txn/txn.ts';
 import { SECRET_BYTES } from '../../core/machine/store/auth/auth-limits.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
+import { mayContainSecret } from '../../core/machine/store/auth/may-contain-secret.ts';
 import {
   MvccHistoryReader,
   recentChangeSource,
@@ -26,8 +27,6 @@ import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 
 /** Replaces each byte of a secret. No gateway accepts a key that consists of it. */
 const FILLER = '*';
-/** A log entry without any of these texts has no secret. */
-const MARKERS: readonly string[] = [AUTH, ...SIGNING_SECRET_STORE_KEYS];
 /** Record keys that may hold a signing key: its own, its history, stored results, and a staged transaction. */
 const SIGNING_KEY_HOLDERS: readonly string[] = [
   ...SIGNING_SECRET_STORE_KEYS.map((key) => `${KV}/${key}`),
@@ -51,12 +50,6 @@ export function recordRedactor(
         const mayHold = secrets.length > 0 && SIGNING_KEY_HOLDERS.some((prefix) => key.startsWith(prefix));
         return mayHold ? [key, overwrite(encoded, secrets), bytes] : record;
       });
-}
-
-/** Whether encoded log entries may contain a secret. It is much faster than `redactEntry` for each of them. */
-export function mayContainSecret(bytes: Uint8Array): boolean {
-  const buffer = bufferOf(bytes);
-  return MARKERS.some((marker) => buffer.includes(marker));
 }
 
 /** Returns a log entry without secrets. The result is the same on every node. */

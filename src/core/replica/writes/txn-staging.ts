@@ -4,6 +4,7 @@ import { Queue } from '../../../lib/base/queue.ts';
 import type { TxnChunk } from '../../machine/framework/internal-command.ts';
 import { commandCount } from '../../machine/root/built-in-requests.ts';
 import { TXN } from '../../machine/root/txn/txn-requests.ts';
+import { mayContainSecret } from '../../machine/store/auth/may-contain-secret.ts';
 import { sessions, type SessionsCommand } from '../../machine/store/sessions/sessions.ts';
 import type { CommandInput } from '../shared/input.ts';
 
@@ -100,6 +101,8 @@ export class TxnStaging {
     this.#lastSession = session.id;
     if (payload.length <= this.#chunkBytes || machine !== TXN || nowMs >= this.#sharedUntilMs) return false;
     if (nowMs >= this.#waitEndMs(input, nowMs)) return false;
+    // Continuous backup removes secrets from each entry by itself, so it could not find them in a chunk.
+    if (mayContainSecret(payload)) return false;
     const txn = { input, payload, offset: 0, later: [] };
     this.#waiting.push(txn);
     this.#bySession.set(session.id, txn);

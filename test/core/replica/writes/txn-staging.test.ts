@@ -7,6 +7,7 @@ import { auth } from '../../../../src/core/machine/store/auth/auth.ts';
 import type { Message } from '../../../../src/core/raft/message.ts';
 import type { CommandInput } from '../../../../src/core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../../../src/core/replica/shared/output.ts';
+import { PRIVATE_KEYS_STORE_KEY } from '../../../../src/lib/base/gateway-store-keys.ts';
 import { recordsOf, ReplayedLog } from '../../machine/features/backup/replayed-log.ts';
 import { members, put, ReplicaCluster, type TestNode } from '../replica-cluster.ts';
 
@@ -335,6 +336,32 @@ test('a backup between two chunks has none of the transaction, and a log replay 
   );
   expect(await log.restore([])).toEqual(recordsOf(writers.leader.replica));
   writers.expectKeys('a', PUTS);
+});
+
+const SECRET = 's'.repeat(43);
+const PUT_SIGNING_KEY = {
+  kind: 'put',
+  key: PRIVATE_KEYS_STORE_KEY,
+  value: Buffer.from(`1 ${SECRET}`),
+} as const;
+const ROTATE_SECRET = { kind: 'rotate-secret', secret: Buffer.from(SECRET.slice(0, 32)) };
+
+test.each([
+  ['a signing key', { success: [PUT_SIGNING_KEY, ...putsOf('a')] }],
+  ['a signing key in a batch', { success: [], puts: packBatch([...putsOf('a'), PUT_SIGNING_KEY]) }],
+  [
+    "the cluster's secret",
+    { success: [{ kind: 'command', machine: auth.name, body: ROTATE_SECRET }, ...putsOf('a')] },
+  ],
+])('the shipped log lacks %s that a large transaction writes', async (_, fields) => {
+  const { writers, root } = withUser('on');
+  const log = await ReplayedLog.begin(writers.leader.replica);
+  const txn = writers.send(root, TXN, { ...large('a'), ...fields }, { by: { ...ANN, user: 'root' } });
+  writers.settle();
+  expect(writers.replyTo(txn)).toMatchObject({ kind: 'result' });
+  writers.expectKeys('a', PUTS);
+  log.ship(writers.leader.replica);
+  expect(Buffer.concat(log.chunks.map(({ bytes }) => bytes)).includes(SECRET.slice(0, 16))).toBe(false);
 });
 
 const ANN = { user: 'ann', address: '127.0.0.1' };
