@@ -13,7 +13,7 @@ import { enableAuthentication } from '../../src/service/enable-authentication.ts
 import { SITE_USER } from './host-certificates.ts';
 import type { SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
-import { serviceRole, SITE_ROLE } from './site-roles.ts';
+import { serviceRole, serviceRoleName, SITE_ROLE } from './site-roles.ts';
 import { isWorldReadable, worldReadableWarning } from './site-variables.ts';
 
 export const PASSWORD_FIELD = 'admin-password-file';
@@ -85,8 +85,7 @@ export async function setUpAuthentication(
     checkAdded(await auth.addUser(user, { roles: [role] }, call));
   };
   await addUser(SITE_USER, SITE_USER, SITE_ROLE);
-  // A role with the user's own name may exist already, with other permissions: a service may be named `admin`.
-  for (const [user, names] of services) await addUser(user, `${SITE_USER}-${user}`, serviceRole(user, names));
+  for (const [user, names] of services) await addUser(user, serviceRoleName(user), serviceRole(user, names));
   if ((await auth.mode(call)) === 'on') return;
   checkAdded(await auth.addUser(ADMIN_USER, { roles: ['admin'], password: adminPassword }, call));
   checkAdded(await enableAuthentication(client, call));

@@ -1,7 +1,7 @@
 /** Checks the users and roles against the narrower permissions of this release. */
 
 import { existsSync } from 'node:fs';
-import { plainName, USER_FIELD } from '../../../../cluster/site/resolve-fields.ts';
+import { USER_FIELD } from '../../../../cluster/site/resolve-fields.ts';
 import { INSTALL_DIRECTORY } from '../../../../cluster/site/site-files.ts';
 import type { ListedRole } from '../../../../src/client/auth/auth-client.ts';
 import type { NodeReport } from '../../../../src/client/client.ts';
@@ -60,14 +60,8 @@ export async function checkAccess(
 async function findDefaultUsers(file: string): Promise<readonly string[] | undefined> {
   if (!existsSync(file)) return [];
   try {
-    const { site, programs } = await (await import('../../clusters/up/load-site.ts')).loadSite(file);
-    const services: Readonly<Record<string, object>> = Object(site.fields['services']);
-    return programs
-      .filter(({ settings }) =>
-        settings.some(({ origin }) => origin.kind === 'derived' && origin.from === USER_FIELD),
-      )
-      .map(({ name }) => name)
-      .filter((name) => !Object.keys(services[name] ?? {}).some((field) => plainName(field) === USER_FIELD));
+    const { defaultUsersOf } = await import('../../../../cluster/site/default-users.ts');
+    return defaultUsersOf(await (await import('../../clusters/up/load-site.ts')).loadSite(file));
   } catch (error) {
     // The check of the site's files reports the reason.
     if (error instanceof SettingsError || error instanceof OperationError || systemCode(error) === 'EACCES')
