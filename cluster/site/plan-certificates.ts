@@ -79,7 +79,9 @@ export function userFields(
 ): Readonly<Record<string, Derived | undefined>> {
   const field = Object.keys(fields).find((each) => plainName(each) === USER_FIELD);
   const other = Object.keys(fields).find((each) => CREDENTIAL_FIELDS.includes(plainName(each)));
-  if (field === undefined && (other !== undefined || certificates === undefined)) return {};
+  // The site's token would take precedence over the service's own certificate.
+  if (field === undefined && other !== undefined) return { 'token-file': undefined };
+  if (field === undefined && certificates === undefined) return {};
   const user = field === undefined ? name : fields[field];
   const addIssue = (detail: string): void =>
     void issues.push({ path: field === undefined ? path : [...path, field], detail });

@@ -18,7 +18,6 @@ import {
   plainName,
   type Program,
   resolveFields,
-  USER_FIELD,
 } from './resolve-fields.ts';
 import { PASSWORD_FIELD, planAuthentication, type SiteAuthentication } from './site-authentication.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
@@ -80,13 +79,9 @@ export const TOP_LEVEL_FIELDS: readonly string[] = [
 /** Environment variable through which Node.js trusts additional CAs. Many hosts already set it, for the CA of a proxy. */
 const EXTRA_CA_VARIABLE = 'NODE_EXTRA_CA_CERTS';
 
-/** Unsets the variables with the site's credentials, which would override those of a service's own user. */
-const WITHOUT_CREDENTIALS: Environment = {
-  KVORUM_CERT: undefined,
-  KVORUM_KEY: undefined,
-  KVORUM_TOKEN: undefined,
-  KVORUM_TOKEN_FILE: undefined,
-};
+/** Unset the variables with the site's credentials, which would override those of a service's own user. */
+const WITHOUT_TOKEN: Environment = { KVORUM_TOKEN: undefined, KVORUM_TOKEN_FILE: undefined };
+const WITHOUT_CERTIFICATE: Environment = { KVORUM_CERT: undefined, KVORUM_KEY: undefined };
 
 interface Planning extends SiteSources {
   readonly site: SiteFile;
@@ -253,7 +248,8 @@ async function planProgram(
     ...(certificates && certificateFields(certificates, kind, { fields, top })),
   };
   const variables = {
-    ...(derived['cert']?.from === USER_FIELD && WITHOUT_CREDENTIALS),
+    ...('token-file' in derived && WITHOUT_TOKEN),
+    ...(kind === 'service' && ('cert' in derived || 'cert' in fields) && WITHOUT_CERTIFICATE),
     ...variablesOf({ name: 'environment', value: fields['environment'] }, path, issues),
   };
   const resolved = resolveFields({

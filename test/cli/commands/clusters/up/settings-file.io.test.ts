@@ -283,6 +283,19 @@ test("the site's credentials in environment variables do not replace a service's
   expect(app?.words.join(' ')).toMatch(/--cert=\S+\/user-ann\.pem --key=\S+\/user-ann\.pem /);
 });
 
+test.each([
+  ['cert: own, key: own', /--cert=\S+\/own --key=\S+\/own /],
+  ['token-file: own', /--token-file=\S+\/own /],
+])("the site's token does not replace a service's `%s`", async (fields, flags) => {
+  const top = 'hosts: [kv1]\nca: ca.pem\ntoken-file: site.token\nenvironment-file: secrets.env\n';
+  const secrets = 'KVORUM_TOKEN=kvt_site\nKVORUM_TOKEN_FILE=/site.token\n';
+  const file = site(top + service(fields), { 'secrets.env': secrets });
+  const app = (await loadSite(file, { host: 'kv1' })).programs.find(({ name }) => name === 'app');
+  expect(app?.environment).toEqual({});
+  expect(app?.words.join(' ')).toMatch(flags);
+  expect(app?.words.join(' ')).not.toContain('site.token');
+});
+
 test('a generated file with `client-cert-auth` loads', async () => {
   const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\n';
   const file = site(`${top}etcd: { tls-client-ca: ca.pem, client-cert-auth: true }`);
