@@ -50,6 +50,21 @@ test('erase reports its end, and restoring keys from an earlier backup then warn
   expect(restored.stderr).toMatch(/^warning: this state is from before the erasure of .*\nrestored 1 keys/);
 });
 
+test('a restore without the cluster knows of an erasure after which no backup has succeeded', async () => {
+  const { client } = await openCluster(1);
+  const [directory, clock] = [temporaryDirectory(), new FastForwardClock('2026-01-01T12:00Z')];
+  const { signal } = new AbortController();
+  await client.kv.put('person/1', 'ann');
+  const report = await createScheduler(client, directory, clock).scheduler.runOnce(signal);
+  await client.kv.delete('person/1');
+  await client.past.erase();
+  await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
+  const failing = createScheduler(client, directory, clock, { request: () => Promise.reject(new Error('cut')) });
+  expect(await failing.scheduler.runOnce(signal)).toMatchObject({ fault: 'cut' });
+  const refused = await run(['backup', 'restore', join(directory, report!.file), temporaryDirectory()]);
+  expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('Add --restore-erased') });
+});
+
 test('a restore also knows of an erasure in a cluster that was restored from the same one', async () => {
   const { client } = await openCluster(1);
   const [backupDirectory, directory] = [temporaryDirectory(), temporaryDirectory()];
