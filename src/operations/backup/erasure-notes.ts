@@ -38,12 +38,16 @@ export async function findErasureInCluster(
   client: Client,
   call: CallOptions,
 ): Promise<Erasure | undefined> {
-  const clusters = (await client.statusAll(call))
-    .flatMap((report) => ('status' in report ? [report.status] : []))
-    .map(({ clusterId, counts }) => ({ clusterId, clusterNumber: counts['clusterNumber'] }));
-  if (clusters.length === 0) return undefined;
   const [erasure] = (await client.past.erasures({ ...call, consistency: 'stale' })).erasures;
   if (erasure === undefined) return undefined;
+  const reported = (await client.statusAll(call))
+    .flatMap((report) => ('status' in report ? [report.status] : []))
+    .map(({ clusterId, counts }) => ({ clusterId, clusterNumber: counts['clusterNumber'] }));
+  // A user who may not read the status still learns from the connection which cluster this is.
+  const clusters =
+    reported.length > 0
+      ? reported
+      : [{ clusterId: client.clusterId ?? '', clusterNumber: client.clusterNumber }];
   const list = await ifAllowed(new BackupsClient(client).list({ ...call, consistency: 'stale' }));
   const lineages = clusters.map((cluster) => (list === undefined ? cluster : lineageOf(cluster, list)));
   return lineages.some((lineage) => undoes(header, lineage, erasure)) ? erasure : undefined;

@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Client } from '../../../../src/client/client.ts';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
+import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
@@ -127,7 +128,12 @@ export class RestoreSource {
       logged !== undefined && logged.revision > header.revision ? logged : undefined;
     erasure ??= await findNotedErasure(await openStorage(base), dirname(base), header, note);
     if (client !== undefined || this.#flags.target.source !== 'default')
-      erasure ??= await askCluster(header, this.#flags, client).catch(() => undefined);
+      erasure ??= await askCluster(header, this.#flags, client).catch((error: unknown) => {
+        // Only a restore as a new cluster must work while the cluster is gone.
+        if (client !== undefined) throw error;
+        note(`a later erasure may go unnoticed: ${errorMessage(error)}`);
+        return undefined;
+      });
     if (erasure === undefined) return;
     const message =
       `this state is from before the erasure of ${formatTimestamp(erasure.wallMs)} (revision ` +

@@ -98,6 +98,7 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
   if (json) return printJson({ clusterId, node: nodeId, revision: header.revision, authMode });
   note(`restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`);
   for (const line of describeRestoredAccess(authMode)) note(line);
+  note('Later deletions and erasures are undone too. Repeat those that must last.');
   const flag = header.valuesOnDisk === true ? ' --values-on-disk' : '';
   note(
     `Start its first node, which is node ${nodeId}: npx kvorum node --dir ${directory} --address HOST:PORT${flag}`,

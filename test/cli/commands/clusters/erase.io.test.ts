@@ -12,6 +12,8 @@ import {
   FastForwardClock,
   openCluster,
 } from '../../../operations/backup/scheduler-fixture.ts';
+import { addUser } from '../../../stress/permissions/access/role-users.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { storedBackup } from '../../../support/stored-backup.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
@@ -59,10 +61,34 @@ test('a restore without the cluster knows of an erasure after which no backup ha
   await client.kv.delete('person/1');
   await client.past.erase();
   await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
-  const failing = createScheduler(client, directory, clock, { request: () => Promise.reject(new Error('cut')) });
+  const failing = createScheduler(client, directory, clock, {
+    request: () => Promise.reject(new Error('cut')),
+  });
   expect(await failing.scheduler.runOnce(signal)).toMatchObject({ fault: 'cut' });
   const refused = await run(['backup', 'restore', join(directory, report!.file), temporaryDirectory()]);
   expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('Add --restore-erased') });
+});
+
+test('a restore knows of an erasure without permission for the status, and says if it cannot ask', async () => {
+  const { cluster, client } = await openCluster(1);
+  const [backup, endpoints] = [join(temporaryDirectory(), 'old.backup'), [cluster.address(1)]];
+  await client.kv.put('person/1', 'ann');
+  await run(['backup', 'save', backup], { endpoints });
+  await client.kv.delete('person/1');
+  await client.past.erase();
+  await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
+  await addUser(client, 'root', { roles: ['admin'] });
+  const { token } = await addUser(client, 'writer', { read: ['kv:person/'], write: ['kv:person/'] });
+  await client.auth.setMode('on');
+  const words = ['backup', 'restore', backup];
+  const refused = await run([...words, '--prefix', 'person/'], { endpoints, env: { KVORUM_TOKEN: token } });
+  expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('Add --restore-erased') });
+
+  const gone = `127.0.0.1:${(await freePorts(1))[0]}`;
+  expect(await run([...words, temporaryDirectory()], { endpoints: [gone] })).toMatchObject({
+    status: 0,
+    stderr: expect.stringMatching(/a later erasure may go unnoticed[^]*erasures are undone/),
+  });
 });
 
 test('a restore also knows of an erasure in a cluster that was restored from the same one', async () => {
