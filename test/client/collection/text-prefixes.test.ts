@@ -34,7 +34,7 @@ const stored = fc.array(fc.record({ disk: fc.constantFrom('a', 'B'), path: text(
 });
 
 /** Each index, with its `equal`, and the form in which that compares text. */
-const INDEXES = [
+const INDEXES: readonly { index: string; equal?: unknown[]; compared: (path: string) => string }[] = [
   { index: 'byPath', compared: (path: string) => path },
   { index: 'byDisk', equal: ['B'], compared: (path: string) => path },
   { index: 'byDisk', equal: [anyOf('a', 'B')], compared: (path: string) => path },
@@ -45,14 +45,16 @@ const INDEXES = [
 const idsOf = (documents: readonly { readonly id: number }[]): number[] => documents.map(({ id }) => id);
 
 test.each(INDEXES)('every method selects only the given spelling in $index $equal', async (each) => {
-  const { index, equal, compared } = each;
+  // The compiler cannot relate each index to its `equal`.
+  const { index, equal, compared } = each as typeof each & { index: 'byPath'; equal?: [] };
   await fc.assert(
     fc.property(stored, text(1, 2), fc.boolean(), async (documents, startsWith, reverse) => {
       await using store = memoryStore({ time: 'virtual' });
       const t = store.collection(files);
       await t.ready();
       await t.insertMany(documents.map((document, id) => ({ id, ...document })));
-      const all = await Array.fromAsync(t.scan(index, { equal, reverse }));
+      const whole = { ...(equal && { equal }), reverse };
+      const all = await Array.fromAsync(t.scan(index, whole));
       const expected = idsOf(all.filter(({ path }) => compared(path).startsWith(compared(startsWith))));
       const range = { ...(equal && { equal }), startsWith };
       const ordered = { ...range, reverse };
@@ -64,14 +66,14 @@ test.each(INDEXES)('every method selects only the given spelling in $index $equa
       expect(await t.count(index, range)).toBe(expected.length);
       expect(await store.transact((tx) => tx.collection(files).count(index, range))).toBe(expected.length);
       for await (const batch of t.watch(index, { ...ordered, limit: 2 }).batches()) {
-        expect(idsOf(batch.documents)).toEqual(expected.slice(0, 2));
+        expect(idsOf(batch.documents ?? [])).toEqual(expected.slice(0, 2));
         break;
       }
       expect(await t.updateMany(index, range, { isSeen: true })).toBe(expected.length);
-      const seen = await Array.fromAsync(t.scan(index, { equal, reverse, filter: ({ isSeen }) => isSeen }));
+      const seen = await Array.fromAsync(t.scan(index, { ...whole, filter: ({ isSeen }) => isSeen }));
       expect(idsOf(seen)).toEqual(expected);
       expect(await t.deleteMany(index, range)).toBe(expected.length);
-      const left = await Array.fromAsync(t.scan(index, { equal, reverse }));
+      const left = await Array.fromAsync(t.scan(index, whole));
       expect(idsOf(left)).toEqual(idsOf(all).filter((id) => !expected.includes(id)));
     }),
     { numRuns: 10 },
@@ -107,7 +109,7 @@ test('a cursor reveals no document of another spelling, even if a filter stops e
     scanLimit: 1,
     filter: () => false,
   });
-  const position = Buffer.from(cursor, 'base64url').toString('latin1');
+  const position = Buffer.from(cursor ?? '', 'base64url').toString('latin1');
   expect(position).toContain('acme/c');
   expect(position).not.toContain('ACME');
 });
@@ -127,7 +129,10 @@ test("a bulk write's error reveals no other spelling, and its cursor writes each
   await t.insertMany(paths.map((path, id) => ({ id, path })));
   const range = { startsWith: 'acme/' };
   const error = await t
-    .updateMany('byPath', range, (file) => ({ ...file, isSeen: file.path === 'acme/a' || 'invalid' }))
+    .updateMany('byPath', range, (file) => ({
+      ...file,
+      isSeen: file.path === 'acme/a' || ('invalid' as never),
+    }))
     .catch((failure) => failure);
   expect(error.count).toBe(1);
   expect(Buffer.from(error.cursor.split('.')[0], 'base64url').toString('latin1')).not.toContain('ACME');
