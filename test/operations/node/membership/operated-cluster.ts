@@ -136,7 +136,11 @@ export class OperatedCluster {
     };
     const request = () => this.#withClient((client) => requestSlot(client, node, this.#log));
     let slot = await request();
-    if (isRetried === true) slot = await request();
+    if (isRetried === true) {
+      // The retry is a second start of the process, which warns again.
+      this.#warnings = [];
+      slot = await request();
+    }
     const disk = new MemoryDirectory();
     disk.identity = identityOfJoinedNode(slot, node);
     this.#start({ id: slot.id, host, disk, flagHours: as === 'spare' ? JOIN_HOURS : undefined });
