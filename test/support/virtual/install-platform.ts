@@ -1,6 +1,7 @@
 /** Connects the APIs of Node.js to the current `World`. It must load before the product, which captures the timers. */
 
 import crypto from 'node:crypto';
+import syncFs from 'node:fs';
 import fs from 'node:fs/promises';
 import http from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
@@ -130,6 +131,12 @@ function replaceHost(): void {
     statfs: () => Promise.resolve({ bavail: 1e8, bsize: 4_096, files: 0, ffree: 0 }),
     open: () => Promise.reject(systemError('ENOENT')),
   });
+  // Root could create the nodes' directory, whose audit log all virtual nodes of the host would then share.
+  Object.assign(syncFs, { mkdirSync: failAsMissing, readdirSync: failAsMissing });
+}
+
+function failAsMissing(): never {
+  throw systemError('ENOENT');
 }
 
 function replaceNetwork(): void {
