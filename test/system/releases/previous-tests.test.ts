@@ -43,6 +43,18 @@ const CHANGES: readonly Change[] = [
     failure: 'collection.io.test.ts:112:',
     entry: 'bulk writes now accept them',
   },
+  // These tests run nodes of their own release.
+  ...[
+    ['sql prints tables, JSON and CSV, reads scripts, and refuses with a code', 'sql.io.test.ts:61:'],
+    [
+      'an export imports into an equal collection, and control characters never reach a terminal',
+      'collection.io.test.ts:186:',
+    ],
+  ].map(([test = '', failure = '']) => ({
+    test,
+    failure,
+    entry: '`collection export` fails with `VERSION_UNSUPPORTED`',
+  })),
   {
     test: 'under derive without derived, the commands accept a kind once it is stored in that field',
     failure: 'shapes.io.test.ts:284:',
