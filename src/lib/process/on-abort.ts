@@ -38,7 +38,7 @@ function listen(signal: AbortSignal): Listener {
     for (const action of actions) action();
   };
   const listener = { actions, run };
-  LISTENERS.set(signal, listener);
   signal.addEventListener('abort', run, { once: true });
+  LISTENERS.set(signal, listener);
   return listener;
 }
