@@ -1,6 +1,6 @@
 /** Each push tests every area of the maturity page on real processes. The areas that no other file covers are here. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { betterAuth } from 'better-auth';
 import { expect, test } from 'vitest';
@@ -25,7 +25,7 @@ const AREAS = {
     'Shop',
     'Gateway',
     'Full backups',
-    'Collections',
+    'Indexes and queries',
   ],
   'test/system/processes/machine-failures.io.test.ts': ['Custom state machines'],
   'test/stress/nemesis/nemesis.ts': ['Locks', 'TLS and RBAC'],
@@ -36,9 +36,12 @@ const AREAS = {
     'Monitoring',
     'Workflows',
     'SQL',
-    'Migrations',
+    'Schemas',
+    'Configuration',
+    'Imports',
     'Frameworks',
     'Values on disk',
+    'Erasure',
     'Point-in-time restore',
     'Payments and refunds',
     'Spares and the replacement of nodes',
@@ -165,6 +168,23 @@ test('a migration changes a document once', async () => {
   await client.migrate([migration]);
   await client.migrate([migration]);
   expect(await client.collection(notes).get('a')).toEqual({ id: 'a', text: 'hi!' });
+});
+
+test('a published directory is rolled back, and a CSV file is imported', async () => {
+  const { client, kvorum } = await startCluster(temporaryDirectory());
+  const repository = temporaryDirectory();
+  await kvorum('history', 'keep', '--prefix', 'config/', '--revisions', '10');
+  writeFileSync(join(repository, 'mode'), 'safe');
+  await kvorum('import', repository, '--prefix', 'config/');
+  const { revision } = await client.kv.put('config/mode', 'fast');
+  await kvorum('history', 'rollback', '--prefix', 'config/', String(revision - 1), '--yes');
+  expect((await client.kv.get('config/mode'))?.text()).toBe('safe');
+
+  const file = join(temporaryDirectory(), 'notes.csv');
+  writeFileSync(file, 'id,text\na,hi\n');
+  await client.collection(notes).ready();
+  await kvorum('collection', 'import', 'notes', file);
+  expect(await client.collection(notes).get('a')).toEqual({ id: 'a', text: 'hi' });
 });
 
 test('with values on disk, an erased document is in no file', async () => {
