@@ -47,7 +47,6 @@ export const EXIT_STATUS: Readonly<Record<ErrorCode, ExitStatus>> = {
   WATCH_LIMIT: EXIT.timedOutOrUnknown,
   DENIED: EXIT.denied,
   CERTIFICATE_REFUSED: EXIT.denied,
-  UNPROTECTED: EXIT.denied,
   NO_SPACE: EXIT.denied,
   JOB_FAILED: EXIT.notFoundOrFalse,
   JOB_UNKNOWN: EXIT.notFoundOrFalse,

@@ -34,7 +34,7 @@ export function checkPeerAccess({ listen, tls, trustedNetwork }: Exposure): void
 
 /**
  * For data from a release that served every host: checks that the operator has chosen whether those hosts keep their
- * access. Otherwise a rolling upgrade would succeed on each node, and then lock out all clients without a certificate.
+ * access. Otherwise the upgrade would succeed on each node, and then lock out all clients without a certificate.
  *
  * @throws StoreError CONFIG_INVALID
  */
@@ -44,7 +44,7 @@ export function checkNetworkChoice({ listen, trustedNetwork }: Exposure, authMod
   throw new StoreError('CONFIG_INVALID', message, {
     advice:
       'To keep serving them, add --trusted-network. If all have a certificate, add --trusted-network=false. ' +
-      'KVORUM_TRUSTED_NETWORK sets the same. `npx kvorum upgrade check` lists the clients.',
+      'KVORUM_TRUSTED_NETWORK sets the same.',
   });
 }
 

@@ -9,15 +9,10 @@ type Metadata = Readonly<Record<string, string>>;
  */
 export function gatewayMetadata(responseMs: number | undefined): Metadata {
   return {
-    // Supported clients may refuse to store `forwardAuth` while a gateway without this field is registered.
+    // Commands of the previous release take a gateway without this field for one with other defaults.
     configVersion: String(PROTOCOL_VERSION),
     ...(responseMs !== undefined && { responseTimeoutMs: String(responseMs) }),
   };
-}
-
-/** Whether a gateway belongs to the previous release, which has other defaults. */
-export function isEarlierGateway({ meta }: { readonly meta: Metadata }): boolean {
-  return !(Number(meta['configVersion']) >= PROTOCOL_VERSION);
 }
 
 /** Returns each gateway's timeout in ms for routes that set none; undefined stands for the built-in one. */

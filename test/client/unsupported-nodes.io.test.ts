@@ -1,9 +1,10 @@
 /** A client and nodes whose protocol version is below its minimum, or below that of a request. */
 
 import { expect, onTestFinished, test } from 'vitest';
+import { builtInMachineClient } from '../../src/client/machine-client.ts';
+import { part, type Requests } from '../../src/core/machine/framework/requests.ts';
+import { BUILT_IN_REQUESTS } from '../../src/core/machine/root/built-in-requests.ts';
 import { MACHINES } from '../../src/core/machine/root/versions/machines-requests.ts';
-import { MVCC_REQUESTS } from '../../src/core/machine/store/history/mvcc-requests.ts';
-import type { StoreError } from '../../src/lib/base/errors.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../src/lib/base/version.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { until } from '../support/until.ts';
@@ -12,8 +13,8 @@ import { ScriptedCluster } from './scripted-cluster.ts';
 
 const REFUSAL = {
   code: 'CONFIG_INVALID',
-  message: expect.stringContaining('older than release 0.22'),
-  advice: expect.stringMatching(/Stop all nodes.*first upgrade them to 0\.22.*client of their release/),
+  message: expect.stringContaining('older than release 0.23'),
+  advice: expect.stringMatching(/Stop all nodes.*first upgrade them to 0\.23.*client of their release/),
 };
 
 async function start(size: number, protocol: number | undefined): Promise<ScriptedCluster> {
@@ -66,10 +67,25 @@ test('a client works with nodes of the minimum protocol', async () => {
   expect(await client.status(cluster.address(1))).toMatchObject({ clusterVersion: PROTOCOL_VERSION_MIN });
 });
 
+/** Declares a built-in state machine that is new in this release, until the test ends. */
+function declareNewMachine(): Requests {
+  const name = 'kvorum-note';
+  const declared = BUILT_IN_REQUESTS as Map<string, Requests>;
+  const [commands, queries] = [
+    { write: { needs: part('write', 'notes') } },
+    { read: { needs: part('read', 'notes') } },
+  ];
+  const requests = { name, since: PROTOCOL_VERSION, commands, queries };
+  declared.set(name, requests);
+  onTestFinished(() => void declared.delete(name));
+  return requests;
+}
+
 test.each([
-  [PROTOCOL_VERSION_MIN, 'VERSION_UNSUPPORTED', []],
-  [PROTOCOL_VERSION, 'BAD_REQUEST', 'BAD_REQUEST'],
-])('a new request that a node of protocol %i cannot parse fails with %s', async (protocol, code, rules) => {
+  [PROTOCOL_VERSION_MIN, 'VERSION_UNSUPPORTED'],
+  [PROTOCOL_VERSION, 'BAD_REQUEST'],
+])('a new request that a node of protocol %i cannot parse fails with %s', async (protocol, code) => {
+  const requests = declareNewMachine();
   const cluster = await start(1, protocol);
   const client = clientOf(cluster.endpoints);
   await client.kv.put('a', '1');
@@ -77,11 +93,11 @@ test.each([
     (frame.kind === 'command' && frame.session !== undefined) || frame.kind === 'query'
       ? 'BAD_REQUEST'
       : undefined;
-  await expect(client.past.keepPrefix('a/', { revisionsMax: 1 })).rejects.toMatchObject({ code });
-  await expect(client.past.revisions('a/').next()).rejects.toMatchObject({ code });
-  const commands = [{ machine: MVCC_REQUESTS.name, body: { kind: 'keep-prefix' } }];
+  const notes = builtInMachineClient(client.channel, requests);
+  await expect(notes.command({ kind: 'write' })).rejects.toMatchObject({ code });
+  await expect(notes.query({ kind: 'read' })).rejects.toMatchObject({ code });
+  const commands = [{ machine: requests.name, body: { kind: 'write' } }];
   await expect(client.machine(MACHINES).query({ kind: 'dry-run', commands })).rejects.toMatchObject({ code });
-  expect(await client.past.prefixes().catch((error: StoreError) => error.code)).toEqual(rules);
   await expect(client.kv.put('a', '2')).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   await expect(client.kv.get('a')).rejects.toMatchObject({ code: 'BAD_REQUEST' });
 });

@@ -7,8 +7,8 @@ import { connectFailure } from '../access/connect-failure.ts';
 import type { OpenSocket } from '../access/request-node.ts';
 
 /**
- * Asks the node at an endpoint for its cluster's number, without credentials. The request is a handshake, because a node
- * of 0.22 announces the number only there, whether it accepts or refuses it.
+ * Asks the node at an endpoint for its cluster's number, without credentials. The request has the form of a
+ * handshake, which is where a node looks for `IDENTIFY_HEADER`.
  *
  * @throws StoreError UNREACHABLE if no node responds, or a TLS error
  */

@@ -63,7 +63,7 @@ export const CLOSED: StoreError = new StoreError(
 
 /** Why a worker dead-letters a job whose stored record has steps or signals. */
 export const HAS_STEPS =
-  'it is a job with steps or signals, which this worker cannot continue: to finish it, start its worker with release 0.22, and retry it';
+  'it is a job with steps or signals, which no worker can continue: read its steps with `npx kvorum queue show`, complete its work, and delete it';
 
 const CONCURRENCY = 10;
 /** Default shutdown grace period in ms. It is below 30 s, after which platforms such as Heroku kill the process. */

@@ -121,25 +121,6 @@ function restOf(bounds: Bounds, last: string, reverse: boolean): KeyRange {
 }
 
 /**
- * @param outcome - of the request, which may be a transaction with writes
- * @throws StoreError BAD_REQUEST if a node of 0.22 has stopped counting
- */
-export function asCount(
-  { count, more }: { readonly count: number; readonly more: boolean },
-  outcome: 'applied' | 'not-applied',
-): number {
-  if (!more) return count;
-  throw new StoreError(
-    'BAD_REQUEST',
-    `the range has more than ${count} keys, which is the most that release 0.22 counts`,
-    {
-      outcome,
-      advice: 'Finish the upgrade of the cluster, or count parts of the range.',
-    },
-  );
-}
-
-/**
  * Returns how many keys a deletion of a range has deleted, or a transaction of such deletions.
  *
  * @throws StoreError BAD_REQUEST if they are too many for a transaction

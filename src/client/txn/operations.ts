@@ -9,7 +9,7 @@ import { FENCE_OPTION } from '../calls/option-rules.ts';
 import { copyRequest } from '../copy-request.ts';
 import { FILTER_OPTIONS, PUT_FIELDS } from '../kv/key-options.ts';
 import { deleteCommand, getQuery, putCommand, rangeQuery } from '../kv/key-requests.ts';
-import { countDeleted, asCount, asDeleted, asPut } from '../kv/key-results.ts';
+import { countDeleted, asDeleted, asPut } from '../kv/key-results.ts';
 import type {
   DeletedRange,
   DeleteOptions,
@@ -114,7 +114,7 @@ export const op = {
     checkArguments(arguments, { call: 'op.count()', count: 1 });
     return {
       request: { kind: 'range', ...readRange(range, 'op.count()'), countOnly: true },
-      shape: (result) => asCount(result as KvQueryResult & { readonly kind: 'range' }, 'applied'),
+      shape: (result) => (result as KvQueryResult & { readonly kind: 'range' }).count,
     };
   },
 

@@ -18,5 +18,4 @@ export type AlarmKind =
   | 'quota-full'
   | 'rate-limited'
   | 'state-damaged'
-  | 'store-full'
-  | 'unprotected';
+  | 'store-full';

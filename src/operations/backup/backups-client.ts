@@ -1,7 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import { expectKind } from '../../client/machine-client.ts';
 import type { CallOptions, ReadOptions } from '../../client/options.ts';
-import { unlessUnsupported } from '../../client/unless-unsupported.ts';
 import {
   BACKUP_REQUESTS,
   type BackupHistory,
@@ -96,9 +95,9 @@ export class BackupsClient {
     await this.#machine.command({ kind: 'report', ...report }, options);
   }
 
-  /** Records that the files of these runs are gone. Below protocol 22, that is left to a later pruning. */
+  /** Records that the files of these runs are gone. */
   async markDeleted(ids: readonly number[], options: CallOptions = {}): Promise<void> {
-    await unlessUnsupported(this.#machine.command({ kind: 'mark-deleted', ids }, options));
+    await this.#machine.command({ kind: 'mark-deleted', ids }, options);
   }
 
   /** Begins a new range of shipped log entries, and closes the plan's previous one. */

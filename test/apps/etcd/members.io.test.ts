@@ -45,7 +45,7 @@ test('only a full or corrupt store raises an etcd alarm', () => {
   expect(alarmsOf(quota)).toEqual([]);
   const others = {
     nodeId: 2,
-    alarms: [alarm('UNPROTECTED', 'unprotected'), alarm('STATE_CORRUPT', 'state-damaged')],
+    alarms: [alarm('BACKUP_LATE', 'backup-late'), alarm('STATE_CORRUPT', 'state-damaged')],
     counts: {},
   };
   expect(alarmsOf(others)).toEqual([{ memberID: 2n, alarm: 'CORRUPT' }]);

@@ -12,7 +12,7 @@ import { captureWarnings } from '../../support/capture-output.ts';
 import type { Untyped } from '../../support/untyped.ts';
 import { DAY_MS, flow, mail, off, open } from './fixture.ts';
 
-const REASON = expect.stringMatching(/steps or signals.*release 0\.22, and retry it$/);
+const REASON = expect.stringMatching(/steps or signals.*queue show.*and delete it$/);
 const CHARGE = { kind: 'step', name: 'charge', state: 'done', value: toValue('17'), hasUndo: true };
 const WAIT = { kind: 'wait', name: 'paid', timeoutMs: DAY_MS };
 const GIVE_BACK = { kind: 'give-back', unseen: true };

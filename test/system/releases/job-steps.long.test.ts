@@ -1,4 +1,4 @@
-/** Half-finished jobs with steps, which only workers of release 0.22 can run, across the upgrade. */
+/** Half-finished jobs with steps, which only workers of release 0.22 can run, across the upgrade that refuses those workers. */
 
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
@@ -13,6 +13,7 @@ import { ProcessCluster } from '../processes/process-cluster.ts';
 import { change, reach, startRelease } from './upgrade-steps.ts';
 
 const LAST_WITH_STEPS = '5a7382eb5';
+const LAST_FOR_ITS_WORKERS = '5b8bd1399';
 
 const OLD_WORKER = `const { connect, defineJob } = await import(process.argv[1]);
   connect().job(defineJob('order')).work(async (_, run) => {
@@ -21,28 +22,25 @@ const OLD_WORKER = `const { connect, defineJob } = await import(process.argv[1])
     await run.step('ship', (tx) => tx.put('shipped/' + run.id, ''));
   });`;
 
-test('a job with steps is named, dead-lettered without running, and finished once by an old worker', async () => {
+test('a job with steps is named, and dead-lettered without running, and its steps stay readable', async () => {
   await using cluster = await ProcessCluster.create(3);
   const { local, endpoints } = cluster;
-  await startRelease(cluster, LAST_WITH_STEPS);
+  await startRelease(cluster, LAST_FOR_ITS_WORKERS);
   const { library } = await builtCommit(LAST_WITH_STEPS);
-  const startOldWorker = () =>
-    startNode(['--input-type=module', '--eval', OLD_WORKER, library], { endpoints });
   await using client = connect(endpoints, { timeoutMs: 60_000 });
   const job = client.job(defineJob('order'));
   const queue = client.queue('order');
-  const { process: oldWorker } = startOldWorker();
+  const { process: oldWorker } = startNode(['--input-type=module', '--eval', OLD_WORKER, library], {
+    endpoints,
+  });
   const id = await job.send({});
   await until('the wait', async () => (await queue.get(id))?.steps?.at(-1)?.state === 'waiting');
   oldWorker.kill('SIGTERM');
   await once(oldWorker, 'exit');
-  const { stdout } = await run(['upgrade', 'check', '--json'], { endpoints });
-  const named = {
-    check: 'jobs with steps',
-    state: 'wait',
-    detail: expect.stringContaining(`"order" (${id})`),
-  };
-  expect(JSON.parse(stdout)).toContainEqual(named);
+  const check = async (): Promise<unknown> =>
+    JSON.parse((await run(['upgrade', 'check', '--json'], { endpoints })).stdout);
+  const named = { check: 'jobs with steps', detail: expect.stringContaining(`"order" (${id})`) };
+  expect(await check()).toContainEqual({ ...named, state: 'wait' });
 
   for (const node of local.ids) await change(cluster, node, undefined);
   await reach(cluster, PROTOCOL_VERSION);
@@ -57,14 +55,11 @@ test('a job with steps is named, dead-lettered without running, and finished onc
   await until('the plain job', async () => (await queue.get(plain)) === undefined);
   await worker.close();
   expect(handled).toEqual([plain]);
-  expect((await queue.get(id))?.reason).toContain('0.22');
+  expect((await queue.get(id))?.reason).toContain('queue show');
   expect((await queue.getRun(id))?.steps).toMatchObject([
     { name: 'charge', state: 'done', result: '"receipt 17"' },
     { name: 'packed', state: 'signalled' },
   ]);
-
-  expect(await run(['queue', 'retry', 'order', `${id}`], { endpoints })).toMatchObject({ status: 0 });
-  startOldWorker();
-  await until('the end of the job', async () => (await queue.get(id)) === undefined);
-  for (const key of [`charged/${id}`, `shipped/${id}`]) expect((await client.kv.get(key))?.version).toBe(1);
+  expect(await check()).toContainEqual({ ...named, state: 'note' });
+  expect((await run(['queue', 'show', 'order', `${id}`], { endpoints })).stdout).toMatch(/charge +done/);
 });

@@ -13,6 +13,7 @@ import {
   PROTOCOL_19,
   PROTOCOL_20,
   PROTOCOL_21,
+  PROTOCOL_22,
 } from '../../support/protocols.ts';
 
 /** A released commit that users may be running. */
@@ -42,6 +43,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '07bda401', number: '0.20.0', protocol: PROTOCOL_19 },
   { commit: '02b9d67a', number: '0.21.0', protocol: PROTOCOL_20 },
   { commit: '5a7382eb5', number: '0.22.0', protocol: PROTOCOL_21 },
+  { commit: '5b8bd1399', number: '0.23.0', protocol: PROTOCOL_22 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */

@@ -145,17 +145,7 @@ test('commands from recent manuals have the same output and exit status', async 
     const { program } = await builtCommit(present(RELEASES.at(-1), 'there is a release').commit);
     writeFileSync(RESULTS, `${JSON.stringify(await resultsOf(program), undefined, 2)}\n`);
   }
-  // The changelog lists these differences. Remove them with the next recording.
-  const recorded = readFileSync(RESULTS, 'utf8')
-    .replaceAll(/(?<= {2}(?:PRICE|TOTAL))(?= {2})/g, '_MINOR_EUR')
-    .replace('public-keys, write registry', 'public-keys')
-    .replace(
-      'write shop:sessions, own gateway, own kv:kvorum/, own lock:kvorum/,',
-      'write registry:kvorum-gateway, write shop:sessions, own gateway, own kv:kvorum/gateway/, own kv:kvorum/restart/, own kv:kvorum/restart-logs/,',
-    )
-    .replace('own shop,', 'write registry:users, write registry:products, write registry:orders, own shop,')
-    .replace(/(?<="get greeting --rev 2",\s+"status": )6(,\s+"stdout": )""/, '0$1"hi"');
-  expect(await resultsOf(PROGRAM)).toEqual(JSON.parse(recorded));
+  expect(await resultsOf(PROGRAM)).toEqual(JSON.parse(readFileSync(RESULTS, 'utf8')));
 });
 
 test('on an 80-column terminal, each command reports what it did, and no line overflows', async () => {

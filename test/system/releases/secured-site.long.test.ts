@@ -19,11 +19,12 @@ import { RELEASES } from './releases.ts';
 const KEY = 'k'.repeat(40);
 const SERVER = `require('node:http').createServer((_, response) => response.end('shoes')).listen(process.env.PORT, '127.0.0.1');`;
 const SETTINGS = {
+  shop: true,
   routes: [
     { path: '/search/*', to: 'search', use: 'partner' },
     { path: '/v1/orders/*', to: 'orders', use: 'partner' },
   ],
-  policies: { partner: { auth: 'key', hideKeys: true } },
+  policies: { partner: { auth: 'key' } },
   consumers: {
     billing: { key: `sha256:${createHash('sha256').update(KEY).digest('hex')}`, roles: ['staff'] },
   },
@@ -57,19 +58,17 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
   const access = { KVORUM_ENDPOINTS: nodes.join(), KVORUM_CA: 'kvorum-site/ca.pem', KVORUM_TIMEOUT: '60s' };
   const env = {
     ...access,
-    KVORUM_PASSWORD: 'correct horse',
     XDG_CONFIG_HOME: cwd,
     PATH: process.env['PATH'],
   };
   const type = (program: string, lines: string) =>
     runIn(cwd, 'sh', ['-ec', `kvorum() { '${process.execPath}' '${program}' "$@"; }\n${lines}`], { env });
   writeFileSync(join(cwd, 'server.js'), SERVER);
-  writeFileSync(join(cwd, 'before.json'), JSON.stringify(SETTINGS));
-  writeFileSync(join(cwd, 'after.json'), JSON.stringify({ ...SETTINGS, shop: true }));
+  writeFileSync(join(cwd, 'gateway.json'), JSON.stringify(SETTINGS));
   await type(
     last,
     `kvorum init --service search --hosts ${nodes.join()} --names '' --backups ''
-    sed -i "s|/srv/search|$PWD|; s|/var/lib/kvorum|data|; /http-port/d; s|0.0.0.0|127.0.0.1|" kvorum-site/kvorum.yaml`,
+    sed -i "s|/srv/search|$PWD|; s|/var/lib/kvorum|data|; /http-port/d; /metrics-port/d; s|0.0.0.0|127.0.0.1|" kvorum-site/kvorum.yaml`,
   );
   const startHost = (program: string, at: number): Running => {
     const listening = {
@@ -101,9 +100,10 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
   for (const at of nodes.keys())
     cpSync(join(cwd, 'kvorum-site'), join(cwd, `host${at}`), { recursive: true });
   const hosts = nodes.map((_, at) => startHost(last, at));
+  await until('authentication', () => hosts.some((host) => host.stderr().includes('authentication is on')));
   await type(
     last,
-    `kvorum gateway apply before.json --yes\n. kvorum-site/roles.sh\nkvorum auth enable --admin ann\nkvorum login ann`,
+    `kvorum login operator --password-file kvorum-site/operator.password\nkvorum gateway apply gateway.json --yes`,
   );
   await untilWhole();
 
@@ -121,9 +121,7 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
     const { length } = statuses;
     return until('more requests', () => statuses.length > length + 60);
   };
-  expect(await type(PROGRAM, 'kvorum upgrade check || true')).toMatch(/^gateway +wait .*set `shop` to true/m);
-  await type(PROGRAM, 'kvorum gateway apply after.json --yes\nkvorum upgrade check');
-  expect(await type(last, 'kvorum gateway show')).toMatch(/hideKeys: true[^]*sharedKey: false/);
+  await type(PROGRAM, 'kvorum upgrade check');
   for (const [at, host] of hosts.entries()) {
     host.process.kill('SIGTERM');
     await host.ended;

@@ -5,13 +5,13 @@ import { connect } from '../../../src/client/client.ts';
 import type * as kvorum from '../../../src/index.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
-import { PROTOCOL_11, PROTOCOL_20 } from '../../support/protocols.ts';
+import { PROTOCOL_11, PROTOCOL_21 } from '../../support/protocols.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { RELEASES } from './releases.ts';
-import { reach, startRelease } from './upgrade-steps.ts';
+import { reach, startRelease, upgradeAllAtOnce } from './upgrade-steps.ts';
 
 const TESTED = RELEASES.filter(
-  ({ protocol }) => IS_THOROUGH || [PROTOCOL_11, PROTOCOL_20].includes(protocol),
+  ({ protocol }) => IS_THOROUGH || [PROTOCOL_11, PROTOCOL_21].includes(protocol),
 );
 const ANN = { name: 'ann', email: 'ann@example.org', password: 'correct horse' };
 const API = { service: 'api', id: 'a1', address: '10.0.0.9', port: 80, ttlMs: 3_600_000 };
@@ -77,3 +77,18 @@ test.each(TESTED)(
     await expectData(client, keys);
   },
 );
+
+test('a user with the role `service` of 0.22 may still register any service', async () => {
+  await using cluster = await ProcessCluster.create(3);
+  const released = await startRelease(cluster, '5a7382eb5');
+  {
+    await using open = released.connect(cluster.endpoints, { timeoutMs: 60_000 });
+    await open.auth.addUser('root', { roles: ['admin'], password: ANN.password });
+    await open.auth.addUser('app', { roles: ['service'], password: ANN.password });
+    await open.auth.setMode('on');
+  }
+  await upgradeAllAtOnce(cluster);
+  await using app = connect(cluster.endpoints, { user: 'app', password: ANN.password, timeoutMs: 60_000 });
+  await app.registry.registerOnce(API);
+  expect(await app.registry.lookup('api')).toMatchObject([{ id: 'a1' }]);
+});

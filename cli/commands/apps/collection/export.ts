@@ -1,9 +1,7 @@
 import type { Command } from 'commander';
 import { sendCommand } from '../../../../src/client/collection/collection-channel.ts';
 import type { PlainObject } from '../../../../src/client/collection/plain-objects.ts';
-import { unlessUnsupported } from '../../../../src/client/unless-unsupported.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
-import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
 import { refuseIfUnused } from '../../../input/unused-input.ts';
@@ -116,14 +114,7 @@ async function readTtls(
   },
 ): Promise<readonly (number | null)[]> {
   const command = { kind: 'time-to-live', ...documents } as const;
-  const reply = await unlessUnsupported(sendCommand<'time-to-live'>(client.channel, command, call));
-  if (reply !== undefined) return reply.leftMs;
-  const message =
-    "an export needs the documents' TTLs, which the cluster reports only once every node is upgraded";
-  throw new StoreError('VERSION_UNSUPPORTED', message, {
-    advice:
-      "Finish the upgrade, or run `npx kvorum backup save`. If no document expires, you can also export with the nodes' own release.",
-  });
+  return (await sendCommand<'time-to-live'>(client.channel, command, call)).leftMs;
 }
 
 async function* inBatches<Item>(

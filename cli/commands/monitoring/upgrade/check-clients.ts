@@ -9,7 +9,7 @@ import type { ConnectedClient } from '../../../../src/wire/admin-frames.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { listNames, type UpgradeCheck } from './upgrade-checks.ts';
 
-export type StatusReport = Extract<NodeReport, { readonly status: unknown }>;
+type StatusReport = Extract<NodeReport, { readonly status: unknown }>;
 
 const CLIENTS_SHOWN_MAX = 10;
 
@@ -62,7 +62,7 @@ async function nameClients(
 }
 
 /** Returns the clients that are connected to these nodes. */
-export async function listClients(
+async function listClients(
   { client, call }: Pick<CliContext, 'client' | 'call'>,
   nodes: readonly StatusReport[],
 ): Promise<readonly ConnectedClient[]> {
@@ -75,7 +75,7 @@ export async function listClients(
 }
 
 /** Names the first of these clients, and counts the rest. */
-export function describeClients(clients: readonly ConnectedClient[]): string {
+function describeClients(clients: readonly ConnectedClient[]): string {
   const all = clients.map(({ name, user, address }) => `${JSON.stringify(name)} (${user} at ${address})`);
   const names = [...new Set(all)].sort();
   return listNames(names.slice(0, CLIENTS_SHOWN_MAX), names.length);

@@ -1,6 +1,8 @@
+import type { NodeReport } from '../../../../src/client/client.ts';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { hasRecordedSteps } from '../../../../src/client/jobs/has-recorded-steps.ts';
 import type { JobId } from '../../../../src/client/queue/run-record.ts';
+import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { deniedCheck, listNames, type UpgradeCheck } from './upgrade-checks.ts';
@@ -18,10 +20,13 @@ const QUEUES_SHOWN_MAX = 5;
 const IDS_SHOWN_MAX = 5;
 
 /**
- * Finds the half-finished jobs that have steps, and are no runs of `defineWorkflow`. A worker of this release
- * cannot continue such a job, and dead-letters it. So those that are dead letters already are only a note.
+ * Finds the half-finished jobs that have steps, and are no runs of `defineWorkflow`. Only a worker that this release
+ * refuses can continue such a job. So they are a reason to wait until the switch, and afterwards only a note.
  */
-export async function checkJobs(cli: Pick<CliContext, 'client' | 'call'>): Promise<UpgradeCheck> {
+export async function checkJobs(
+  cli: Pick<CliContext, 'client' | 'call'>,
+  reports: readonly NodeReport[],
+): Promise<UpgradeCheck> {
   const check = 'jobs with steps';
   const found = await ifAllowed(scanQueues(cli));
   if (found === undefined) return deniedCheck(check);
@@ -36,10 +41,15 @@ export async function checkJobs(cli: Pick<CliContext, 'client' | 'call'>): Promi
       )})`,
   );
   const jobs = `${plural(total, 'job is', 'jobs are')} half-finished, in ${listNames(shown, found.length)}`;
+  if (reports.some((each) => 'status' in each && each.status.clusterVersion >= PROTOCOL_VERSION)) {
+    const step =
+      'read the steps of each with `npx kvorum queue show QUEUE ID`, complete its work, and delete it';
+    return { check, state: 'note', detail: `${jobs}. No worker can continue them: ${step}` };
+  }
   const retry =
     deadLetters === 0 ? '' : `. Retry or delete the ${plural(deadLetters, 'dead letter')} among them`;
-  const detail = `${jobs}: let them finish before you upgrade their workers${retry}`;
-  return { check, state: deadLetters === total ? 'note' : 'wait', detail };
+  const detail = `${jobs}: let their workers finish them first, since upgraded nodes refuse those workers${retry}`;
+  return { check, state: 'wait', detail };
 }
 
 /** Reads all messages of all queues, without their bodies, since no index lists the jobs with steps. */

@@ -90,7 +90,7 @@ function checkVoters(members: readonly MemberReport[]): UpgradeCheck {
 function checkAlarms(statuses: readonly NodeStatus[]): UpgradeCheck {
   const alarms = statuses
     .flatMap(classifyAlarms)
-    .filter(({ kind }) => kind !== 'unprotected' && kind !== 'node-slow')
+    .filter(({ kind }) => kind !== 'node-slow')
     .map(({ code, reporter }) => `${code} on node ${reporter}`);
   if (alarms.length === 0) return { check: 'alarms', state: 'ready', detail: 'none' };
   return {

@@ -55,7 +55,6 @@ const ALERTS: Readonly<Record<AlarmKind, AlarmAlert | undefined>> = {
   'rate-limited': NODE_BUSY,
   'state-damaged': { name: 'node-damaged', isOwn: false },
   'store-full': STORE_FULL,
-  unprotected: undefined,
 };
 
 /** Evaluates the health of the nodes. It retains their earlier state, because some problems only show over time. */

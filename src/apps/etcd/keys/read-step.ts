@@ -1,5 +1,4 @@
 import { countQuery, getQuery, rangeQuery } from '../../../client/kv/key-requests.ts';
-import { asCount } from '../../../client/kv/key-results.ts';
 import { KeyValue } from '../../../client/kv/key-value.ts';
 import { readRange } from '../../../client/kv/read-range.ts';
 import { deleteAnyRange, op, type Operation } from '../../../client/txn/operations.ts';
@@ -106,7 +105,7 @@ function query(request: KvQueryRequest): Operation<unknown> {
 }
 
 function countIn(result: unknown): number {
-  return asCount(result as KvQueryResult & { readonly kind: 'range' }, 'applied');
+  return (result as KvQueryResult & { readonly kind: 'range' }).count;
 }
 
 function revisionOf({ revision }: Request): { readonly revision?: number } {

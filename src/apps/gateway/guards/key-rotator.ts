@@ -100,7 +100,7 @@ export class KeyRotator {
 
   async #poll(call: CallOptions): Promise<void> {
     await this.#refreshAndPublish(call);
-    // While the store has these secrets, services of the previous release trust any caller that holds one.
+    // Older data may hold these secrets, which nothing uses.
     const { kv } = this.#client;
     if ((await kv.get(SHARED_SECRETS_STORE_KEY, call)) !== undefined)
       await kv.delete(SHARED_SECRETS_STORE_KEY, call);

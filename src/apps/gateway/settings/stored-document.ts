@@ -14,19 +14,6 @@ export function withoutFixedFields(value: unknown): unknown {
   return dropFixedFields(value, (given, fixed) => readYesNo(String(given)) === fixed);
 }
 
-/** Returns a configuration that means the same to gateways of the previous release, whose defaults differ. */
-export function withFixedFields(settings: GatewaySettings): object {
-  const policies = Object.entries(settings.policies ?? {}).map(
-    ([name, policy]) => [name, { ...policy, hideKeys: true }] as const,
-  );
-  return {
-    ...settings,
-    ...(policies.length > 0 && { policies: Object.fromEntries(policies) }),
-    shop: settings.shop ?? false,
-    sharedKey: false,
-  };
-}
-
 /** Removes `sharedKey`, which is always false, and each policy's `hideKeys`, which is always true. */
 function dropFixedFields(value: unknown, drops: (given: unknown, fixed: boolean) => boolean): unknown {
   const without = (fields: unknown, name: string, fixed: boolean): unknown => {

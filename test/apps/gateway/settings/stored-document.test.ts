@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readSettings } from '../../../../src/apps/gateway/settings/reading/read-settings.ts';
-import { settingsIn, withFixedFields } from '../../../../src/apps/gateway/settings/stored-document.ts';
+import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
 
 const flag = fc.option(fc.boolean(), { nil: undefined });
 
@@ -16,16 +16,4 @@ test('a stored document loads with any value of a removed field, and a file with
       else expect(read()).toStrictEqual(settings);
     }),
   );
-});
-
-test('a configuration for gateways of the previous release states the defaults of this one', () => {
-  const settings = { policies: { known: { auth: 'key' } } };
-  const stored = withFixedFields(settings);
-  expect(stored).toEqual({
-    policies: { known: { auth: 'key', hideKeys: true } },
-    shop: false,
-    sharedKey: false,
-  });
-  expect(settingsIn({ document: JSON.stringify(stored) })).toEqual({ ...settings, shop: false });
-  expect(withFixedFields({ shop: true })).toEqual({ shop: true, sharedKey: false });
 });

@@ -118,7 +118,6 @@ export const UNCHANGING_FLAGS: Readonly<Record<string, string>> = {
       (verb) => `collection ${verb} --force`,
     ),
     'collection import --continue',
-    'upgrade check --trusted-network',
     'shop product import --overwrite',
   ]),
   ...withReason('filters a list that the store of these lines leaves empty', [

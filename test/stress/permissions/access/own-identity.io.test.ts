@@ -5,14 +5,12 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkAccess } from '../../../../cli/commands/monitoring/upgrade/check-access.ts';
 import type { Client } from '../../../../src/client/client.ts';
-import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
+import { ANY_SERVICE_ROLE } from '../../../../src/core/machine/store/auth/auth-requests.ts';
 import { run } from '../../../cli/run-cli.ts';
 import { setUpNode } from '../../../cli/set-up-node.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { CA } from '../../../lib/tls/certificate-files.ts';
-import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { until } from '../../../support/until.ts';
 import { addUser, outcomeOf } from './role-users.ts';
 
 const register = (client: Client, service: string) =>
@@ -45,23 +43,11 @@ test.each([
     ]);
 });
 
-test('after the switch, the users of `service` keep registering until their stored role is revoked', async () => {
-  await using cluster = await InProcessCluster.create(1);
-  await cluster.startNode(1, { protocol: PROTOCOL_VERSION_MIN });
-  const endpoints = [cluster.address(1)];
-  const open = clientOf(endpoints);
-  const root = await addUser(open, 'root', { roles: ['admin', 'service'] });
-  const app = clientOf(endpoints, await addUser(open, 'app', { roles: ['service'] }));
-  await addUser(open, 'keeper', { read: ['kv:kvorum/gateway/secrets/acme/'] });
-  await open.auth.setMode('on');
-  const kvorum = (line: string) => run(line.split(' '), { endpoints, env: { KVORUM_TOKEN: root.token } });
-  expect((await kvorum('upgrade check')).stdout).toMatch(/access +wait +the user keeper needs --own gateway/);
-  await kvorum('user delete keeper --yes');
-  expect((await kvorum('upgrade check')).stdout).toMatch(/access +note .*etcd API/);
-
-  await cluster.stop(1);
-  await cluster.startNode(1);
-  await until('the switch', () => cluster.nodes.get(1)!.status().clusterVersion === PROTOCOL_VERSION);
+test('the users of the stored role `register-any-service` are named until it is revoked', async () => {
+  const { admin, connect, kvorum } = await secure();
+  await admin.auth.addRole(ANY_SERVICE_ROLE, { write: ['registry'] });
+  const app = await connect('app', { roles: ['service'] });
+  await admin.auth.grant('app', ANY_SERVICE_ROLE);
   expect(await register(app, 'search')).toBe('allowed');
   expect(JSON.parse((await kvorum('auth status --json')).stdout).registerAnyService).toEqual(['app']);
   expect((await kvorum('auth status')).stderr).toContain('app may register any service');
@@ -79,7 +65,7 @@ test("the upgrade check fails until a site's service has a user that is not a pe
   writeFileSync(join(directory, 'ca-key.pem'), CA.key, { mode: 0o600 });
   const services = '{ mailer: { command: a }, search: { command: a, cluster-user: site } }';
   writeFileSync(file, `hosts: [127.0.0.1]\ndir: data\nca: ca.pem\nca-key: ca-key.pem\nservices: ${services}`);
-  const check = () => checkAccess({ client: admin, call: { timeoutMs: 60_000 } } as never, [], file);
+  const check = () => checkAccess({ client: admin, call: { timeoutMs: 60_000 } } as never, file);
   expect(await check()).toMatchObject({
     state: 'wait',
     detail: expect.stringMatching(/^the service mailer [^;]*$/),

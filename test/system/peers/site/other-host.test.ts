@@ -12,7 +12,6 @@ import { shell } from '../../../support/shell.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { readPage, ROOT, SHIPPED_PAGES } from '../../manual/pages.ts';
-import { RELEASES } from '../../releases/releases.ts';
 import type { Responses } from './other-host-probe.ts';
 import { SiteNetwork } from './site-network.ts';
 
@@ -186,19 +185,11 @@ test("a server's certificate admits its local callers to a node on another host,
   await expect.poll(firstStatuses).toEqual([401, 400, 403, 401]);
 });
 
-test('a node of the last release without authentication needs a choice for its upgrade, once', async () => {
-  const { program } = await builtCommit(RELEASES.at(-1)!.commit);
+test('a node of 0.22 without authentication needs a choice for its upgrade, once', async () => {
+  const { program } = await builtCommit('5a7382eb5');
   const { server, other } = await twoHosts();
   const earlier = server.start(TLS_NODE, program);
   await other.must(`put a 1 --timeout 1m ${TO_TLS_NODE}`, program);
-  const watch = other.start(`watch a --from-rev 1 ${TO_TLS_NODE}`, program);
-  await watch.printed(/\b1\b/);
-  const check = async (flag = '') =>
-    /^network +(.*)/m.exec((await server.run(`upgrade check ${TO_TLS_NODE}${flag}`)).text)?.[1];
-  expect(await check()).toMatch(/^wait .*anonymous at 10\.0\.0\.2/);
-  expect(await check(' --trusted-network=false')).toMatch(/^wait /);
-  expect(await check(' --trusted-network')).toMatch(/^note .*KVORUM_TRUSTED_NETWORK=true on n1/);
-  await watch.stop();
   await earlier.stop();
   expect(await server.run(TLS_NODE)).toMatchObject({
     status: 3,

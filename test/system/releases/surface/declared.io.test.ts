@@ -24,69 +24,19 @@ type Statuses = Readonly<Record<string, number>>;
 
 /** What this release has removed on purpose. Empty these lists with each release. */
 const REMOVED_EXPORTS: readonly string[] = [
-  'kvorum type Act',
-  'kvorum type CollectionOptions: mergeInstances',
-  'kvorum type DefinedMigration: change',
-  'kvorum type DiskLimits: stateChangesMax',
-  'kvorum type ErrorClass',
-  'kvorum type EventBatch: only',
-  'kvorum type HistoryOptions: limit',
-  'kvorum type Hold',
-  'kvorum type HoldOptions',
-  'kvorum type HostFacts',
-  'kvorum type JobClient: cancelling',
-  'kvorum type JobClient: sending',
-  'kvorum type JobClient: signal',
-  'kvorum type JobClient: signalling',
-  'kvorum type JobOperations: signal',
-  'kvorum type JobRun: acknowledgement',
-  'kvorum type JobRun: giveUp',
-  'kvorum type JobRun: sleep',
-  'kvorum type JobRun: sleepUntil',
-  'kvorum type JobRun: step',
-  'kvorum type JobRun: waitFor',
-  'kvorum type JobWish',
-  'kvorum type ListOptions: limit',
-  'kvorum type LockWish',
-  'kvorum type MigrationOptions: change',
-  'kvorum type NodeLimits: newsDelayMs',
-  'kvorum type NodeLimits: stateChangesMax',
-  'kvorum type NodeParts',
-  'kvorum type NodeSettings: fitsMemory',
-  'kvorum type PastClient',
-  'kvorum type PastLimits',
-  'kvorum type Place',
-  'kvorum type QueueMessage: acknowledgement',
-  'kvorum type RoleRights',
-  'kvorum type ScanOptions: limit',
-  'kvorum type StepAttempt',
-  'kvorum type StepOptions',
-  'kvorum type Tell',
-  'kvorum type Wish',
-  'kvorum type WorkOptions: errors',
-  'kvorum value PastClient',
-  'kvorum/gateway type GatewaySettings: sharedKey',
-  'kvorum/gateway type PolicySettings: hideKeys',
-  'kvorum/service type Instance: isIll',
+  "kvorum type AlarmKind: 'unprotected'",
+  "kvorum type ErrorCode: 'UNPROTECTED'",
+  'kvorum value ERROR_FACTS: UNPROTECTED',
 ];
-const REMOVED_COMMANDS: readonly string[] = [
-  'kvorum alert events: --last=',
-  'kvorum auth enable: --trusted-network',
-  'kvorum events: --last=',
-  'kvorum gateway apply: --if-revision=',
-  'kvorum gateway apply: --message=',
-  'kvorum gateway apply: -m=',
-  'kvorum gateway rollback: --message=',
-  'kvorum gateway rollback: -m=',
-  'kvorum logs: --last=',
-  'kvorum node: --dry-run',
-  'kvorum queue receive: --max=',
-  'kvorum run: $KVORUM_RUN_DRY_RUN',
-  'kvorum run: --dry-run',
-  'kvorum service run: $KVORUM_RUN_DRY_RUN',
-  'kvorum service run: --dry-run',
-  'kvorum shop serve: $KVORUM_SHOP_REQUIRE_CURRENT_PASSWORD',
-  'kvorum shop serve: --require-current-password',
+const REMOVED_COMMANDS: readonly string[] = ['kvorum status upgrade check', 'kvorum upgrade check'].flatMap(
+  (command) =>
+    ['$KVORUM_TRUSTED_NETWORK', '--trusted-network', '--trusted-network='].map(
+      (input) => `${command}: ${input}`,
+    ),
+);
+const REMOVED_CODES: readonly string[] = [
+  'command exits with 5: UNPROTECTED',
+  'node exits with 1: UNPROTECTED',
 ];
 
 test('every released export remains, with its members', async () => {
@@ -100,8 +50,8 @@ test('every released command remains, with its aliases, arguments and flags', as
 });
 
 test('the changelog names each removal', () => {
-  const names = [...REMOVED_EXPORTS, ...REMOVED_COMMANDS].map(
-    (each) => /[\w-]+(?==?$)/.exec(each)?.[0] ?? each,
+  const names = [...REMOVED_EXPORTS, ...REMOVED_COMMANDS, ...REMOVED_CODES].map(
+    (each) => /[\w-]+(?=[=']?$)/.exec(each)?.[0] ?? each,
   );
   const words = new Set(currentChanges().match(/[\w-]+/g));
   expect(names.filter((name) => !words.has(name))).toEqual([]);
@@ -114,7 +64,7 @@ test('every released error code keeps its exit status', async () => {
     const node = (await import(join(root, 'dist/src/node/stop-reason.js'))) as { exitCode: typeof exitCode };
     return codesByStatus(module.EXIT_STATUS, node.exitCode);
   });
-  expect(lostFeatures('exit-statuses', codesByStatus(EXIT_STATUS, exitCode))).toEqual([]);
+  expect(lostFeatures('exit-statuses', codesByStatus(EXIT_STATUS, exitCode))).toEqual(REMOVED_CODES);
 });
 
 function codesByStatus(statuses: Statuses, statusOfNode: typeof exitCode): Surface {

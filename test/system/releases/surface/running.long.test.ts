@@ -70,9 +70,7 @@ test('`--json` output keeps the exit status, paths and types of the last release
     line,
     all.flatMap((each) => [each, each.replace(/:\w+$/, ':null')]),
   ]);
-  expect(lostFeatures('json', Object.fromEntries(current) as Surface)).toEqual([
-    'status: .nodes[].counts.openPorts:number',
-  ]);
+  expect(lostFeatures('json', Object.fromEntries(current) as Surface)).toEqual([]);
 });
 
 test('nodes, the shop and gateways serve the routes of the last release', async () => {

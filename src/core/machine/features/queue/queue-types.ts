@@ -274,7 +274,7 @@ export type QueueResult =
       readonly waiter?: number;
       /** Set if runs were held back, because results use up the budget. */
       readonly waitsForSpace?: boolean;
-      /** The cluster version, if the consumer has announced its `stepsVersion`. Workers of protocol version 21 read it. */
+      /** The cluster version, if the consumer has announced its `stepsVersion`. Unread, but part of stored results. */
       readonly clusterVersion?: number;
     }
   /**

@@ -47,15 +47,3 @@ test('`collection put` keeps the TTL of an exported line', async () => {
     await run(['collection', 'put', 'copy', line, '--key-field', 'id'], { endpoints });
   expect((await run(['collection', 'export', 'copy'], { endpoints })).stdout).toBe(`${lines.join('\n')}\n`);
 });
-
-test('a cluster that is not yet upgraded is not exported, since its TTLs would be lost', async () => {
-  const { cluster, client } = await setUp(1);
-  await client.collection(sessions).insert({ id: 1 }, { ttlMs: 5_000 });
-  cluster.fault = (frame) =>
-    frame.kind === 'command' && frame.machine === 'kvorum-collection' ? 'VERSION_UNSUPPORTED' : undefined;
-  expect(await run(['collection', 'export', 'sessions'], { endpoints: cluster.endpoints })).toEqual({
-    status: 6,
-    stdout: '',
-    stderr: expect.stringContaining("needs the documents' TTLs") as string,
-  });
-});

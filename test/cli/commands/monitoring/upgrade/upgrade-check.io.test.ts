@@ -75,7 +75,8 @@ async function checkOfJobs(
 }
 
 test('the upgrade check names the jobs with steps on any page, but no run of a workflow', async () => {
-  await using cluster = await InProcessCluster.start(1);
+  await using cluster = await InProcessCluster.create(1);
+  await cluster.startNode(1, { protocol: PROTOCOL_VERSION_MIN });
   await using client = connect(cluster.address(1));
   const trips = client.workflow(defineWorkflow('trip', { signals: { paid: true } }));
   await using _ = trips.work((__, trip) => trip.waitFor('paid'), { signals: false });
@@ -85,14 +86,13 @@ test('the upgrade check names the jobs with steps on any page, but no run of a w
   await Promise.all(Array.from({ length: QUEUE_LIST_MAX }, () => orders.send('{}', { delayMs: 3_600_000 })));
   // A worker runs a job that has only received a signal.
   await orders.signal(await orders.send('{}', { delayMs: 3_600_000 }), 'paid', true);
-  expect(await checkOfJobs(cluster)).toMatchObject({ status: 0, state: 'ready' });
+  expect(await checkOfJobs(cluster)).toMatchObject({ state: 'ready' });
 
   const id = await storeJobWithSteps(client, 'order');
   await storeJobWithSteps(client, 'order', 'order-42');
   expect(await checkOfJobs(cluster)).toMatchObject({
-    status: 1,
     state: 'wait',
-    detail: `2 jobs are half-finished, in "order" (${id}, "order-42"): let them finish before you upgrade their workers`,
+    detail: `2 jobs are half-finished, in "order" (${id}, "order-42"): let their workers finish them first, since upgraded nodes refuse those workers`,
   });
 });
 
@@ -101,12 +101,13 @@ test('the upgrade check counts the jobs with steps, and their queues, that it do
   await using client = connect(cluster.address(1));
   for (const queue of 'aaaaaaabcdefg') await storeJobWithSteps(client, queue);
   expect((await checkOfJobs(cluster)).detail).toMatch(
-    /^13 jobs are half-finished, in "a" \((\d+, ){4}\d+ and 2 more\), .*"e" \(\d+\) and 2 more: /,
+    /^13 jobs are half-finished, in "a" \((\d+, ){4}\d+ and 2 more\), .*"e" \(\d+\) and 2 more\. /,
   );
 });
 
-test('a dead letter with steps is only a note of the upgrade check', async () => {
-  await using cluster = await InProcessCluster.start(1);
+test('a dead letter with steps fails the upgrade check until the switch, and is then a note', async () => {
+  await using cluster = await InProcessCluster.create(1);
+  await cluster.startNode(1, { protocol: PROTOCOL_VERSION_MIN });
   await using client = connect(cluster.address(1));
   const endpoints = [cluster.address(1)];
   await run(['queue', 'signal', 'order', String(await storeJobWithSteps(client, 'order')), 'paid'], {
@@ -114,9 +115,16 @@ test('a dead letter with steps is only a note of the upgrade check', async () =>
   });
   await (await client.queue('order').receive())[0]?.giveBack({ isFinal: true });
   expect(await checkOfJobs(cluster)).toMatchObject({
+    state: 'wait',
+    detail: expect.stringContaining('Retry or delete the 1 dead letter'),
+  });
+  await cluster.stop(1);
+  await cluster.startNode(1);
+  await until('the switch', () => cluster.nodes.get(1)?.status().clusterVersion === PROTOCOL_VERSION);
+  expect(await checkOfJobs(cluster)).toMatchObject({
     status: 0,
     state: 'note',
-    detail: expect.stringContaining('Retry or delete the 1 dead letter'),
+    detail: expect.stringMatching(/^1 job is half-finished, in "order" .*queue show QUEUE ID/),
   });
 });
 
@@ -168,10 +176,10 @@ test('`queue work` says why it dead-letters a job with steps', async () => {
 });
 
 test.each([
-  ['CONFIG_INVALID', 'node 2: the node is older than release 0.22'],
+  ['CONFIG_INVALID', 'node 2: the node is older than release 0.23'],
   ['UNREACHABLE', 'node 2 does not respond'],
 ] as const)('the upgrade check describes a member whose status fails with %s', (code, detail) => {
-  const error = new StoreError(code, 'the node is older than release 0.22');
+  const error = new StoreError(code, 'the node is older than release 0.23');
   const member = { id: 2, address: 'b:1', incarnation: 'i', role: 'voter', progress: undefined } as const;
   const [members] = upgradeChecks([{ endpoint: 'b:1', nodeId: 2, error }], [member]);
   expect(members).toEqual({ check: 'members', state: 'wait', detail });

@@ -1,6 +1,6 @@
 /**
- * Steps in jobs. Stored logs contain these commands, and workers of protocol version 21 still send them, to finish their
- * jobs. Workflows (`../workflow`) have replaced them, so build nothing new on this file.
+ * Steps in jobs. Stored logs contain these commands, but no supported worker sends them. Workflows (`../workflow`) have
+ * replaced them, so build nothing new on this file.
  *
  * A job's history is one record beside its message, and is deleted with it. Only the consumer that has the
  * message can record a step, and only once, so a transaction that contains the command takes effect exactly once.
