@@ -26,7 +26,7 @@ interface VirtualNode {
   storedIndex: number;
 }
 
-const MEMBERS = [1, 2, 3].map((id) => ({ id, address: `127.0.0.1:${id}`, incarnation: `n${id}` }));
+const MEMBERS = [1, 2, 3].map((id) => ({ id, address: `127.0.0.1:${id}` }));
 const CONFIG = nodeConfig({
   id: 1,
   clusterId: 'bench',
@@ -97,7 +97,9 @@ export class VirtualCluster {
         entries: [],
         tree: new RecordTree([], { codec: msgpackCodec, openRecordsMax: CONFIG.limits.stateOpenRecordsMax }),
         applied: origin,
-        configuration: bootstrapConfiguration(MEMBERS),
+        configuration: bootstrapConfiguration(
+          MEMBERS.map((member) => ({ ...member, incarnation: `n${member.id}` })),
+        ),
       },
     });
     const inputs = MEMBERS.flatMap(({ id: peer }): Input[] =>
