@@ -1,9 +1,10 @@
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import type { ProcessState } from '../src/lib/platform/process-identity.ts';
+import type { NodeStatus } from '../src/wire/client-frames.ts';
 import type { ClusterDirectory } from './cluster-file.ts';
 import { lastLines } from './last-lines.ts';
 import { fetchStatus } from './node-http.ts';
-import { waitUntil } from './wait-until.ts';
+import { type WaitOptions, waitUntil } from './wait-until.ts';
 
 /** Timeout in ms for a node's first response. On a busy host, five nodes that start together need more than 15 s. */
 const RESPONSIVE_TIMEOUT_MS = 60_000;
@@ -46,25 +47,46 @@ export class ClusterReadiness {
    *
    * @param ids - nodes that must be running. Name those just started, since they may have exited already.
    */
-  async waitUntilLed(
+  waitUntilLed(
     timeoutMs: number,
     signal?: AbortSignal,
     ids: readonly NodeId[] = this.#cluster.living,
   ): Promise<NodeId> {
-    const started = new Set(ids);
-    const what = 'a leader with quorum';
-    return waitUntil({ what, timeoutMs, signal, progress: () => this.loading }, async () => {
-      for (const id of await this.#cluster.forgetRemoved([...started])) started.delete(id);
-      for (const id of started) this.#cluster.requireLiving(id);
-      return this.#cluster.leader();
-    });
+    return this.#waitWhileRunning({ what: 'a leader with quorum', timeoutMs, signal }, ids, () =>
+      this.#cluster.leader(),
+    );
+  }
+
+  /** Waits for the first response from one of these nodes. It fails like {@link ClusterReadiness.waitUntilLed}. */
+  async waitUntilAnyResponds(ids: readonly NodeId[], signal?: AbortSignal): Promise<void> {
+    const options = { what: 'a response from a node', timeoutMs: RESPONSIVE_TIMEOUT_MS, signal };
+    await this.#waitWhileRunning(options, ids, async (running) =>
+      (await Promise.all(running.map((id) => this.#fetchStatus(id)))).find((status) => status !== undefined),
+    );
   }
 
   async waitUntilResponding(id: NodeId, signal?: AbortSignal): Promise<void> {
     const what = `a response from node ${id}`;
     await waitUntil({ what, timeoutMs: RESPONSIVE_TIMEOUT_MS, signal, progress: () => this.loading }, () => {
       this.#cluster.requireLiving(id);
-      return fetchStatus(this.#cluster.listenOf(id), this.#cluster.tokenOf(id));
+      return this.#fetchStatus(id);
     });
+  }
+
+  #waitWhileRunning<T>(
+    options: WaitOptions,
+    ids: readonly NodeId[],
+    probe: (running: readonly NodeId[]) => Promise<T | undefined>,
+  ): Promise<T> {
+    const running = new Set(ids);
+    return waitUntil({ ...options, progress: () => this.loading }, async () => {
+      for (const id of await this.#cluster.forgetRemoved([...running])) running.delete(id);
+      for (const id of running) this.#cluster.requireLiving(id);
+      return probe([...running]);
+    });
+  }
+
+  #fetchStatus(id: NodeId): Promise<NodeStatus | undefined> {
+    return fetchStatus(this.#cluster.listenOf(id), this.#cluster.tokenOf(id));
   }
 }
