@@ -54,11 +54,9 @@ function listFiles(directory) {
 function readSource(path) {
   const bytes = readFileSync(path);
   const text = PRODUCT.test(path) ? '' : String(bytes);
-  const imported = (text.match(/(?<=')\.\.?\/[^']+\.ts(?=')/g) ?? []).map((name) =>
-    join(dirname(path), name),
-  );
-  const started = (text.match(/(?<=dist\/)(test|bench)\/[\w/-]+(?=\.js)/g) ?? []).map((name) => `${name}.ts`);
-  return { hash: sha256(bytes), imports: [...imported, ...started] };
+  // A module names a program that it starts as it names an import: by a path relative to itself.
+  const names = text.match(/(?<=')[^'\s]+\.ts(?=')/g) ?? [];
+  return { hash: sha256(bytes), imports: names.map((name) => join(dirname(path), name)) };
 }
 
 function sha256(data) {

@@ -63,7 +63,7 @@ const target = flags.secured
       connections: Number(flags.connections),
     });
 // Run the unbundled code, so that the profile can name the source files.
-target.cluster.program = fileURLToPath(new URL('../cli/kvorum.js', import.meta.url));
+target.cluster.program = fileURLToPath(new URL('../cli/kvorum.ts', import.meta.url));
 onInterrupt(() => target.stop());
 try {
   await target.start();

@@ -75,7 +75,7 @@ async function measure(
   for (const user of users) await admin.auth.addUser(user, { roles: ['fleet'], password: user });
   const options: FleetOptions = { library, endpoints, ca, users, count: clients / PROCESSES, key: KEY };
   const fleet = Array.from({ length: PROCESSES }, () =>
-    fork(resolve('dist/bench/measure/client-fleet.js'), [JSON.stringify(options)]),
+    fork(new URL('../measure/client-fleet.ts', import.meta.url), [JSON.stringify(options)]),
   );
   try {
     await Promise.all(fleet.map(nextMessage));

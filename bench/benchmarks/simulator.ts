@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import type { Measurements, Benchmark } from '../benchmark.ts';
 
 const run = promisify(execFile);
-const SIMULATED_TIME = fileURLToPath(new URL('../measure/simulated-time.js', import.meta.url));
+const SIMULATED_TIME = fileURLToPath(new URL('../measure/simulated-time.ts', import.meta.url));
 const WARM_UP_MS = 10_000;
 const DURATION_MS = 15_000;
 /** Distance between the first seeds of two rounds, so that every round uses different seeds. */

@@ -16,7 +16,7 @@ const DOCUMENTS = 300_000;
 const REFRESHED_DOCUMENTS = 100_000;
 const CHANGES = 100;
 const PER_LOAD = 10_000;
-const REPORT = fileURLToPath(new URL('../measure/sql-report.js', import.meta.url));
+const REPORT = fileURLToPath(new URL('../measure/sql-report.ts', import.meta.url));
 const STATEMENT = `
   SELECT to_month AS month, status, count(*)::INTEGER AS payments, sum(amount)::INTEGER AS revenue
   FROM (SELECT extract(month FROM "paidAt")::INTEGER AS to_month, * FROM payments) AS paid

@@ -27,6 +27,7 @@ export interface Weight {
 }
 
 const IDLE = '(idle)';
+const CLONE_URL = new URL('../../', import.meta.url).href;
 const ROOT = '(root)';
 const V8_ITSELF: ReadonlySet<string> = new Set(['(garbage collector)', '(program)']);
 
@@ -106,10 +107,10 @@ export function sourceLocationOf(
   if (url.startsWith('node:')) return { name, location: url, directory: 'node' };
   const library = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1];
   if (library !== undefined) return { name, location: `npm ${library}`, directory: `npm ${library}` };
-  const file = /\/dist\/(.+)\.js$/.exec(url)?.[1];
-  if (file === undefined) return { name, location: url, directory: 'elsewhere' };
+  if (!url.startsWith(CLONE_URL)) return { name, location: url, directory: 'elsewhere' };
+  const file = url.slice(CLONE_URL.length);
   const [directory = file] = /^(?:src\/(?:core\/|lib\/)?)?[^/]+/.exec(file) ?? [];
-  return { name, location: `${file}.ts:${line + 1}`, directory };
+  return { name, location: `${file}:${line + 1}`, directory };
 }
 
 function sum(values: readonly number[]): number {

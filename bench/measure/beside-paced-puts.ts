@@ -20,7 +20,7 @@ export async function besidePacedCalls(
   { perSecond, getEvery }: { readonly perSecond: number; readonly getEvery: number },
   action: () => Promise<void>,
 ): Promise<PacedResult> {
-  const program = fileURLToPath(new URL('paced-writer.js', import.meta.url));
+  const program = fileURLToPath(new URL('paced-writer.ts', import.meta.url));
   const child = fork(program, [String(perSecond), String(getEvery), ...endpoints]);
   const exited = new AbortController();
   child.once('exit', () => exited.abort(new Error('the other client has exited')));

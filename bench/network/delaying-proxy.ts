@@ -1,9 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
-/** Directory of the compiled worker. Tests import this module from the sources. */
-const BUILT = import.meta.url.endsWith('.ts') ? '../../dist/bench/network' : '.';
-
 export interface ProxyRoute {
   /** Port of the proxy, which the node advertises. */
   readonly port: number;
@@ -30,7 +27,7 @@ export class DelayingProxy {
   readonly #worker: Worker;
 
   constructor(rttMs: number) {
-    const program = new URL(`${BUILT}/delaying-proxy-worker.js`, import.meta.url);
+    const program = new URL('delaying-proxy-worker.ts', import.meta.url);
     this.#worker = new Worker(program, { workerData: rttMs });
   }
 

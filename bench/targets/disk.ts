@@ -8,7 +8,7 @@ import type { Measurements } from '../benchmark.ts';
 import { median } from '../measure/statistics.ts';
 
 const run = promisify(execFile);
-const WRITER = fileURLToPath(new URL('../measure/synced-writer.js', import.meta.url));
+const WRITER = fileURLToPath(new URL('../measure/synced-writer.ts', import.meta.url));
 
 /**
  * Measures the disk that the stores use. Three processes write and fdatasync concurrently. Each measurement is the

@@ -4,7 +4,7 @@ import { freePorts } from './free-ports.ts';
 import { pidsOf, ServerProcess } from './server-process.ts';
 import type { Target } from './target.ts';
 
-const STUB_NODE = fileURLToPath(new URL('./stub-node.js', import.meta.url));
+const STUB_NODE = fileURLToPath(new URL('./stub-node.ts', import.meta.url));
 const READY_MS = 10_000;
 
 /** Kvorum's client with a server that stores nothing. It shows the highest rate of the load generator itself. */

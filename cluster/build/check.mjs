@@ -1,5 +1,5 @@
 /**
- * `npm run check`, after setup.mjs has compiled the sources: checks the types, lints the changed files, and runs the
+ * `npm run check`, after setup.mjs: checks the types, lints the changed files, and runs the
  * fast tests, all at the same time. Arguments go to vitest.
  */
 import { spawn, spawnSync } from 'node:child_process';

@@ -4,6 +4,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { enableCompileCache } from 'node:module';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
@@ -26,7 +28,12 @@ const { status } = spawnSync(process.execPath, [join(import.meta.dirname, 'setup
 });
 if (status !== 0) process.exit(status ?? 1);
 
+// Stripping the types of all sources takes seconds, so the result is cached. The processes of a stress program share the
+// cache, but those of a benchmark must start as they do for users.
+enableCompileCache();
+if (script === 'stress') process.env.NODE_COMPILE_CACHE ??= join(tmpdir(), 'node-compile-cache');
+
 // The program runs in this process, so that it receives signals directly.
-const program = join(import.meta.dirname, '../../dist', `${programs[name][0]}.js`);
+const program = join(import.meta.dirname, '../..', `${programs[name][0]}.ts`);
 process.argv = [process.execPath, program, ...args];
 await import(pathToFileURL(program).href);

@@ -6,7 +6,7 @@ import { benchmarksAgainst } from '../../bench/benchmarks/against.ts';
 import { meetsThresholds, evaluateBenchmark } from '../../bench/report/benchmark-result.ts';
 import { present } from '../../src/lib/base/assert.ts';
 
-const BENCH = fileURLToPath(new URL('../../dist/bench/bench.js', import.meta.url));
+const BENCH = fileURLToPath(new URL('../../bench/bench.ts', import.meta.url));
 
 /** Evaluates rounds of puts. Each round has the CPU time of this build and of the other build. */
 function isWithin(limit: number, rounds: readonly (readonly [number, number])[]): boolean {

@@ -4,7 +4,7 @@ import { busyTree, durationUs, type Frame, sourceLocationOf, weigh } from '../..
 import { flameGraph } from '../../bench/flame/flame-graph.ts';
 import { weightsTable } from '../../bench/flame/weights-table.ts';
 
-const ROOT = 'file:///somewhere/dist/src';
+const ROOT = new URL('../../src', import.meta.url).href;
 
 /** Profile in which `turn` calls `apply`, which calls itself. The thread is idle for 3 of 10 ms. */
 const PROFILE: Profiler.Profile = {
@@ -13,11 +13,11 @@ const PROFILE: Profiler.Profile = {
   nodes: [
     node(1, '(root)', '', [2, 3, 6]),
     node(2, '(idle)', ''),
-    node(3, 'turn', `${ROOT}/core/replica/replica.js`, [4]),
-    node(4, 'apply', `${ROOT}/core/machine/root.js`, [5]),
-    node(5, 'apply', `${ROOT}/core/machine/root.js`),
+    node(3, 'turn', `${ROOT}/core/replica/replica.ts`, [4]),
+    node(4, 'apply', `${ROOT}/core/machine/root.ts`, [5]),
+    node(5, 'apply', `${ROOT}/core/machine/root.ts`),
     // V8 lists a function again after recompiling it.
-    node(6, 'turn', `${ROOT}/core/replica/replica.js`),
+    node(6, 'turn', `${ROOT}/core/replica/replica.ts`),
   ],
   samples: [2, 3, 4, 5, 6],
   timeDeltas: [3_000, 1_000, 2_000, 1_000, 3_000],
@@ -53,7 +53,7 @@ test.each([
   ['put', 'file:///x/node_modules/@scope/store/index.js', 'npm @scope/store', 'npm @scope/store'],
   ['writev', '', 'writev', 'native'],
   ['(garbage collector)', '', '(garbage collector)', '(garbage collector)'],
-  ['main', 'file:///x/dist/cli/node.js', 'cli/node.ts:8', 'cli'],
+  ['main', new URL('../../cli/node.ts', import.meta.url).href, 'cli/node.ts:8', 'cli'],
 ])('function %s of %j is shown at %s, in directory %s', (name, url, location, directory) => {
   expect(sourceLocationOf(name, url, 7)).toEqual({ name, location, directory });
 });

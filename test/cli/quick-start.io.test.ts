@@ -9,7 +9,7 @@ import { setUp } from '../client/fixture.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { run, runAsProcess } from './run-cli.ts';
 
-const LOADER = new URL('../../dist/cli/load-compiled.js', import.meta.url).href;
+const LOADER = new URL('../../cli/load-compiled.ts', import.meta.url).href;
 
 test('the quick-start bundle contains exactly the key commands and their aliases', () => {
   const keys = Object.keys(GROUPS['Keys'] ?? {});

@@ -152,7 +152,7 @@ test('--resume repeats the failed and the edited files, and lists those that hav
 test('--resume repeats a file after an edit of a program that it starts, or of a setup file', () => {
   const clone = checkOut(NPM_TEST, {
     'test/other.test.ts': PASSES,
-    'test/starts.test.ts': `const program = '../dist/test/worker.js'; ${PASSES}`,
+    'test/starts.test.ts': `const program = 'worker.ts'; ${PASSES}`,
     'test/worker.ts': "import './helper.ts';",
   });
   runIn(clone, 'test');

@@ -15,7 +15,7 @@ const fs = require('node:fs');
 fs.appendFileSync('installs', '.');
 fs.mkdirSync('node_modules/.bin', { recursive: true });
 fs.mkdirSync('node_modules/typescript/bin', { recursive: true });
-fs.writeFileSync('node_modules/typescript/bin/tsc', '');
+fs.writeFileSync('node_modules/typescript/bin/tsc', 'require("node:fs").mkdirSync("dist/src")');
 const timer = setInterval(() => fs.existsSync('go-on') && clearInterval(timer), 10);
 `;
 
@@ -23,7 +23,7 @@ const timer = setInterval(() => fs.existsSync('go-on') && clearInterval(timer), 
 const BUNDLE = `
 import { mkdirSync, writeFileSync } from 'node:fs';
 mkdirSync('dist/package', { recursive: true });
-writeFileSync('dist/package/kvorum.cjs', '');
+writeFileSync(process.argv[2] === 'program' ? 'dist/package/kvorum.cjs' : 'dist/package/sbom.cdx.json', '');
 `;
 
 const clone = temporaryDirectory();

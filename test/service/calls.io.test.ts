@@ -84,7 +84,7 @@ test('calls to a failed host are soon retried on another instance', async () => 
 });
 
 test("each instance gets its own connection pool, even on a process's first call", () => {
-  const module = new URL('../../dist/src/service/instance-connections.js', import.meta.url).href;
+  const module = new URL('../../src/service/instance-connections.ts', import.meta.url).href;
   const program = `
     import { connectionsTo } from ${JSON.stringify(module)};
     console.log(connectionsTo({})?.constructor.name, connectionsTo({}) === connectionsTo({}));`;

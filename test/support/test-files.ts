@@ -95,6 +95,7 @@ export const DAILY: readonly string[] = [
   'test/sql/sql.io.test.ts',
   'test/sql/transfers.io.test.ts',
   'test/stress/fuzz/fuzz.io.test.ts',
+  'test/stress/seeds/seeds.io.test.ts',
   'test/testing/simulation/wrong-clock.io.test.ts',
   'test/stress/nemesis/workloads/documents.io.test.ts',
   'test/stress/permissions/access/dashboard.io.test.ts',
@@ -183,3 +184,14 @@ export const EMULATED: readonly string[] = ['test/system/platforms/emulated/*.te
 
 /** Run with the tests of the package, which they install. */
 export const SAMPLES: readonly string[] = ['test/system/manual/samples.io.test.ts'];
+
+/** The files that neither `npm test` nor `npm run test:io` runs. */
+export const SLOW: readonly string[] = [
+  ...SAMPLES,
+  ...PEERS,
+  ...LONG,
+  ...PACKAGE,
+  ...PREVIOUS,
+  ...PLATFORM,
+  ...EMULATED,
+];

@@ -10,8 +10,8 @@ export interface PageFile {
   readonly zipped: Buffer;
 }
 
-/** Possible locations of the built pages: next to a bundle, and relative to src/apps/shared or dist/src/apps/shared. */
-const PAGE_LOCATIONS = ['./', '../../../dist/package/', '../../../package/'];
+/** Possible locations of the built pages: next to a bundle, or relative to this source file. */
+const PAGE_LOCATIONS = ['./', '../../../dist/package/'];
 
 const TYPES: Readonly<Record<string, string>> = {
   'index.html': 'text/html; charset=utf-8',

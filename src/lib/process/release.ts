@@ -1,13 +1,7 @@
 import { readFileSync } from 'node:fs';
 
-/**
- * Possible paths of the generated `release.json`: next to a bundle, or relative to dist/src/lib/process or src/lib/process.
- */
-const RELEASE_FILE_PATHS = [
-  './release.json',
-  '../../../package/release.json',
-  '../../../dist/package/release.json',
-];
+/** Possible paths of the generated `release.json`: next to a bundle, or relative to this source file. */
+const RELEASE_FILE_PATHS = ['./release.json', '../../../dist/package/release.json'];
 
 /** Returns the release of this build and its commit, such as `1.2.3+7bd9c861a`. */
 export function readRelease(): string {

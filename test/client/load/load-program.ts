@@ -58,5 +58,5 @@ export interface LoadResult {
 
 /** Runs programs against three nodes on the virtual clock. Each holds a lock, a registration and a job meanwhile. */
 export function runPrograms(programs: readonly LoadProgram[]): Promise<readonly LoadResult[]> {
-  return runVirtually('client/load/run-programs.js', programs);
+  return runVirtually(new URL('run-programs.ts', import.meta.url), programs);
 }

@@ -13,7 +13,7 @@ import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
 import { inOwnSpan, pathsOf, registerSdk, type SeenSpan } from './fixture.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../dist/test/client/tracing/traced-worker.js');
+const WORKER = resolve(import.meta.dirname, '../../../test/client/tracing/traced-worker.ts');
 const orders = defineCollection('orders', { schema: z.object({ id: z.string() }), key: 'id' });
 const INPUT = z.object({ text: z.string() });
 const order = defineWorkflow('order', { input: INPUT });

@@ -11,11 +11,11 @@ export interface LockHolder extends AsyncDisposable {
 const PROGRAMS = {
   /** Locks the directory as this release does. */
   lock: `
-    const { acquireDirectoryLock } = await import('./dist/src/node/storage/directory-lock.js');
+    const { acquireDirectoryLock } = await import('./src/node/storage/directory-lock.ts');
     await acquireDirectoryLock(directory);`,
   /** The same, but exits quietly if the directory is locked. */
   attempt: `
-    const { acquireDirectoryLock } = await import('./dist/src/node/storage/directory-lock.js');
+    const { acquireDirectoryLock } = await import('./src/node/storage/directory-lock.ts');
     await acquireDirectoryLock(directory).catch(({ code }) => code === 'DIRECTORY_LOCKED' && process.exit());`,
   /** Opens a database, as a node of any release does with its state. */
   database: `

@@ -8,9 +8,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { PACKING, recordsOf } from './contract/stored-records.ts';
 
 /** The child process runs the compiled script. */
-const PROGRAM = fileURLToPath(
-  new URL('../../../dist/test/node/storage/replacing-process.js', import.meta.url),
-);
+const PROGRAM = fileURLToPath(new URL('../../../test/node/storage/replacing-process.ts', import.meta.url));
 const KILLS = 8;
 const KILL_MS_MAX = 40;
 

@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { DECISIONS } from './action.ts';
 import { explore } from './explore.ts';
@@ -6,7 +5,7 @@ import { loadOpenCore } from './open-core.ts';
 import { STARTS } from './starts.ts';
 
 test('two searches visit the same number of states', async () => {
-  const core = await loadOpenCore(fileURLToPath(new URL('../../../dist', import.meta.url)));
+  const core = await loadOpenCore();
   const bounds = {
     terms: 4,
     commands: 3,

@@ -1,18 +1,11 @@
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import type { Raft } from '../../../src/core/raft/raft.ts';
 import { Scenario } from '../../../src/testing/simulation/scenario/scenario.ts';
-import { applyMutant } from '../mutants/apply-mutant.ts';
 import { type ActionKind, DECISIONS } from './action.ts';
 import { explore } from './explore.ts';
 import { loadOpenCore } from './open-core.ts';
 import { scenarioOf } from './scenario-of.ts';
 import type { Bounds, Counterexample } from './search.ts';
 import { STARTS } from './starts.ts';
-
-const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
 const BOUNDS: Bounds = {
   terms: 4,
@@ -24,21 +17,12 @@ const BOUNDS: Bounds = {
   decide: new Set(DECISIONS),
 };
 
-async function mutantCore(name: string): Promise<typeof Raft> {
-  const scratch = await applyMutant(ROOT, name);
-  try {
-    return await loadOpenCore(join(scratch, 'dist'));
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
-}
-
 /** Searches a mutant of the core. Returns the violation found, and the output of its scenario when that mutant runs it. */
 async function findMutant(
   name: string,
   decide: readonly ActionKind[],
 ): Promise<{ found: Counterexample; played: string }> {
-  const core = await mutantCore(name);
+  const core = await loadOpenCore(name);
   const { search, moves } = explore(core, STARTS, 3, {
     ...BOUNDS,
     states: 3_000_000,
@@ -51,7 +35,7 @@ async function findMutant(
 }
 
 test('no run with a few decisions violates a property of Raft', async () => {
-  const core = await loadOpenCore(join(ROOT, 'dist'));
+  const core = await loadOpenCore();
   const { search } = explore(core, STARTS, 3, BOUNDS);
   expect(search.run(Infinity)).toBe('done');
   expect(search.progress).toMatchObject({ complete: 2, cut: 0 });

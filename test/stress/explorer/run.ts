@@ -7,11 +7,7 @@
  * test/stress/mutants, and the run must find its bug.
  */
 
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { scriptFlags } from '../../../bench/script-flags.ts';
-import { applyMutant } from '../mutants/apply-mutant.ts';
 import { DECISIONS } from './action.ts';
 import { type Exploration, explore } from './explore.ts';
 import { loadOpenCore } from './open-core.ts';
@@ -19,8 +15,6 @@ import { scenarioOf } from './scenario-of.ts';
 import type { Counterexample } from './search.ts';
 import { STARTS } from './starts.ts';
 
-/** This file runs from dist/test/stress/explorer. */
-const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 const REPORT_EVERY_MS = 5_000;
 /** Number of states expanded between checks of the clock. */
 const STEP = 20_000;
@@ -40,9 +34,7 @@ const flags = scriptFlags('stress -- explore', {
 await main();
 
 async function main(): Promise<void> {
-  const scratch = flags.planted === undefined ? undefined : await applyMutant(ROOT, flags.planted);
-  const core = await loadOpenCore(join(scratch ?? ROOT, 'dist'));
-  if (scratch !== undefined) rmSync(scratch, { recursive: true, force: true });
+  const core = await loadOpenCore(flags.planted);
   const exploration = explore(core, STARTS, Number(flags.nodes), {
     terms: Number(flags.terms),
     commands: Number(flags.commands),

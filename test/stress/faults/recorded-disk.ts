@@ -9,7 +9,7 @@ import { type DiskEvent, isFlush, type PowerCut, readJournal, survivingWrites } 
 import { type FileSystemType, LoopDisk } from './loop-disk.ts';
 
 const BYTES = 1024 ** 3;
-const RECORDER = fileURLToPath(new URL('disk-recorder.js', import.meta.url));
+const RECORDER = fileURLToPath(new URL('disk-recorder.ts', import.meta.url));
 
 /** A `LoopDisk` whose writes and flushes are recorded, so that it can be rebuilt as any power cut would have left it. */
 export class RecordedDisk {

@@ -4,9 +4,6 @@ import type { ProxyCall, ProxyRequest, ProxyResponse, ProxyWorkerData } from './
 import type { Link, ProxiedNode } from './fault-network.ts';
 import { countsMemory, type LinkFault, type LinkFaultCounts, sharedCounts } from './link-fault.ts';
 
-/** Directory of the compiled worker. Tests import this module from the sources. */
-const BUILT = import.meta.url.endsWith('.ts') ? '../../../dist/test/stress/faults' : '.';
-
 /**
  * A `FaultNetwork` in a worker thread. Node.js accepts one connection per event loop iteration. In the thread of the
  * clients, whose TLS handshakes make each iteration long, the nodes' connections would wait in the accept backlog for seconds.
@@ -26,7 +23,7 @@ export class ThreadedFaultNetwork {
   constructor(seed: number) {
     const workerData: ProxyWorkerData = { seed, counts: countsMemory() };
     this.counts = sharedCounts(workerData.counts);
-    this.#worker = new Worker(new URL(`${BUILT}/fault-network-worker.js`, import.meta.url), { workerData });
+    this.#worker = new Worker(new URL('fault-network-worker.ts', import.meta.url), { workerData });
     this.#worker.on('message', ({ requestId, error }: ProxyResponse) => {
       this.#pending.get(requestId)?.(error);
       this.#pending.delete(requestId);

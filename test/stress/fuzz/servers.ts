@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { programPath } from '../../../cluster/spawn-process.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { assert, present } from '../../../src/lib/base/assert.ts';
@@ -65,7 +65,7 @@ export class Servers implements AsyncDisposable {
       https: { clientCa: this.caFile },
     };
     writeFileSync(join(this.directory, 'gateway.json'), JSON.stringify(settings));
-    const services = join(dirname(programPath()), '../test/stress/fuzz/joined-services.js');
+    const services = join(import.meta.dirname, 'joined-services.ts');
     const gatewayPorts = `--port ${this.port('gateway')} --metrics-port ${this.port('metrics')}`;
     await Promise.all([
       this.#spawn([services, `${this.port('service')}`, `${this.port('http2')}`, cert, key, this.caFile]),

@@ -13,7 +13,6 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { connectLocal } from '../../../cluster/connect-local.ts';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
@@ -22,7 +21,7 @@ import { TIMEOUT_MS, until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
 import type { Interruption } from './side-effects.ts';
 
-const HOOK = pathToFileURL(join(programPath(), '../../test/stress/interruptions/side-effects.js')).href;
+const HOOK = new URL('side-effects.ts', import.meta.url).href;
 
 /** A running or finished command. */
 export class StartedCommand {

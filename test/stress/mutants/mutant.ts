@@ -64,6 +64,14 @@ export function readMutant(root: string, name: string): Mutant {
   };
 }
 
+/**
+ * Returns the variables with which Node.js loads the sources with a mutant, or else unchanged but in the same way. Child
+ * processes inherit the mutant, unless they run the bundle.
+ */
+export function mutantEnvironment(name: string = ''): Readonly<Record<string, string>> {
+  return { NODE_OPTIONS: `--import=${new URL('plant-mutant.ts', import.meta.url).href}?${name}` };
+}
+
 /** Returns the mutated source of each file that the mutant changes, by its path. Throws if the mutant is out of date. */
 export function mutatedSources(root: string, { name, replacements }: Mutant): ReadonlyMap<string, string> {
   const sources = new Map<string, string>();

@@ -1,27 +1,17 @@
 /** Runs the partition properties alone against mutants, to measure how much they can find. */
 
 import { execFile } from 'node:child_process';
-import { cpSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { applyMutant } from './apply-mutant.ts';
-import { readMutant } from './mutant.ts';
+import { mutantEnvironment, readMutant } from './mutant.ts';
 import type { PartitionResult } from './seek-partitions.ts';
 
 type Nodes = 'real' | 'simulated' | 'virtual';
 
 /** The sections of the design page whose mutants count. */
 const SECTIONS = new Set(['Election', 'Commit', 'Reads', 'Exactly-once writes', 'Membership']);
-const SEEK = 'dist/test/stress/mutants/seek-partitions.js';
-const NEEDED = [
-  'cluster',
-  'test/node/memory-storages.js',
-  'test/node/storage/contract',
-  'test/support',
-  'test/stress/faults',
-  'test/system/partitions',
-  'test/testing/simulation/partitions',
-];
+const SEEK = join(import.meta.dirname, 'seek-partitions.ts');
 
 /** Returns the names of the mutants that make up the score. */
 export function scoredMutants(root: string): readonly string[] {
@@ -38,25 +28,9 @@ export function nodesFor(root: string, name: string): Nodes {
   return replacements.some(({ file }) => file.startsWith('src/client/')) ? 'real' : 'simulated';
 }
 
-/** Returns a copy of the build with a mutant and the partition properties. The caller must remove it. */
-export async function plantMutant(root: string, name: string): Promise<string> {
-  const scratch = await applyMutant(root, name);
-  for (const path of [SEEK, ...NEEDED.map((directory) => `dist/${directory}`)])
-    cpSync(join(root, path), join(scratch, path), { recursive: true });
-  symlinkSync(join(root, 'dist/package'), join(scratch, 'dist/package'));
-  return scratch;
-}
-
-export async function seekMutant(root: string, name: string, seed: string): Promise<PartitionResult> {
-  const scratch = await plantMutant(root, name);
-  try {
-    return await seekInBuild(scratch, nodesFor(root, name), seed);
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
-}
-
-export async function seekInBuild(root: string, nodes: Nodes, seed: string): Promise<PartitionResult> {
-  const { stdout } = await promisify(execFile)(process.execPath, [join(root, SEEK), nodes, seed]);
+/** Runs the partition properties with a mutant, or else with the correct sources. */
+export async function seekViolation(nodes: Nodes, seed: string, mutant?: string): Promise<PartitionResult> {
+  const env = { ...process.env, ...mutantEnvironment(mutant) };
+  const { stdout } = await promisify(execFile)(process.execPath, [SEEK, nodes, seed], { env });
   return JSON.parse(stdout) as PartitionResult;
 }

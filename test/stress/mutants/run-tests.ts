@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { mutantEnvironment } from './mutant.ts';
 import type { SearchResult } from './seek.ts';
 
 /** Results of the tests, as vitest writes them. */
@@ -15,9 +16,13 @@ interface Report {
   }[];
 }
 
-/** Runs unit tests against the sources in a directory, until one fails. */
-export async function runTests(directory: string, words: readonly string[]): Promise<SearchResult> {
-  const vitest = join(directory, 'node_modules/vitest/vitest.mjs');
+/** Runs unit tests with a mutant, or else with the correct sources, until one fails. */
+export async function runTests(
+  root: string,
+  words: readonly string[],
+  mutant?: string,
+): Promise<SearchResult> {
+  const vitest = join(root, 'node_modules/vitest/vitest.mjs');
   const report = join(mkdtempSync(join(tmpdir(), 'kvorum-report-')), 'report.json');
   const flags = ['run', '--config', 'test/vitest.config.ts', '--project', 'unit', '--bail', '1'];
   // The last line that `times` prints is the CPU time of all processes that the shell has started.
@@ -25,8 +30,8 @@ export async function runTests(directory: string, words: readonly string[]): Pro
     'sh',
     ['-c', '"$@" >&2; status=$?; times; exit $status', 'sh', process.execPath, vitest, ...flags, ...words],
     {
-      cwd: directory,
-      env: { ...process.env, TEST_REPORT: report, THOROUGH: '1' },
+      cwd: root,
+      env: { ...process.env, ...mutantEnvironment(mutant), TEST_REPORT: report, THOROUGH: '1' },
       stdio: ['ignore', 'pipe', 'ignore'],
     },
   );

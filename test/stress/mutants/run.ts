@@ -1,5 +1,5 @@
 /**
- * Mutation testing: applies each mutant of this directory to a copy of the build, and lets the random simulator search for
+ * Mutation testing: loads the sources with each mutant of this directory, and lets the random simulator search for
  * the bug without a hint. If the bug is in code that the simulator does not run, the mutant names unit tests to run instead:
  *
  * `npm run stress -- mutants [--only NAME,NAME --sample N --budgets CPU-SECONDS,… --seed N --jobs N]`
@@ -16,15 +16,13 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { scriptFlags } from '../../../bench/script-flags.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
-import { copyBuild, applyMutant } from './apply-mutant.ts';
-import { mutantNames, readMutant } from './mutant.ts';
-import { nodesFor, scoredMutants, seekInBuild, seekMutant } from './partition-score.ts';
+import { mutantEnvironment, mutantNames, readMutant } from './mutant.ts';
+import { nodesFor, scoredMutants, seekViolation } from './partition-score.ts';
 import { runTests } from './run-tests.ts';
 import type { SearchResult } from './seek.ts';
 
@@ -32,8 +30,7 @@ interface MutantResult extends SearchResult {
   readonly name: string;
 }
 
-/** This file runs from dist/test/stress/mutants. */
-const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 /** A seed takes about a second. A seed that takes this long is considered to hang. */
 const ENDLESS_SECONDS = 30;
 const PARTITION_SCORE_MIN = 0.75;
@@ -66,13 +63,13 @@ async function scorePartitions(scored: readonly string[], scoreMin: number): Pro
   const names = flags.only?.split(',') ?? scored;
   const survivors: string[] = [];
   await inParallel(names, async (name) => {
-    const { cases, violation } = await seekMutant(ROOT, name, flags.seed);
+    const { cases, violation } = await seekViolation(nodesFor(ROOT, name), flags.seed, name);
     if (violation === undefined) survivors.push(name);
     console.info(`${name.padEnd(40)} ${String(cases).padStart(5)} cases  ${violation ?? 'NOT FOUND'}`);
   });
   for (const nodes of new Set(names.map((name) => nodesFor(ROOT, name)))) {
     console.info(`checking that ${nodes} nodes pass without a mutant`);
-    const { violation } = await seekInBuild(ROOT, nodes, flags.seed);
+    const { violation } = await seekViolation(nodes, flags.seed);
     if (violation !== undefined) throw new Error(`the correct build fails too: ${violation}`);
   }
   const found = names.length - survivors.length;
@@ -136,21 +133,15 @@ async function testMutant(
   before: MutantResult | undefined,
 ): Promise<MutantResult> {
   const { tests } = readMutant(ROOT, name);
-  const scratch = await applyMutant(ROOT, name, { sources: tests !== undefined });
-  try {
-    if (tests !== undefined) {
-      const ran = await runTests(scratch, tests);
-      const isFound = await passesOnCorrectBuild(ran, tests);
-      return { name, ...ran, property: isFound ? ran.property : undefined };
-    }
-    const first = Number(flags.seed) + (before?.seeds ?? 0);
-    const sought = await searchSeeds([join(scratch, 'dist'), String(first), String(budget)]);
-    const property = (await passesOnCorrectBuild(sought, sought.seed)) ? sought.property : undefined;
-    const seeds = sought.seeds + (before?.seeds ?? 0);
-    return { name, ...sought, property, seeds, cpuSeconds: sought.cpuSeconds + (before?.cpuSeconds ?? 0) };
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
+  if (tests !== undefined) {
+    const ran = await runTests(ROOT, tests, name);
+    const isFound = await passesOnCorrectBuild(ran, tests);
+    return { name, ...ran, property: isFound ? ran.property : undefined };
   }
+  const sought = await searchSeeds(Number(flags.seed) + (before?.seeds ?? 0), budget, name);
+  const property = (await passesOnCorrectBuild(sought, sought.seed)) ? sought.property : undefined;
+  const seeds = sought.seeds + (before?.seeds ?? 0);
+  return { name, ...sought, property, seeds, cpuSeconds: sought.cpuSeconds + (before?.cpuSeconds ?? 0) };
 }
 
 /**
@@ -167,23 +158,18 @@ async function passesOnCorrectBuild(
 }
 
 async function passesWithoutBug(by: readonly string[] | number): Promise<boolean> {
-  const scratch = copyBuild(ROOT);
-  try {
-    const ran =
-      typeof by === 'number'
-        ? await searchSeeds([join(scratch, 'dist'), String(by), '0'])
-        : await runTests(scratch, by);
-    if (ran.property !== undefined) console.info(`the correct build fails too: ${ran.property}`);
-    return ran.property === undefined;
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
+  const ran = typeof by === 'number' ? await searchSeeds(by, 0) : await runTests(ROOT, by);
+  if (ran.property !== undefined) console.info(`the correct build fails too: ${ran.property}`);
+  return ran.property === undefined;
 }
 
 /** Runs a search in a separate process. A mutant may make a run hang, which counts as detected. */
-async function searchSeeds(words: readonly string[]): Promise<SearchResult> {
-  const file = fileURLToPath(new URL('seek.js', import.meta.url));
-  const child = spawn(process.execPath, [file, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
+async function searchSeeds(first: number, budget: number, mutant?: string): Promise<SearchResult> {
+  const file = fileURLToPath(new URL('seek.ts', import.meta.url));
+  const child = spawn(process.execPath, [file, String(first), String(budget)], {
+    env: { ...process.env, ...mutantEnvironment(mutant) },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   let output = '';
   const seeds: number[] = [];
   let begunAt = 0;

@@ -1,4 +1,4 @@
-/** The subprocess of `mutants --by partitions`. It runs the partition properties of its own build, and prints the result. */
+/** The subprocess of `mutants --by partitions`. It runs the partition properties, and prints the result. */
 
 import { clientCases, PARTITION_CASES } from '../../support/cases.ts';
 import { checkRealNodes } from '../../system/partitions/check-real-nodes.ts';

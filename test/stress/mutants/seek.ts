@@ -1,10 +1,9 @@
 /**
- * The subprocess that `npm run stress -- mutants` starts. It runs seeds against the build in a directory until one fails or its
+ * The subprocess that `npm run stress -- mutants` starts. It runs seeds until one fails or its
  * time budget is used up.
  */
 
-import { pathToFileURL } from 'node:url';
-import type { runSeed } from '../../../src/testing/simulation/run.ts';
+import { runSeed } from '../../../src/testing/simulation/run.ts';
 
 export interface SearchResult {
   /** Property or checker that found the bug. Undefined if none did. */
@@ -15,16 +14,14 @@ export interface SearchResult {
   readonly cpuSeconds: number;
 }
 
-const [build = '', firstSeed = '1', budgetSeconds = '60'] = process.argv.slice(2);
-const module: unknown = await import(pathToFileURL(`${build}/src/testing/simulation/run.js`).href);
-const simulator = module as { readonly runSeed: typeof runSeed };
+const [firstSeed = '1', budgetSeconds = '60'] = process.argv.slice(2);
 console.info(JSON.stringify(seek(Number(firstSeed), Number(budgetSeconds))));
 
 function seek(first: number, budget: number): SearchResult {
   for (let seed = first; ; seed++) {
     console.error(seed);
     // Use only the seed, as in a normal run.
-    const { failure } = simulator.runSeed({ seed });
+    const { failure } = runSeed({ seed });
     const seeds = seed - first + 1;
     if (failure !== undefined) {
       return { property: failure.property, detail: failure.detail, seed, seeds, cpuSeconds: cpuSeconds() };

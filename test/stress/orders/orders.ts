@@ -115,7 +115,7 @@ async function injectFaults(workers: ChildProcess[]): Promise<void> {
 
 function startWorker(...build: readonly string[]): ChildProcess {
   const url = `http://127.0.0.1:${(bank.address() as AddressInfo).port}`;
-  const words = [join(import.meta.dirname, 'order-worker.js'), url, cluster.endpoints.join(','), ...build];
+  const words = [join(import.meta.dirname, 'order-worker.ts'), url, cluster.endpoints.join(','), ...build];
   const worker = spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'inherit'] });
   processes.push(worker);
   return worker;

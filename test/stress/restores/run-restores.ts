@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
-import { programPath } from '../../../cluster/spawn-process.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { type LogRange, recoverable } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { present } from '../../../src/lib/base/assert.ts';
@@ -41,7 +40,7 @@ export interface RestoresResult {
 }
 
 const TIMEOUT_MS = 120_000;
-const MODULE = join(dirname(programPath()), '../test/stress/restores/ledger.js');
+const MODULE = join(import.meta.dirname, 'ledger.ts');
 const LOCKS = ['', '/log', '/at-work'].map((name) => `kvorum/backup/main${name}`);
 
 /**

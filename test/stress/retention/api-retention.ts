@@ -15,7 +15,7 @@ import { HISTORY_SHARE } from '../../../src/core/machine/features/queue/queue-li
 import { DAY_MS, MINUTE_MS } from '../../../src/lib/base/time-units.ts';
 import { ask, type RetentionOptions, withTimeLapseNode } from './run-retention.ts';
 
-interface ApiRetentionOptions extends Pick<RetentionOptions, 'path' | 'dist' | 'port' | 'stateBytesMax'> {
+interface ApiRetentionOptions extends Pick<RetentionOptions, 'path' | 'port' | 'stateBytesMax'> {
   /** Number of times per day that all routes are called. */
   readonly rounds: number;
   readonly onDay: (day: number, usedBytes: number, expectedBytes: number) => void;
@@ -62,8 +62,11 @@ export function runApiRetention(options: ApiRetentionOptions): Promise<readonly 
 }
 
 /** Adds up what `callRoutes` leaves behind, by the manual's table. */
-function expectedBytes({ dist, rounds, stateBytesMax }: ApiRetentionOptions, day: number): number {
-  const page = readFileSync(join(dist, '../src/docs/operations/data-retention.md'), 'utf8');
+function expectedBytes({ rounds, stateBytesMax }: ApiRetentionOptions, day: number): number {
+  const page = readFileSync(
+    join(import.meta.dirname, '../../../src/docs/operations/data-retention.md'),
+    'utf8',
+  );
   const bytes = (row: string): number => Number(new RegExp(`^\\| ${row}[^|]*\\| (\\d+)`, 'm').exec(page)![1]);
   const ofToday =
     15 * bytes('Idempotency record of the HTTP') + bytes('Result of a job') + 2 * bytes('Result of a run');

@@ -12,7 +12,6 @@ import { randomInt } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { scriptFlags } from '../../../bench/script-flags.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import { runApiRetention } from './api-retention.ts';
@@ -36,7 +35,7 @@ const flags = scriptFlags('stress -- retention', {
 const printRow = (cells: readonly string[]): void =>
   console.info(cells.map((cell) => cell.padStart(13)).join(''));
 const path = mkdtempSync(join(tmpdir(), 'kvorum-retention-'));
-const common = { dist: fileURLToPath(new URL('../../..', import.meta.url)), port: Number(flags.port) };
+const common = { port: Number(flags.port) };
 const wrong = [...(flags.orders === '0' ? [] : await checkShop()), ...(await checkApi())];
 for (const problem of wrong) console.error(`wrong: ${problem}`);
 if (wrong.length === 0) rmSync(path, { recursive: true });

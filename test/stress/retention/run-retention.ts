@@ -2,6 +2,7 @@ import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, statSync, watch } from 'node:fs';
 import { join } from 'node:path';
+import { programPath } from '../../../cluster/spawn-process.ts';
 import { archiveOrders } from '../../../src/apps/shop/archive/archive-run.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import type { ShopReply } from '../../../src/client/shop/shop-channel.ts';
@@ -13,8 +14,6 @@ import type { NodeUsage, TimeLapseRequest, TimeLapseSettings } from './time-laps
 export interface RetentionOptions {
   /** Directory for the node's data and the archive. */
   readonly path: string;
-  /** The `dist` directory of the build. */
-  readonly dist: string;
   readonly port: number;
   readonly orders: number;
   readonly days: number;
@@ -55,14 +54,14 @@ export async function runRetention(options: RetentionOptions): Promise<Retention
 
 /** Runs a node, whose clocks `ask` moves forward, for the duration of `run`. */
 export async function withTimeLapseNode<Result>(
-  options: Pick<RetentionOptions, 'path' | 'dist' | 'port' | 'days' | 'stepDays' | 'stateBytesMax'>,
+  options: Pick<RetentionOptions, 'path' | 'port' | 'days' | 'stepDays' | 'stateBytesMax'>,
   run: (node: ChildProcess, address: string) => Promise<Result>,
 ): Promise<Result> {
-  const { path, dist, port, days, stepDays, stateBytesMax } = options;
+  const { path, port, days, stepDays, stateBytesMax } = options;
   const address = `127.0.0.1:${port}`;
   const behindMs = (days + stepDays) * DAY_MS;
   const settings: TimeLapseSettings = { directory: join(path, 'node'), address, stateBytesMax, behindMs };
-  const node = fork(join(dist, 'test/stress/retention/time-lapse-node.js'), [JSON.stringify(settings)], {
+  const node = fork(join(import.meta.dirname, 'time-lapse-node.ts'), [JSON.stringify(settings)], {
     execArgv: ['--expose-gc'],
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
@@ -171,24 +170,14 @@ function orderOf(reply: ShopReply<'order'>): Order {
 
 /** Runs the real command, and kills it as soon as its first file reaches one of the `KILL_POINTS`. */
 async function killArchive(
-  { path, dist }: RetentionOptions,
+  { path }: RetentionOptions,
   address: string,
   beforeWallMs: number,
   turn: number,
 ): Promise<void> {
   const directory = join(path, 'archive');
   const flags = ['--to', directory, '--before', new Date(beforeWallMs).toISOString(), '--endpoints', address];
-  const args = [
-    join(dist, 'package/kvorum.js'),
-    'shop',
-    'order',
-    'archive',
-    ...flags,
-    '--timeout',
-    '2m',
-    '--quiet',
-    '--yes',
-  ];
+  const args = [programPath(), 'shop', 'order', 'archive', ...flags, '--timeout', '2m', '--quiet', '--yes'];
   const command = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] });
   const watcher = watch(directory, (_, name) => {
     if (name?.endsWith(KILL_POINTS[turn % KILL_POINTS.length] ?? '') === true) command.kill('SIGKILL');

@@ -36,7 +36,7 @@ async function runGroup(group: string): Promise<void> {
   const target = await KvorumTarget.create({
     firstPort: Number(flags.port),
     size: 1,
-    nodeFlags: group === 'operations' ? [`--machine=${import.meta.dirname}/../restores/ledger.js`] : [],
+    nodeFlags: group === 'operations' ? [`--machine=${import.meta.dirname}/../restores/ledger.ts`] : [],
     environment: gauge.environment,
   });
   const client = connect(target.cluster.endpoints, TIMEOUTS);

@@ -1,7 +1,7 @@
 /** Follows the README in a fresh copy of the repository. The tests share its cluster, and run in order. */
 
 import { spawn } from 'node:child_process';
-import { cpSync, existsSync, statSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -32,6 +32,10 @@ const env = {
   KVORUM_ENDPOINTS: '',
 };
 const kvorum = (...words: string[]) => runIn(clone, 'npx', ['kvorum', ...words], { env });
+const vitest = (file: string) =>
+  runIn(clone, 'npx', ['vitest', 'run', '--config', 'test/vitest.config.ts', '--project', 'unit', file], {
+    env: { ...process.env, TEST_REPORT: undefined },
+  });
 
 /** Masks what differs between runs: IDs, revisions, ports, times and column widths. */
 function masked(lines: readonly string[]): readonly string[] {
@@ -91,6 +95,11 @@ test('restart and kill take several nodes, and check every name first', async ()
   await kvorum('cluster', 'restart', '4', '5');
 });
 
+test('a backup to S3 names the command that completes the build', async () => {
+  expect(existsSync(join(clone, 'dist/package/aws-sdk'))).toBe(false);
+  await expect(kvorum('backup', 'list', 's3://bucket/prefix')).rejects.toThrow('Run `npm run setup`');
+});
+
 test('npm test adds the other packages, and leaves the files of the running cluster alone', async () => {
   const used = ['dist/package/kvorum.js', 'node_modules/classic-level/package.json', 'package-lock.json'];
   const changeTimes = () => used.map((path) => statSync(join(clone, path)).mtimeMs);
@@ -100,4 +109,18 @@ test('npm test adds the other packages, and leaves the files of the running clus
   });
   expect(changeTimes()).toEqual(before);
   expect(await kvorum('get', 'hello')).toBe('world');
+});
+
+test('vitest alone tests an edited source, also through the bundle', async () => {
+  const files = {
+    'test/core/raft/quorum.test.ts': 'src/core/raft/quorum.ts',
+    'test/client/unref.io.test.ts': 'src/index.ts',
+  };
+  for (const [file, source] of Object.entries(files)) {
+    await vitest(file);
+    const correct = readFileSync(join(clone, source));
+    appendFileSync(join(clone, source), "throw new Error('planted');\n");
+    await expect(vitest(file)).rejects.toThrow('planted');
+    writeFileSync(join(clone, source), correct);
+  }
 });

@@ -49,6 +49,6 @@ test('the SBOM lists the bundled libraries', () => {
   );
   const libraries = Object.keys(JSON.parse(readPage('cluster/build/package.json')).dependencies);
   expect(libraries.filter((name) => !versions.has(name))).toEqual(['rolldown']);
-  // A dependency of the AWS SDK.
-  expect(versions.has('@smithy/core')).toBe(true);
+  // The AWS SDK, and one of its dependencies.
+  expect([...versions.keys()]).toEqual(expect.arrayContaining(['@aws-sdk/client-s3', '@smithy/core']));
 });

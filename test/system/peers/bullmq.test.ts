@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { BenchmarkResult } from '../../../bench/report/benchmark-result.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const BENCH = join(import.meta.dirname, '../../../dist/bench/bench.js');
+const BENCH = join(import.meta.dirname, '../../../bench/bench.ts');
 
 test('the benchmark compares jobs with BullMQ on Redis', async () => {
   const out = temporaryDirectory();

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 
-const PROGRAM = fileURLToPath(new URL('../../../dist/test/stress/nemesis/crash-states.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../../../test/stress/nemesis/crash-states.ts', import.meta.url));
 
 test(
   'whatever was acknowledged survives dropped, reordered, torn and failed writes',

@@ -148,7 +148,7 @@ test('processes that contend for a lock get no error, and hold it one at a time'
     count: '0',
     'count.mjs': `import { readFileSync, writeFileSync } from 'node:fs';
       import { setTimeout } from 'node:timers/promises';
-      import { lockDirectory } from '${new URL('../src/lib/files/lock-directory.js', LIBRARY).href}';
+      import { lockDirectory } from '${new URL('../../../src/lib/files/lock-directory.ts', import.meta.url).href}';
       for (let left = 100; left > 0; await setTimeout(1)) {
         const lock = await lockDirectory('lock');
         if (lock === undefined) continue;

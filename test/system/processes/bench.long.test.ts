@@ -9,8 +9,8 @@ import type { BenchmarkResult } from '../../../bench/report/benchmark-result.ts'
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const run = promisify(execFile);
-const BENCH = fileURLToPath(new URL('../../../dist/bench/bench.js', import.meta.url));
-const FLAME = fileURLToPath(new URL('../../../dist/bench/flame.js', import.meta.url));
+const BENCH = fileURLToPath(new URL('../../../bench/bench.ts', import.meta.url));
+const FLAME = fileURLToPath(new URL('../../../bench/flame.ts', import.meta.url));
 const REQUESTED = ['put-one-by-one', 'gets'];
 
 test('the bench runs its benchmarks in quick mode, and leaves nothing behind', async () => {

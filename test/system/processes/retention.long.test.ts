@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { runApiRetention } from '../../stress/retention/api-retention.ts';
 import { growthOf, runRetention } from '../../stress/retention/run-retention.ts';
@@ -8,7 +7,6 @@ import { clusterPort } from '../../support/worker-ports.ts';
 test('three years of orders pass through a small store, and killed runs archive each order once', async () => {
   const { archived, inStore, samples, problems } = await runRetention({
     path: temporaryDirectory(),
-    dist: fileURLToPath(new URL('../../../dist', import.meta.url)),
     port: clusterPort(),
     orders: 3_600,
     days: 1_080,
@@ -25,7 +23,6 @@ test('three years of orders pass through a small store, and killed runs archive 
 test('a month of writes through the HTTP API leaves as much behind as the manual says', async () => {
   const problems = await runApiRetention({
     path: temporaryDirectory(),
-    dist: fileURLToPath(new URL('../../../dist', import.meta.url)),
     port: clusterPort(),
     stateBytesMax: 2 ** 20,
     rounds: 20,

@@ -1,5 +1,5 @@
 /**
- * Writes the data that `stored-data.io.test.ts` opens. `node dist/test/system/releases/store-data.js COMMIT` builds the
+ * Writes the data that `stored-data.io.test.ts` opens. `node test/system/releases/store-data.ts COMMIT` builds the
  * commit and runs one of its nodes twice. The first run shuts down gracefully and leaves a state on disk; the second
  * run extends the log and is killed. A third run, on a new directory, writes the same records under continuous backup.
  * COMMIT must be release 0.13.0 or later.

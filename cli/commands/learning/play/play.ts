@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
 import { type Command, Option } from 'commander';
-import { builtModule } from '../../../../src/lib/base/built-module.ts';
+import { entryPointUrl } from '../../../../src/lib/base/entry-point-url.ts';
 import { MUTANT_NAMES, type MutantName } from '../../../../src/testing/simulation/play/mutants.ts';
 import { NODES_MAX, readRun } from '../../../../src/testing/simulation/play/saved-run.ts';
 import { scenarioFrames, isScenario } from '../../../../src/testing/simulation/scenario/scenario-frames.ts';
@@ -95,7 +95,7 @@ async function readScenario(file: string): Promise<string> {
 
 /** Starts the worker thread of a page. */
 export function startThread(workerData: PlayWorkerData): Worker {
-  return new Worker(builtModule(import.meta.url, './play-worker.ts'), {
+  return new Worker(entryPointUrl(import.meta.url, './play-worker.ts'), {
     workerData,
     resourceLimits: { maxOldGenerationSizeMb: MEMORY_MB },
   });

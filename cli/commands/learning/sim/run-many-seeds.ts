@@ -1,5 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
+import { entryPointUrl } from '../../../../src/lib/base/entry-point-url.ts';
 import { SITUATIONS } from '../../../../src/testing/simulation/reports/situations.ts';
 import { runSeed, type RunOptions, type RunResult } from '../../../../src/testing/simulation/run.ts';
 import { context } from '../../../context.ts';
@@ -93,7 +94,7 @@ async function runWorker(
   tally: Tally,
   workerData: SimWorkerData,
 ): Promise<void> {
-  const worker = new Worker(new URL('./sim-worker.js', import.meta.url), {
+  const worker = new Worker(entryPointUrl(import.meta.url, './sim-worker.ts'), {
     workerData,
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
   });

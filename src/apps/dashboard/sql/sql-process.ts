@@ -1,5 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { builtModule } from '../../../lib/base/built-module.ts';
+import { entryPointUrl } from '../../../lib/base/entry-point-url.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { sizeText } from '../../../lib/text/size.ts';
 import { SerialTasks } from '../../../sql/serial-tasks.ts';
@@ -19,7 +19,7 @@ export class SqlProcess implements SqlMethods, Disposable {
   readonly rows: SqlMethods['rows'] = this.#method('rows');
 
   constructor(memoryBytesMax: number) {
-    this.#child = fork(builtModule(import.meta.url, './sql-worker.ts'), [String(memoryBytesMax)], {
+    this.#child = fork(entryPointUrl(import.meta.url, './sql-worker.ts'), [String(memoryBytesMax)], {
       env: {},
       execArgv: [],
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],

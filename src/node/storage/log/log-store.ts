@@ -4,7 +4,7 @@ import type { LogWrite } from '../../../core/raft/log-writer.ts';
 import type { DiskCapacity } from '../../../core/replica/shared/input.ts';
 import { assert, InvariantError, unreachable } from '../../../lib/base/assert.ts';
 import { BufferPool } from '../../../lib/base/buffer-pool.ts';
-import { builtModule } from '../../../lib/base/built-module.ts';
+import { entryPointUrl } from '../../../lib/base/entry-point-url.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { diskError } from '../../../lib/files/disk-error.ts';
@@ -105,7 +105,7 @@ export class LogStore implements LogStorage {
     const opened = new Promise<LogContents>((resolve, reject) => {
       this.#opening = { resolve, reject };
     });
-    const worker = new Worker(builtModule(import.meta.url, './log-worker.ts'), { workerData: this.#data });
+    const worker = new Worker(entryPointUrl(import.meta.url, './log-worker.ts'), { workerData: this.#data });
     this.#worker = worker;
     worker.on('message', (reply: LogReply) => this.#onReply(reply));
     worker.on('error', (error) => this.#fail(error instanceof Error ? error : new Error(String(error))));

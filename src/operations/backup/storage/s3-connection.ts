@@ -1,6 +1,7 @@
 import { Agent } from 'node:https';
-import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
+import type { S3ClientConfig } from '@aws-sdk/client-s3';
 import { Backoff, sleep } from '../../../lib/process/retry.ts';
+import { S3Client } from './aws-sdk.ts';
 import {
   isTransient,
   mayNeedCorrectedClock,

@@ -1,20 +1,18 @@
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
+import type { CompletedPart, GetObjectCommandInput, ListObjectsV2Output } from '@aws-sdk/client-s3';
+import { OperationError } from '../../../lib/base/operation-error.ts';
 import {
   AbortMultipartUploadCommand,
-  type CompletedPart,
   CompleteMultipartUploadCommand,
   CreateMultipartUploadCommand,
   DeleteObjectCommand,
   GetObjectCommand,
-  type GetObjectCommandInput,
   HeadObjectCommand,
   ListObjectsV2Command,
-  type ListObjectsV2Output,
   PutObjectCommand,
   UploadPartCommand,
-} from '@aws-sdk/client-s3';
-import { OperationError } from '../../../lib/base/operation-error.ts';
+} from './aws-sdk.ts';
 import { type BackupStorage, type FileStatus, isDamage, type WriteOptions } from './backup-storage.ts';
 import { type S3Call, S3Connection, type S3Request } from './s3-connection.ts';
 import { incompleteListing, type S3Action } from './s3-errors.ts';

@@ -5,7 +5,7 @@ import { runVirtually } from '../../../support/virtual/run-virtually.ts';
 test("an operator's joins, replacements, removals, spares, holds and restarts leave the members of the model", async () => {
   const request = { seed: Number(process.env['SEED']), count: cases(30) };
   const { failure } = await runVirtually<{ readonly failure: string }>(
-    'operations/node/membership/check-membership.js',
+    new URL('check-membership.ts', import.meta.url),
     request,
   );
   expect(failure).toBe('');

@@ -16,11 +16,7 @@ export const EFFECT: DefinedJob<{ readonly key: string }, unknown> = defineJob('
 /** Prefix of the keys that scheduled runs put. Each key ends with the time at which its run was due. */
 export const RUN = 'job/run/';
 
-const BUILT = '../../../../dist/test/stress/nemesis/workloads/job-program.js';
-/** Path of the compiled worker script, even when the nemesis runs from source. */
-const PROGRAM: string = fileURLToPath(
-  new URL(import.meta.url.endsWith('.ts') ? BUILT : 'job-program.js', import.meta.url),
-);
+const PROGRAM: string = fileURLToPath(new URL('job-program.ts', import.meta.url));
 /** Schedule intervals, which alternate between releases of the worker. */
 const EVERY_MS: readonly number[] = [2_000, 3_000];
 const PAUSE_MS = 2_000;

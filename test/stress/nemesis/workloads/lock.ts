@@ -19,11 +19,7 @@ export type FromHolder =
 /** What happens to a holder while it holds the lock. */
 type HolderFault = 'lives' | 'is paused' | 'is killed';
 
-const BUILT = '../../../../dist/test/stress/nemesis/workloads/lock-holder.js';
-/** Path of the compiled holder script, even when the nemesis runs from source. */
-const PROGRAM: string = fileURLToPath(
-  new URL(import.meta.url.endsWith('.ts') ? BUILT : 'lock-holder.js', import.meta.url),
-);
+const PROGRAM: string = fileURLToPath(new URL('lock-holder.ts', import.meta.url));
 const LOCKS = 2;
 /** Longer than it takes an unresponsive holder's lock to expire, even if the leader's clock runs much too slowly. */
 const PAUSE_MS = 4_000;

@@ -26,6 +26,9 @@ export interface ClientReport {
 }
 
 /** Runs the client's partition properties in a child process, up to the first failure. */
-export function checkClient(request: ClientRequest, root?: string): Promise<ClientReport> {
-  return runVirtually('system/partitions/client/check-plans.js', request, root);
+export function checkClient(
+  request: ClientRequest,
+  variables?: Readonly<Record<string, string>>,
+): Promise<ClientReport> {
+  return runVirtually(new URL('check-plans.ts', import.meta.url), request, variables);
 }

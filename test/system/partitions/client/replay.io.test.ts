@@ -1,7 +1,5 @@
-import { rmSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
-import { plantMutant } from '../../../stress/mutants/partition-score.ts';
-import { ROOT } from '../../manual/pages.ts';
+import { expect, test } from 'vitest';
+import { mutantEnvironment } from '../../../stress/mutants/mutant.ts';
 import { checkClient } from './check-client.ts';
 
 test('a case has the same trace in two processes, whatever ran before it', async () => {
@@ -13,8 +11,7 @@ test('a case has the same trace in two processes, whatever ran before it', async
 });
 
 test('a planted bug of the client is found, shrunk and replayed', async () => {
-  const planted = await plantMutant(ROOT, 'resumed-watch-starts-anew');
-  onTestFinished(() => rmSync(planted, { recursive: true }));
+  const planted = mutantEnvironment('resumed-watch-starts-anew');
   const request = { nodes: 3, seed: 1, cases: 50 };
 
   const { failure = '' } = await checkClient(request, planted);

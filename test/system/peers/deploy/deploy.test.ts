@@ -67,7 +67,9 @@ test('the image holds no build tools', () => {
     encoding: 'utf8',
   });
   expect(installed).toContain('level');
-  expect([...tools, 'typescript'].filter((name) => installed.includes(name))).toEqual([]);
+  expect([...tools, '@aws-sdk/client-s3', 'typescript'].filter((name) => installed.includes(name))).toEqual(
+    [],
+  );
 });
 
 // These tests mostly wait, so they run concurrently.

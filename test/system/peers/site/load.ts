@@ -24,7 +24,7 @@ export class Load implements Disposable {
 
   /** @param host - a host that can resolve the names of all hosts */
   static start(host: Host, site: LoadSite): Load {
-    const program = join(ROOT, 'dist/test/system/peers/site/site-load.js');
+    const program = join(ROOT, 'test/system/peers/site/site-load.ts');
     const [execPath, ...execArgv] = host.enter([process.execPath]);
     return new Load(fork(program, [JSON.stringify(site)], { execPath, execArgv }));
   }

@@ -16,7 +16,7 @@ import type { Responses } from './other-host-probe.ts';
 import { SiteNetwork } from './site-network.ts';
 
 const SERVER = '10.0.0.1';
-const PROBE = join(ROOT, 'dist/test/system/peers/site/other-host-probe.js');
+const PROBE = join(ROOT, 'test/system/peers/site/other-host-probe.ts');
 const DEFINITIONS = `import { defineJob } from '${join(ROOT, 'dist/package/index.js')}'; export const mail = defineJob('mail');`;
 const LOCAL_NODE = 'node --id 1 --cluster-id local --members 1=127.0.0.1:7401 --dir local --election-ms 300';
 const TLS_NODE = `node --id 1 --cluster-id main --members 1=${SERVER}:7401 --dir n1 --election-ms 300 --tls-ca ca.pem --ca-key ca-key.pem`;

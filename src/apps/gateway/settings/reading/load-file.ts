@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { builtModule } from '../../../../lib/base/built-module.ts';
+import { entryPointUrl } from '../../../../lib/base/entry-point-url.ts';
 import { SettingsError, type SettingsIssue } from '../../../../lib/config/settings-error.ts';
 import { CPU_LIMIT_MESSAGE, untilCpuLimit } from '../../../../lib/files/import-module.ts';
 import type { GatewaySettings } from '../../gateway-settings.ts';
@@ -35,7 +35,7 @@ const ENDLESS_LOOP_ERROR: SettingsIssue = {
  * @throws SettingsError with all errors
  */
 export async function loadInWorker(file: string): Promise<GatewaySettings> {
-  const program = builtModule(import.meta.url, './settings-worker.ts');
+  const program = entryPointUrl(import.meta.url, './settings-worker.ts');
   // Load in this thread if the worker's file is gone, as when a deployment has deleted this process's release.
   if (!existsSync(program)) return loadSettings(file);
   leaveDeletedDirectory(file);
