@@ -5,18 +5,28 @@ import { z } from 'zod';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';
 import { openSnapshot } from '../../src/sql/sql.ts';
 import type { Bench, Benchmark, Measurements, Subject } from '../benchmark.ts';
-import type { SqlReport } from '../measure/sql-report.ts';
 import { exactCpuSeconds } from '../measure/usage.ts';
 import { hasPostgres } from '../targets/postgres-directory.ts';
 import { PostgresTickets } from '../targets/postgres-tickets.ts';
 import { ticketAt } from '../targets/tickets.ts';
 import { startKvorum, TICKETS_QUICK } from './collections.ts';
 
+/** What sql-report.mjs prints. */
+interface SqlReport {
+  readonly rows: readonly unknown[];
+  /** CPU time of the whole process, including its start. */
+  readonly cpuMicros: number;
+  readonly clientPeakMib: number;
+  /** Time of the statement on the loaded snapshot, which converts the columns that it names. */
+  readonly statementMs: number;
+  readonly totalMs: number;
+}
+
 const DOCUMENTS = 300_000;
 const REFRESHED_DOCUMENTS = 100_000;
 const CHANGES = 100;
 const PER_LOAD = 10_000;
-const REPORT = fileURLToPath(new URL('../measure/sql-report.ts', import.meta.url));
+const REPORT = fileURLToPath(new URL('../measure/sql-report.mjs', import.meta.url));
 const STATEMENT = `
   SELECT to_month AS month, status, count(*)::INTEGER AS payments, sum(amount)::INTEGER AS revenue
   FROM (SELECT extract(month FROM "paidAt")::INTEGER AS to_month, * FROM payments) AS paid
