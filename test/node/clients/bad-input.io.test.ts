@@ -14,7 +14,7 @@ import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
 import { until } from '../../support/until.ts';
 import { get, InProcessCluster, TestSession } from '../in-process-cluster.ts';
 import { MemoryDirectory } from '../memory-storages.ts';
-import { RawClient } from '../raw-client.ts';
+import { refusalOf, RawClient } from '../raw-client.ts';
 
 const LIMITS = {
   helloMs: 300,
@@ -406,13 +406,10 @@ const announcing = (version: number) => ({ [PROTOCOL_HEADER]: String(version) })
 
 test('a client below the minimum version is refused with the way forward, and one that announces none is served', async () => {
   await using cluster = await InProcessCluster.start(1);
-  const old = new RawClient(cluster.address(1), '/client', announcing(PROTOCOL_VERSION_MIN - 1));
-  await old.opened();
-  old.send({ kind: 'hello', clusterId: undefined, client: 'old' }, { kind: 'status-request', request: 1 });
-  expect(await old.next('goodbye')).toMatchObject({
-    code: 'CONFIG_INVALID',
-    message: expect.stringContaining('upgrade its package kvorum'),
-  });
+  expect(await refusalOf(cluster.address(1), announcing(PROTOCOL_VERSION_MIN - 1))).toEqual([
+    400,
+    expect.stringContaining('upgrade its package kvorum'),
+  ]);
   for (const headers of [announcing(PROTOCOL_VERSION_MIN), {}]) {
     const client = await cluster.client(1, headers);
     client.send({ kind: 'status-request', request: 1 });
