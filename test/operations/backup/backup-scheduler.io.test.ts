@@ -22,6 +22,7 @@ import { findNewestInDirectory } from '../../../src/operations/backup/find-backu
 import { replayToPoint } from '../../../src/operations/backup/log/replay-to-point.ts';
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
 import { PipeTarget } from '../../../src/operations/backup/plan/pipe-target.ts';
+import { DEFAULT_RETENTION } from '../../../src/operations/backup/plan/retention.ts';
 import { UserCommand } from '../../../src/operations/backup/plan/user-command.ts';
 import { Watchdog } from '../../../src/operations/backup/plan/watchdog.ts';
 import { DiskStorage } from '../../../src/operations/backup/storage/disk-storage.ts';
@@ -121,6 +122,37 @@ test('a backup directory holds only complete backups, which only their owner can
   expect(own).toHaveLength(7);
   for (const name of own) expect(statSync(join(directory, name)).mode & 0o777).toBe(0o600);
 });
+
+test.each([
+  [{}, 1],
+  [{ monthly: 24, logMs: 0 }, 1],
+  [{ last: 1 }, 2],
+  [{ daily: 7 }, 2],
+])(
+  'with the rules %j, a single backup deletes %i earlier ones, and reports them',
+  async (retention, count) => {
+    const { client } = await openCluster(1);
+    const [directory, clock, { signal }] = [
+      temporaryDirectory(),
+      new FastForwardClock(START),
+      new AbortController(),
+    ];
+    const { scheduler } = createScheduler(client, directory, clock, { retention: { last: 9 } });
+    for (const time of ['09T12:00', '09T12:10', '09T12:20']) {
+      clock.set(Date.parse(`2026-03-${time}Z`));
+      await scheduler.runOnce(signal);
+    }
+    const earlier = backupsIn(directory);
+    // The plan remembers a rule that would delete two, but this run has not asked for it.
+    await new BackupsClient(client).retain({ plan: 'main', retention: DEFAULT_RETENTION }, {});
+    clock.set(Date.parse('2026-03-10T12:05Z'));
+    const next = createScheduler(client, directory, clock, { retention });
+    await next.scheduler.runOnce(signal);
+    const gone = earlier.slice(0, count);
+    expect(earlier.filter((file) => !backupsIn(directory).includes(file))).toEqual(gone);
+    expect(next.events).toContainEqual({ kind: 'pruned', backups: gone.toReversed(), segments: 0 });
+  },
+);
 
 test('a backup whose read-back is interrupted stays as a draft that restores, and a damaged one does not', async () => {
   const { client } = await openCluster(1);

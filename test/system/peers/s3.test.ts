@@ -144,7 +144,7 @@ test('a bucket that forbids deletion keeps good backups, and prune works once it
   const { s3, stored, backup } = await openS3();
   s3.faultOf = ({ method }) => (method === 'DELETE' ? [403, 'AccessDenied'] : undefined);
   await backup('run', '--once', '--to', TO);
-  expect(await backup('run', '--once', '--to', TO)).toMatchObject({
+  expect(await backup('run', '--once', '--to', TO, '--keep-last=1')).toMatchObject({
     status: 0,
     stderr: expect.stringContaining('lifecycle rule'),
   });

@@ -32,6 +32,17 @@ export function retentionOf(
   return { ...before, hourly: before.hourly > 0 ? before.hourly : hourly, ...overrides };
 }
 
+/** Time in ms for which a backup outside a schedule leaves earlier backups alone. */
+const RECENT_BACKUP_MS: number = DAY_MS;
+
+/**
+ * Returns the time from which a backup outside a schedule deletes none, since an operator may have taken an earlier one
+ * before a mistake. Returns Infinity if the caller has given a rule that decides about the backups of one day.
+ */
+export function keptFromMs({ last, hourly, daily }: Partial<RetentionPolicy>, nowMs: number): number {
+  return (last ?? hourly ?? daily) === undefined ? nowMs - RECENT_BACKUP_MS : Infinity;
+}
+
 /** Days from Monday to Thursday: the Unix epoch began on a Thursday, but retention weeks begin on Monday. */
 const DAYS_AFTER_MONDAY = 3;
 

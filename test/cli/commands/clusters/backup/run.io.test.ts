@@ -7,6 +7,7 @@ import { backupsIn } from '../../../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { until } from '../../../../support/until.ts';
 import { run, start } from '../../../run-cli.ts';
+import { setUpNode } from '../../../set-up-node.ts';
 
 const part = (may: 'read' | 'write', name: string): Permission => ({
   machine: 'cluster',
@@ -110,4 +111,16 @@ test('invalid flags are rejected, and change nothing', async () => {
   );
   expect(existsSync(join(directory, 'missing'))).toBe(false);
   expect(backupsIn(join(directory, 'there'))).toEqual([]);
+});
+
+test('a second backup by hand keeps the first, and pruning names what it deletes', async () => {
+  const { cluster } = await setUpNode();
+  const directory = temporaryDirectory();
+  const backup = async (...words: string[]): Promise<string> =>
+    (await run(['backup', ...words, '--to', directory], { endpoints: cluster.endpoints })).stderr;
+  for (let count = 0; count < 3; count++) expect(await backup('run', '--once')).not.toContain('pruned');
+  const [first, second, third] = backupsIn(directory);
+  expect(await backup('prune', '--keep-last=2', '--yes')).toContain(`pruned: ${first}\n`);
+  expect(await backup('run', '--once', '--keep-last=1')).toContain(`pruned: ${third}\npruned: ${second}\n`);
+  expect(backupsIn(directory)).toHaveLength(1);
 });
