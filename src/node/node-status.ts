@@ -2,7 +2,10 @@ import { QUEUES } from '../core/machine/features/queue/queue-requests.ts';
 import { STATE_LIMIT_CAUSES, STORE_FULL_SHARE } from '../core/machine/framework/limits.ts';
 import type { FailedMigration } from '../core/machine/root/versions/machines-requests.ts';
 import { describeDivergence } from '../core/replica/audits/state-audit.ts';
-import { describeIdempotencyRecords } from '../core/replica/shared/idempotency-records.ts';
+import {
+  describeIdempotencyRecords,
+  IDEMPOTENCY_ADVICE,
+} from '../core/replica/shared/idempotency-records.ts';
 import type { RaftStatus, ReplicaStatus, SnapshotRefusal } from '../core/replica/shared/status.ts';
 import type { Index, NodeId } from '../lib/base/flavor.ts';
 import { PROTOCOL_VERSION } from '../lib/base/version.ts';
@@ -107,8 +110,8 @@ const ALARMS = [
   { share: 0.8, state: 'getting full' },
 ] as const;
 
-/** Alarm threshold for queue messages, as a fraction of the storage that they may use. */
-const MESSAGES_ALARM = 0.8;
+/** Alarm threshold for queue messages and for idempotency records, as a fraction of their budgets. */
+const BUDGET_ALARM = 0.8;
 
 /** Number of refusals of a snapshot that raises an alarm. A single one may be due to a damaged message. */
 const SNAPSHOT_REFUSALS_ALARM = 3;
@@ -168,12 +171,15 @@ function migrationAlarm({ machine, version, key, message, isActive }: FailedMigr
 
 /** Returns the alarms for a store that is full or nearly full; none while it has enough capacity. */
 function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
-  const { stateShare, budgetShares, stateLimit } = status;
+  const { stateShare, budgetShares, idempotencyShare, stateLimit } = status;
   const messagesShare = budgetShares.get(QUEUES) ?? 0;
   const { bytes, cause, member } = stateLimit;
-  const ofMessages = messagesShare > MESSAGES_ALARM ? [messagesAlarm(messagesShare)] : [];
+  const ofBudgets = [
+    ...(messagesShare > BUDGET_ALARM ? [messagesAlarm(messagesShare)] : []),
+    ...(idempotencyShare > BUDGET_ALARM ? [idempotencyAlarm(idempotencyShare)] : []),
+  ];
   const state = ALARMS.find(({ share }) => stateShare > share)?.state;
-  if (state === undefined) return ofMessages;
+  if (state === undefined) return ofBudgets;
   const advice =
     member === undefined
       ? `raise the limit on every node${cause === 'configuration' ? '' : ' with --limit stateBytesMax=N'}`
@@ -182,7 +188,7 @@ function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
     `the store is ${state}: its records use ${percent(stateShare)} % of stateBytesMax, which is ` +
     `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, or ${advice}` +
     describeIdempotencyRecords(status.idempotencyRecords);
-  return [{ code: 'NO_SPACE', kind: 'store-full', message }, ...ofMessages];
+  return [{ code: 'NO_SPACE', kind: 'store-full', message }, ...ofBudgets];
 }
 
 function diskValueAlarms({ diskValues }: ReplicaStatus): readonly Alarm[] {
@@ -209,6 +215,13 @@ function messagesAlarm(messagesShare: number): Alarm {
     `messages and job results use ${percent(messagesShare)} % of their budget, which is half of stateBytesMax less a ` +
     'reserve. At 100 %, only small queues accept messages. Let workers process them, or delete some: `npx kvorum queue list` shows where they are';
   return { code: 'NO_SPACE', kind: 'queues-full', message };
+}
+
+function idempotencyAlarm(share: number): Alarm {
+  const message =
+    `the HTTP API's idempotency records use ${percent(share)} % of their budget. At 100 %, requests with a new ` +
+    `Idempotency-Key are refused. ${IDEMPOTENCY_ADVICE}`;
+  return { code: 'NO_SPACE', kind: 'idempotency-full', message };
 }
 
 function percent(share: number): string {

@@ -5,6 +5,7 @@ export type AlarmKind =
   | 'certificate'
   | 'disk-full'
   | 'disk-values-full'
+  | 'idempotency-full'
   | 'index-failed'
   | 'leader-distant'
   | 'log-damaged'

@@ -6,6 +6,7 @@ import { DATA_OPERATIONS } from '../../../src/apps/api/operations/data-operation
 import { takeTurn } from '../../../src/apps/api/operations/document-access.ts';
 import { TracedClient } from '../../../src/apps/api/traced-client.ts';
 import { WriteOrder } from '../../../src/client/collection/writes/write-order.ts';
+import { expiringKeyBytes } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { type FoundRequests, REQUESTS_PATH } from '../../../src/service/handled-request.ts';
 import { OpenRequest } from '../../../src/service/requests/open-request.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
@@ -142,4 +143,39 @@ test('a full store names its idempotency records, and keeps them for the configu
   expect((await put(0)).headers.get('idempotent-replayed')).toBe('true');
   const [record] = (await own.client.kv.range({ prefix: 'kvorum/api/' })).entries;
   expect((await own.client.kv.timeToLive(record!.key))?.leftMs).toBeLessThanOrEqual(3_600_000);
+});
+
+test.each([
+  [{ stateBytesMax: 30_000 }, 10_000],
+  [{ idempotencyBytesMax: 3_000 }, 3_000],
+])('with %j, records beyond their budget refuse only a new Idempotency-Key', async (limits, budgetBytes) => {
+  await using small = await InProcessCluster.start(1, limits);
+  await using own = await startApi(small.address(1));
+  const put = (key?: number) =>
+    own.request(
+      'PUT /v1/keys/status',
+      { value: 'up' },
+      key === undefined ? {} : { 'idempotency-key': String(key) },
+    );
+  let count = 0;
+  while ((await put(count)).status === 200) count++;
+  expect(await put(count)).toMatchObject({
+    status: 507,
+    body: {
+      code: 'no-space',
+      outcome: 'not-applied',
+      detail: expect.stringContaining('idempotencyBytesMax'),
+    },
+  });
+  const { entries } = await own.client.kv.range({ prefix: 'kvorum/api/' });
+  const sizes = entries.map(({ key, value }) => expiringKeyBytes(key, value));
+  expect(count).toBe(Math.floor(budgetBytes / Math.max(...sizes)));
+  expect((await own.client.kv.get('status'))?.version).toBe(count);
+  expect((await own.client.status(small.address(1))).alarms).toMatchObject([{ kind: 'idempotency-full' }]);
+
+  expect((await put(0)).headers.get('idempotent-replayed')).toBe('true');
+  expect((await put()).status).toBe(200);
+  await own.client.kv.put('other', 'x'.repeat(2_000));
+  await own.client.kv.touch(entries[0]!.key, { ttlMs: 1 });
+  await until('space for a new key', async () => (await put(count)).status === 200);
 });

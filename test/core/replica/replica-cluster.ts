@@ -76,6 +76,7 @@ function configOf(id: NodeId, protocol: number, applyEntriesMin: number): Replic
     watchesMax: 10,
     watchBytesPerTurnMax: 10_000,
     stateBytesMax: 1_000_000,
+    idempotencyBytesMax: 0,
     diskValueBytesMax: 1_024 ** 3,
     blockingReadsMax: 0,
     auditTicks: 20,

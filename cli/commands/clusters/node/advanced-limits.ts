@@ -4,6 +4,7 @@ import { wrapText } from '../../../output/wrap-cells.ts';
 /** The limits that an operator may need to set, which the manual describes. All others are advanced settings. */
 export const OPERATOR_LIMITS: readonly (keyof NodeLimits)[] = [
   'stateBytesMax',
+  'idempotencyBytesMax',
   'diskValueBytesMax',
   'diskReserveBytes',
   'logBytesMax',

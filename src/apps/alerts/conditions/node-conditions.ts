@@ -41,6 +41,7 @@ const ALERTS: Readonly<Record<AlarmKind, AlarmAlert | undefined>> = {
   certificate: { name: 'certificate', isOwn: true },
   'disk-full': { name: 'disk-full', isOwn: true },
   'disk-values-full': STORE_FULL,
+  'idempotency-full': STORE_FULL,
   'index-failed': { name: 'index-failed', isOwn: false },
   'leader-distant': { name: 'node-slow', isOwn: false },
   'log-damaged': { name: 'node-damaged', isOwn: true },

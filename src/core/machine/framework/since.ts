@@ -106,4 +106,6 @@ export const SINCE = {
   wholeCounts: 22,
   largerDeletions: 22,
   sameSecondRevocation: 22,
+
+  idempotencyBudget: 23,
 } as const;

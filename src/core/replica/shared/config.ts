@@ -65,6 +65,11 @@ export interface ReplicaConfig {
    * limit even without that history, commands that may grow the state are rejected. See `SpaceReclaimer`.
    */
   readonly stateBytesMax: number;
+  /**
+   * Budget of the HTTP API's idempotency records, in bytes; 0 for a third of `stateBytesMax`. Beyond it, requests with a
+   * new `Idempotency-Key` are refused.
+   */
+  readonly idempotencyBytesMax: number;
   /** Size limit of the documents that a node with values on disk has offloaded, in bytes. The lowest of all voters applies. */
   readonly diskValueBytesMax: number;
   /**
@@ -141,6 +146,7 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   watchesMax: 262_144,
   watchBytesPerTurnMax: MIB,
   stateBytesMax: 1_024 * MIB,
+  idempotencyBytesMax: 0,
   diskValueBytesMax: 64 * 1_024 * MIB,
   blockingReadsMax: 32,
   auditTicks: 3_000,

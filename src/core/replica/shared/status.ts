@@ -106,6 +106,8 @@ export interface ReplicaStatus extends RaftStatus {
   readonly stateShare: number;
   /** Number of the HTTP API's idempotency records. */
   readonly idempotencyRecords: number;
+  /** Fraction of their budget that those records use. */
+  readonly idempotencyShare: number;
   /** For each state machine that has a budget of its own, the fraction that is in use. */
   readonly budgetShares: ReadonlyMap<string, number>;
   /** Size limit of the store in bytes. `member` is the node with the least memory, if that is the cause or too little. */

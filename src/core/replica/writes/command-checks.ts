@@ -14,7 +14,11 @@ import { sessions, type SessionsCommand } from '../../machine/store/sessions/ses
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ClusterMaintenance } from '../maintenance/cluster-maintenance.ts';
 import type { ReplicaContext } from '../shared/context.ts';
-import { countIdempotencyRecords, describeIdempotencyRecords } from '../shared/idempotency-records.ts';
+import {
+  checkIdempotencyBudget,
+  countIdempotencyRecords,
+  describeIdempotencyRecords,
+} from '../shared/idempotency-records.ts';
 import type { CommandInput } from '../shared/input.ts';
 
 /** What the leader's write path depends on. */
@@ -121,7 +125,10 @@ function checkSpace(
     (diskReclaimer.isReserveUsed || !(root.usesReserve(command) || freesSpace(command, root.builtIn, tree)))
   )
     return "the leader's disk is below its reserve";
-  return whyOverBudget(command, root.builtIn, tree, stateLimit.bytes);
+  return (
+    whyOverBudget(command, root.builtIn, tree, stateLimit.bytes) ??
+    checkIdempotencyBudget(command, tree, stateLimit.idempotencyBytes)
+  );
 }
 
 /** Refuses a command that needs a later cluster version. At this release's version, every command is supported. */

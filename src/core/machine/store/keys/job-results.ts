@@ -9,7 +9,7 @@ import type { ReadRecords } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At } from '../../framework/machine.ts';
 import { SINCE } from '../../framework/since.ts';
-import { KEY_OVERHEAD_BYTES } from './kv-limits.ts';
+import { expiringKeyBytes } from './kv-limits.ts';
 import { getKv } from './kv-records.ts';
 import { KV, type KvRecord } from './kv-types.ts';
 
@@ -59,6 +59,5 @@ export function queuesWithResults(records: ReadRecords, from: string, limit: num
 }
 
 function sizeOf(key: string, record: KvRecord | undefined): number {
-  // The index of deadlines holds the key a second time.
-  return record?.life === undefined ? 0 : KEY_OVERHEAD_BYTES + 2 * key.length + record.value.length;
+  return record?.life === undefined ? 0 : expiringKeyBytes(key, record.value);
 }

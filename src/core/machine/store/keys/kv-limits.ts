@@ -29,3 +29,10 @@ export const KEY_OVERHEAD_BYTES = 100;
 
 /** Prefix of the keys under which the HTTP API records its responses to an `Idempotency-Key`. */
 export const IDEMPOTENCY_KEY_PREFIX: string = `${INTERNAL_KEY_PREFIX}api/`;
+/** Name of the record space with the size of those keys. */
+export const IDEMPOTENCY_USAGE = 'kvorum-idempotency';
+
+/** Returns the approximate stored size in bytes of a key with a TTL. The index of deadlines holds the key a second time. */
+export function expiringKeyBytes(key: string, value: Uint8Array): number {
+  return KEY_OVERHEAD_BYTES + 2 * key.length + value.length;
+}

@@ -23,10 +23,10 @@ import {
   type MvccResult,
 } from '../history/mvcc-requests.ts';
 import { clearTombstone } from '../history/tombstones.ts';
-import { trackJobResult } from '../keys/job-results.ts';
 import { INTERNAL_KEY_PREFIX } from '../keys/kv-limits.ts';
 import { getKv, putKv } from '../keys/kv-records.ts';
 import type { KvRecord } from '../keys/kv-types.ts';
+import { trackExpiringKey } from '../keys/track-expiring-key.ts';
 import { trackKeySize } from '../quota/key-growth.ts';
 import { changeExpiry, expiryRefusal } from './key-expiry.ts';
 
@@ -104,7 +104,7 @@ function replace(
   at: At,
 ): void {
   changeExpiry(key, before?.life, after?.life, at);
-  trackJobResult(at, key, before, after);
+  trackExpiringKey(at, key, before, after);
   trackKeySize(at, key, before?.value.length, after?.value.length);
   clearTombstone(at, key);
   if (after === undefined) keys.delete(key);
