@@ -1,5 +1,5 @@
+import { makeDataDirectory } from '../src/lib/files/git-ignore.ts';
 import { requireStorage } from '../src/lib/files/load-level.ts';
-import { makeDirectory } from '../src/lib/files/persist-file.ts';
 import { eitherSignal } from '../src/lib/process/either-signal.ts';
 import { requireNodeJs } from '../src/lib/process/require-node-js.ts';
 import { onStopSignal } from '../src/lib/process/stop-signals.ts';
@@ -42,7 +42,7 @@ export async function startRun(
   requireNodeJs();
   await requireStorage(dir);
   refuseRoot(dir);
-  makeDirectory(dir);
+  makeDataDirectory(dir);
   await using starting = await lockCluster(dir, 'command', note);
   await using opening = await lockCluster(dir, 'stop', note);
   const cluster = await open();

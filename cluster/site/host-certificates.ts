@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { replaceFile } from '../../src/lib/files/atomic-file.ts';
-import { makeDirectory } from '../../src/lib/files/persist-file.ts';
+import { makeDataDirectory } from '../../src/lib/files/git-ignore.ts';
 import { readSecret } from '../../src/lib/files/read-secret.ts';
 import { certificateProblem, problemOfHost } from '../../src/lib/tls/certificate-problem.ts';
 import { readCertificates, readKey } from '../../src/lib/tls/read-pem.ts';
@@ -65,7 +65,7 @@ export async function renewCertificates(
   nowMs: number = Date.now(),
 ): Promise<void> {
   const authority = await readAuthority(ca, caKey);
-  makeDirectory(directory, 0o700);
+  makeDataDirectory(directory, 0o700);
   const authorities = [...readCertificates(await readFile(ca), ca), ...(await readTrusted(trusted))].join('');
   // Write only on change, so that a full disk does not prevent a site from starting.
   if ((await readFile(trustedFile(directory), 'utf8').catch(() => '')) !== authorities)

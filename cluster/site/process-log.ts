@@ -1,6 +1,6 @@
-import { type FileHandle, mkdir, open, rename, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { type FileHandle, open, rename, stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { makeDataDirectoryFor } from '../../src/lib/files/git-ignore.ts';
 import { LineSplitter } from '../../src/operations/logs/line-splitter.ts';
 import { jsonLineOf } from '../../src/operations/logs/log-line.ts';
 
@@ -83,7 +83,7 @@ export class ProcessLog {
       await this.#file.close();
       this.#file = undefined;
     }
-    await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 });
+    makeDataDirectoryFor(this.#path, 0o700);
     if (found !== undefined && found.size >= FILE_BYTES_MAX) await rename(this.#path, `${this.#path}.1`);
     const file = await open(this.#path, 'a', 0o600);
     this.#inode = (await file.stat()).ino;

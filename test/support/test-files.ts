@@ -50,6 +50,7 @@ export const DAILY: readonly string[] = [
   'test/cli/commands/clusters/up/site-backups.io.test.ts',
   'test/cli/input/destructive-commands.io.test.ts',
   'test/cli/commands/clusters/erase.io.test.ts',
+  'test/cli/commands/clusters/git-ignore.io.test.ts',
   'test/cli/commands/apps/exec.io.test.ts',
   'test/cli/commands/apps/locks-and-queues.io.test.ts',
   'test/cli/commands/clusters/operator-confirmations.io.test.ts',

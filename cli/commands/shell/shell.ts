@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
 import { exitStatusOfSignal } from '../../../cluster/programs/user-program.ts';
@@ -10,6 +10,7 @@ import { keyVariable } from '../../../src/client/access/key-variable.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { tryOr } from '../../../src/lib/base/try-or.ts';
 import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
+import { makeDataDirectoryFor } from '../../../src/lib/files/git-ignore.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
 import { endpointVariables, programConnection } from '../../connection/connected-parent.ts';
@@ -220,7 +221,7 @@ function readHistory(): readonly string[] {
 /** Saves the command history. Only the file's owner may read it, since lines may contain secrets. */
 function writeHistory(history: readonly string[]): void {
   try {
-    mkdirSync(dirname(historyFile()), { recursive: true, mode: 0o700 });
+    makeDataDirectoryFor(historyFile(), 0o700);
     writeFileSync(historyFile(), `${history.join('\n')}\n`, { mode: 0o600 });
   } catch (error) {
     note(`the history was not saved: ${errorMessage(error)}`);

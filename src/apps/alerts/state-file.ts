@@ -1,5 +1,5 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { makeDataDirectoryFor } from '../../lib/files/git-ignore.ts';
 
 /** Reads a JSON file that preserves state across restarts. Returns undefined if it is missing or damaged. */
 export function readStateFile<T>(path: string | undefined, isValid: (value: T) => boolean): T | undefined {
@@ -17,7 +17,7 @@ export function writeStateFile(path: string | undefined, value: object | undefin
   if (path === undefined) return;
   try {
     if (value === undefined) return rmSync(path, { force: true });
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    makeDataDirectoryFor(path, 0o700);
     writeFileSync(path, JSON.stringify(value), { mode: 0o600 });
   } catch {
     // A failed write is ignored. The state then lasts only until this process restarts.

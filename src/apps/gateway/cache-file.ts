@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { parseJsonOr } from '../../lib/base/parse-json.ts';
-import { persistFile, makeDirectory } from '../../lib/files/persist-file.ts';
+import { makeDataDirectoryFor } from '../../lib/files/git-ignore.ts';
+import { persistFile } from '../../lib/files/persist-file.ts';
 
 /** Reads a value that the gateway persisted on disk; undefined if the file is missing or unreadable. */
 export async function readCacheFile(file: string): Promise<unknown> {
@@ -10,6 +10,6 @@ export async function readCacheFile(file: string): Promise<unknown> {
 
 /** Persists a value on disk, so that the gateway can start without the store. The file is replaced atomically. */
 export async function writeCacheFile(file: string, value: unknown): Promise<void> {
-  makeDirectory(dirname(file));
+  makeDataDirectoryFor(file);
   await persistFile(file, `${JSON.stringify(value)}\n`);
 }

@@ -24,7 +24,7 @@ export interface NewFile {
  */
 export async function writeNewFiles(files: readonly NewFile[], request: string): Promise<void> {
   const first = present(files[0], 'there is a file to write').path;
-  const journal = join(dirname(first), `.${basename(first)}.journal`);
+  const journal = join(dirname(first), journalName(first));
   const begun = existsSync(first) ? await readJournal(journal, request) : undefined;
   if (begun === undefined) {
     for (const { path } of files) if (await unlessMissing(lstat(path))) throw existsError(path);
@@ -47,6 +47,11 @@ export async function writeNewFiles(files: readonly NewFile[], request: string):
     throw error;
   }
   removeFileSync(journal);
+}
+
+/** Returns the name of the journal of a set of files, which contains their secrets. */
+export function journalName(firstPath: string): string {
+  return `.${basename(firstPath)}.journal`;
 }
 
 async function readJournal(path: string, request: string): Promise<readonly string[] | undefined> {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../../lib/files/atomic-file.ts';
-import { makeDirectory } from '../../lib/files/persist-file.ts';
+import { makeDataDirectory } from '../../lib/files/git-ignore.ts';
 import type { TlsSettings } from './tls-settings.ts';
 
 /** A certificate that the cluster issued to a node, with its private key. */
@@ -28,7 +28,7 @@ export function storedTlsSettings(directory: string): Omit<TlsSettings, 'mode'> 
 
 /** Stores a node's first certificate in its data directory. */
 export async function storeNodeCertificate(directory: string, issued: IssuedNodeCertificate): Promise<void> {
-  makeDirectory(directory, 0o700);
+  makeDataDirectory(directory, 0o700);
   await replaceFile(join(directory, CA_FILE), issued.ca);
   await replaceNodeCertificate(join(directory, NODE_FILE), issued);
 }
