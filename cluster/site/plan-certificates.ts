@@ -6,11 +6,9 @@ import type { ProgramKind } from '../supervisor/program-kinds.ts';
 import { type HostCertificates, programFile, serverFile, SITE_USER, userFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
 import { type Derived, plainName, USER_FIELD } from './resolve-fields.ts';
+import { CREDENTIAL_FIELDS } from './service-access.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
-
-/** Fields with which a process authenticates to the nodes. */
-const CREDENTIAL_FIELDS: readonly string[] = ['cert', 'key', 'token-file'];
 
 /** Determines which certificates this host issues. Returns undefined unless the configuration file sets `ca-key`. */
 export function planCertificates(

@@ -19,6 +19,7 @@ import {
   type Program,
   resolveFields,
 } from './resolve-fields.ts';
+import { ACCESS_VARIABLE, planAccess } from './service-access.ts';
 import { PASSWORD_FIELD, planAuthentication, type SiteAuthentication } from './site-authentication.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import { dataDirectoryOf, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
@@ -79,10 +80,6 @@ export const TOP_LEVEL_FIELDS: readonly string[] = [
 /** Environment variable through which Node.js trusts additional CAs. Many hosts already set it, for the CA of a proxy. */
 const EXTRA_CA_VARIABLE = 'NODE_EXTRA_CA_CERTS';
 
-/** Unset the variables with the site's credentials, which would override those of a service's own user. */
-const WITHOUT_TOKEN: Environment = { KVORUM_TOKEN: undefined, KVORUM_TOKEN_FILE: undefined };
-const WITHOUT_CERTIFICATE: Environment = { KVORUM_CERT: undefined, KVORUM_KEY: undefined };
-
 interface Planning extends SiteSources {
   readonly site: SiteFile;
   readonly top: TopFields;
@@ -122,6 +119,11 @@ export async function planSite(
     ...readVariables(site.directory, top.get('environment-file'), issues),
     ...variablesOf(top.get('environment'), [], issues),
   };
+  if (ACCESS_VARIABLE in variables)
+    issues.push({
+      path: [],
+      detail: `sets ${ACCESS_VARIABLE} for all processes; set it in the entry of each service that needs it`,
+    });
   const trusted = variables[EXTRA_CA_VARIABLE] ?? environment[EXTRA_CA_VARIABLE];
   const certificates = made && { ...made, trusted };
   // Make all processes trust the site's CA, so that gateways and services can verify the shop's certificates.
@@ -145,7 +147,7 @@ export async function planSite(
   issues.push(...findProgramConflicts(programs));
   if (programs.length === 0 && issues.length === 0)
     issues.push({ path: [], detail: 'defines no process for this host; add a section such as `node:`' });
-  const authentication = planAuthentication(site, top, planning);
+  const authentication = planAuthentication(site, top, { ...planning, programs });
   return {
     programs,
     authentication,
@@ -247,17 +249,16 @@ async function planProgram(
     ...(nodes.length > 0 && { endpoints: nodeAddresses, hosts: nodeAddresses }),
     ...(certificates && certificateFields(certificates, kind, { fields, top })),
   };
-  const variables = {
-    ...('token-file' in derived && WITHOUT_TOKEN),
-    ...(kind === 'service' && ('cert' in derived || 'cert' in fields) && WITHOUT_CERTIFICATE),
-    ...variablesOf({ name: 'environment', value: fields['environment'] }, path, issues),
-  };
+  const isService = kind === 'service';
+  const own = variablesOf({ name: 'environment', value: fields['environment'] }, path, issues);
+  const limited = isService ? planAccess({ fields, variables: own, derived, top, environment }) : undefined;
+  const variables = { ...limited?.unset, ...own };
   const resolved = resolveFields({
     program,
     fields,
     path,
     directory: site.directory,
-    derived: { ...clusterFields, ...shared, ...derived },
+    derived: { ...clusterFields, ...shared, ...(limited?.derived ?? derived) },
     environment: { ...environment, ...variables },
   });
   issues.push(...resolved.issues);
@@ -265,7 +266,6 @@ async function planProgram(
     program.argument === undefined
       ? []
       : argumentWords(fields[program.argument], [...path, program.argument], issues);
-  const isService = kind === 'service';
   if (isService && words.length === 0)
     issues.push({ path, detail: 'needs a `command`, such as `node server.js`' });
   const isSet = (field: string): boolean =>
@@ -291,6 +291,7 @@ async function planProgram(
       ...words,
     ],
     environment: { ...advertisedHost(placement?.host, resolved.settings, environment), ...variables },
+    access: limited?.access,
   };
 }
 

@@ -3,8 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { AuthReply, RolePermissions } from '../../src/client/auth/auth-client.ts';
+import { parsePermissionText } from '../../src/client/auth/permission-text.ts';
 import type { Client } from '../../src/client/client.ts';
-import { ANONYMOUS } from '../../src/core/machine/store/auth/auth-requests.ts';
+import type { CallOptions } from '../../src/client/options.ts';
+import { ANONYMOUS, AUTH_REQUESTS } from '../../src/core/machine/store/auth/auth-requests.ts';
 import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../src/lib/files/disk-error.ts';
@@ -13,8 +15,9 @@ import { enableAuthentication } from '../../src/service/enable-authentication.ts
 import { SITE_USER } from './host-certificates.ts';
 import type { SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
-import { serviceRole, serviceRoleName, SITE_ROLE } from './site-roles.ts';
+import { LOGIN_COLLECTIONS, serviceRole, serviceRoleName, SITE_ROLE } from './site-roles.ts';
 import { isWorldReadable, worldReadableWarning } from './site-variables.ts';
+import type { PlannedProgram } from './supervised-program.ts';
 
 export const PASSWORD_FIELD = 'admin-password-file';
 /** The first administrator of a site. */
@@ -29,13 +32,21 @@ export interface SiteAuthentication {
   readonly adminPassword: string;
   /** The names of this host's services, by their users. */
   readonly services: ReadonlyMap<string, readonly string[]>;
+  /** The users of the services that ask for the collections of better-auth. */
+  readonly loginUsers: readonly string[];
+}
+
+interface PlannedUsers {
+  readonly users: SiteAuthentication['services'];
+  readonly programs: readonly PlannedProgram[];
+  readonly issues: SettingsIssue[];
 }
 
 /** Reads what a host needs to set up authentication; undefined if the file does not ask for it, or has an issue. */
 export function planAuthentication(
   site: SiteFile,
   top: TopFields,
-  { users, issues }: { readonly users: SiteAuthentication['services']; readonly issues: SettingsIssue[] },
+  { users, programs, issues }: PlannedUsers,
 ): SiteAuthentication | undefined {
   const adminPassword = readAdminPassword(site, top, issues);
   if (adminPassword === undefined) return undefined;
@@ -45,7 +56,13 @@ export function planAuthentication(
         path: ['services', name],
         detail: `needs another \`cluster-user\`, since the user ${user} is reserved`,
       });
-  return { adminPassword, services: users };
+  const asking = programs
+    .filter(({ access }) => access?.grants.includes('better-auth') === true)
+    .map(({ name }) => name);
+  const loginUsers = [...users]
+    .filter(([, names]) => names.some((name) => asking.includes(name)))
+    .map(([user]) => user);
+  return { adminPassword, services: users, loginUsers };
 }
 
 function readAdminPassword(site: SiteFile, top: TopFields, issues: SettingsIssue[]): string | undefined {
@@ -65,30 +82,42 @@ function readAdminPassword(site: SiteFile, top: TopFields, issues: SettingsIssue
 }
 
 /**
- * Creates the users that this host's processes lack, and enables authentication. It changes no user or role that
- * exists, so all hosts may run it at once, and an administrator's changes stay.
+ * Creates the users that this host's processes lack, and enables authentication. An existing role only gains what its
+ * service asks for, and no existing user changes. So all hosts may run this at once, and an administrator's grants stay.
  *
  * @param client - has every permission
  * @throws StoreError
  */
 export async function setUpAuthentication(
   client: Client,
-  { adminPassword, services }: SiteAuthentication,
+  { adminPassword, services, loginUsers }: SiteAuthentication,
   signal: AbortSignal,
 ): Promise<void> {
   const { auth } = client;
   // The nodes may only just have been started.
   const call = { timeoutMs: Infinity, signal };
   const addUser = async (user: string, role: string, permissions: RolePermissions): Promise<void> => {
-    if ((await auth.user(user, call)) !== undefined) return;
-    checkAdded(await auth.addRole(role, permissions, call));
-    checkAdded(await auth.addUser(user, { roles: [role] }, call));
+    const isNew = (await auth.user(user, call)) === undefined;
+    if (isNew) checkAdded(await auth.addRole(role, permissions, call));
+    // A new user must have all of its permissions before its service can act as it.
+    if (role === serviceRoleName(user) && loginUsers.includes(user)) await grantLogins(client, role, call);
+    if (isNew) checkAdded(await auth.addUser(user, { roles: [role] }, call));
   };
   await addUser(SITE_USER, SITE_USER, SITE_ROLE);
   for (const [user, names] of services) await addUser(user, serviceRoleName(user), serviceRole(user, names));
   if ((await auth.mode(call)) === 'on') return;
   checkAdded(await auth.addUser(ADMIN_USER, { roles: ['admin'], password: adminPassword }, call));
   checkAdded(await enableAuthentication(client, call));
+}
+
+/** Adds the collections of better-auth to a role. A user that an administrator has created has no such role. */
+async function grantLogins(client: Client, name: string, call: CallOptions): Promise<void> {
+  const permissions = (['read', 'write'] as const).map((may) => parsePermissionText(may, LOGIN_COLLECTIONS));
+  const { result } = await client
+    .machine(AUTH_REQUESTS)
+    .command({ kind: 'extend-role', name, rights: permissions }, call);
+  if (result.kind === 'refused' && result.reason !== 'unknown-role')
+    throw new StoreError('BAD_REQUEST', result.message);
 }
 
 /** Accepts that another host was faster. */

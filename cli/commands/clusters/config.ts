@@ -7,7 +7,7 @@ import type { LoadedSite, LoadOptions } from '../../../cluster/site/resolve-site
 import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { SettingsError } from '../../../src/lib/config/settings-error.ts';
 import { isS3Address } from '../../../src/lib/text/s3-address.ts';
-import { note, print, printJson, printTable } from '../../output/output.ts';
+import { note, print, printJson, printTable, printWarning } from '../../output/output.ts';
 import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
 
 interface ConfigFlags extends SiteFlags {
@@ -131,15 +131,25 @@ async function checkBackupFiles(
 }
 
 async function checkAll(file: string, json: boolean): Promise<void> {
-  const { hosts } = await loadAllHosts(file);
+  const { hosts, sites } = await loadAllHosts(file);
+  warnOfRefusals(sites.flatMap(({ programs }) => programs));
   if (json) printJson({ file, hosts });
   else print(`${file} is right for ${hosts.join(', ') || 'any host'}`);
 }
 
 function showCheck({ site, host, programs }: LoadedSite, json: boolean): void {
+  warnOfRefusals(programs);
   const names = programs.map(({ name }) => name);
   if (json) printJson({ file: site.path, host, programs: names });
   else print(`${site.path} is right; ${host ?? 'this machine'} runs ${names.join(', ')}`);
+}
+
+/** Names the services that will not start. They are no error of the file, since `kvorum up` runs all other processes. */
+function warnOfRefusals(programs: LoadedSite['programs']): void {
+  const lines = programs.flatMap(({ name, access }) =>
+    access?.refusal === undefined ? [] : `${name} will not start: ${access.refusal}`,
+  );
+  for (const line of new Set(lines)) printWarning(line);
 }
 
 /** Reports hosts that still run with an earlier version of the file, if the cluster is reachable. */

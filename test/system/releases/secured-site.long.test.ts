@@ -3,9 +3,11 @@
 import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
@@ -17,7 +19,37 @@ import { runIn } from '../package/installed.ts';
 import { RELEASES } from './releases.ts';
 
 const KEY = 'k'.repeat(40);
-const SERVER = `require('node:http').createServer((_, response) => response.end('shoes')).listen(process.env.PORT, '127.0.0.1');`;
+/** A service that uses better-auth, and calls the shop as staff through any gateway that responds. */
+const SERVER = `import { randomUUID } from 'node:crypto';
+  import { createServer } from 'node:http';
+  const { LIBRARY, BETTER_AUTH, GATEWAYS, PORT, KVORUM_SHOP_KEY } = process.env;
+  const { connect } = await import(LIBRARY);
+  const { kvorumAdapter } = await import(new URL('better-auth.js', LIBRARY));
+  const { betterAuth } = await import(BETTER_AUTH);
+  const database = kvorumAdapter(connect(undefined, { timeoutMs: 60_000 }));
+  const { api } = betterAuth({ database, emailAndPassword: { enabled: true }, secret: 's'.repeat(40), baseURL: 'http://localhost' });
+  const body = { name: 'ann', email: randomUUID() + '@example.org', password: 'correct horse' };
+  const signedUp = await api.signUpEmail({ body, returnHeaders: true });
+  const headers = new Headers({ cookie: signedUp.headers.get('set-cookie').split(';')[0] });
+  async function listUsers() {
+    for (const port of GATEWAYS.split(',')) {
+      const staff = { headers: { authorization: 'Bearer ' + KVORUM_SHOP_KEY } };
+      const response = await fetch('https://127.0.0.1:' + port + '/v1/users', staff).catch(() => undefined);
+      if (response?.ok === false) throw new Error(await response.text());
+      if (response !== undefined) return response.text();
+    }
+    throw new Error('no gateway responds');
+  }
+  const handlers = {
+    '/search/profile': () => api.updateUser({ headers, body: { name: randomUUID() } }),
+    '/search/customers': listUsers,
+  };
+  createServer(async ({ url }, response) => {
+    const failure = await handlers[url]?.().then(() => undefined, String);
+    response.writeHead(failure === undefined ? 200 : 400).end(failure);
+  }).listen(PORT, '127.0.0.1');`;
+/** A service that needs neither, and has no port. */
+const WORKER = `  worker:\n    command: sleep 3600\n    environment: { KVORUM_RUN_PORT: '' }`;
 const SETTINGS = {
   shop: true,
   routes: [
@@ -30,7 +62,7 @@ const SETTINGS = {
   },
 };
 /** The user's service, a route on which the shop verifies its caller, and one of the shop's own routes. */
-const PATHS = ['/search/shoes', '/v1/orders', '/v1/products'];
+const PATHS = ['/search/profile', '/search/customers', '/v1/orders', '/v1/products'];
 
 /** Sends a request like a client that knows all gateways: it tries the next one if it cannot connect. */
 async function fetchStatus(ports: readonly number[], path: string, ca: Buffer): Promise<string> {
@@ -50,7 +82,7 @@ async function fetchStatus(ports: readonly number[], path: string, ca: Buffer): 
 }
 
 test("no request fails in a rolling upgrade of a secured site, once the changelog's steps are done", async () => {
-  const { program: last } = await builtCommit(RELEASES.at(-1)!.commit);
+  const { program: last, library } = await builtCommit(RELEASES.at(-1)!.commit);
   const cwd = temporaryDirectory();
   const ports = await freePorts(12);
   const nodes = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
@@ -63,12 +95,12 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
   };
   const type = (program: string, lines: string) =>
     runIn(cwd, 'sh', ['-ec', `kvorum() { '${process.execPath}' '${program}' "$@"; }\n${lines}`], { env });
-  writeFileSync(join(cwd, 'server.js'), SERVER);
+  writeFileSync(join(cwd, 'server.mjs'), SERVER);
   writeFileSync(join(cwd, 'gateway.json'), JSON.stringify(SETTINGS));
   await type(
     last,
     `kvorum init --service search --hosts ${nodes.join()} --names '' --backups ''
-    sed -i "s|/srv/search|$PWD|; s|/var/lib/kvorum|data|; /http-port/d; /metrics-port/d; s|0.0.0.0|127.0.0.1|" kvorum-site/kvorum.yaml`,
+    sed -i "s|/srv/search|$PWD|; s|server.js|server.mjs|; s|^services:|&\\n${WORKER}|; s|/var/lib/kvorum|data|; /http-port/d; /metrics-port/d; s|0.0.0.0|127.0.0.1|" kvorum-site/kvorum.yaml`,
   );
   const startHost = (program: string, at: number): Running => {
     const listening = {
@@ -79,6 +111,9 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
     const variables = {
       ...Object.fromEntries(Object.entries(listening).map(([name, port]) => [name, String(port)])),
       KVORUM_GATEWAY_NOTICE: '1s',
+      LIBRARY: pathToFileURL(library).href,
+      BETTER_AUTH: pathToFileURL(createRequire(import.meta.url).resolve('better-auth')).href,
+      GATEWAYS: gateways.join(),
     };
     const host = startNode([program, 'up', '--config', `host${at}/kvorum.yaml`, '--host', nodes[at] ?? ''], {
       cwd,
@@ -121,7 +156,21 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
     const { length } = statuses;
     return until('more requests', () => statuses.length > length + 60);
   };
-  await type(PROGRAM, 'kvorum upgrade check');
+  const check = () => type(PROGRAM, 'kvorum upgrade check --config host0/kvorum.yaml');
+  expect(await check()).toMatch(
+    /^services +note .*search does not get KVORUM_SHOP_KEY.*\nlogins +note .*site-search/m,
+  );
+  await type(
+    PROGRAM,
+    `sed -i 's|^  search:|&\\n    environment: { KVORUM_ACCESS: better-auth shop-key }|' host?/kvorum.yaml`,
+  );
+  // The last release accepts the same file.
+  hosts[2]!.process.kill('SIGHUP');
+  await until('the reload', () => hosts[2]!.stderr().match(/^up: /gm)?.length === 2);
+  await untilWhole();
+  const commands = (await check()).match(/kvorum role revoke [^`]*/g) ?? [];
+  expect(commands).toEqual([expect.stringContaining('site-worker')]);
+  await type(PROGRAM, `${commands[0]} --yes`);
   for (const [at, host] of hosts.entries()) {
     host.process.kill('SIGTERM');
     await host.ended;
@@ -136,6 +185,7 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
   );
   await moreRequests();
   await untilWhole();
+  expect(await check()).toMatch(/^logins +ready/m);
   stop.abort();
   await Promise.all(load);
   expect(statuses.filter((status) => status !== '200')).toEqual([]);

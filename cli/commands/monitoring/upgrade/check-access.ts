@@ -1,21 +1,17 @@
 /** Checks the users and roles against the narrower permissions of this release. */
 
-import { existsSync } from 'node:fs';
 import { USER_FIELD } from '../../../../cluster/site/resolve-fields.ts';
-import { INSTALL_DIRECTORY } from '../../../../cluster/site/site-files.ts';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { AuthUser } from '../../../../src/core/machine/store/auth/auth-types.ts';
-import { OperationError } from '../../../../src/lib/base/operation-error.ts';
-import { SettingsError } from '../../../../src/lib/config/settings-error.ts';
-import { systemCode } from '../../../../src/lib/files/disk-error.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { describeAnyServiceUsers, findAnyServiceUsers } from '../../../shared/any-service-role.ts';
+import { loadSiteHosts } from './load-site-hosts.ts';
 import { deniedCheck, type UpgradeCheck } from './upgrade-checks.ts';
 
 /** Fails on the services that lack a suitable user, and names the users who may register any service. */
 export async function checkAccess(
   { client, call }: Pick<CliContext, 'client' | 'call'>,
-  site = `${INSTALL_DIRECTORY}/kvorum.yaml`,
+  site: string,
 ): Promise<UpgradeCheck> {
   const check = 'access';
   const { auth } = client;
@@ -35,18 +31,11 @@ export async function checkAccess(
     : { check, state: 'note', detail };
 }
 
-/** Returns the services of this host that act as the user with their name; undefined if the file does not load. */
+/** Returns a site's services that act as the user with their name; undefined if the file does not load. */
 async function findDefaultUsers(file: string): Promise<readonly string[] | undefined> {
-  if (!existsSync(file)) return [];
-  try {
-    const { defaultUsersOf } = await import('../../../../cluster/site/default-users.ts');
-    return defaultUsersOf(await (await import('../../clusters/up/load-site.ts')).loadSite(file));
-  } catch (error) {
-    // The check of the site's files reports the reason.
-    if (error instanceof SettingsError || error instanceof OperationError || systemCode(error) === 'EACCES')
-      return undefined;
-    throw error;
-  }
+  const sites = await loadSiteHosts(file);
+  const { defaultUsersOf } = await import('../../../../cluster/site/default-users.ts');
+  return sites && [...new Set(sites.flatMap(defaultUsersOf))];
 }
 
 /** Returns what to do before a service can act as the user with its name; undefined if nothing. */

@@ -77,6 +77,7 @@ test('`kvorum init` generates a site with a service of its own user, and without
   expect(other.stderr).toContain('only while /healthz responds with 2xx');
   expect(authentication).toEqual({
     adminPassword: expect.stringMatching(/^[\w-]{32}$/),
+    loginUsers: [],
     services: new Map([['tasks', ['tasks']]]),
   });
   expect(certificates?.users).toEqual(['tasks']);
