@@ -176,7 +176,7 @@ export interface PolicySettings extends FilterSettings {
   /**
    * Authentication methods, of which one must succeed: `session` for a shop login, `key` for a consumer's API key,
    * `certificate` for a client certificate from a CA in `https.clientCa`, or the name of an issuer. `none`, the
-   * default, makes the route public.
+   * default, makes the route public. Stating `none` also lets the route take requests from a guarded one.
    */
   readonly auth?: string | readonly string[];
   /**
@@ -184,9 +184,9 @@ export interface PolicySettings extends FilterSettings {
    * `cookie:NAME`. The token is removed before forwarding.
    */
   readonly tokenIn?: string | readonly string[];
-  /** Roles of which the caller needs at least one. */
+  /** Roles of which the caller needs at least one. An empty list declares that callers need none. */
   readonly roles?: readonly string[];
-  /** OAuth scopes. A token must have all of them. */
+  /** OAuth scopes. An issuer's token must have all of them. Beside `session`, they need an issuer and `roles`. */
   readonly scopes?: readonly string[];
   /** Rate limits such as `20/s per user`, `100/m per address`, `5000/d per key` or `300/s`. */
   readonly rateLimit?: string | readonly string[];

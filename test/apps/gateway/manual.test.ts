@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { planSettings } from '../../../src/apps/gateway/plan/plan-settings.ts';
 import { compileSettings } from '../../../src/apps/gateway/routes/compile-settings.ts';
+import { findSettingsErrors } from '../../../src/apps/gateway/settings/checking/check-settings.ts';
 import { SETTINGS_SCHEMA } from '../../../src/apps/gateway/settings/checking/settings-schema.ts';
 import { readSettings } from '../../../src/apps/gateway/settings/reading/read-settings.ts';
 import { codeBlocks, readPage } from '../../system/manual/pages.ts';
@@ -24,6 +25,14 @@ test('the filter examples in the manual are valid configurations', () => {
   expect(blocks.length).toBeGreaterThan(3);
   for (const { text } of blocks)
     expect(planSettings({}, readSettings(text, { file: 'gateway.yaml' }), []).changes).not.toEqual([]);
+});
+
+test('the public routes in the manual are accepted, but not without the guard of the host', () => {
+  const { text = '' } = codeBlocks(GUARDS_PAGE).find((block) => block.text.includes('auth: none')) ?? {};
+  const { routes = [], ...rest } = readSettings(text, { file: 'gateway.yaml' });
+  expect(findSettingsErrors({ ...rest, routes: routes.slice(0, -1) })).toMatchObject([
+    { path: ['routes', 3] },
+  ]);
 });
 
 /** Returns the names of all fields of a JSON schema, top-level and nested. */

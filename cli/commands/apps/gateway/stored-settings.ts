@@ -38,7 +38,7 @@ export async function comparableSettings(live: StoredSettings): Promise<GatewayS
   const { findSettingsErrors } =
     await import('../../../../src/apps/gateway/settings/checking/check-settings.ts');
   const settings = settingsIn(live);
-  if (findSettingsErrors(settings).length === 0) return settings;
+  if (findSettingsErrors(settings, { isStored: true }).length === 0) return settings;
   note('the live configuration is from another release, so everything is shown as new');
   return {};
 }

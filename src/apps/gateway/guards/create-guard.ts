@@ -8,6 +8,7 @@ import { statusClass } from '../../../service/duration-table.ts';
 import type { HttpRequest } from '../../shared/http-exchange.ts';
 import { Problem, problemOf } from '../../shared/problem.ts';
 import { SERVER_LIMITS } from '../../shared/server-limits.ts';
+import { hasIssuer } from '../auth-methods.ts';
 import type { ApiVersion, GatewayRoute, RouteGuards, RouteTable } from '../gateway-route.ts';
 import type { Admitted, Guard, GuardDecision } from '../guard.ts';
 import { SealedStickyCookies } from '../instances/sticky-cookies.ts';
@@ -244,19 +245,22 @@ function warn(problem: string): void {
 
 /**
  * Checks a route's RBAC roles and OAuth scopes. The caller needs at least one of the roles. An access token also needs
- * all of the scopes; shop users and API keys need none.
+ * all of the scopes; shop users and API keys need none. Without an issuer, the scopes can only be meant for shop users,
+ * who have none and are refused.
  *
  * @throws Problem `token-needed` if the caller is not authenticated, or `not-allowed`
  */
 function checkPermissions(
   caller: AuthenticatedCaller | undefined,
-  { roles, scopes }: Pick<RouteGuards, 'roles' | 'scopes'>,
+  { auth, roles, scopes }: RouteGuards,
 ): void {
   if (roles.length === 0 && scopes.length === 0) return;
   if (caller === undefined) throw new Problem('token-needed', 'the route requires authentication');
   const { identity, scopes: granted } = caller;
   if (roles.length > 0 && !roles.some((role) => identity.roles.includes(role)))
     throw new Problem('not-allowed', `this route requires one of the roles ${roles.join(', ')}`);
+  if (identity.kind === 'user' && scopes.length > 0 && !hasIssuer(auth))
+    throw new Problem('not-allowed', `a session lacks the scope ${scopes.join(' ')}`);
   const missing = granted === undefined ? [] : scopes.filter((scope) => !granted.includes(scope));
   if (missing.length === 0) return;
   const challenge = `Bearer error="insufficient_scope", scope="${scopes.join(' ')}"`;

@@ -161,3 +161,14 @@ test("without a configuration, a gateway publishes only Kvorum's own shop, and w
   await Promise.all([gateway.close(), shop.close()]);
   settings.close();
 });
+
+test('a gateway serves a stored configuration that loses a guard, although `apply` refuses it', async () => {
+  const routes = [
+    { path: '/admin/*', to: 'app', allow: '10.0.0.0/8' },
+    { host: 'a.test', to: 'app' },
+  ];
+  await client.gateway.apply({ routes }, { base: 0 });
+  const live = await followSettings(client);
+  live.close();
+  expect([live.table.revision, live.problem]).toEqual([1, undefined]);
+});

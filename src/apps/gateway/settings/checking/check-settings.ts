@@ -3,14 +3,18 @@ import { type FieldPath, SettingsError, type SettingsIssue } from '../../../../l
 import type { GatewaySettings } from '../../gateway-settings.ts';
 import { atOnce, type Slices } from '../../routes/slices.ts';
 import { Ambiguities } from './ambiguities.ts';
+import { lostGuardErrors } from './lost-guards.ts';
 import { nameErrors } from './name-errors.ts';
 import { routeErrors } from './route-errors.ts';
 import { schemaErrors } from './schema-errors.ts';
+import { sessionScopeErrors } from './session-scopes.ts';
 import { asSettings } from './settings-schema.ts';
 
 export interface CheckOptions {
   /** Registered services. If given, a service name that is probably a typo is an error. */
   readonly services?: readonly string[];
+  /** Whether the configuration is live in the store. Gateways must keep serving it, even if it loses a guard. */
+  readonly isStored?: boolean;
 }
 
 /** Returns all errors in a configuration. */
@@ -30,7 +34,9 @@ function* validationSteps(value: unknown, options: CheckOptions): Slices<readonl
     ambiguities,
   });
   yield;
-  return [...issues, ...unknownNames, ...(yield* routeErrors(settings, ambiguities))];
+  const errors = [...issues, ...unknownNames, ...(yield* routeErrors(settings, ambiguities))];
+  if (errors.length > 0 || options.isStored === true) return errors;
+  return [...sessionScopeErrors(settings), ...lostGuardErrors(settings)];
 }
 
 /**
