@@ -21,7 +21,9 @@ async function findGatewayTasks({
   const { findSettingsErrors } =
     await import('../../../../src/apps/gateway/settings/checking/check-settings.ts');
   const settings = settingsIn(live);
-  const errors = findSettingsErrors(settings).map(({ path, detail }) => `${path.join('.')} ${detail}`);
+  const errors = findSettingsErrors(settings, { isStored: true }).map(
+    ({ path, detail }) => `${path.join('.')} ${detail}`,
+  );
   if (errors.length > 0)
     return { check, state: 'wait', detail: `${errors.join('; ')}: correct this, and ${APPLY}` };
   return { check, state: 'ready', detail: 'its configuration is valid' };

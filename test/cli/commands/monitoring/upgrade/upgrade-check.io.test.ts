@@ -184,3 +184,27 @@ test.each([
   const [members] = upgradeChecks([{ endpoint: 'b:1', nodeId: 2, error }], [member]);
   expect(members).toEqual({ check: 'members', state: 'wait', detail });
 });
+
+test('the upgrade check fails on a route that hides a guard, and names the policies with scopes for sessions', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const endpoints = [cluster.address(1)];
+  await using client = connect(endpoints);
+  const check = async (routes: readonly object[], base: number) => {
+    const policies = { admins: { auth: 'session', scopes: ['admin'] } };
+    await client.gateway.apply({ routes, policies }, { base });
+    const { status, stdout } = await run(['upgrade', 'check', '--json'], { endpoints });
+    return { status, ...(JSON.parse(stdout) as Check[]).find((each) => each.check === 'guards') };
+  };
+  const guarded = { path: '/admin/*', to: 'app', use: 'admins' };
+  expect(await check([guarded, { host: 'a.test', to: 'app' }], 0)).toMatchObject({
+    status: 1,
+    state: 'wait',
+    detail: expect.stringMatching(/^routes\[1\]: takes requests from the guarded route `\/admin\/\*`/),
+  });
+  expect(await check([guarded], 1)).toMatchObject({
+    state: 'note',
+    detail: expect.stringContaining('the policy admins has `scopes` and no issuer'),
+  });
+  const rollback = await run(['gateway', 'rollback', '1', '--yes'], { endpoints });
+  expect(rollback.stderr).toContain('routes[1]: takes requests');
+});
