@@ -78,6 +78,12 @@ export class LocalShop {
     return this.#urlsOf('gateway')[0];
   }
 
+  /** Address of the gateway's dashboard. A gateway that runs without a metrics port serves it on its main port. */
+  get dashboardUrl(): string | undefined {
+    const gateway = this.processEntries.find(({ name }) => kindOf(name) === 'gateway');
+    return gateway && `http://${HOST}:${gateway.metricsPort ?? gateway.port}/_kvorum/`;
+  }
+
   #urlsOf(kind: ProgramKind): readonly string[] {
     return this.processEntries
       .filter(({ name }) => kindOf(name) === kind)
@@ -111,14 +117,18 @@ export class LocalShop {
   }
 
   async #prepare(cluster: ServedCluster, name: string): Promise<Launch> {
+    const before = this.processEntries.find((entry) => entry.name === name);
+    const port = await choosePort(cluster, before?.port);
+    const metricsPort =
+      kindOf(name) === 'gateway' ? await choosePort(cluster, before?.metricsPort, [port]) : undefined;
+    if (port !== before?.port || metricsPort !== before.metricsPort)
+      this.processEntries = this.processEntries.map((entry) =>
+        entry.name === name ? { name, port, ...(metricsPort !== undefined && { metricsPort }) } : entry,
+      );
     const keep = join(dirname(this.directory.processPath(name)), 'settings.json');
     // Make the gateway log only errors, because a log of all requests would fill the disk.
-    const own = kindOf(name) === 'gateway' ? ['--log=errors', `--keep=${keep}`] : [];
-    const port = await choosePort(cluster, this.#portOf(name));
-    if (port !== this.#portOf(name))
-      this.processEntries = this.processEntries.map((entry) =>
-        entry.name === name ? { name, port } : entry,
-      );
+    const own =
+      metricsPort === undefined ? [] : ['--log=errors', `--keep=${keep}`, `--metrics-port=${metricsPort}`];
     const flags = [...own, `--port=${port}`, `--host=${HOST}`, `--notice=${NOTICE}`];
     return { flags, environment: { KVORUM_SHOP_KEY: this.directory.key() } };
   }

@@ -14,6 +14,8 @@ export interface ShopProcessEntry {
   /** Name such as `shop-1`, or `gateway-1` for the gateway in front of the shop processes. */
   readonly name: string;
   readonly port: number;
+  /** Port of a gateway's dashboard and metrics. Absent until the gateway has started with one. */
+  readonly metricsPort?: number;
 }
 
 export interface ShopFile {
@@ -105,6 +107,9 @@ function isShopFile(value: unknown): value is ShopFile {
 
 function isShopProcessEntry(value: unknown): value is ShopProcessEntry {
   return (
-    isObject(value) && /^(?:shop|gateway)-\d+$/.test(String(value['name'])) && Number.isInteger(value['port'])
+    isObject(value) &&
+    /^(?:shop|gateway)-\d+$/.test(String(value['name'])) &&
+    Number.isInteger(value['port']) &&
+    Number.isInteger(value['metricsPort'] ?? 0)
   );
 }

@@ -6,6 +6,7 @@ import type { ConnectedClient } from '../wire/admin-frames.ts';
 import { auditRoute } from './audit/audit-route.ts';
 import type { AuditTrail } from './audit/audit-trail.ts';
 import { loginRoute, type LoginSource } from './auth/login-route.ts';
+import { proofRoutes, type ProofSource } from './auth/proof-routes.ts';
 import { whoamiRoute, type WhoamiSource } from './auth/whoami-route.ts';
 import { type BackupSource, backupRoute } from './backup/backup-route.ts';
 import { logRoute, type LogSource } from './backup/log-route.ts';
@@ -25,6 +26,7 @@ export interface NodeRoutesDependencies extends MetricsSource {
   readonly backups: BackupSource & LogSource;
   readonly logins: LoginSource;
   readonly callers: WhoamiSource;
+  readonly proofs: ProofSource;
   readonly audit: AuditTrail;
   /** Issues certificates. Undefined on a node without TLS. */
   readonly certificates: CertificateHandler | undefined;
@@ -55,6 +57,7 @@ export function nodeRoutes(dependencies: NodeRoutesDependencies): readonly HttpR
     { ...logRoute(backups), isReadOnly: true },
     loginRoute(logins),
     whoamiRoute(dependencies.callers),
+    ...proofRoutes(dependencies.proofs),
     auditRoute(audit),
     certificateRoute(certificates),
     jsonRoute('/observed', AUTH, observed),

@@ -6,13 +6,14 @@ const TIMEOUT_MS = 5_000;
 /** Maximum document size. An issuer's key set takes a few KiB, and the description of a large API a few hundred KiB. */
 const BYTES_MAX = 8 * 1_024 * 1_024;
 
-/** Limits on the response, and the connection pool to use. */
+/** Limits on the response, the connection pool to use, and further request headers. */
 export interface FetchJsonOptions {
   /** Timeout in ms for the whole response: 5 s by default. */
   readonly timeoutMs?: number;
   /** Maximum response size in bytes: 8 MiB by default. */
   readonly bytesMax?: number;
   readonly dispatcher?: FetchDispatcher | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -23,10 +24,10 @@ export interface FetchJsonOptions {
  */
 export async function fetchJson(
   url: URL,
-  { timeoutMs = TIMEOUT_MS, bytesMax = BYTES_MAX, dispatcher }: FetchJsonOptions = {},
+  { timeoutMs = TIMEOUT_MS, bytesMax = BYTES_MAX, dispatcher, headers }: FetchJsonOptions = {},
 ): Promise<Readonly<Record<string, unknown>>> {
   const response = await fetch(url, {
-    headers: { accept: 'application/json' },
+    headers: { ...headers, accept: 'application/json' },
     redirect: 'manual',
     signal: AbortSignal.timeout(timeoutMs),
     ...(dispatcher && { dispatcher }),

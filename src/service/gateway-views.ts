@@ -8,6 +8,8 @@ import { REQUESTS_REPORT, selfReportPort } from './self-reports.ts';
 
 /** Path at which a gateway reports its traffic. */
 export const REPORT_PATH = '/_kvorum/gateway';
+/** Header with which the health checks of a gateway on loopback name the port of its reports. */
+export const METRICS_PORT_HEADER = 'x-kvorum-metrics-port';
 const RESPONSE_TIMEOUT_MS = 2_000;
 /** Maximum number of gateways to query. They all see the same instances, so more gateways rarely add information. */
 const QUERIED_GATEWAYS_MAX = 16;

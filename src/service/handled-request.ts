@@ -6,6 +6,9 @@
 /** Path at which a process serves its recorded requests. A request id or trace id may follow after a slash. */
 export const REQUESTS_PATH = '/_kvorum/requests';
 
+/** Header of a request for `REQUESTS_PATH`: a proof for the instance, a space, and the service that the proof names. */
+export const PROOF_HEADER = 'x-kvorum-proof';
+
 /** Header that tells the called service which call sent the request. Its value is the call's `RequestPart.span`. */
 export const SPAN_HEADER = 'x-kvorum-span';
 

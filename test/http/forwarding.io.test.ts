@@ -13,6 +13,7 @@ import { type Client, connect } from '../../src/client/client.ts';
 import { readGrpcTimeout } from '../../src/http/grpc.ts';
 import { type ConnectionLimits, RemoteService } from '../../src/service/calls/remote-service.ts';
 import { startBySettings } from '../apps/gateway/filters/filters-fixture.ts';
+import { metricsUrlOf } from '../apps/gateway/proxy/gateway-fixture.ts';
 import { startHttp2 } from '../apps/gateway/proxy/http2-fixture.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { until } from '../support/until.ts';
@@ -52,7 +53,8 @@ async function startGateway(urls: readonly string[], limits: ConnectionLimits = 
     routes: [{ to: 'a' }],
     services: { a: { urls, protocol: 'grpc', ...limits } },
   });
-  const read = async (path: string): Promise<string> => (await fetch(`${url}${path}`)).text();
+  const read = async (path: string): Promise<string> =>
+    (await fetch(`${await metricsUrlOf(url)}${path}`)).text();
   return {
     url,
     recorded: async () => [...new Set((await read('/metrics')).match(/(?<=service="a",status=")\dxx/g))],

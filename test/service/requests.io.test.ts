@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import type { FoundRequests } from '../../src/service/handled-request.ts';
 import { findRequest, lastRequests } from '../../src/service/requests/find-requests.ts';
 import { startGateway } from '../apps/gateway/proxy/gateway-fixture.ts';
-import { setUp } from '../client/fixture.ts';
+import { setUpNodes } from '../node/set-up-nodes.ts';
 import { until } from '../support/until.ts';
 import { startService, urlOf } from './fixture.ts';
 
 test('a request is traced from the gateway through all services, including their calls to the store', async () => {
-  const { client: store } = await setUp(1);
+  const { client: store } = await setUpNodes(1);
   const count = async (response: ServerResponse): Promise<void> => {
     await store.kv.get('secret-key');
     response.writeHead(500).end();
@@ -30,11 +30,11 @@ test('a request is traced from the gateway through all services, including their
   });
   const id = response.headers.get('x-request-id') ?? '';
   const { requests, silent } = await until('the gateway in the registry', async () => {
-    const found = await findRequest(store.registry, id);
+    const found = await findRequest(store, id);
     return found.requests.length === 3 ? found : undefined;
   });
   expect(silent).toEqual([]);
-  expect((await findRequest(store.registry, ` ${id.toUpperCase()}`)).requests).toHaveLength(3);
+  expect((await findRequest(store, ` ${id.toUpperCase()}`)).requests).toHaveLength(3);
   const [gateway, outer, inner] = requests;
   expect(gateway).toMatchObject({ service: 'kvorum-gateway', status: 500 });
   expect(gateway?.parts.at(-1)).toMatchObject({ kind: 'call', instance: 'shop-1' });
@@ -56,11 +56,11 @@ test('a request is traced from the gateway through all services, including their
     state: 'failed',
   });
   expect(JSON.stringify(requests)).not.toContain('secret');
-  expect((await lastRequests(store.registry, 10)).requests[0]).toMatchObject({ id, to: 'shop' });
+  expect((await lastRequests(store, 10)).requests[0]).toMatchObject({ id, to: 'shop' });
 });
 
 test('a service shows its recent requests only to internal callers', async () => {
-  const { client: store } = await setUp(1);
+  const { client: store } = await setUpNodes(1);
   const service = await startService({ store, service: 'web' }, (_, response) => response.end('mine'));
   const path = `${urlOf(service)}/_kvorum/requests`;
   await (await fetch(urlOf(service), { headers: { 'x-request-id': 'known' } })).text();

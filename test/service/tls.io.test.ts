@@ -8,6 +8,7 @@ import { join } from '../../src/service/join.ts';
 import { findRequest } from '../../src/service/requests/find-requests.ts';
 import { setUp } from '../client/fixture.ts';
 import { requestSecurely, CA, writeCertificate } from '../lib/tls/certificate-files.ts';
+import { setUpNodes } from '../node/set-up-nodes.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 import { listen, startService, urlOf } from './fixture.ts';
@@ -15,7 +16,7 @@ import { listen, startService, urlOf } from './fixture.ts';
 const LOCAL = { hosts: ['127.0.0.1'] };
 
 test('services call each other over HTTPS', async () => {
-  const { client: store } = await setUp(1);
+  const { client: store } = await setUpNodes(1);
   const directory = temporaryDirectory();
   const ca = `${directory}/ca.pem`;
   writeFileSync(ca, CA.cert);
@@ -28,7 +29,7 @@ test('services call each other over HTTPS', async () => {
   expect(await (await fetch(urlOf(users))).text()).toBe('false');
   await (await users.call('users').fetch('/', { headers: { 'x-request-id': 'known' } })).text();
   const trust = createSecureContext({ ca: CA.cert });
-  expect((await findRequest(store.registry, 'known', trust)).requests).toMatchObject([{ id: 'known' }]);
+  expect((await findRequest(store, 'known', trust)).requests).toMatchObject([{ id: 'known' }]);
 
   writeFileSync(ca, createAuthority({ name: 'Other' }).cert);
   await vi.waitFor(

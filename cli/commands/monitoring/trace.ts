@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { Client } from '../../../src/client/client.ts';
 import type { RegistryClient } from '../../../src/client/registry-client.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { GATEWAY_NAME } from '../../../src/service/gateway-name.ts';
@@ -52,10 +53,10 @@ export function addTraceCommand(parent: Command): void {
   );
   onCluster(command, async ({ client }, id: string | undefined, flags: TraceFlags) => {
     if (id === undefined) {
-      const found = await requestsOf(client.registry, flags);
+      const found = await requestsOf(client, flags);
       showList(found, flags);
       if (found.requests.length === 0 && flags.json !== true) note(await noRequests(client.registry, found));
-    } else showOne(id, await findRequest(client.registry, id, trustOf(flags)), flags);
+    } else showOne(id, await findRequest(client, id, trustOf(flags)), flags);
   });
 }
 
@@ -63,13 +64,10 @@ export function addTraceCommand(parent: Command): void {
  * Queries the gateways for the latest requests. With `--since` or `--until`, fetches all retained requests before
  * filtering, since the latest ones may be outside that period.
  */
-async function requestsOf(
-  registry: RegistryClient,
-  flags: TraceFlags,
-): Promise<RequestSearchResult<RequestSummary>> {
+async function requestsOf(client: Client, flags: TraceFlags): Promise<RequestSearchResult<RequestSummary>> {
   const { limit, since, until } = flags;
   const isPeriod = (since ?? until) !== undefined;
-  const found = await lastRequests(registry, isPeriod ? RETAINED_MAX : limit, trustOf(flags));
+  const found = await lastRequests(client, isPeriod ? RETAINED_MAX : limit, trustOf(flags));
   return {
     ...found,
     requests: found.requests.filter(({ startMs }) => isWithin(flags, startMs)).slice(0, limit),

@@ -146,8 +146,8 @@ export class Dashboard {
         update !== undefined && !stream.isClosed;
         update = await feed.next()
       ) {
-        // Authentication may have been disabled since.
-        await this.#viewers.checkOrigin(request);
+        // Authentication may have been disabled or enabled since.
+        if ((await this.#viewers.checkOrigin(request)) && 'anonymous' in access) break;
         await stream.send([{ data: update }]);
       }
       stream.end();

@@ -1,13 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { TLSSocket } from 'node:tls';
 import type { Client } from '../../client/client.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { isTrustedCaller } from '../../lib/process/is-trusted-caller.ts';
-import { isForwarded } from '../../service/server/is-forwarded.ts';
-import { isEnforcedByDenial, type TrustedNetworkOptions } from '../shared/caller-guard.ts';
+import { hasOwnHost } from '../../service/server/has-own-host.ts';
+import { CallerGuard, isEnforcedByDenial, type TrustedNetworkOptions } from '../shared/caller-guard.ts';
 import type { Vouching } from '../shared/caller-pool.ts';
-import { isAllowedHost } from '../shared/origin-checks.ts';
 import { Refusal } from '../shared/refusal.ts';
 import type { DashboardLimits } from './dashboard-limits.ts';
 import type { GatewayGuide } from './sources/gateway-guide.ts';
@@ -53,14 +50,16 @@ export class Viewers {
   readonly #limits: DashboardLimits;
   readonly #guide: GatewayGuide;
   readonly #trustedNetwork: boolean | undefined;
+  readonly #guard: CallerGuard;
   readonly #views = new Map<string, OpenView>();
   readonly #logins = new Map<string, CachedLogin>();
-  /** Resolves to undefined until a node has responded. */
-  #isAuthEnabled: Promise<boolean | undefined> = Promise.resolve(undefined);
+  /** Resolves once the guard has the latest mode. */
+  #modeUpdate: Promise<void> = Promise.resolve();
   #modeUntilMs = 0;
 
   constructor({ connect, guide, trustedNetwork }: ViewersOptions, limits: DashboardLimits) {
     this.#trustedNetwork = trustedNetwork;
+    this.#guard = new CallerGuard({ trustedNetwork });
     this.#guide = guide;
     this.#connect = connect;
     this.#limits = limits;
@@ -88,14 +87,12 @@ export class Viewers {
    * @throws Refusal
    */
   async checkOrigin(request: IncomingMessage): Promise<boolean> {
-    const needsLogin = await this.#needsLogin();
-    if (needsLogin === true) return true;
-    const trustedNetwork = this.#trustedNetwork === true;
-    // DNS rebinding protection: a certificate verifies the name, and a proxy may have replaced it.
-    const hasOwnName = request.socket instanceof TLSSocket || isAllowedHost(request.headers.host ?? '', []);
-    const isDirect = trustedNetwork || !isForwarded(request);
-    if (isTrustedCaller(request, { trustedNetwork }) && hasOwnName && isDirect) return false;
-    if (needsLogin === undefined)
+    await this.#updateMode();
+    const { isEnforced } = this.#guard;
+    const isAdmitted = this.#guard.admit(request) === undefined;
+    if (isAdmitted && isEnforced === true) return true;
+    if (isAdmitted && hasOwnHost(request, { trustedNetwork: this.#trustedNetwork })) return false;
+    if (isEnforced === undefined)
       throw new Refusal(503, 'No node responds, so the dashboard cannot check a login now. Try again later.');
     throw new Refusal(
       403,
@@ -157,22 +154,25 @@ export class Viewers {
     void open.view.close();
   }
 
-  #needsLogin(): Promise<boolean | undefined> {
+  /** Asks for the mode on demand, so that a dashboard without viewers costs the nodes nothing. */
+  #updateMode(): Promise<void> {
     if (performance.now() >= this.#modeUntilMs) {
       this.#modeUntilMs = performance.now() + CACHE_TTL_MS;
-      this.#isAuthEnabled = this.#fetchAuthMode(this.#isAuthEnabled);
+      this.#modeUpdate = this.#fetchAuthMode().then((isEnforced) => {
+        // The last known mode applies while no node responds.
+        if (isEnforced !== undefined) this.#guard.update({ isEnforced });
+      });
     }
-    return this.#isAuthEnabled;
+    return this.#modeUpdate;
   }
 
-  /** @param before - the last known mode, which applies while no node responds */
-  async #fetchAuthMode(before: Promise<boolean | undefined>): Promise<boolean | undefined> {
+  async #fetchAuthMode(): Promise<boolean | undefined> {
     await using client = this.#connect({ anonymous: true });
     try {
       const call = { consistency: 'stale', timeoutMs: this.#limits.responseTimeoutMs } as const;
       return (await client.auth.mode(call)) === 'on';
     } catch (error) {
-      return (error instanceof StoreError ? isEnforcedByDenial(error) : undefined) ?? before;
+      return error instanceof StoreError ? isEnforcedByDenial(error) : undefined;
     }
   }
 

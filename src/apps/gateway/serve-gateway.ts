@@ -9,10 +9,13 @@ import { stopOnSignals } from '../../lib/process/stop-signals.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import { isLoopback } from '../../lib/text/is-loopback.ts';
 import { gatewayMetadata } from '../../service/gateway-metadata.ts';
+import { GATEWAY_NAME } from '../../service/gateway-name.ts';
 import { AdvertisedAddress } from '../../service/registry/advertised-address.ts';
 import { METRICS_REPORT, REQUESTS_REPORT, selfReportMeta } from '../../service/self-reports.ts';
+import { RequestsGuard } from '../../service/server/requests-guard.ts';
 import { exitWhenReplaced } from '../../service/store-replaced.ts';
 import type { Tracer } from '../../service/tracing/tracer.ts';
+import type { TrustedNetworkOptions } from '../shared/caller-guard.ts';
 import { type HttpPortOptions, attachHttpProtocols } from '../shared/http-port.ts';
 import { openAnotherPort, openServer, type ServeOptions } from '../shared/open-server.ts';
 import type { RunningServer } from '../shared/running-server.ts';
@@ -20,7 +23,7 @@ import { SERVER_LIMITS, type ServerLimits } from '../shared/server-limits.ts';
 import type { BuiltInPage } from './built-in-page.ts';
 import { GatewayDocs } from './docs/gateway-docs.ts';
 import { GatewayRegistration } from './gateway-registration.ts';
-import { GatewayServer } from './gateway-server.ts';
+import { GatewayServer, type GatewayServerDependencies } from './gateway-server.ts';
 import type { Guard } from './guard.ts';
 import { type CertificateOptions, GatewayCertificates } from './https/gateway-certificates.ts';
 import { InstanceCache } from './instances/instance-cache.ts';
@@ -30,7 +33,7 @@ import { PROXY_LIMITS, type ProxyLimits } from './proxy-limits.ts';
 import { plainAddress } from './proxy/trusted-proxies.ts';
 import { RequestLog } from './traffic/request-log.ts';
 
-export interface GatewayOptions extends CertificateOptions, ServeOptions {
+export interface GatewayOptions extends CertificateOptions, ServeOptions, TrustedNetworkOptions {
   /** Decides which requests are allowed. */
   readonly guard: Guard;
   readonly stickyCookies?: StickyCookies;
@@ -44,7 +47,7 @@ export interface GatewayOptions extends CertificateOptions, ServeOptions {
   readonly keep?: string;
   /** An additional port, such as 80 alongside 443. Each port serves HTTP, and HTTPS if there is a certificate. */
   readonly httpPort?: number;
-  /** Separate port for metrics. If absent, `port` serves the metrics to direct (unproxied) callers from the same network. */
+  /** Port for the metrics and the other internal pages. If absent, a gateway on loopback picks a free one, and others have none. */
   readonly metricsPort?: number;
   /** Page at `/_kvorum`, for callers that may see the metrics. It is closed with the gateway. */
   readonly page?: BuiltInPage;
@@ -61,6 +64,8 @@ export interface GatewayOptions extends CertificateOptions, ServeOptions {
 
 /** A running gateway. */
 export interface Gateway extends RunningServer {
+  /** Origin of the internal pages; undefined if the gateway serves none. */
+  readonly metricsUrl: string | undefined;
   /** Returns why the store is unavailable, or refuses the gateway's registration; otherwise undefined. */
   storeProblem(): unknown;
   /** Shuts the gateway down gracefully, without failing a request. The configuration source and the client stay open. */
@@ -85,7 +90,7 @@ const REPORT_NAMES: readonly string[] = [REQUESTS_REPORT, METRICS_REPORT];
  * @throws StoreError PORT_IN_USE, CONFIG_INVALID
  */
 export async function serveGateway(options: GatewayOptions): Promise<Gateway> {
-  const { client, settings, guard, stickyCookies, log, onCertificateFault } = options;
+  const { client, settings, onCertificateFault } = options;
   const limits = { ...PROXY_LIMITS, ...options.limits };
   const cache = options.keep === undefined ? undefined : await InstanceCache.open(options.keep);
   const certificates = new GatewayCertificates(options);
@@ -103,28 +108,20 @@ export async function serveGateway(options: GatewayOptions): Promise<Gateway> {
   let metricsServer: Server | undefined;
   const guardProblems = (): readonly string[] =>
     [options.guardProblems?.() ?? [], certificates.problems, upstreams.problems].flat();
-  // Behind a load balancer or a published port, every caller on the internet may have a private address.
-  const hasMetrics = options.metricsPort === undefined && isLoopback(bound.address);
   const reportMetadata = (): Readonly<Record<string, string>> =>
-    reportMetadataOf(options, certificates, { hasMetrics, metricsServer });
+    reportMetadataOf(options, certificates, metricsServer);
   const registration =
     client && new GatewayRegistration(client.registry, address, { settings, guardProblems, reportMetadata });
   const gateway: GatewayServer = new GatewayServer(server, {
     settings,
-    guard,
-    docs: client && new GatewayDocs(client),
-    stickyCookies,
+    ...dependenciesOf(options),
     upstreams,
     limits,
-    log: log && new RequestLog(log, { errorsOnly: options.logsErrorsOnly === true }),
-    hasMetrics,
+    loopbackMetricsPort: () => (isLoopback(bound.address) ? portOf(metricsServer) : undefined),
+    requestsGuard: requestsGuardOf(options, registration),
     registration,
-    page: options.page,
-    tracer: options.tracer,
-    guardMetrics: options.guardMetrics ?? (() => []),
     guardProblems,
     certificates,
-    onBug: options.onBug ?? (() => undefined),
   });
   let stopping: Promise<void> | undefined;
   const close = (): Promise<void> => {
@@ -142,7 +139,8 @@ export async function serveGateway(options: GatewayOptions): Promise<Gateway> {
   const closed = new Promise<void>((resolve) => server.once('close', () => resolve(close())));
   try {
     await openHttpPort(options, server, gateway);
-    metricsServer = await openMetricsPort(options, gateway);
+    metricsServer = await openMetricsPort(options, bound, gateway);
+    registration?.publish();
     // Fail at startup if the gateway's address is unreachable for others, because that is a configuration error.
     await address.refresh();
   } catch (error) {
@@ -157,11 +155,50 @@ export async function serveGateway(options: GatewayOptions): Promise<Gateway> {
     // Random jitter, so that the gateways do not all exit at once.
     if (client !== undefined) exitWhenReplaced(client, close, limits.noticeMs * Math.random());
   }
-  return { url: urlOf(bound, certificates), closed, close, storeProblem: () => registration?.storeProblem };
+  const urls = urlsOf(bound, certificates, portOf(metricsServer));
+  return { ...urls, closed, close, storeProblem: () => registration?.storeProblem };
 }
 
-function urlOf({ address, port }: AddressInfo, { hasAny }: GatewayCertificates): string {
-  return `${hasAny ? 'https' : 'http'}://${formatHostPort(address, port)}`;
+/** Returns the dependencies that follow from the options alone. */
+function dependenciesOf(
+  options: GatewayOptions,
+): Pick<
+  GatewayServerDependencies,
+  'guard' | 'docs' | 'stickyCookies' | 'log' | 'page' | 'tracer' | 'guardMetrics' | 'onBug'
+> {
+  const { client, guard, stickyCookies, log, page, tracer } = options;
+  return {
+    guard,
+    docs: client && new GatewayDocs(client),
+    stickyCookies,
+    log: log && new RequestLog(log, { errorsOnly: options.logsErrorsOnly === true }),
+    page,
+    tracer,
+    guardMetrics: options.guardMetrics ?? (() => []),
+    onBug: options.onBug ?? (() => undefined),
+  };
+}
+
+function urlsOf(
+  { address, port }: AddressInfo,
+  { hasAny }: GatewayCertificates,
+  metricsPort: number | undefined,
+): Pick<Gateway, 'url' | 'metricsUrl'> {
+  return {
+    url: `${hasAny ? 'https' : 'http'}://${formatHostPort(address, port)}`,
+    metricsUrl: metricsPort === undefined ? undefined : `http://${formatHostPort(address, metricsPort)}`,
+  };
+}
+
+function portOf(server: Server | undefined): number | undefined {
+  return (server?.address() as AddressInfo | null | undefined)?.port;
+}
+
+function requestsGuardOf(
+  { client, trustedNetwork }: GatewayOptions,
+  registration: GatewayRegistration | undefined,
+): RequestsGuard {
+  return new RequestsGuard({ client, services: [GATEWAY_NAME], id: registration?.id ?? '', trustedNetwork });
 }
 
 function openMainPort(
@@ -207,18 +244,20 @@ async function openHttpPort(
 function reportMetadataOf(
   { limits, guard }: GatewayOptions,
   { expiryMetadata }: GatewayCertificates,
-  { hasMetrics, metricsServer }: { readonly hasMetrics: boolean; readonly metricsServer: Server | undefined },
+  metricsServer: Server | undefined,
 ): Readonly<Record<string, string>> {
   const common = { ...expiryMetadata, ...guard?.metadata, ...gatewayMetadata(limits?.responseMs) };
-  if (hasMetrics) return { ...common, ...selfReportMeta(REPORT_NAMES) };
-  const own = metricsServer?.address() as AddressInfo | null | undefined;
-  return { ...common, ...(own && selfReportMeta(REPORT_NAMES, own.port)) };
+  const port = portOf(metricsServer);
+  return { ...common, ...(port !== undefined && selfReportMeta(REPORT_NAMES, port)) };
 }
 
+/** Beyond loopback, it opens no port unasked, because a load balancer or a published port may lead to any port. */
 async function openMetricsPort(
-  { host = HOST, metricsPort: port }: GatewayOptions,
+  { metricsPort }: GatewayOptions,
+  { address: host }: AddressInfo,
   gateway: GatewayServer,
 ): Promise<Server | undefined> {
+  const port = metricsPort ?? (isLoopback(host) ? 0 : undefined);
   if (port === undefined) return undefined;
   return openServer((...exchange) => gateway.handleMetricsPort(...exchange), {
     host,

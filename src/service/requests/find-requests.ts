@@ -1,15 +1,18 @@
 import type { SecureContext } from 'node:tls';
+import { PROOF_TIMEOUT_MS, ProofSigner } from '../../client/auth/instance-proofs.ts';
+import type { Client } from '../../client/client.ts';
 import type { RegistryClient } from '../../client/registry-client.ts';
 import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { fetchJson } from '../fetch-json.ts';
 import { GATEWAY_NAME } from '../gateway-name.ts';
-import { type HandledRequest, REQUESTS_PATH, type RequestSummary } from '../handled-request.ts';
+import { type HandledRequest, PROOF_HEADER, REQUESTS_PATH, type RequestSummary } from '../handled-request.ts';
 import { connectionsTo } from '../instance-connections.ts';
 import { noResponseReason } from '../no-response-reason.ts';
 import { REQUESTS_REPORT, selfReportPort, selfReportUrl } from '../self-reports.ts';
 import { readRequest, readSummary } from './read-request.ts';
 
-const RESPONSE_TIMEOUT_MS = 2_000;
+/** Timeout in ms for an instance's response, which includes its question to the nodes. */
+const RESPONSE_TIMEOUT_MS = PROOF_TIMEOUT_MS + 1_000;
 const CONCURRENT_QUERIES_MAX = 16;
 const QUERIED_INSTANCES_MAX = 500;
 
@@ -32,11 +35,11 @@ export interface RequestSearchResult<Item> {
  * @param secureContext - TLS context for verifying the instances; Node's default CAs if omitted
  */
 export async function lastRequests(
-  registry: RegistryClient,
+  client: Client,
   limit: number,
   secureContext?: SecureContext,
 ): Promise<RequestSearchResult<RequestSummary>> {
-  const search = new RequestSearch(registry, secureContext);
+  const search = new RequestSearch(client, secureContext);
   const found = await search.query(await search.instancesOf(GATEWAY_NAME), `?limit=${limit}`, readSummary);
   const requests = found.toSorted((one, other) => other.startMs - one.startMs).slice(0, limit);
   return { requests, silent: search.silent };
@@ -50,15 +53,15 @@ export async function lastRequests(
  * @param secureContext - TLS context for verifying the instances; Node's default CAs if omitted
  */
 export async function findRequest(
-  registry: RegistryClient,
+  client: Client,
   id: string,
   secureContext?: SecureContext,
 ): Promise<RequestSearchResult<HandledRequest>> {
-  const search = new RequestSearch(registry, secureContext);
+  const search = new RequestSearch(client, secureContext);
   const path = `/${encodeURIComponent(id)}`;
   const requests = [...(await search.query(await search.instancesOf(GATEWAY_NAME), path, readRequest))];
   if (requests.length === 0) {
-    const services = await registry.services({ consistency: 'stale' });
+    const services = await client.registry.services({ consistency: 'stale' });
     // Truncates the list of services before looking up their instances, to bound the cost in a huge registry.
     const searched = services
       .slice(0, QUERIED_INSTANCES_MAX)
@@ -67,7 +70,7 @@ export async function findRequest(
   }
   // Retries with a normalized id, because other tools may show ids in upper case or with surrounding spaces.
   const plain = id.trim().toLowerCase();
-  if (requests.length === 0 && plain !== id) return findRequest(registry, plain, secureContext);
+  if (requests.length === 0 && plain !== id) return findRequest(client, plain, secureContext);
   for (let at = 0; at < requests.length; at++) {
     const called = requests[at]?.parts.filter(({ kind }) => kind === 'call') ?? [];
     const instances: ServiceInstance[] = [];
@@ -78,16 +81,18 @@ export async function findRequest(
   return { requests, silent: search.silent };
 }
 
-/** Queries instances, each at most once. */
+/** Queries instances, each at most once. An instance gets a proof that is valid only for itself, and no credentials. */
 class RequestSearch {
   readonly silent: UnresponsiveInstance[] = [];
   readonly #registry: RegistryClient;
+  readonly #signer: ProofSigner;
   readonly #secureContext: SecureContext | undefined;
   readonly #services = new Map<string, readonly ServiceInstance[]>();
   readonly #queried = new Set<string>();
 
-  constructor(registry: RegistryClient, secureContext: SecureContext | undefined) {
-    this.#registry = registry;
+  constructor(client: Client, secureContext: SecureContext | undefined) {
+    this.#registry = client.registry;
+    this.#signer = new ProofSigner(client);
     this.#secureContext = secureContext;
   }
 
@@ -130,7 +135,9 @@ class RequestSearch {
     try {
       const url = selfReportUrl(instance, REQUESTS_REPORT, `${REQUESTS_PATH}${below}`);
       if (url === undefined) return [];
+      const proof = await this.#signer.sign(instance);
       const { requests } = await fetchJson(url, {
+        headers: proof === undefined ? {} : { [PROOF_HEADER]: `${proof} ${service}` },
         timeoutMs: RESPONSE_TIMEOUT_MS,
         dispatcher: connectionsTo(instance, this.#secureContext),
       });

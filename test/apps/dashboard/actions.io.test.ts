@@ -99,7 +99,7 @@ test('neither cross-origin pages nor other hosts can perform actions through the
   });
   const gateway = await startGateway({ services: {} }, { page });
   const own = (await serve(cluster)).url;
-  const behind = `${gateway.url}/_kvorum/`;
+  const behind = `${gateway.metricsUrl}/_kvorum/`;
   for (const url of [own, behind])
     for (const headers of [
       { origin: 'http://stranger.example' },

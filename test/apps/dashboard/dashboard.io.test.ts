@@ -159,7 +159,9 @@ test('a gateway serves the dashboard to internal callers, and closes its event s
     connect: (access) => connect(cluster.address(1), access),
     guide: GATEWAY_GUIDE,
   });
-  const gateway = await startGateway({ services: {} }, { page });
+  const { url, metricsUrl = '', ...running } = await startGateway({ services: {} }, { page });
+  expect((await fetch(`${url}/_kvorum/`)).status).toBe(404);
+  const gateway = { ...running, url: metricsUrl };
   const moved = await sendGet(gateway, '/_kvorum?only=wrong');
   expect([moved.statusCode, moved.headers.location]).toEqual([308, '_kvorum/?only=wrong']);
   expect((await statusAndBodyOf(gateway, '/_kvorum/'))[0]).toBe(200);

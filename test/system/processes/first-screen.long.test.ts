@@ -26,7 +26,9 @@ test('the first steps stay on a screen of 80 by 24, and commands know the agent 
     .flatMap((line) => line.match(/.{1,80}/g) ?? ['']);
   const screen = lines.slice(TABLE_LINES - 24).join('\n');
   expect(screen).toMatch(/kvorum put [^]*kvorum get [^]*kvorum watch [^]*\/_kvorum\/[^]*password \w{20}/);
-  const shop = /(http:\S+)\/_kvorum/.exec(screen)![1]!;
+  const shop = /shop is ready at (http:[^ ]+\d)/.exec(started.stderr())![1]!;
+  const dashboard = /http:\S+\/_kvorum\//.exec(screen)![0];
+  expect([(await fetch(dashboard)).status, (await fetch(`${shop}/_kvorum/`)).status]).toEqual([200, 404]);
   expect((await fetch(shop)).url).toBe(`${shop}/docs`);
   expect(await cli(`service add db 127.0.0.1:${port} --check tcp://127.0.0.1:${port}`)).toMatchObject({
     status: 0,

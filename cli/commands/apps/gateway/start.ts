@@ -68,7 +68,7 @@ export function addGatewayStartCommand(parent: Command): void {
     .option('--tls-key <file>', 'its private key')
     .option(
       '--metrics-port <port>',
-      'serve /metrics, `gateway top` and the dashboard on this port; --port does so only on loopback',
+      'serve /metrics, `gateway top` and the dashboard on this port (default: a free one on loopback, and otherwise none)',
       parseListenPort,
     )
     .option('--host <host>', 'address to listen on; 0.0.0.0 for all', parseListenHost, '127.0.0.1')
@@ -168,6 +168,7 @@ async function start(flags: StartFlags): Promise<void> {
         ...((tlsCert ?? tlsKey) !== undefined && { certificate: { cert: tlsCert, key: tlsKey } }),
         onCertificateFault: note,
         onWait: note,
+        trustedNetwork: flags.trustedNetwork,
         ...(log !== 'off' && { log: context().stdout, logsErrorsOnly: log === 'errors' }),
         page: new Dashboard(await dashboardOptions(flags)),
         tracer: Tracer.ofEnvironment(note),
@@ -177,9 +178,8 @@ async function start(flags: StartFlags): Promise<void> {
         limits: { noticeMs: notice, responseMs: flags.responseTimeout, connectionsMax: flags.maxConnections },
         onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
       });
-      if (json) printJson({ url: gateway.url });
-      else if (settings.isUnknown) note(`gateway: waiting for its configuration on ${gateway.url}`);
-      else note(`gateway: ${settings.table.routes.length} routes on ${gateway.url}`);
+      if (json) printJson({ url: gateway.url, metricsUrl: gateway.metricsUrl });
+      else printAddresses(gateway, settings);
       reporter.follow(gateway, settings, file);
       await gateway.closed;
       guard.close();
@@ -187,6 +187,12 @@ async function start(flags: StartFlags): Promise<void> {
     },
   );
   reporter.close();
+}
+
+function printAddresses({ url, metricsUrl }: Gateway, { isUnknown, table }: SettingsSource): void {
+  if (metricsUrl !== undefined)
+    note(`gateway: metrics at ${metricsUrl}/metrics, and the dashboard at ${metricsUrl}/_kvorum/`);
+  note(`gateway: ${isUnknown ? 'waiting for its configuration' : `${table.routes.length} routes`} on ${url}`);
 }
 
 /** Reports the events of a running gateway on stderr: new configurations, rejected configurations and store outages. */

@@ -5,7 +5,7 @@ import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { isObject } from '../../../../src/lib/base/is-object.ts';
 import { retry, sleep } from '../../../../src/lib/process/retry.ts';
 import { cleanEnvironmentValue, variableOf } from '../../../../src/lib/text/clean-environment-value.ts';
-import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
+import { METRICS_PORT_HEADER, REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { context } from '../../../context.ts';
 import { drawTables } from '../../../output/draw-tables.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
@@ -77,7 +77,8 @@ async function waitUntilReachable(url: string): Promise<GatewayReport> {
 async function read(url: string): Promise<GatewayReport> {
   let response: Response;
   try {
-    response = await fetch(new URL(REPORT_PATH, url), { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) });
+    const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
+    response = await fetch(await findReport(url, signal), { signal });
   } catch (error) {
     const { describeTlsFailure } = await import('../../../../src/lib/tls/describe-tls-failure.ts');
     const problem = describeTlsFailure(((error as Error).cause ?? error) as NodeJS.ErrnoException);
@@ -99,6 +100,14 @@ async function read(url: string): Promise<GatewayReport> {
   const advice =
     'Query the gateway directly, from its own network, not through another proxy. Unless it listens only on loopback, it needs a --metrics-port: use that port.';
   throw notFound(`${url} does not serve gateway traffic statistics`, advice);
+}
+
+/** Returns the URL of the report. A gateway on loopback names its metrics port, which may change with each start. */
+async function findReport(url: string, signal: AbortSignal): Promise<URL> {
+  const { headers } = await fetch(new URL('/livez', url), { method: 'HEAD', redirect: 'manual', signal });
+  const port = headers.get(METRICS_PORT_HEADER) ?? '';
+  const origin = /^\d{1,5}$/.test(port) ? `http://${new URL(url).hostname}:${port}` : url;
+  return new URL(REPORT_PATH, origin);
 }
 
 /** Whether a response is a gateway report. Some other web server could be listening at the address. */

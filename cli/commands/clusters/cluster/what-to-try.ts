@@ -93,7 +93,7 @@ export function printShopHints({ shop }: LocalCluster, { product }: OpenShop): v
 
 /** Prints the dashboard's address and the credentials of a new admin, then records that the password was shown. */
 export function printShopAccess({ shop }: LocalCluster, { admin }: OpenShop): void {
-  if (shop.gatewayUrl !== undefined) note(`Nodes and services are shown at ${shop.gatewayUrl}/_kvorum/.`);
+  if (shop.dashboardUrl !== undefined) note(`Nodes and services are shown at ${shop.dashboardUrl}.`);
   if (admin !== undefined)
     note(`The admin is ${admin.name}, with the password ${admin.password}. It is shown only this once.`);
   if (shop.firstContent !== 'done') shop.firstContent = 'done';

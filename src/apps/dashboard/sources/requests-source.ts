@@ -1,4 +1,4 @@
-import type { RegistryClient } from '../../../client/registry-client.ts';
+import type { Client } from '../../../client/client.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
 import { findRequest, lastRequests } from '../../../service/requests/find-requests.ts';
 import { requestTree } from '../../../service/requests/request-tree.ts';
@@ -18,8 +18,8 @@ export const followRequests: ViewSource = (context) => {
   // Reading a trace queries all processes, so it is done only once.
   let followed: TracedRequest | false = false;
   return polled(POLL_INTERVAL_MS, async ({ client, signal }): Promise<RequestsData> => {
-    if (id !== '' && followed === false) followed = await readTrace(id, client.registry);
-    const { requests, silent } = await lastRequests(client.registry, REQUESTS_MAX);
+    if (id !== '' && followed === false) followed = await readTrace(id, client);
+    const { requests, silent } = await lastRequests(client, REQUESTS_MAX);
     const gateways = await client.registry.lookup(GATEWAY_NAME, { signal, consistency: 'stale' });
     return {
       requests,
@@ -32,8 +32,8 @@ export const followRequests: ViewSource = (context) => {
   })(context);
 };
 
-async function readTrace(id: string, registry: RegistryClient): Promise<TracedRequest> {
-  const { requests } = await findRequest(registry, id);
+async function readTrace(id: string, client: Client): Promise<TracedRequest> {
+  const { requests } = await findRequest(client, id);
   return {
     id,
     rows: requestTree(requests).slice(0, ROWS_MAX),

@@ -8,8 +8,7 @@ const ROUTES_MAX = 5;
 /** Paths that the gateway always serves itself, regardless of the routes. */
 const RESERVED_PATHS = /^\/(livez|readyz|_kvorum\/(docs|openapi\.json))$/;
 /** Paths that the gateway serves itself if no route matches them. */
-const FALLBACK_PATHS =
-  /^\/(docs|openapi\.json|metrics|_kvorum(\/(gateway|events|page\.(js|css)|icon\.svg)?)?)$/;
+const FALLBACK_PATHS = /^\/(docs|openapi\.json)$/;
 
 /** Lists the routes that match a request, best match first. Each would get the request if those before it did not exist. */
 export function matchingRoutes(settings: GatewaySettings, request: RoutedRequest): readonly GatewayRoute[] {
@@ -32,7 +31,7 @@ export function isRefused({ allowsEncodedSlashes }: GatewayRoute, { path }: Rout
 }
 
 /**
- * Whether the gateway serves a request itself, with its documentation, status or metrics.
+ * Whether the gateway serves a request itself, with its documentation or a health check.
  *
  * @param route - the route that matches the request
  */

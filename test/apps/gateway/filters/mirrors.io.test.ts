@@ -7,12 +7,14 @@ import type { GatewayReport } from '../../../../src/apps/gateway/traffic/gateway
 import { totalOf } from '../../../../src/lib/metrics/latency-buckets.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { until } from '../../../support/until.ts';
-import { startInstance } from '../proxy/gateway-fixture.ts';
+import { metricsUrlOf, startInstance } from '../proxy/gateway-fixture.ts';
 import { startBySettings } from './filters-fixture.ts';
 
 /** Waits until the metrics of a gateway contain a line. */
 async function untilMeasured(url: string, line: string): Promise<void> {
-  await until(line, async () => (await (await fetch(`${url}/metrics`)).text()).includes(`\n${line}\n`));
+  await until(line, async () =>
+    (await (await fetch(`${await metricsUrlOf(url)}/metrics`)).text()).includes(`\n${line}\n`),
+  );
 }
 
 async function describe(request: IncomingMessage): Promise<string> {
@@ -58,7 +60,7 @@ test("a mirror gets the same requests, and callers get only the real service's r
   await untilMeasured(url, 'kvorum_gateway_copies_dropped_total 1');
   expect(copies).toHaveLength(3);
   const instances = await until('counts of all copies', async () => {
-    const report = (await (await fetch(`${url}${REPORT_PATH}`)).json()) as GatewayReport;
+    const report = (await (await fetch(`${await metricsUrlOf(url)}${REPORT_PATH}`)).json()) as GatewayReport;
     const total = report.instances.reduce((sum, { counts }) => sum + totalOf(counts), 0);
     return total < 7 ? undefined : report.instances;
   });
@@ -87,7 +89,7 @@ test('mirrored requests beyond the limit are dropped while the mirror does not r
     { limits: { copiesMax: 2 } },
   );
   for (let turn = 0; turn < 5; turn++) expect(await (await fetch(url)).text()).toBe('fine');
-  const metrics = await (await fetch(`${url}/metrics`)).text();
+  const metrics = await (await fetch(`${await metricsUrlOf(url)}/metrics`)).text();
   expect(metrics).toContain('\nkvorum_gateway_copies_dropped_total 3\n');
   await until('the copies', () => requestCount === 2);
   await untilMeasured(url, 'kvorum_gateway_requests_in_flight 0');

@@ -146,7 +146,7 @@ test('after a rejection the gateway backs off from the CA, and reports the reaso
     /^There is no new certificate for shop.example: too many certificates. The next attempt is at \d{4}-.* UTC$/,
   );
   await vi.waitFor(async () => {
-    const verbose = await (await fetch(`${gateway.url}/readyz?verbose`)).text();
+    const verbose = await (await fetch(`${gateway.metricsUrl}/readyz?verbose`)).text();
     expect(verbose).toContain('certificate for api.example: too many certificates');
   }, WAIT_OPTIONS);
   authority.refusal = undefined;

@@ -10,7 +10,7 @@ import { expect, test, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { requestSecurely, CA, writeCertificate } from '../../../lib/tls/certificate-files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { PlainClient, startInstance } from '../proxy/gateway-fixture.ts';
+import { metricsUrlOf, PlainClient, startInstance } from '../proxy/gateway-fixture.ts';
 import { startWithSettings } from './https-fixture.ts';
 
 const HOST = 'shop.example';
@@ -80,11 +80,11 @@ test('a gateway with a certificate serves HTTPS, and redirects plain HTTP reques
     `https://127.0.0.1:${port}/a//b/%41%C3%A4?c=1&d=%20`,
   ]);
   expect(sent.headers.has('strict-transport-security')).toBe(false);
-  expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).toMatch(
+  expect(await (await fetch(`${await metricsUrlOf(`http://127.0.0.1:${port}`)}/metrics`)).text()).toMatch(
     /^kvorum_gateway_certificate_end_seconds\{host="shop.example"\} \d{10}$/m,
   );
   // Health checks and internal callers do not need TLS.
-  expect((await fetch(`http://127.0.0.1:${port}/readyz?verbose`)).status).toBe(200);
+  expect((await fetch(`${await metricsUrlOf(`http://127.0.0.1:${port}`)}/readyz?verbose`)).status).toBe(200);
 });
 
 test('a trusted proxy can report that its client used HTTPS', async () => {
@@ -106,14 +106,14 @@ test('the configuration can add and remove certificates while the gateway runs',
 
   const certificate = { cert: `${directory}/late.pem`, key: `${directory}/late-key.pem` };
   await settings.replace(1, { ...document, https: { certificates: [certificate], redirect: false } });
-  const verbose = await (await fetch(`${gateway.url}/readyz?verbose`)).text();
+  const verbose = await (await fetch(`${gateway.metricsUrl}/readyz?verbose`)).text();
   expect(verbose).toContain('[-] A TLS file cannot be read: ENOENT');
   expect(problems).toHaveBeenCalledOnce();
 
   writeCertificate(directory, 'late', { hosts: [HOST] });
   await vi.waitFor(() => requestSecurely(port, HOST), { timeout: 60_000 });
   expect((await fetch(`${gateway.url}/`)).status).toBe(200);
-  expect(await (await fetch(`${gateway.url}/readyz?verbose`)).text()).not.toContain('TLS');
+  expect(await (await fetch(`${gateway.metricsUrl}/readyz?verbose`)).text()).not.toContain('TLS');
 
   await settings.replace(2, document);
   await expect(requestSecurely(port, HOST)).rejects.toThrow('wrong version number');
@@ -127,7 +127,8 @@ test('a gateway whose only certificate is missing reports that its callers get p
   const { port, url } = await startWithSettings(document, { onCertificateFault: problems });
   expect(url).toMatch(/^http:/);
   expect(problems).toHaveBeenCalledWith(expect.stringContaining('callers get plain HTTP'));
-  const report = async (): Promise<string> => (await fetch(`${url}/readyz?verbose`)).text();
+  const report = async (): Promise<string> =>
+    (await fetch(`${await metricsUrlOf(url)}/readyz?verbose`)).text();
   expect(await report()).toContain('[-] No configured certificate is usable');
 
   writeCertificate(directory, 'late', { hosts: [HOST] });
@@ -158,7 +159,8 @@ test('a certificate stays in use while its configured replacement is missing', a
   const next = { cert: `${directory}/next.pem`, key: `${directory}/next-key.pem` };
   await settings.replace(2, { ...document, https: { certificates: [next] } });
   expect((await requestSecurely(port, HOST)).status).toBe(200);
-  const report = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/readyz?verbose`)).text();
+  const report = async (): Promise<string> =>
+    (await fetch(`${await metricsUrlOf(`http://127.0.0.1:${port}`)}/readyz?verbose`)).text();
   expect(await report()).toContain('[-] A TLS file cannot be read: ENOENT');
 
   writeCertificate(directory, 'next', { hosts: ['next.example'] });
@@ -192,7 +194,8 @@ test('no request fails when a certificate is replaced, and an invalid one is ign
   writeFileSync(certificate.key, 'no key');
   await vi.waitFor(() => expect(problems).toHaveBeenCalled(), { timeout: 60_000 });
   expect(await endsAt()).toBe(first);
-  const report = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/readyz?verbose`)).text();
+  const report = async (): Promise<string> =>
+    (await fetch(`${await metricsUrlOf(`http://127.0.0.1:${port}`)}/readyz?verbose`)).text();
   expect(await report()).toContain('[-] ');
   writeCertificate(directory, 'a', { hosts: [HOST], days: 100 });
   await vi.waitFor(async () => expect(await endsAt()).not.toBe(first), { timeout: 60_000 });
@@ -254,7 +257,9 @@ test.each([
   const faults = vi.fn();
   const { port } = await startWithSettings({}, { certificate, onCertificateFault: faults });
   expect(faults).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(reason));
-  const verbose = await (await fetch(`http://127.0.0.1:${port}/readyz?verbose`)).text();
+  const verbose = await (
+    await fetch(`${await metricsUrlOf(`http://127.0.0.1:${port}`)}/readyz?verbose`)
+  ).text();
   expect(verbose).toContain(reason);
 });
 

@@ -150,7 +150,7 @@ test('a gateway whose CA file is missing trusts no instance, and reports the fil
   );
   expect((await fetch(gateway.url)).status).toBe(502);
   expect(errorSpy).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('ENOENT'));
-  expect(await (await fetch(`${gateway.url}/readyz?verbose`)).text()).toContain('ENOENT');
+  expect(await (await fetch(`${gateway.metricsUrl}/readyz?verbose`)).text()).toContain('ENOENT');
   writeCa(directory);
   await vi.waitFor(async () => expect((await fetch(gateway.url)).status).toBe(200), { timeout: 60_000 });
 });
@@ -164,7 +164,7 @@ test('health checks use the certificates of the service', async () => {
     },
     { limits: { noticeMs: 1, lateRequestMs: 1, drainMs: 1_000, healthCheckMs: 20 } },
   );
-  const report = async (): Promise<string> => (await fetch(`${gateway.url}/_kvorum/gateway`)).text();
+  const report = async (): Promise<string> => (await fetch(`${gateway.metricsUrl}/_kvorum/gateway`)).text();
   const isIll = async (text: string): Promise<void> => expect(await report()).toContain(text);
   server.setSecureContext(issueCertificate(createAuthority({ name: 'Other' }), LOCAL));
   await vi.waitFor(() => isIll('its certificate was signed by an unknown CA'), { timeout: 60_000 });

@@ -175,7 +175,7 @@ test('requests that cannot be parsed appear in the log and the metrics', async (
   refused.socket.end();
   await refused.untilClosed();
   await untilIdle(gateway.url);
-  const metrics = await (await fetch(`${gateway.url}/metrics`)).text();
+  const metrics = await (await fetch(`${gateway.metricsUrl}/metrics`)).text();
   expect(metrics).toMatch(/_count\{route="none",service="none",status="4xx"\} 2\n/);
   await gateway.close();
   log.end();

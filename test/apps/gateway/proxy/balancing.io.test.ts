@@ -51,7 +51,7 @@ test('instances stay in use if all of them fail their health check', async () =>
   );
   await until('failed checks of both', async () => {
     expect((await fetch(`${gateway.url}/a`)).status).toBe(200);
-    const report = await (await fetch(`${gateway.url}/_kvorum/gateway`)).text();
+    const report = await (await fetch(`${gateway.metricsUrl}/_kvorum/gateway`)).text();
     return report.split('fails its health checks (status 404)').length === 3;
   });
   expect((await fetch(`${gateway.url}/a`)).status).toBe(200);
@@ -62,7 +62,7 @@ test('an instance that responds to its health check with another protocol is unh
   const settings = { services: { a: [url] }, service: { health: '/' } };
   const gateway = await startGateway(settings, { limits: { healthCheckMs: 20 } });
   await until('failed checks', async () => {
-    const report = await (await fetch(`${gateway.url}/_kvorum/gateway`)).text();
+    const report = await (await fetch(`${gateway.metricsUrl}/_kvorum/gateway`)).text();
     return report.includes('fails its health checks (no response)');
   });
 });
@@ -89,7 +89,7 @@ test.each([
   const settings = { services: { a: [url] }, service: { health } };
   const gateway = await startGateway(settings, { limits: { healthCheckMs: 20 } });
   const found = await until('some checks', async () => {
-    const report = await (await fetch(`${gateway.url}/_kvorum/gateway`)).text();
+    const report = await (await fetch(`${gateway.metricsUrl}/_kvorum/gateway`)).text();
     const [, reported] = /health checks \(([^)]*)\)/.exec(report) ?? [];
     // An instance that shares its CPUs with other tests may be slow at first.
     if (reported === 'no response') return undefined;

@@ -90,7 +90,7 @@ test('an instance is not ejected for missing a deadline that the client set', as
     const response = await fetch(`${gateway.url}/a`, { headers: { 'x-request-deadline-ms': '1' } });
     expect(response.status).toBe(504);
   }
-  const report = (await (await fetch(`${gateway.url}/_kvorum/gateway`)).json()) as {
+  const report = (await (await fetch(`${gateway.metricsUrl}/_kvorum/gateway`)).json()) as {
     readonly states: unknown;
   };
   expect(report.states).toMatchObject([{ isUsed: true }]);

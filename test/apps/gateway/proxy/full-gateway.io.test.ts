@@ -12,7 +12,7 @@ test('a gateway at its connection limit serves health checks, and responds to ot
     // Connections that send nothing do not use up the reserved slots.
     const silent = Array.from({ length: 5 }, () => new PlainClient(gateway.url));
     expect(await new PlainClient(gateway.url).send(ask('/livez')).untilClosed()).toContain(' 200 ');
-    expect(await new PlainClient(gateway.url).send(ask('/metrics')).untilClosed()).toContain('\nkvorum_');
+    expect(await (await fetch(`${gateway.metricsUrl}/metrics`)).text()).toContain('\nkvorum_');
     const refused = await new PlainClient(gateway.url).send(ask('/a')).untilClosed();
     expect(refused).toMatch(/^HTTP\/1\.1 503 [^]*retry-after: 1[^]*"too-busy"/i);
     for (const { socket } of silent) socket.destroy();

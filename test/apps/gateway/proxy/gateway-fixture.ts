@@ -9,6 +9,7 @@ import {
   type GatewayOptions,
   serveGateway,
 } from '../../../../src/apps/gateway/serve-gateway.ts';
+import { METRICS_PORT_HEADER } from '../../../../src/service/gateway-views.ts';
 import { probe } from '../../../support/probe.ts';
 import { until } from '../../../support/until.ts';
 import { ALLOW_ALL } from '../allow-all.ts';
@@ -137,13 +138,21 @@ export async function startPlainServer(onConnection: (socket: Socket) => void): 
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
+/** Returns the origin of the internal pages of the gateway at this URL. */
+export async function metricsUrlOf(url: string): Promise<string> {
+  const response = await probe(`${url.replace('https:', 'http:')}/livez`);
+  await response.text();
+  return `http://127.0.0.1:${response.headers.get(METRICS_PORT_HEADER)}`;
+}
+
 /** Waits until a gateway has no request in flight, neither with its clients nor at its instances. */
 export async function untilIdle(url: string): Promise<void> {
+  const metricsUrl = await metricsUrlOf(url);
   await until('the end of all requests', async () => {
-    const report = (await (await probe(`${url}/_kvorum/gateway`)).json()) as {
+    const report = (await (await probe(`${metricsUrl}/_kvorum/gateway`)).json()) as {
       readonly states: readonly { readonly inFlight: number }[];
     };
-    const metrics = await (await probe(`${url}/metrics`)).text();
+    const metrics = await (await probe(`${metricsUrl}/metrics`)).text();
     const isIdle = report.states.every(({ inFlight }) => inFlight === 0);
     return isIdle && metrics.includes('\nkvorum_gateway_requests_in_flight 0\n') ? true : undefined;
   });

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { FoundRequests, RequestList } from '../../../../src/service/handled-request.ts';
-import { startGateway, startInstance } from './gateway-fixture.ts';
+import { metricsUrlOf, startGateway, startInstance } from './gateway-fixture.ts';
 
 const TRACE = '0af7651916cd43dd8448eb211c80319c';
 
@@ -25,7 +25,7 @@ test('a gateway lists failed requests with each of their attempts', async () => 
   for (let n = 0; n < 4; n++) expect((await fetch(`${url}/b`, { headers: traced })).status).toBe(200);
   expect((await fetch(`${url}/c`)).status).toBe(200);
 
-  const { requests } = await read<RequestList>(`${url}/_kvorum/requests`);
+  const { requests } = await read<RequestList>(`${await metricsUrlOf(url)}/_kvorum/requests`);
   expect(requests).toEqual([
     {
       id,
@@ -41,21 +41,26 @@ test('a gateway lists failed requests with each of their attempts', async () => 
       to: 'a',
     },
   ]);
-  const [found] = (await read<FoundRequests>(`${url}/_kvorum/requests/${id}`)).requests;
+  const [found] = (await read<FoundRequests>(`${await metricsUrlOf(url)}/_kvorum/requests/${id}`)).requests;
   expect(found?.parts.at(-1)).toMatchObject({ kind: 'call', name: 'a', outcome: '503', span: spans.at(0) });
-  const ofTrace = (await read<FoundRequests>(`${url}/_kvorum/requests/${TRACE}`)).requests;
+  const ofTrace = (await read<FoundRequests>(`${await metricsUrlOf(url)}/_kvorum/requests/${TRACE}`))
+    .requests;
   expect(ofTrace.length).toBe(4);
   expect(ofTrace.flatMap(({ parts }) => parts.map(({ outcome }) => outcome))).toContain('503');
-  expect((await read<FoundRequests>(`${url}/_kvorum/requests/unknown`)).requests).toEqual([]);
+  expect((await read<FoundRequests>(`${await metricsUrlOf(url)}/_kvorum/requests/unknown`)).requests).toEqual(
+    [],
+  );
   // A proxied request may be external, so it does not get the list. A route may use this path instead.
-  expect(await read(`${url}/_kvorum/requests`, { 'x-forwarded-for': '10.0.0.1' })).toBeUndefined();
+  expect(
+    await read(`${await metricsUrlOf(url)}/_kvorum/requests`, { 'x-forwarded-for': '10.0.0.1' }),
+  ).toBeUndefined();
 });
 
 test('the gateway truncates a long path in its list of requests', async () => {
   const { url } = await startGateway({ services: {} });
   const response = await fetch(`${url}/${'a'.repeat(20_000)}`);
   const id = response.headers.get('x-request-id') ?? '';
-  const [found] = (await read<FoundRequests>(`${url}/_kvorum/requests/${id}`)).requests;
+  const [found] = (await read<FoundRequests>(`${await metricsUrlOf(url)}/_kvorum/requests/${id}`)).requests;
   expect(found?.path.length).toBe(501);
   expect(found?.state).toBe('refused');
 });
@@ -67,6 +72,6 @@ test('a slow guard check is listed as a separate part of the request', async () 
   );
   const response = await fetch(`${url}/a`);
   const id = response.headers.get('x-request-id') ?? '';
-  const [found] = (await read<FoundRequests>(`${url}/_kvorum/requests/${id}`)).requests;
+  const [found] = (await read<FoundRequests>(`${await metricsUrlOf(url)}/_kvorum/requests/${id}`)).requests;
   expect(found?.parts[0]).toMatchObject({ kind: 'wait', name: 'check of the caller', startMs: 0 });
 });

@@ -152,7 +152,7 @@ test.each([
       { services: { a: instances.map(({ url }) => url) }, service: { protocol, health } },
       { limits: { healthCheckMs: 50 } },
     );
-    const report = async (): Promise<string> => (await fetch(`${gateway.url}/_kvorum/gateway`)).text();
+    const report = async (): Promise<string> => (await fetch(`${gateway.metricsUrl}/_kvorum/gateway`)).text();
     await expect.poll(report).toContain(fault);
     for (let at = 0; at < 10; at++) expect((await fetch(`${gateway.url}/a`)).status).toBe(204);
     expect(requests).toContain(

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { parseRecentMetrics } from '../../../../src/lib/metrics/parse-recent-metrics.ts';
 import type { MetricsRow } from '../../../../src/lib/metrics/recent-metrics.ts';
 import { until } from '../../../support/until.ts';
-import { startGateway, startInstance, startPlainServer } from './gateway-fixture.ts';
+import { metricsUrlOf, startGateway, startInstance, startPlainServer } from './gateway-fixture.ts';
 
 const WANTED = ['requests', 'errors', 'limited', 'retries', 'ejections'] as const;
 
@@ -21,7 +21,9 @@ test('a gateway counts errors, rate-limited requests, retries and ejections by r
   for (let count = 0; count < 10; count++) await fetch(`${url}/down`);
   await fetch(`${url}/elsewhere`);
   const rows = await until('figures of all requests', async () => {
-    const metrics = parseRecentMetrics(await (await fetch(`${url}/_kvorum/figures`)).json());
+    const metrics = parseRecentMetrics(
+      await (await fetch(`${await metricsUrlOf(url)}/_kvorum/figures`)).json(),
+    );
     const all = metrics?.rows.find(({ kind }) => kind === 'process');
     return all !== undefined && sumOf(all, 'requests') === 16 ? metrics?.rows : undefined;
   });

@@ -66,7 +66,7 @@ test('without the store, the gateway keeps using its last known instances, and r
   await cluster[Symbol.asyncDispose]();
   await until('the news', async () => {
     expect(await (await fetch(`${gateway.url}/a`)).text()).toBe('here');
-    const text = await (await fetch(`${gateway.url}/readyz?verbose`)).text();
+    const text = await (await fetch(`${gateway.metricsUrl}/readyz?verbose`)).text();
     if (text.includes('the store is unavailable')) return true;
     await sleep(100);
     return undefined;

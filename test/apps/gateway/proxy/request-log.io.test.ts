@@ -40,7 +40,7 @@ async function failedRequest(path: string, end: End, isRetried: boolean): Promis
   else if (end === 'client resets') client.socket.resetAndDestroy();
   else serviceResponse.destroy();
   const [line] = (await once(createInterface(log), 'line')) as [string];
-  return [JSON.parse(line) as Line, await (await fetch(`${gateway.url}/metrics`)).text()];
+  return [JSON.parse(line) as Line, await (await fetch(`${gateway.metricsUrl}/metrics`)).text()];
 }
 
 test.each([true, false])(

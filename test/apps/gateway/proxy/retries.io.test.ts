@@ -108,7 +108,7 @@ test('an unreachable instance fails no request, and the circuit breaker soon eje
     expect(response.status).toBe(200);
   }
   expect(bodies).toEqual(Array.from({ length: 30 }, (_, at) => `order ${at}`));
-  const metrics = await (await fetch(`${gateway.url}/metrics`)).text();
+  const metrics = await (await fetch(`${gateway.metricsUrl}/metrics`)).text();
   expect(Number(/retries_total\{service="a"\} (\d+)/.exec(metrics)?.[1] ?? 0)).toBeLessThanOrEqual(5);
 });
 
@@ -146,7 +146,7 @@ test('a client disconnect aborts the upstream request and does not count as a fa
   const left = once(response, 'close');
   client.socket.destroy();
   await left;
-  const report = (await (await fetch(`${gateway.url}/_kvorum/gateway`)).json()) as {
+  const report = (await (await fetch(`${gateway.metricsUrl}/_kvorum/gateway`)).json()) as {
     readonly states: readonly { readonly inFlight: number }[];
     readonly routes: readonly { readonly labels: { readonly status: string } }[];
   };

@@ -1,7 +1,7 @@
 import type { RequestListener } from 'node:http';
 import { expect, test } from 'vitest';
 import { until } from '../../../support/until.ts';
-import { PlainClient, startGateway, startInstance } from './gateway-fixture.ts';
+import { metricsUrlOf, PlainClient, startGateway, startInstance } from './gateway-fixture.ts';
 import { ask, openPool } from './pool-fixture.ts';
 
 const UPLOAD = 'POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nx';
@@ -9,7 +9,7 @@ const UPLOAD = 'POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nx';
 /** Waits until the gateway counts the given number of in-flight requests for the service. */
 async function untilInFlight(url: string, count: number): Promise<void> {
   await until(`${count} places that are taken`, async () => {
-    const report = (await (await fetch(`${url}/_kvorum/gateway`)).json()) as {
+    const report = (await (await fetch(`${await metricsUrlOf(url)}/_kvorum/gateway`)).json()) as {
       readonly states: readonly { readonly inFlight: number }[];
     };
     return report.states[0]?.inFlight === count;

@@ -28,9 +28,13 @@ async function statusAt(origin: string, path: string): Promise<number> {
   return (await fetch(`${origin}${path}`)).status;
 }
 
-test('metrics can be served on a separate port instead of the main port', async () => {
-  const [metricsPort = 0] = await freePorts(1);
-  const { url } = await startGateway({ services: {} }, { metricsPort });
+test.each(['given', 'free'])('internal pages are only on a separate port, which is %s', async (kind) => {
+  const [port = 0] = await freePorts(1);
+  const { url, metricsUrl = '' } = await startGateway(
+    { services: {} },
+    kind === 'given' ? { metricsPort: port } : {},
+  );
+  const metricsPort = kind === 'given' ? port : new URL(metricsUrl).port;
   for (const path of ['/metrics', '/_kvorum/gateway', '/_kvorum/figures', '/readyz?verbose']) {
     expect([path, await statusAt(url, path)]).toEqual([path, 404]);
     expect([path, await statusAt(`http://127.0.0.1:${metricsPort}`, path)]).toEqual([path, 200]);

@@ -124,7 +124,7 @@ test('the first event of a stream arrives before the second one is sent', async 
   const client = new PlainClient(gateway.url).send('GET /a HTTP/1.1\r\nHost: a\r\n\r\n');
   expect(await client.until('\r\n\r\n')).toContain('text/event-stream');
   expect(await client.until('data: 1')).toContain('data: 1');
-  const report = (await (await fetch(`${gateway.url}/_kvorum/gateway`)).json()) as {
+  const report = (await (await fetch(`${gateway.metricsUrl}/_kvorum/gateway`)).json()) as {
     readonly states: readonly { readonly inFlight: number }[];
   };
   expect(report.states).toMatchObject([{ inFlight: 0 }]);

@@ -41,5 +41,5 @@ test.each([
 
 test("a LOCAL connection is the balancer's own", async () => {
   const { statuses } = await start();
-  expect(await statuses(binary(0x20, 0))).toEqual([200, 200, 200, 200, 200, 200]);
+  expect(await statuses(binary(0x20, 0))).toEqual([200, 404, 404, 200, 200, 200]);
 });

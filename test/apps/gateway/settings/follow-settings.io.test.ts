@@ -93,7 +93,8 @@ test('a gateway is not ready until it knows its configuration, which may be that
   const statuses = () =>
     Promise.all(
       ['/livez', '/metrics', '/readyz', '/readyz?verbose', '/a'].map(
-        async (path) => (await fetch(gateway.url + path)).status,
+        async (path) =>
+          (await fetch(`${/metrics|verbose/.test(path) ? gateway.metricsUrl : gateway.url}${path}`)).status,
       ),
     );
   expect(await statuses()).toEqual([200, 200, 503, 503, 503]);

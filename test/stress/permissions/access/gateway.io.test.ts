@@ -43,10 +43,11 @@ import { nodesFor, orderedStates, SERVER_STATES } from './server-states.ts';
 const OPEN: Record<string, string> = {
   '/livez': 'a health check',
   '/readyz': 'a health check',
+  '/readyz?verbose': 'a service responds as to any other health check',
   [CONFIRMATION_PATH]: 'a health check',
 };
 const NAMED_PATHS = { CONFIRMATION_PATH, METRICS_REPORT_PATH, PAGE_PATH, REPORT_PATH, REQUESTS_PATH };
-const BUILT_IN_PATHS = ['/livez', '/readyz', '/metrics', ...Object.values(NAMED_PATHS)];
+const BUILT_IN_PATHS = ['/livez', '/readyz', '/readyz?verbose', '/metrics', ...Object.values(NAMED_PATHS)];
 const METHODS = BUILT_IN_AUTH_METHODS.filter((method) => method !== 'none');
 const FORMER = ['used-revoked', 'unused-revoked'];
 /** Users whose closed connections show that a server has processed all earlier revocations. */
@@ -180,8 +181,8 @@ test('every built-in path of a gateway and of a service has a sample', () => {
   const found = new Set(
     sources.flatMap((path) => readFileSync(path, 'utf8').match(/\w+_PATH\b|(?<=')\/\w[^']*/g) ?? []),
   );
-  // The CA needs the challenges, the dashboard authorizes its actions, and the last is a pattern for the others.
-  const others = ['ACME_PATH', 'ACTION_PATH', 'INTERNAL_PATH'];
+  // The CA needs the challenges, and the dashboard authorizes its actions.
+  const others = ['ACME_PATH', 'ACTION_PATH'];
   const known = [...BUILT_IN_PATHS, ...Object.keys(NAMED_PATHS), ...others];
   expect([...found].filter((path) => !known.includes(path))).toEqual([]);
 });

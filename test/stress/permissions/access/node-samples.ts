@@ -24,6 +24,8 @@ export const PATHS: Readonly<Record<string, Pick<Sample, 'open' | 'changes'>>> =
   '/clients': {},
   '/audit': {},
   '/whoami': {},
+  '/proof-key': { open: 'a key stands for its caller, whose permissions count when a proof is verified' },
+  '/proof': { open: 'it judges only the proof that its caller has' },
   '/login': { open: 'it issues credentials' },
   '/certificate': { open: 'a signing request has its own proof, and the CA is no secret' },
   '/peer': { open: 'it serves only WebSockets' },
@@ -34,6 +36,7 @@ export const ROUTES: ReturnType<typeof nodeRoutes> = nodeRoutes({
   backups: {},
   logins: {},
   callers: {},
+  proofs: {},
 } as NodeRoutesDependencies);
 
 const GET = { kind: 'query', machine: 'kv', body: { kind: 'get', key: 'private' } };

@@ -124,7 +124,7 @@ const STATES: Readonly<Record<string, State>> = {
     },
     exempt: [STATUS, SKIP],
     works: STATUS,
-    refusesOperator: /backup|audit|whoami/,
+    refusesOperator: /backup|audit|whoami|proof-key/,
   },
   'elected after a crash, with paused disks': {
     async enter(cluster, endAccess) {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import type { GatewayReport } from '../../../../src/apps/gateway/traffic/gateway-report.ts';
 import { RemoteService } from '../../../../src/service/calls/remote-service.ts';
-import { startGateway } from '../../../apps/gateway/proxy/gateway-fixture.ts';
+import { metricsUrlOf, startGateway } from '../../../apps/gateway/proxy/gateway-fixture.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { buildGoProgram } from '../../../support/build-go-program.ts';
 import { until } from '../../../support/until.ts';
@@ -37,7 +37,7 @@ async function throughGateway(urls: readonly string[]): Promise<Proxy> {
     route: { grpcTimeoutMs: 3_600_000 },
   });
   const report = async (): Promise<GatewayReport> =>
-    (await (await fetch(`${url}/_kvorum/gateway`)).json()) as GatewayReport;
+    (await (await fetch(`${await metricsUrlOf(url)}/_kvorum/gateway`)).json()) as GatewayReport;
   return { host: new URL(url).host, used: async () => (await report()).states.map(({ isUsed }) => isUsed) };
 }
 

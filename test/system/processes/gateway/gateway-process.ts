@@ -102,6 +102,11 @@ export class GatewayProcess implements AsyncDisposable {
     return urlIn(this.#stderr) ?? '';
   }
 
+  /** A gateway of an earlier build serves its internal pages on its main port. */
+  get #metricsUrl(): string {
+    return /metrics at (\S+)\/metrics/.exec(this.#stderr.join(''))?.[1] ?? this.url;
+  }
+
   /** Lines on stderr that are not the gateway's normal messages and so indicate problems, such as Node warnings. */
   get complaints(): readonly string[] {
     const lines = this.#stderr.join('').split('\n');
@@ -121,12 +126,12 @@ export class GatewayProcess implements AsyncDisposable {
 
   /** Fetches the report that `kvorum gateway top` shows. */
   async report(): Promise<GatewayReport> {
-    return (await probe(`${this.url}/_kvorum/gateway`)).json() as Promise<GatewayReport>;
+    return (await probe(`${this.#metricsUrl}/_kvorum/gateway`)).json() as Promise<GatewayReport>;
   }
 
   /** Reads a value from `/metrics`; 0 if it is absent. The name may include labels. */
   async metric(name: string): Promise<number> {
-    const text = await (await probe(`${this.url}/metrics`)).text();
+    const text = await (await probe(`${this.#metricsUrl}/metrics`)).text();
     const line = text.split('\n').find((each) => each.startsWith(`${name} `));
     return Number(line?.slice(name.length) ?? 0);
   }

@@ -111,9 +111,11 @@ async function routesOf(program: string, candidates: readonly string[]): Promise
   const { start, url } = await startCluster(program);
   const own = candidates.filter((route) => !route.includes('/v1/'));
   const node = await served(url, own);
-  const [shop = '', gateway = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const [shop = '', gateway = '', metrics = ''] = (await freePorts(3)).map(
+    (port) => `http://127.0.0.1:${port}`,
+  );
   start(`shop serve --port ${new URL(shop).port}`);
-  start(`gateway --port ${new URL(gateway).port}`);
+  start(`gateway --port ${new URL(gateway).port} --metrics-port ${new URL(metrics).port}`);
   await untilOk(`${gateway}/v1/products`);
   const { paths } = (await (await fetch(`${shop}/openapi.json`)).json()) as { paths: Record<string, object> };
   const api = Object.entries(paths).flatMap(([path, methods]) =>
@@ -122,7 +124,7 @@ async function routesOf(program: string, candidates: readonly string[]): Promise
   return {
     node,
     shop: [...api, ...(await served(shop, own))],
-    gateway: await served(gateway, [...own, ...api]),
+    gateway: [...(await served(gateway, [...own, ...api])), ...(await served(metrics, own))],
   };
 }
 

@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { metricsUrlOf } from '../../../../apps/gateway/proxy/gateway-fixture.ts';
 import { requestSecurely, writeCertificate } from '../../../../lib/tls/certificate-files.ts';
 import { GuardedCluster, tokenOf } from '../../../../node/guarded-cluster.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
@@ -67,7 +68,7 @@ test.each(['| head -n 1', '> /dev/full'])(
     const [, url = ''] = await until('the start', () => /routes on (\S+)\n/.exec(stderr) ?? undefined);
     await until('a line that is lost', async () => {
       await fetch(`${url}/a`, { redirect: 'manual' });
-      const metrics = await (await fetch(`${url}/metrics`)).text();
+      const metrics = await (await fetch(`${await metricsUrlOf(url)}/metrics`)).text();
       return /^kvorum_gateway_log_lines_dropped_total [1-9]/m.test(metrics);
     });
     expect(stderr).toMatch(/stdout is not writable \((?:EPIPE|ENOSPC)\)/);
@@ -87,7 +88,9 @@ test('a key that is missing from the environment is reported at startup', async 
   await until('the start', () => gateway.stderr().includes('routes on http'));
   expect(gateway.stderr()).toContain(problem);
   const [, url = ''] = /routes on (\S+)\n/.exec(gateway.stderr()) ?? [];
-  expect(await (await fetch(`${url}/readyz?verbose`)).text()).toContain(`[-] ${problem}\n`);
+  expect(await (await fetch(`${await metricsUrlOf(url)}/readyz?verbose`)).text()).toContain(
+    `[-] ${problem}\n`,
+  );
   gateway.process.kill('SIGTERM');
   expect(await gateway.ended).toMatchObject({ status: 0 });
 });
