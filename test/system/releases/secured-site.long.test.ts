@@ -34,7 +34,7 @@ const SERVER = `import { randomUUID } from 'node:crypto';
   async function listUsers() {
     for (const port of GATEWAYS.split(',')) {
       const staff = { headers: { authorization: 'Bearer ' + KVORUM_SHOP_KEY } };
-      const response = await fetch('https://127.0.0.1:' + port + '/v1/users', staff).catch(() => undefined);
+      const response = await fetch('https://127.0.0.1:' + port + '/v1/users?name=ada', staff).catch(() => undefined);
       if (response?.ok === false) throw new Error(await response.text());
       if (response !== undefined) return response.text();
     }
@@ -49,7 +49,7 @@ const SERVER = `import { randomUUID } from 'node:crypto';
     response.writeHead(failure === undefined ? 200 : 400).end(failure);
   }).listen(PORT, '127.0.0.1');`;
 /** A service that needs neither, and has no port. */
-const WORKER = `  worker:\n    command: sleep 3600\n    environment: { KVORUM_RUN_PORT: '' }`;
+const WORKER = String.raw`  worker:\n    command: sleep 3600\n    environment: { KVORUM_RUN_PORT: '' }`;
 const SETTINGS = {
   shop: true,
   routes: [
@@ -188,5 +188,5 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
   expect(await check()).toMatch(/^logins +ready/m);
   stop.abort();
   await Promise.all(load);
-  expect(statuses.filter((status) => status !== '200')).toEqual([]);
+  expect([...new Set(statuses)].filter((status) => status !== '200')).toEqual([]);
 });
