@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sql } from '../../src/sql/sql.ts';
+import { sql, type SqlValue } from '../../src/sql/sql.ts';
 import { open } from '../client/collection/fixture.ts';
 import { store } from './documents.ts';
 
@@ -59,3 +59,58 @@ test('one kind or a cast has an order, and equality needs none', async () => {
   ] as const)
     expect((await sql(client, statement)).rows.map((row) => row['id'])).toEqual(ids);
 });
+
+const SIZES = [9, 100, 10].map((size, id) => ({
+  id,
+  text: JSON.stringify({ size }),
+  map: new Map([['size', size]]),
+}));
+const SIZE = "(text::JSON->'size')";
+
+test.each<[string, ...SqlValue[]]>([
+  [`SELECT max(${SIZE}) FROM t`],
+  [`SELECT $1, $2, $3, max(${SIZE}) FROM t WHERE id IN $4 LIMIT $5`, 'a', new Date(0), true, [0, 1], 1],
+  ["SELECT max(json_extract(map, '$.size')) FROM t"],
+  ['SELECT max(value) FROM t, json_each(text)'],
+  [`SELECT id FROM t ORDER BY ${SIZE}`],
+  [`SELECT id FROM t ORDER BY {size: ${SIZE}} LIMIT 1`],
+  ['SELECT id FROM t ORDER BY map'],
+  [`FROM t WHERE ${SIZE} > '50'`],
+  [`FROM t WHERE ${SIZE} > $1`, '50'],
+  [`FROM t WHERE ${SIZE} BETWEEN '1' AND '50'`],
+  [`FROM t WHERE ${SIZE} > ANY (SELECT ${SIZE} FROM t)`],
+  [`WITH u AS (SELECT ${SIZE} AS x FROM t) FROM u a JOIN u b ON a.x < b.x`],
+  [`WITH RECURSIVE u(x) AS (SELECT ${SIZE} FROM t UNION SELECT x FROM u) SELECT min(x) FROM u`],
+  [`PIVOT (SELECT id, ${SIZE} AS x FROM t) ON id IN (0, 1) USING max(x)`],
+  [`SELECT rank() OVER (ORDER BY ${SIZE}) FROM t`],
+  [`SELECT max(${SIZE}) OVER () FROM t`],
+  [`SELECT list(id ORDER BY ${SIZE}) FROM t`],
+  [`SELECT arg_max(id, ${SIZE}) FROM t`],
+  [`SELECT median(${SIZE}) FROM t`],
+  [`SELECT greatest(${SIZE}, ${SIZE}) FROM t`],
+  [`SELECT list_sort(list(${SIZE})) FROM t`],
+  [`SELECT list_max(list(${SIZE})) FROM t`],
+])('the order of JSON is refused: %s', async (statement, ...values) => {
+  const client = open();
+  await store(client, 't', SIZES);
+  await expect(sql(client, statement, values)).rejects.toThrow('JSON has no order');
+});
+
+test.each<[string, unknown, ...SqlValue[]]>([
+  ['SELECT max(map.size) AS x FROM t', 100],
+  [`SELECT max(${SIZE}::INTEGER) AS x FROM t`, 100],
+  ["SELECT max(text::JSON->>'size') AS x FROM t", '9'],
+  [`SELECT count(*) AS x FROM t WHERE ${SIZE} > 50`, 1],
+  [`SELECT count(*) AS x FROM t WHERE ${SIZE} > $1`, 1, 50],
+  [`SELECT count(DISTINCT ${SIZE}) AS x FROM t WHERE ${SIZE} <> '9'`, 2],
+  [`SELECT arg_max(${SIZE}, id) AS x FROM t`, 10],
+  [`SELECT ${SIZE} AS x FROM t ORDER BY id DESC LIMIT 1`, 10],
+  ['SELECT count(*) AS x FROM (SUMMARIZE t)', 3],
+])(
+  'JSON may be converted, compared for equality, and ordered by another value: %s',
+  async (statement, x, ...values) => {
+    const client = open();
+    await store(client, 't', SIZES);
+    expect((await sql(client, statement, values)).rows).toEqual([{ x }]);
+  },
+);

@@ -1,0 +1,61 @@
+/**
+ * DuckDB orders the type JSON as text, so that 9 is greater than 100. Whatever depends on that order is refused.
+ * The check reads the statement's plan, since only DuckDB knows the type of every expression.
+ */
+
+import { isObject } from '../lib/base/is-object.ts';
+import { comparesOrder, ordersOperand } from './rewrite/mixed-order.ts';
+import { invalidSql } from './statement.ts';
+import { nodesIn, parameterText, replaceNode, type SyntaxNode, type SyntaxTree } from './syntax-tree.ts';
+
+/** An operator, an expression or a sort key of `json_serialize_plan`, as far as this check reads it. */
+interface PlanNode {
+  readonly type?: unknown;
+  readonly return_type?: unknown;
+  readonly qname?: { readonly path: readonly string[] };
+  readonly children?: readonly PlanNode[];
+  /** A sort key has these. */
+  readonly null_order?: string;
+  readonly expression?: PlanNode;
+  /** A join's condition has these. */
+  readonly comparison?: string;
+  readonly left?: PlanNode;
+}
+
+/** @throws StoreError BAD_REQUEST if the plan orders a value that is or contains JSON */
+export function refuseJsonOrder(plan: unknown): void {
+  if (!isObject(plan)) return;
+  if (orderedBy(plan).some((value) => hasJson(value?.return_type)))
+    throw invalidSql(
+      'a value of the type JSON has no order',
+      "Convert it, as in `(settings->>'size')::DOUBLE` for numbers or `settings->>'theme'` for text, or write its path, as in `settings.size`.",
+    );
+  for (const part of Object.values(plan)) refuseJsonOrder(part);
+}
+
+/** Returns the tree with constants in place of its parameters, since DuckDB serializes no plan with unknown types. */
+export function withConstants(original: SyntaxTree, values: readonly unknown[]): SyntaxTree {
+  const tree = structuredClone(original);
+  for (const node of nodesIn(tree).filter((each) => each.class === 'PARAMETER'))
+    replaceNode(node, { class: 'CONSTANT', type: 'VALUE_CONSTANT', literal: literalFor(node, values) });
+  return tree;
+}
+
+function literalFor(parameter: SyntaxNode, values: readonly unknown[]): NonNullable<SyntaxNode['literal']> {
+  const text = parameterText(parameter, values);
+  if (text !== undefined) return { kind: 'STRING', text };
+  const isNumber = ['number', 'bigint'].includes(typeof values[Number(parameter.identifier) - 1]);
+  return isNumber ? { kind: 'INTEGER', text: '1' } : { kind: 'NULL_LITERAL' };
+}
+
+function orderedBy(node: PlanNode): readonly (PlanNode | undefined)[] {
+  const { type, comparison, children = [] } = node;
+  if (node.null_order !== undefined) return [node.expression];
+  if (comparesOrder({ type: comparison ?? type })) return [node.left, ...children];
+  const name = node.qname?.path.at(-1);
+  return name === undefined ? [] : children.filter((_, at) => ordersOperand(name, at));
+}
+
+function hasJson(type: unknown): boolean {
+  return isObject(type) && (type['alias'] === 'JSON' || Object.values(type).some(hasJson));
+}
