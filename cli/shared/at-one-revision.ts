@@ -1,5 +1,4 @@
 import { type ErrorCode, StoreError } from '../../src/lib/base/errors.ts';
-import { printWarning } from '../output/output.ts';
 
 const ATTEMPTS = 3;
 /** The revision was compacted, or a stale read has moved to a node that lacks it. */
@@ -12,26 +11,29 @@ export interface Snapshot {
 }
 
 /**
- * Reads a listing at one revision. If that keeps failing, warns, and reads each part at the latest revision.
+ * Reads a listing at one revision. If a node lacks that revision, it starts again at a later one.
  *
  * @param revision - the revision that the user has chosen, which has no substitute
+ * @throws StoreError REVISION_COMPACTED or REVISION_FUTURE if no attempt finishes
  */
 export async function atOneRevision<T>(
   revision: number | undefined,
   read: (at: Snapshot) => Promise<T>,
 ): Promise<T> {
   if (revision !== undefined) return read({ revision });
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+  for (let attempt = 1; ; attempt++) {
     try {
       return await read({ snapshot: true });
     } catch (error) {
       if (!(error instanceof StoreError) || !LACKS_REVISION.includes(error.code)) throw error;
+      if (attempt < ATTEMPTS) continue;
+      throw new StoreError(error.code, `the listing lost its revision in each of ${ATTEMPTS} attempts`, {
+        outcome: 'not-applied',
+        advice: 'List a longer prefix, or extend the history with `npx kvorum history keep`.',
+        cause: error,
+      });
     }
   }
-  printWarning(
-    'this listing may mix several revisions, because the history is too short; `npx kvorum history keep` extends it',
-  );
-  return read({});
 }
 
 /** Reads each key, like {@link atOneRevision}. Only reads that a write has overtaken are repeated. */

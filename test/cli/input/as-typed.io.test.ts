@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { accepted } from '../../../cli/commands/apps/shop/refusal.ts';
+import { EXIT_STATUS } from '../../../cli/output/exit-status.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import { ConsulFixture } from '../../apps/consul/consul-fixture.ts';
 import { refusingEndpoint, setUp } from '../../client/fixture.ts';
@@ -51,7 +52,7 @@ test('a listing of several pages or keys shows one revision, with whole values',
   }
 });
 
-test('a listing whose revision is compacted three times warns, unless the revision was typed', async () => {
+test('a listing whose revision is compacted is repeated twice, unless the revision was typed', async () => {
   const { cluster, client } = await setUp(1);
   await client.kv.put('a', '1');
   let left = 0;
@@ -61,7 +62,10 @@ test('a listing whose revision is compacted three times warns, unless the revisi
     return cli(`ls a${flags}`, { endpoints: cluster.endpoints });
   };
   expect(await list(2)).toEqual({ status: 0, stdout: 'a\n', stderr: '' });
-  expect(await list(3)).toMatchObject({ ...ended(0, 'may mix several revisions'), stdout: 'a\n' });
+  expect(await list(3)).toMatchObject({
+    ...ended(EXIT_STATUS.REVISION_COMPACTED, 'history keep'),
+    stdout: '',
+  });
   expect((await list(1, ' --rev 1')).stderr).toContain('REVISION_COMPACTED');
 });
 
