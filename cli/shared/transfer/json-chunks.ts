@@ -42,52 +42,80 @@ export function parseChunk(text: string, expected: string): readonly unknown[] {
   }
 }
 
-/** Joins the lines of each pretty-printed JSON object, as from `jq`. Strips the brackets and commas of an outer array. */
-async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChunk, void, undefined> {
-  let number = 0;
-  let begun: { readonly line: number; readonly texts: string[]; open: number; length: number } | undefined;
-  for await (const ended of lines) {
-    const line = ended.replace(/\r?\n$|\r$/, '');
-    number++;
-    if (begun === undefined) {
-      const text = withoutList(line);
-      if (text === '') continue;
-      const open = openIn(text);
-      if (open > 0) begun = { line: number, texts: [text], open, length: text.length };
-      else yield { line: number, text };
-      continue;
-    }
-    begun.texts.push(line);
-    begun.open += openIn(line);
-    begun.length += line.length + 1;
-    if (begun.length > RECORD_LENGTH_MAX) throw tooLong(begun.line);
-    if (begun.open > 0) continue;
-    yield { line: begun.line, text: withoutList(begun.texts.join('\n')) };
-    begun = undefined;
-  }
-  if (begun !== undefined) yield { line: begun.line, text: begun.texts.join('\n') };
-}
-
-function withoutList(text: string): string {
-  // A pattern for the end would start again at each character of a long run, which takes quadratic time.
-  let end = text.length;
-  while (end > 0 && /[\s\],]/.test(text.charAt(end - 1))) end--;
-  return text.slice(0, end).replace(/^[\s[,]+/, '');
+/** A record of several lines that has not ended yet. */
+interface OpenRecord {
+  readonly line: number;
+  readonly texts: string[];
+  /** Number of braces and brackets that are open. */
+  depth: number;
+  length: number;
 }
 
 /**
- * Returns a line's opening braces minus its closing braces. An unterminated string gives -Infinity, which ends the
- * object, because a JSON string cannot span lines.
+ * Joins the lines of each JSON object, wherever they break, and strips the brackets and commas of an outer array. A
+ * damaged record stays one invalid text, so that none of its nested objects passes for a record.
  */
-function openIn(line: string): number {
-  if (line.startsWith('{') && line.endsWith('}')) return 0;
-  let open = 0;
+async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChunk, void, undefined> {
+  let number = 0;
+  let open: OpenRecord | undefined;
+  for await (const ended of lines) {
+    const line = ended.replace(/\r?\n$|\r$/, '');
+    number++;
+    const resumed = line.startsWith('{') ? open && splitOffJsonLine(open) : undefined;
+    if (resumed !== undefined) {
+      yield* resumed;
+      open = undefined;
+    }
+    if (open === undefined) {
+      const text = line.replace(/^[\s[\],]+/, '');
+      if (text === '') continue;
+      open = { line: number, texts: [text], depth: depthChange(text), length: text.length };
+    } else {
+      open.texts.push(line);
+      open.depth += depthChange(line);
+      open.length += line.length + 1;
+      if (open.length > RECORD_LENGTH_MAX) throw tooLong(open.line);
+    }
+    if (open.depth > 0) continue;
+    yield { line: open.line, text: withoutListEnd(open.texts.join('\n')) };
+    open = undefined;
+  }
+  if (open !== undefined) yield* splitOffJsonLine(open) ?? [{ line: open.line, text: open.texts.join('\n') }];
+}
+
+/**
+ * Finds where JSON Lines continue after a truncated record. Call it where no comma follows the record's last line. That
+ * line is a record of its own if it is a whole, unindented object, and if the line before it expects no value.
+ */
+function splitOffJsonLine({ line, texts }: OpenRecord): readonly JsonChunk[] | undefined {
+  const at = texts.findLastIndex((text) => text.trim() !== '');
+  const last = texts[at]?.trimEnd() ?? '';
+  const before = texts.findLast((text, index) => index < at && text.trim() !== '');
+  const isWhole = last.startsWith('{') && last.endsWith('}') && depthChange(last) === 0;
+  if (!isWhole || before === undefined || /[,:[]$/.test(before.trimEnd())) return undefined;
+  return [
+    { line, text: texts.slice(0, at).join('\n') },
+    { line: line + at, text: last },
+  ];
+}
+
+function withoutListEnd(text: string): string {
+  // A pattern for the end would start again at each character of a long run, which takes quadratic time.
+  let end = text.length;
+  while (end > 0 && /[\s\],]/.test(text.charAt(end - 1))) end--;
+  return text.slice(0, end);
+}
+
+/** Returns how many more braces and brackets a line opens than it closes. A JSON string cannot span lines. */
+function depthChange(line: string): number {
+  let change = 0;
   let isInString = false;
   for (let at = 0; at < line.length; at++) {
     const sign = line[at];
     if (sign === '"') isInString = !isInString;
-    else if (isInString && sign === '\\') at++;
-    else if (!isInString && (sign === '{' || sign === '}')) open += sign === '{' ? 1 : -1;
+    else if (isInString) at += sign === '\\' ? 1 : 0;
+    else if (sign === '{' || sign === '[') change++;
+    else if (sign === '}' || sign === ']') change--;
   }
-  return isInString ? -Infinity : open;
+  return change;
 }
