@@ -1,4 +1,4 @@
-/** Checks JSON as etcd does. The library's own parser would take the key "foo" for Base64, and ignore a misspelled enum value. */
+/** Checks JSON as etcd does. The library's own parser would take the key "hello" for Base64, and ignore a misspelled enum value. */
 
 import protobuf, { type Field, type Type } from 'protobufjs/light.js';
 import { isRecord } from '../../../lib/base/is-object.ts';
@@ -30,14 +30,17 @@ function valueOf({ type, resolvedType, long, options }: Field, json: unknown): u
   }
   if (type === 'bool') return typeof json === 'boolean' ? json : refuse(json, 'true or false');
   if (type === 'string') return typeof json === 'string' ? json : refuse(json, 'a text');
-  if (type === 'bytes') {
-    const isBase64 = typeof json === 'string' && json.length % 4 === 0 && BASE64.test(json);
-    return isBase64 ? Buffer.from(json, 'base64') : refuse(json, 'a Base64 string');
-  }
+  if (type === 'bytes') return isBase64(json) ? Buffer.from(json, 'base64') : refuse(json, 'a Base64 string');
   const isWhole = typeof json === 'string' ? /^-?\d{1,20}$/.test(json) : Number.isInteger(json);
   if (!isWhole) return refuse(json, 'an integer');
   // As a number, a count beyond 64 bits is clamped instead of wrapping around.
   return !long || options?.['kind'] === 'integer' ? Number(json) : BigInt(json as string | number);
+}
+
+/** Padding is optional, as in the JSON form of Protocol Buffers, but it must be complete. */
+function isBase64(json: unknown): json is string {
+  if (typeof json !== 'string' || !BASE64.test(json)) return false;
+  return json.endsWith('=') ? json.length % 4 === 0 : json.length % 4 !== 1;
 }
 
 function refuse(json: unknown, expected: string): never {
