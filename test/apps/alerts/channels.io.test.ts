@@ -10,7 +10,7 @@ import { ALERT_LIMITS } from '../../../src/apps/alerts/alert-limits.ts';
 import { DeliveryRefusedError } from '../../../src/apps/alerts/channels/alert-channel.ts';
 import { alertmanager } from '../../../src/apps/alerts/channels/alertmanager.ts';
 import { commandChannel } from '../../../src/apps/alerts/channels/command-channel.ts';
-import { email, exposesPassword } from '../../../src/apps/alerts/channels/email.ts';
+import { email, exposesPassword, parseMailboxes } from '../../../src/apps/alerts/channels/email.ts';
 import { slack } from '../../../src/apps/alerts/channels/slack.ts';
 import { webhook } from '../../../src/apps/alerts/channels/webhook.ts';
 import { nextStep, readSubject } from '../../../src/apps/alerts/conditions/condition-table.ts';
@@ -241,6 +241,20 @@ test.each([
   expect(exposesPassword(server)).toBe(isRequired);
 });
 
+test.each([
+  ['root@localhost', ['root@localhost']],
+  ['"Ops, EU" <ops@example.org>', ['"Ops, EU" <ops@example.org>']],
+  ['a@example.org,b@example.org; c@example.org,', ['a@example.org', 'b@example.org', 'c@example.org']],
+  ['"Ops, EU" <a@example.org>, b@example.org', ['"Ops, EU" <a@example.org>', 'b@example.org']],
+  ['root', undefined],
+  ['a@example.org, root', undefined],
+  ['a@example.org b@example.org', undefined],
+  ['a@', undefined],
+  [',', undefined],
+])('the recipients of %j are %j', (list, recipients) => {
+  expect(parseMailboxes(list)).toEqual(recipients);
+});
+
 test('a mail server has ten minutes to confirm a message', async () => {
   const steps = new EventEmitter();
   const server = createServer((socket) => {
@@ -266,7 +280,7 @@ test('a mail server has ten minutes to confirm a message', async () => {
     idleTimeouts.mockRestore();
     server.close();
   });
-  const channel = email({ server: `smtp://127.0.0.1:${port}`, from: 'a@example.org', to: ['b@example.org'] });
+  const channel = email({ server: `smtp://127.0.0.1:${port}`, from: 'a@example.org', to: 'b@example.org' });
   const onEvent = (text: string): void => void steps.emit('outcome', text);
   const outcome = once(steps, 'outcome');
   new Outbox({ channel, limits: ALERT_LIMITS, signal: stopping.signal, onEvent }).add(MESSAGE);

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { createTransport } from 'nodemailer';
+import addressparser from 'nodemailer/lib/addressparser';
 import { isLoopback } from '../../../lib/text/is-loopback.ts';
 import { textOf, threadOf, titleOf } from '../message.ts';
 import type { AlertChannel } from './alert-channel.ts';
@@ -8,7 +9,8 @@ export interface EmailOptions {
   /** Mail server, such as `smtp://name:password@mail.example.org:587`, or `smtps://…` for TLS from the start. */
   readonly server: string;
   readonly from: string;
-  readonly to: readonly string[];
+  /** One recipient. Of several, a server might accept only some, and the message would count as sent. */
+  readonly to: string;
 }
 
 /** Timeout in ms for connecting and for the server's greeting. Nothing has been delivered by then, so a retry is safe. */
@@ -31,7 +33,7 @@ export function email({ server, from, to }: EmailOptions): AlertChannel {
     socketTimeout: REPLY_TIMEOUT_MS,
   });
   return {
-    name: `email ${to.join(', ')}`,
+    name: `email ${to}`,
     timeoutMs: SESSION_TIMEOUT_MS,
     send: async (message, signal) => {
       const { id, cluster } = message;
@@ -39,7 +41,7 @@ export function email({ server, from, to }: EmailOptions): AlertChannel {
       const isFirst = id.endsWith('-begin');
       await transport.sendMail({
         from,
-        to: [...to],
+        to,
         signal,
         subject: `[${cluster.slice(0, 8)}] ${titleOf(message)}`,
         text: textOf(message),
@@ -49,6 +51,22 @@ export function email({ server, from, to }: EmailOptions): AlertChannel {
       });
     },
   };
+}
+
+/**
+ * Splits a list such as `ops@example.org, Ann <ann@example.org>` into its mailboxes. Returns undefined if it is empty, or
+ * if a mail server could not deliver to one of its items.
+ */
+export function parseMailboxes(list: string): readonly string[] | undefined {
+  const parsed = addressparser(list, { flatten: true });
+  // The parser takes a second address after a space for the name of the first.
+  const isValid = parsed.every(
+    ({ name, address }) =>
+      /^.+@[^@\s]+$/.test(address) && (!name.includes('@') || list.includes(`<${address}>`)),
+  );
+  if (parsed.length === 0 || !isValid) return undefined;
+  if (parsed.length === 1) return [list];
+  return parsed.map(({ name, address }) => (name === '' ? address : `${JSON.stringify(name)} <${address}>`));
 }
 
 /** Whether a session without TLS would send the URL's credentials to another host. */

@@ -78,7 +78,7 @@ test('a real mail server accepts an alert, and a reply to it when the alert reso
   const way = email({
     server: `smtp://127.0.0.1:${port}`,
     from: 'kvorum@example.org',
-    to: ['ann@example.org', 'bob@example.org'],
+    to: 'Ann <ann@example.org>',
   });
   await sent(() => way.send(BEGIN, signal()));
   await way.send(END, signal());
@@ -86,7 +86,7 @@ test('a real mail server accepts an alert, and a reply to it when the alert reso
     const printed = server.output.split('\n');
     return printed.includes('In-Reply-To: <c1-7@kvorum>') ? printed : undefined;
   });
-  expect(lines).toContain('To: ann@example.org, bob@example.org');
+  expect(lines).toContain('To: Ann <ann@example.org>');
   expect(lines).toContain('Subject: [c1] Urgent: service-down web <b>');
   expect(lines).toContain('Message-ID: <c1-7@kvorum>');
   expect(lines).toContain(BEGIN.text);
