@@ -37,9 +37,9 @@ export function connectionsTo(
   const shared = sharedConnections();
   if (last !== undefined && last.secureContext === secureContext && last.shared === shared)
     return last.connections;
-  const connections = newConnections({
-    timeout: CONNECT_TIMEOUT_MS,
-    ...(secureContext && { secureContext }),
+  const connect = { timeout: CONNECT_TIMEOUT_MS, ...(secureContext && { secureContext }) };
+  const connections = newConnections(connect, {
+    allowH2: /^(?:h2|grpc)$/.test(instance.meta['protocol'] ?? ''),
   });
   if (connections === undefined) return undefined;
   pools.set(instance, { connections, secureContext, shared });
@@ -51,11 +51,15 @@ export function connectionsTo(
  * example in tests, and there is no TLS context to apply.
  *
  * @param connect - options for each connection, passed to `connect` of `node:tls`
+ * @param allowH2 - off by default, since a server that retires an HTTP/2 connection drops the requests that are under way
  */
-export function newConnections(connect: object): FetchDispatcher | undefined {
+export function newConnections(
+  connect: object,
+  { allowH2 = false }: { readonly allowH2?: boolean } = {},
+): FetchDispatcher | undefined {
   const shared = sharedConnections();
   // Each call has its own timeout, which may exceed undici's 300 s.
-  const options = { connect, headersTimeout: 0 };
+  const options = { connect, allowH2, headersTimeout: 0 };
   if (shared?.constructor.name === 'Agent')
     return new (shared.constructor as new (options: object) => FetchDispatcher)(options);
   if (!('secureContext' in connect)) return undefined;

@@ -87,7 +87,7 @@ test("each instance gets its own connection pool, even on a process's first call
   const module = new URL('../../src/service/instance-connections.ts', import.meta.url).href;
   const program = `
     import { connectionsTo } from ${JSON.stringify(module)};
-    console.log(connectionsTo({})?.constructor.name, connectionsTo({}) === connectionsTo({}));`;
+    console.log(connectionsTo({ meta: {} })?.constructor.name, connectionsTo({ meta: {} }) === connectionsTo({ meta: {} }));`;
   const { stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', program]);
   expect(String(stdout)).toBe('Agent false\n');
 });
