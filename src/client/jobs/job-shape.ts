@@ -1,15 +1,22 @@
+import type { Shape as ValueShape } from '../../core/machine/features/collection/collection-types.ts';
 import { type BodyOf, type FieldMap, readFields, requireFields } from '../../core/machine/framework/field.ts';
 import { Fields, parse } from '../../core/machine/framework/parse.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec/standard-schema.ts';
 import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
+import { hasFields, isPlain } from '../collection/plain-objects.ts';
+import { readAnyShape } from '../collection/shape/read-shape.ts';
 import { issuesOfFields, mayHaveBytes, refuseIfChanged, withBuffers } from '../stored-values.ts';
+import { refuseStrippedFields } from './stripped-fields.ts';
 
 /** Serializes values to text and parses them back. */
 export interface Shape<Value, Written = Value> {
-  /** @throws StoreError if the value's fields do not match the definition */
-  write(value: Written): string;
+  /**
+   * @param options - `isWhole` also refuses the fields that `read` would ignore, as a sender does
+   * @throws StoreError if the value's fields do not match the definition
+   */
+  write(value: Written, options?: { readonly isWhole?: boolean }): string;
   /** Ignores unknown fields, since newer producers may send additional fields. */
   read(text: string): Value;
   /** True for a Standard Schema, whose fields cannot be listed, and whose defaults may be generated. */
@@ -77,22 +84,38 @@ function toText(what: string, value: unknown): string {
 
 /** Stores the schema's input, so that each reader applies its transformations exactly once. */
 function shapeOfSchema(what: string, schema: StandardSchema, onChange: ChangeCheck): Shape<unknown> {
-  const read = (text: string): unknown => {
+  const decode = (text: string): unknown => {
     const value = readJson(what, text, fromTypedJson);
-    return validate(what, schema, mayHaveBytes(text) ? withBuffers(schema, value) : value);
+    return mayHaveBytes(text) ? withBuffers(schema, value) : value;
+  };
+  let accepted: ValueShape | undefined;
+  const write = (given: unknown, { isWhole = false } = {}): string => {
+    const value = isDataObject(given) ? { ...given } : given;
+    const text = toText(what, value);
+    // Validates what the reader will see, so that a value that JSON cannot hold fails in the writer.
+    const output = validate(what, schema, decode(text));
+    onChange(what, value, { hasSchema: true });
+    if (isWhole) refuseStrippedFields(what, (accepted ??= readAnyShape(schema, 'input')), value, output);
+    return text;
   };
   return {
     isOpaque: true,
     schema,
-    read,
-    write(value) {
-      const text = toText(what, value);
-      // Validates what the reader will see, so that a value that JSON cannot hold fails in the writer.
-      read(text);
-      onChange(what, value, { hasSchema: true });
-      return text;
-    },
+    read: (text) => validate(what, schema, decode(text)),
+    write,
   };
+}
+
+/** Whether a value is an instance of a class whose own fields hold all of its data, such as a data transfer object. */
+function isDataObject(value: unknown): value is object {
+  if (!hasFields(value) || isPlain(value) || 'toJSON' in value) return false;
+  for (
+    let parent = Object.getPrototypeOf(value);
+    Object.getPrototypeOf(parent) !== null;
+    parent = Object.getPrototypeOf(parent)
+  )
+    if (Object.values(Object.getOwnPropertyDescriptors(parent)).some((each) => 'get' in each)) return false;
+  return true;
 }
 
 function shapeOfFields(what: string, fields: FieldMap): Shape<unknown> {

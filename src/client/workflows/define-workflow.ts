@@ -210,7 +210,10 @@ function signalShape(name: string, schema: JobSchema | true): Shape<unknown> {
     });
   };
   const write = (data: unknown): string => {
-    const text = shape === undefined ? serialize(what, data ?? true, refuseIfChanged) : shape.write(data);
+    const text =
+      shape === undefined
+        ? serialize(what, data ?? true, refuseIfChanged)
+        : shape.write(data, { isWhole: true });
     read(text);
     return text;
   };
