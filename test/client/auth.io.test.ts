@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { logRecipientKey, requestKey } from '../../cluster/restart/restart-messages.ts';
-import { parsePermissionText } from '../../src/client/auth/permission-text.ts';
+import { parseGrantText, parsePermissionText } from '../../src/client/auth/permission-text.ts';
 import { op } from '../../src/client/client.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
 import { formatPermission } from '../../src/core/machine/store/auth/permission-names.ts';
@@ -34,6 +34,31 @@ test.each(['', 'orders/', 'keys:a', 'machine', 'machine:A b', '*'])(
   (text) => {
     expect(() => parsePermissionText('read', text)).toThrow(expect.objectContaining({ code: 'BAD_REQUEST' }));
   },
+);
+
+test.each([
+  'collection:a,b',
+  'collection:a b',
+  'collection:a/',
+  'kv:a/,kv:b/',
+  'kv:a, registry',
+  'shop:orders,users',
+  'cluster:audit,auth',
+])('%j cannot be granted, but can be named to revoke it', (text) => {
+  expect(() => parseGrantText('read', text)).toThrow(expect.objectContaining({ code: 'BAD_REQUEST' }));
+  expect(formatPermission(parsePermissionText('read', text))).toBe(text);
+});
+
+test.each([
+  'kv:a,b',
+  'queue:a,b',
+  'collection',
+  'collection:auth.*',
+  'shop:orders',
+  'machine:counter',
+  'everything',
+])('%j can be granted', (text) =>
+  expect(parseGrantText('read', text)).toEqual(parsePermissionText('read', text)),
 );
 
 test('a range that is not a prefix is shown with both bounds', () => {

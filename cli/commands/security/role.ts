@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { ListedRole, RolePermissions } from '../../../src/client/auth/auth-client.ts';
-import { parsePermissionText } from '../../../src/client/auth/permission-text.ts';
+import { parseGrantText, parsePermissionText } from '../../../src/client/auth/permission-text.ts';
 import { ifAllowed } from '../../../src/client/if-allowed.ts';
 import { AUTH_REQUESTS } from '../../../src/core/machine/store/auth/auth-requests.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
@@ -156,8 +156,9 @@ async function changeRole(
   name: string,
   { roles, ...byVerb }: Required<RolePermissions>,
 ): Promise<void> {
+  const parse = kind === 'extend-role' ? parseGrantText : parsePermissionText;
   const permissions = (['read', 'write', 'own'] as const).flatMap((may) =>
-    byVerb[may].map((text) => parsePermissionText(may, text)),
+    byVerb[may].map((text) => parse(may, text)),
   );
   accepted(
     (await client.machine(AUTH_REQUESTS).command({ kind, name, rights: permissions, roles }, call)).result,
