@@ -21,6 +21,8 @@ import { resolveFromFlag } from './read-flags.ts';
 /** Delay after which a command reports that it has not found the leader yet, in ms. */
 const WAIT_NOTICE_DELAY_MS = 1_000;
 
+const LOGIN_TLS_ADVICE =
+  'Your saved login for this address requires TLS. If another cluster runs there now, remove the login with `npx kvorum logout`.';
 const SERVER_CREDENTIALS_ADVICE =
   'This command does not use your login: give it --token-file, or --cert and --key.';
 
@@ -169,8 +171,10 @@ async function explain(error: StoreError, flags: ClientFlags): Promise<CommandFa
 /** Returns advice that is more specific than the error's own; undefined if there is none. */
 async function adviceOn(
   { code, reason }: StoreError,
-  { target, server }: ClientFlags,
+  { target, server, ca, cert }: ClientFlags,
 ): Promise<string | undefined> {
+  if (reason === 'no-tls' && target.login?.authorities !== undefined && (ca ?? cert) === undefined)
+    return LOGIN_TLS_ADVICE;
   if (reason === 'unauthenticated' && server !== undefined) return SERVER_CREDENTIALS_ADVICE;
   if (code === 'NO_LEADER') return partitionAdvice({ target });
   const { endpoints, project, refusal } = target;

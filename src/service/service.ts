@@ -199,7 +199,6 @@ export class Service implements AsyncDisposable {
    * stopping. In-flight requests then get 30 s to finish, after which the instance deregisters and its server closes.
    */
   close(): Promise<void> {
-    checkArguments(arguments, { call: 'close()', count: 0, fail: wrongOption });
     this.#stopping ??= this.#stop();
     return this.#stopping;
   }

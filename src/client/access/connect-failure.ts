@@ -6,6 +6,7 @@ export function connectFailure(error: NodeJS.ErrnoException): StoreError {
   const { code = '', message } = error;
   if (/^ERR_SSL_.*(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST)/.test(code))
     return new StoreError('CONFIG_INVALID', 'this port does not use TLS', {
+      reason: 'no-tls',
       advice: NO_TLS_ADVICE,
       cause: error,
     });

@@ -9,8 +9,8 @@ import type { DeleteOptions, PutOptions, RevisionOptions, ScanOptions } from './
 /** The options of a put that has no call and no result of its own. */
 export const PUT_FIELDS: Rules<Omit<PutOptions, keyof CallOptions | 'previous'>> = {
   fence: true,
-  ttlMs: true,
-  lease: true,
+  ttlMs: 'notNull',
+  lease: 'notNull',
   keepTtl: 'boolean',
 };
 export const DELETE_OPTIONS: Rules<DeleteOptions> = { ...WRITE_OPTIONS, previous: 'boolean' };

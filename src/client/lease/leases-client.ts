@@ -76,7 +76,7 @@ export class LeasesClient {
     options = readOptions(arguments, {
       call: 'grant()',
       at: 0,
-      known: { ...WRITE_OPTIONS, ttlMs: true, id: true },
+      known: { ...WRITE_OPTIONS, ttlMs: 'notNull', id: 'notNull' },
     });
     const lease = await this.open(options);
     // Keeps the process alive until the application revokes the lease, even if the lease is lost during an outage.

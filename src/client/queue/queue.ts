@@ -71,15 +71,15 @@ export interface SendOptions extends WriteOptions {
 }
 
 const MESSAGE_OPTIONS = {
-  id: true,
-  group: true,
+  id: 'notNull',
+  group: 'notNull',
   delayMs: 'number',
   at: true,
-  attempts: true,
-  unique: true,
+  attempts: 'notNull',
+  unique: 'notNull',
   replace: 'boolean',
-  priority: true,
-  limit: true,
+  priority: 'notNull',
+  limit: 'notNull',
 } as const;
 const SEND = { call: 'send()', at: 1, known: { ...WRITE_OPTIONS, ...MESSAGE_OPTIONS } } as const;
 const MESSAGES_OPTIONS = { signal: 'signal', finishMs: 'number', rate: true } as const;

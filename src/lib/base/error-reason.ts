@@ -15,6 +15,7 @@ export type ErrorReason =
   | 'no-number' // the value of a counter is not an integer
   | 'provisional-denial' // a node refuses credentials by its own state, which it could not confirm with a quorum
   | 'untrusted-node' // the client refuses the certificate of a node, and not the node that of the client
+  | 'no-tls' // the client uses TLS, and the node does not
   | 'no-status' // no node has reported its status
   | `${'unknown' | 'recreated' | 'recovered' | 'related' | 'other'}-cluster` // the verdict of `compareClusters`
   | 'other-project'; // something other than the project's cluster has its port

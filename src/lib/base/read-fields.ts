@@ -7,17 +7,18 @@ import { describeType } from './require-argument.ts';
 
 /**
  * What a field accepts: a value of one type, one of some choices, or with `true` any value, which its user then checks.
- * A `selector` is text that narrows what a call selects, so it may be omitted, but not unset or empty.
+ * A `selector` is text that narrows what a call selects, so it may be omitted, but not unset or empty. `notNull` is like
+ * `true`, but explains the null that JSON and YAML give for an absent value.
  */
-type Rule = true | keyof typeof TYPE_NAMES | Readonly<Record<string, true>>;
+type Rule = true | 'notNull' | keyof typeof TYPE_NAMES | Readonly<Record<string, true>>;
 
 type RuleOf<Value> = [Value] extends [boolean]
   ? 'boolean'
   : [Value] extends [number]
-    ? 'number' | true
+    ? 'number' | 'notNull' | true
     : [Value] extends [string]
-      ? true | (string extends Value ? 'string' | 'selector' : Readonly<Record<Value, true>>)
-      : true | 'signal';
+      ? true | 'notNull' | (string extends Value ? 'string' | 'selector' : Readonly<Record<Value, true>>)
+      : true | 'notNull' | 'signal';
 
 /** The rule of each field of a type. */
 export type Rules<Fields> = { readonly [Name in keyof Fields & string]: RuleOf<NonNullable<Fields[Name]>> };
@@ -33,6 +34,8 @@ export interface FieldsSpec<Known = object> {
   /** Name of the object, such as `range`, unless it is the call's options. */
   readonly argument?: string;
   readonly known: Known;
+  /** The known fields that only Kvorum itself sets, and that messages do not offer. */
+  readonly internal?: readonly string[];
   /** What to do instead of passing a wrong value or field. */
   readonly advice?: string;
   /** Creates the error, if it is not BAD_REQUEST. */
@@ -140,6 +143,7 @@ function isAbsent(value: unknown, rule: unknown): boolean {
 }
 
 function isAccepted(value: unknown, rule: Exclude<Rule, true> | undefined): boolean {
+  if (rule === 'notNull') return value !== null;
   if (rule === typeof value) return !Number.isNaN(value);
   // `instanceof` would refuse polyfills, and the signals of other realms.
   if (rule === 'signal') return isObject(value) && typeof value['addEventListener'] === 'function';
@@ -150,7 +154,7 @@ function isAccepted(value: unknown, rule: Exclude<Rule, true> | undefined): bool
 function refusalOf(name: string, value: unknown, spec: FieldsSpec): Error {
   const { call, argument, known, advice, fail = badRequest } = spec;
   if (!Object.hasOwn(known, name)) {
-    const names = Object.keys(known);
+    const names = publicNames(spec);
     const problem =
       argument === undefined ? `${call} has no option` : `the ${argument} of ${call} has no field`;
     const listed = `Its ${argument === undefined ? 'options' : 'fields'} are ${names.join(', ')}.`;
@@ -162,6 +166,7 @@ function refusalOf(name: string, value: unknown, spec: FieldsSpec): Error {
   const rule = Reflect.get(known, name) as Exclude<Rule, true>;
   const what =
     argument === undefined ? `the option ${name} of ${call}` : `${name} in the ${argument} of ${call}`;
+  if (rule === 'notNull') return fail(`${what} must not be null`, 'Omit it, or pass undefined.');
   if (rule === 'selector') requireSelector(value, what, `To select all, omit ${name}.`);
   const problem = isObject(rule)
     ? `one of ${Object.keys(rule).join(', ')}`
@@ -169,8 +174,13 @@ function refusalOf(name: string, value: unknown, spec: FieldsSpec): Error {
   return fail(`${what} must be ${problem}`, 'Correct it, or omit it.');
 }
 
-function notPlain(value: unknown, { call, argument, known, advice, fail = badRequest }: FieldsSpec): Error {
-  const names = Object.keys(known).join(', ');
+function publicNames({ known, internal = [] }: FieldsSpec): readonly string[] {
+  return Object.keys(known).filter((name) => !internal.includes(name));
+}
+
+function notPlain(value: unknown, spec: FieldsSpec): Error {
+  const { call, argument, advice, fail = badRequest } = spec;
+  const names = publicNames(spec).join(', ');
   const type = describeType(value);
   const actual = type === 'an object' ? 'an instance of a class' : type;
   if (names === '')

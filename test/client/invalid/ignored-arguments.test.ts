@@ -80,7 +80,8 @@ test.each<[string, Call]>([
   ['must be a plain object, not a string', ({ kv }) => kv.delete('a', 'SIGTERM')],
   ['must be a plain object, not a string', ({ kv }) => kv.delete('a', 'first', { first: 'a' })],
   ['watch() has no argument 2', (client) => client.watch({ key: 'a' }, { fromRevision: 1 })],
-  ['close() has no option "timeoutMs"', (client) => client.close({ timeoutMs: 1 })],
+  ['the option group of send() must not be null', (client) => client.queue('q').send('', { group: null })],
+  ['the option ttlMs of put() must not be null', ({ kv }) => kv.put('a', '', { ttlMs: null })],
   ['has both "prefix" and "to"', ({ kv }) => kv.deleteRange(wide)],
   ['has both "prefix" and "to"', ({ kv }) => kv.range(wide)],
   ['has both "prefix" and "to"', (client) => client.txn().if(wide, 'missing')],
@@ -354,4 +355,29 @@ test('a read in transact is refused if it would miss a write of tx.do, and only 
       expect(await read).toContain('a read would miss that write');
     expect([await tx.get('other'), await own.get('t2')]).toEqual([undefined, undefined]);
   });
+});
+
+test('close() serves as a listener, and as the callback of a promise', async () => {
+  const [listening, chained] = [memoryStore({ time: 'virtual' }), memoryStore({ time: 'virtual' })];
+  const controller = new AbortController();
+  const closed = new Promise((resolve) => {
+    controller.signal.addEventListener('abort', (event) =>
+      resolve(Reflect.apply(listening.close.bind(listening), undefined, [event])),
+    );
+  });
+  controller.abort();
+  await Promise.all([closed, chained.kv.put('a', '').then(chained.close.bind(chained))]);
+  for (const { kv } of [listening, chained])
+    await expect(kv.get('a')).rejects.toMatchObject({ code: 'CLOSED' });
+});
+
+test('connect() names a null option, and lists only its public options', () => {
+  expect(() => connect('127.0.0.1:1', { token: null } as never)).toThrow(
+    'the option token of connect() must not be null',
+  );
+  expect(() => connect('127.0.0.1:1', { colour: 1 } as never)).toThrow(
+    expect.objectContaining({
+      advice: expect.stringMatching(/^(?!.*(?:currentToken|target|learned|standbyDelayMs)).*timeoutMs/),
+    }),
+  );
 });

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { nearestWord } from '../../../../src/lib/base/nearest-word.ts';
 import { context } from '../../../context.ts';
 import { badUsage } from '../../../output/failure.ts';
 
@@ -25,6 +26,11 @@ export function refuseUnknownVariables(backup: Command): void {
       !known.includes(name) &&
       !KUBERNETES_VARIABLE.test(name),
   );
-  if (unknown !== undefined)
-    throw badUsage(`the environment variable ${unknown} is unknown; correct its name, or unset it`);
+  if (unknown === undefined) return;
+  const meant = nearestWord(unknown, known);
+  const remedy =
+    meant === undefined ? 'give a variable of your own another prefix' : `did you mean ${meant}?`;
+  throw badUsage(
+    `the environment variable ${unknown} is unknown, and the prefix ${PREFIX} is reserved; ${remedy}`,
+  );
 }

@@ -18,7 +18,7 @@ const REFUSALS: Readonly<Record<RefusalReason, readonly [problem: string, advice
   ],
   unsettled: [
     'would be changed or rejected if the schema parsed its own output, as each update does',
-    'Hash or convert the value before the write, and read the clock in a default or in derive().',
+    'To convert a value, use z.coerce, z.preprocess, or a union that also accepts the result. Hash a value before the write, and read the clock in a default or in derive().',
   ],
   altered: [
     'has a stored value that the schema would change',
