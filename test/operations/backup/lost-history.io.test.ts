@@ -104,7 +104,10 @@ test('a backup that was stored but never reported follows retention', async () =
   expect(backupsIn(directory)).toHaveLength(1);
   const { scheduler, events } = createScheduler(client, directory, clock, { retention: keepLast(1) });
   const report = await scheduler.runOnce(signal);
-  expect([backupsIn(directory), events]).toMatchObject([[report?.file], [{ kind: 'good' }]]);
+  expect([backupsIn(directory), events]).toMatchObject([
+    [report?.file],
+    [{ kind: 'good' }, { kind: 'pruned' }],
+  ]);
 });
 
 test.each([

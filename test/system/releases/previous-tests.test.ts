@@ -67,6 +67,7 @@ test("the last release's tests pass with this build, apart from the listed chang
   cpSync(join(ROOT, 'dist/package'), join(checkout, 'dist/package'), { recursive: true });
   cpSync(join(ROOT, 'dist/src'), join(checkout, 'dist/src'), { recursive: true, filter: isDeclaration });
   provideDependencies(checkout);
+  const version = await versionIn(ROOT);
 
   const report = join(temporaryDirectory(), 'report.json');
   await runIn(
@@ -79,7 +80,7 @@ test("the last release's tests pass with this build, apart from the listed chang
     },
   ).catch(() => 'the report lists the failures');
   // Packing must not have built that release's own package again.
-  expect(await versionIn(checkout)).toBe(await versionIn(ROOT));
+  expect(await versionIn(checkout)).toBe(version);
 
   const { testResults, numPassedTests }: JsonTestResults = JSON.parse(readFileSync(report, 'utf8'));
   console.info(`${numPassedTests} tests of the last release have passed`);

@@ -84,7 +84,7 @@ test('without a private key, a plan prunes its own backups, encrypted or not, an
     );
     clock.set(clock.nowMs() + 3_600_000);
     const report = await scheduler.runOnce(new AbortController().signal);
-    expect(events).toMatchObject([{ kind: 'good' }]);
+    expect(events.filter(({ kind }) => kind !== 'pruned')).toMatchObject([{ kind: 'good' }]);
     return report?.file ?? '';
   };
   const foreign = await take(other, [PUBLIC]);
