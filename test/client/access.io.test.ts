@@ -138,6 +138,16 @@ test('a client presents its certificate for mTLS, and reports a missing certific
   );
 });
 
+test('a user without a role is denied also with a password, and served once a role is granted', async () => {
+  const endpoint = (await startCluster()).address(1);
+  const root = clientOf([endpoint], { token: await enableAuth(clientOf([endpoint])) });
+  await root.auth.addUser('ann', { password: 'correct horse' });
+  const ann = clientOf([endpoint], { user: 'ann', password: 'correct horse' });
+  await expect(ann.kv.get('a')).rejects.toMatchObject({ code: 'DENIED', reason: 'no-role' });
+  await root.auth.updateUser('ann', { roles: ['admin'] });
+  await expect.poll(() => ann.kv.get('a')).toBeUndefined();
+});
+
 test('a client can authenticate with a token, a token file, or a password', async () => {
   const cluster = await startCluster();
   const endpoint = cluster.address(1);

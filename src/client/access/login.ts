@@ -75,7 +75,8 @@ export class Login implements Credentials {
     return `Bearer ${(await this.#login).token}`;
   }
 
-  refused(): boolean {
+  refused(refusal?: StoreError): boolean {
+    if (refusal?.reason === 'no-role') return false;
     // Discards the token, since the password may have changed or the store been restored. Logging in again shows which.
     this.#login = undefined;
     return true;
