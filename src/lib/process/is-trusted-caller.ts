@@ -6,6 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isLoopback } from '../text/is-loopback.ts';
 import { splitList } from '../text/split-list.ts';
+import { hostNameOf } from './is-allowed-host.ts';
 
 /** Where a request comes from. */
 export interface CallerOrigin {
@@ -40,6 +41,18 @@ function isLocalCaller({ socket: { remoteAddress, localAddress }, headers }: Cal
   const isLocal = (address: string): boolean => isLoopback(address) || address === localAddress;
   if (remoteAddress === undefined || !isLocal(remoteAddress)) return false;
   return PROXY_HEADERS.every(
-    (name) => headers[name] === undefined || splitList(String(headers[name])).every(isLocal),
+    (name) =>
+      headers[name] === undefined ||
+      splitList(String(headers[name]))
+        .flatMap((item) => (name === 'forwarded' ? clientsIn(item) : item))
+        .every(isLocal),
   );
+}
+
+/** Returns the addresses in an element of `Forwarded` (RFC 7239). One that names none stands for an unknown client. */
+function clientsIn(element: string): readonly string[] {
+  const nodes = Array.from(element.matchAll(/(?:^|;)\s*for="?([^";]*)/gi), ([, node = '']) =>
+    hostNameOf(node),
+  );
+  return nodes.length === 0 ? ['unknown'] : nodes;
 }

@@ -12,6 +12,17 @@ const address = fc.constantFrom(
   'unknown',
   'for=10.0.0.2',
 );
+const elementOf = (client: string) => `proto=http;For=${client.includes(':') ? `"[${client}]:80"` : client}`;
+
+test.each([
+  'proto=http',
+  '127.0.0.1',
+  'for=_hidden',
+  'for=10.0.0.2;host=a;for=127.0.0.1',
+  'for=127.0.0.1;by=", for=10.0.0.2',
+])('Forwarded: %s names no local caller', (forwarded) => {
+  expect(isTrustedCaller({ socket: { remoteAddress: '127.0.0.1' }, headers: { forwarded } }, {})).toBe(false);
+});
 
 test('a caller is trusted by the flag, by its certificate, or if it and all clients that proxies name are local', async () => {
   const caller = fc.record({
@@ -25,7 +36,12 @@ test('a caller is trusted by the flag, by its certificate, or if it and all clie
   });
   await fc.assert(
     fc.property(caller, ({ remoteAddress, named, ...options }) => {
-      const headers = Object.fromEntries(Object.entries(named).map(([name, all]) => [name, all.join(', ')]));
+      const headers = Object.fromEntries(
+        Object.entries(named).map(([name, all]) => [
+          name,
+          all.map((each) => (name === 'forwarded' ? elementOf(each) : each)).join(', '),
+        ]),
+      );
       const isLocal = [remoteAddress, ...Object.values(named).flat()].every((each) =>
         LOCAL.includes(each ?? ''),
       );
