@@ -5,12 +5,13 @@ import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { noteLoginTarget } from '../../connection/note-login-target.ts';
 import { type TrustedNetworkFlags, trustedNetworkOption } from '../../connection/trusted-network-option.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
-import { parseListenPort } from '../../input/parsers.ts';
+import { collect, parseListenPort } from '../../input/parsers.ts';
 import { note, print, printJson } from '../../output/output.ts';
 
 interface DashboardFlags extends DataFlags, TrustedNetworkFlags {
   readonly port: number;
   readonly host: string;
+  readonly allowHost?: readonly string[];
   readonly tlsCert?: string;
   readonly tlsKey?: string;
 }
@@ -30,6 +31,7 @@ export function addDashboardCommand(program: Command): void {
   ])
     .option('--port <port>', 'port to listen on; 0 picks a free one', parseListenPort, DASHBOARD_PORT)
     .option('--host <host>', 'address to listen on', '127.0.0.1')
+    .option('--allow-host <name>', 'host name at which browsers reach it, besides localhost', collect)
     .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
     .option('--tls-key <file>', 'its private key')
     .addOption(trustedNetworkOption())
@@ -44,6 +46,7 @@ async function serve(flags: DashboardFlags): Promise<void> {
   const { pageUrl, serveDashboard } = await import('../../../src/apps/dashboard/serve-dashboard.ts');
   const { url, closed } = await serveDashboard({
     ...(await dashboardOptions(flags)),
+    names: flags.allowHost,
     host,
     port,
     ...((cert ?? key) !== undefined && { certificate: { cert, key } }),

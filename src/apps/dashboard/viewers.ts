@@ -20,6 +20,8 @@ export interface ViewersOptions extends TrustedNetworkOptions {
   /** Connects with a viewer's credentials and no others. */
   readonly connect: (access: ViewerAccess, vouching?: Vouching) => Client;
   readonly guide: GatewayGuide;
+  /** Host names at which browsers may open it while authentication is off, besides `localhost` and IP addresses. */
+  readonly names?: readonly string[] | undefined;
 }
 
 /** The `ClusterView` that all pages with the same credentials share. */
@@ -49,7 +51,7 @@ export class Viewers {
   readonly #connect: ViewersOptions['connect'];
   readonly #limits: DashboardLimits;
   readonly #guide: GatewayGuide;
-  readonly #trustedNetwork: boolean | undefined;
+  readonly #hosts: Pick<ViewersOptions, 'trustedNetwork' | 'names'>;
   readonly #guard: CallerGuard;
   readonly #views = new Map<string, OpenView>();
   readonly #logins = new Map<string, CachedLogin>();
@@ -57,8 +59,8 @@ export class Viewers {
   #modeUpdate: Promise<void> = Promise.resolve();
   #modeUntilMs = 0;
 
-  constructor({ connect, guide, trustedNetwork }: ViewersOptions, limits: DashboardLimits) {
-    this.#trustedNetwork = trustedNetwork;
+  constructor({ connect, guide, trustedNetwork, names }: ViewersOptions, limits: DashboardLimits) {
+    this.#hosts = { trustedNetwork, names };
     this.#guard = new CallerGuard({ trustedNetwork });
     this.#guide = guide;
     this.#connect = connect;
@@ -91,9 +93,14 @@ export class Viewers {
     const { isEnforced } = this.#guard;
     const isAdmitted = this.#guard.admit(request) === undefined;
     if (isAdmitted && isEnforced === true) return true;
-    if (isAdmitted && hasOwnHost(request, { trustedNetwork: this.#trustedNetwork })) return false;
+    if (isAdmitted && hasOwnHost(request, this.#hosts)) return false;
     if (isEnforced === undefined)
       throw new Refusal(503, 'No node responds, so the dashboard cannot check a login now. Try again later.');
+    if (this.#hosts.trustedNetwork === true)
+      throw new Refusal(
+        403,
+        'The dashboard does not know this host name. Open it at an IP address, or start `npx kvorum dashboard` with --allow-host NAME.',
+      );
     throw new Refusal(
       403,
       'While authentication is off, the dashboard serves only browsers on its own host, at localhost. ' +

@@ -10,8 +10,11 @@ import { isForwarded } from './is-forwarded.ts';
  */
 export function hasOwnHost(
   request: Pick<IncomingMessage, 'headers' | 'socket'>,
-  { trustedNetwork }: Pick<TrustOptions, 'trustedNetwork'>,
+  {
+    trustedNetwork,
+    names = [],
+  }: Pick<TrustOptions, 'trustedNetwork'> & { readonly names?: readonly string[] | undefined },
 ): boolean {
-  const isOwnName = request.socket instanceof TLSSocket || isAllowedHost(request.headers.host ?? '', []);
+  const isOwnName = request.socket instanceof TLSSocket || isAllowedHost(request.headers.host ?? '', names);
   return isOwnName && (trustedNetwork === true || !isForwarded(request));
 }

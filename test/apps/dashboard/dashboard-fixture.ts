@@ -7,13 +7,14 @@ import type { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { TIMEOUT_MS } from '../../support/until.ts';
 
 /** Serves a dashboard of a cluster until the test ends. */
-export async function serve({ members }: InProcessCluster): Promise<RunningServer> {
+export async function serve({ members }: InProcessCluster, options: object = {}): Promise<RunningServer> {
   const endpoints = members.map(({ address }) => address);
   const dashboard = await serveDashboard({
     connect: (access) =>
       connect(endpoints, { ...access, timeoutMs: TIMEOUT_MS, onConnection: () => undefined }),
     guide: GATEWAY_GUIDE,
     signals: false,
+    ...options,
   });
   onTestFinished(() => dashboard.close());
   return dashboard;

@@ -85,6 +85,12 @@ test('without authentication, only a browser on the same host is served', async 
     ]);
   expect((await statusAndBodyOf(dashboard, 'nothing'))[0]).toBe(404);
   expect((await fetch(dashboard.url, { method: 'POST' })).status).toBe(405);
+  const named = await serve(cluster, { trustedNetwork: true, names: ['dash'] });
+  expect((await statusAndBodyOf(named, '', { host: 'dash:7490' }))[0]).toBe(200);
+  expect(await statusAndBodyOf(named, '', { host: 'other' })).toEqual([
+    403,
+    expect.stringContaining('--allow-host'),
+  ]);
 });
 
 test('a dashboard that has reached no node does not claim that authentication is disabled', async () => {
