@@ -65,7 +65,8 @@ async function readableNames(client: Client, machine: string): Promise<readonly 
   return names.length === 0 ? ALL : names;
 }
 
-async function permissionsOf(client: Client): Promise<readonly Permission[]> {
+/** Returns the permissions of the client's user, at most `CACHE_TTL_MS` old; none while authentication is off. */
+export async function permissionsOf(client: Client): Promise<readonly Permission[]> {
   const known = cache.get(client);
   if (known !== undefined && performance.now() < known.untilMs) return known.permissions;
   const permissions = (await client.auth.enforcedPermissions()) ?? known?.permissions ?? [];

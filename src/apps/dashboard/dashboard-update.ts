@@ -73,6 +73,8 @@ export interface DashboardUpdate {
   readonly hasSql?: true;
   /** If set, the page discards its list of services. This event and the following ones carry the new list. */
   readonly anew?: true;
+  /** If it differs from the page's, data was erased or the viewer's permissions changed: the page discards its view's data. */
+  readonly epoch?: string;
   readonly summary?: Summary;
   /** All nodes. */
   readonly nodes?: readonly NodeRow[];

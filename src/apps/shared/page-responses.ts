@@ -50,7 +50,11 @@ export function sendFailure(
   if (!(error instanceof Refusal) && error !== response.req.errored) onBug(error);
   if (response.headersSent) return void response.destroy();
   const { status, message } = error instanceof Refusal ? error : { status: 500, message: bug };
-  if (status === 401) response.setHeader('www-authenticate', 'Basic realm="Kvorum", charset="UTF-8"');
+  // A challenge would stall an open page's own request at the browser's login dialog, with the old data behind it.
+  const { authorization, 'sec-fetch-dest': destination } = response.req.headers;
+  const isFromOpenPage = authorization !== undefined && destination === 'empty';
+  if (status === 401 && !isFromOpenPage)
+    response.setHeader('www-authenticate', 'Basic realm="Kvorum", charset="UTF-8"');
   sendText(response, status, message);
 }
 

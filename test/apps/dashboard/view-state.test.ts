@@ -5,6 +5,7 @@ import { LiveState } from '../../../src/apps/dashboard/page/live-state.ts';
 import { ViewFeed } from '../../../src/apps/dashboard/sources/view-feed.ts';
 import { ViewState } from '../../../src/apps/dashboard/sources/view-state.ts';
 import { connect } from '../../../src/client/client.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 
 test('pages of one viewer share one source, and each page gets only its own updates', async () => {
   await using client = connect('127.0.0.1:1');
@@ -36,4 +37,35 @@ test('pages of one viewer share one source, and each page gets only its own upda
   expect([started, ended]).toEqual([1, 0]);
   other?.close();
   expect([started, ended]).toEqual([1, 1]);
+});
+
+test('neither an open page nor a new one has the data of a view that is denied', async () => {
+  await using client = connect('127.0.0.1:1');
+  const denial = Promise.withResolvers<never>();
+  async function* source(): AsyncGenerator<object> {
+    yield { value: 'secret' };
+    await denial.promise;
+  }
+  const context = { client, guide: GATEWAY_GUIDE, query: new URLSearchParams() };
+  const open = () => new ViewFeed(ViewState.of(source, context), () => undefined);
+  const [feed, page] = [open(), new LiveState()];
+  await nextTurn();
+  page.apply({ ...feed.take(), more: false });
+  expect(page.snapshot.parts['value']).toBe('secret');
+  denial.reject(new StoreError('DENIED', 'no role'));
+  await nextTurn();
+  page.apply({ ...feed.take(), more: false });
+  const later = open();
+  for (const parts of [page.snapshot.parts, later.take().parts])
+    expect(parts).toEqual({ problem: 'no role', isDenied: true });
+  for (const each of [feed, later]) each.close();
+});
+
+test('a page keeps its data when it reconnects in the same epoch, and discards it in another', () => {
+  const page = new LiveState();
+  page.apply({ epoch: 'first', parts: { value: 'secret' }, more: false });
+  page.apply({ page: '1', epoch: 'first', more: false });
+  expect(page.snapshot).toMatchObject({ parts: { value: 'secret' }, resets: 0 });
+  page.apply({ page: '1', epoch: 'second', more: false });
+  expect([page.snapshot.parts, page.snapshot.resets]).toEqual([{}, 1]);
 });

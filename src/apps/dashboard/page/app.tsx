@@ -34,9 +34,9 @@ export function App({ pageState: live, location, isConnected }: AppProps): JSX.E
   const [pause, setPause] = useState<Pause>();
   const view = viewNamed(location.get('view'));
   const query = serverQueryOf(location);
-  // A pause applies only to the view in which it started.
-  const isPaused = pause?.query === query;
-  useLayoutEffect(() => setPause(undefined), [query]);
+  // A pause applies only to the view in which it started, and keeps no data that the viewer has lost.
+  const isPaused = pause?.query === query && pause.pageState.resets === live.resets;
+  useLayoutEffect(() => setPause(undefined), [query, live.resets]);
   const page = isPaused ? pause.pageState : live;
   const cluster = live.summary?.cluster;
   useEffect(() => {
@@ -80,7 +80,12 @@ export function App({ pageState: live, location, isConnected }: AppProps): JSX.E
         )}
         <Endpoints.Provider value={endpointsOf(page)}>
           <IsKnown.Provider value={isKnown}>
-            <view.Content key={view.name} pageState={page} location={location} filter={filterIn(location)} />
+            <view.Content
+              key={`${view.name} ${live.resets}`}
+              pageState={page}
+              location={location}
+              filter={filterIn(location)}
+            />
           </IsKnown.Provider>
         </Endpoints.Provider>
       </main>

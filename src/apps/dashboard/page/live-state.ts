@@ -17,9 +17,17 @@ export interface PageState {
   readonly rates: readonly number[];
   /** Data of the current view that has arrived so far, by part name. */
   readonly parts: Readonly<Record<string, unknown>>;
+  /** How often the viewer has lost data. Each time, paused views, forms and results are discarded too. */
+  readonly resets: number;
 }
 
 const RATES_MAX = 120;
+
+const REFUSED: Summary = {
+  health: 'warning',
+  text: 'You no longer have access. Reload the page to log in.',
+  commitIndex: 0,
+};
 
 /** The page's state, built from the server's events. Only the latest row of each service is kept. */
 export class LiveState {
@@ -35,11 +43,16 @@ export class LiveState {
   #hasListedServices = false;
   #rates: readonly number[] = [];
   #parts: PageState['parts'] = {};
+  #epoch: string | undefined;
+  #resets = 0;
   #counted: { readonly commitIndex: number; readonly atMs: number } | undefined;
 
   apply(update: DashboardUpdate): void {
     const { anew, summary, nodes, unserved, services = [], gone = [], parts, lists = {}, more } = update;
     if (update.page !== undefined) this.#hasSql = update.hasSql === true;
+    if (update.epoch !== undefined && update.epoch !== (this.#epoch ?? update.epoch)) this.#reset();
+    this.#epoch = update.epoch ?? this.#epoch;
+    if (parts?.['isDenied'] === true) this.#parts = {};
     if (anew === true) this.#incoming = new Map();
     const rows = this.#incoming ?? this.#services;
     for (const row of services) rows.set(row.name, row);
@@ -57,6 +70,25 @@ export class LiveState {
     this.#incoming = undefined;
   }
 
+  /** Discards all data, because the server no longer admits the viewer. */
+  refuse(): void {
+    if (this.#summary === REFUSED) return;
+    this.#reset();
+    this.#epoch = undefined;
+    this.#summary = REFUSED;
+    this.#nodes = [];
+    this.#unserved = [];
+    this.#services = new Map();
+    this.#sorted = undefined;
+    this.#hasListedServices = false;
+    this.#rates = [];
+  }
+
+  #reset(): void {
+    this.#parts = {};
+    this.#resets++;
+  }
+
   /** Discards the current view's data when the page switches to another view. */
   leaveView(): void {
     this.#parts = {};
@@ -65,7 +97,7 @@ export class LiveState {
   /** Samples the commit rate since the last call. Call it once per second. */
   count(nowMs: number): void {
     const commitIndex = this.#summary?.commitIndex;
-    if (commitIndex === undefined) return;
+    if (commitIndex === undefined || this.#summary === REFUSED) return;
     const before = this.#counted;
     this.#counted = { commitIndex, atMs: nowMs };
     if (before === undefined) return;
@@ -85,6 +117,7 @@ export class LiveState {
       unserved: this.#unserved,
       rates: this.#rates,
       parts: this.#parts,
+      resets: this.#resets,
     };
   }
 }

@@ -42,6 +42,11 @@ const resubscribe = subscribeToUpdates<DashboardUpdate>({
     isConnected = connected;
     draw();
   },
+  onRefused: () => {
+    isConnected = true;
+    state.refuse();
+    draw();
+  },
 });
 followLocation((next) => {
   const isOther = serverQueryOf(next) !== serverQueryOf(pageLocation);

@@ -12,7 +12,7 @@ const CHANGES_MAX = 20;
 const LISTED_BYTES_MAX = 200;
 
 /**
- * Returns a function that reads the history of a key, and reuses it until the key changes. The parameter `before` selects
+ * Returns a function that reads the history of a key, and reuses it until the key or its oldest revision changes. The parameter `before` selects
  * older changes, and `revision` opens a version, which is compared with `against` or else with the latest one.
  */
 export function keyHistoryReader(
@@ -27,14 +27,15 @@ export function keyHistoryReader(
   let known: KeyHistory | undefined;
   return async (entry) => {
     const latest = entry?.modRevision ?? (await readChanges(context, key, 1))[0]?.revision ?? 0;
-    if (known?.latest === latest) return known;
+    const oldestRevision = await client.past.oldestRevision(key, call);
+    if (known?.latest === latest && known.oldestRevision === oldestRevision) return known;
     const changes = await readChanges(context, key, CHANGES_MAX + 1, before);
     const isOpen = revision !== undefined && latest > 0;
     known = {
       latest,
       changes: changes.slice(0, CHANGES_MAX),
       hasOlder: changes.length > CHANGES_MAX,
-      oldestRevision: await client.past.oldestRevision(key, call),
+      oldestRevision,
       opened: isOpen && (await readVersion(context, key, revision, against ?? latest)),
     };
     return known;

@@ -6,7 +6,7 @@ import { reuseIfEqual } from '../view/reuse-if-equal.ts';
 import { truncateNote } from '../view/truncate-note.ts';
 import type { SourceContext, ViewParts, ViewSource } from './view-source.ts';
 
-/** View states by client and query string. Each viewer has one client. */
+/** View states by client, epoch and query string. Each viewer has one client. */
 const states = new WeakMap<Client, Map<string, ViewState>>();
 
 /** Runs a view's data source and holds the latest result. All pages of one viewer with the same query share it. */
@@ -33,11 +33,11 @@ export class ViewState {
   }
 
   /**
-   * Returns the state shared by all pages with the same query. Call `onChange` at once: the state stops polling
+   * Returns the state shared by all pages with the same query and epoch. Call `onChange` at once: the state stops polling
    * when its last listener unsubscribes.
    */
-  static of(source: ViewSource, context: Omit<SourceContext, 'signal'>): ViewState {
-    const query = context.query.toString();
+  static of(source: ViewSource, context: Omit<SourceContext, 'signal'>, epoch = ''): ViewState {
+    const query = `${epoch}?${context.query.toString()}`;
     const stateByQuery = states.getOrInsertComputed(context.client, () => new Map());
     return stateByQuery.getOrInsertComputed(
       query,

@@ -14,6 +14,7 @@ import type { GatewayGuide } from '../sources/gateway-guide.ts';
 import { openAlerts } from '../sources/open-alerts.ts';
 import type { AlertRow } from '../sources/overview-data.ts';
 import { lastCommit, nodeRows } from './node-rows.ts';
+import { readEpoch } from './read-epoch.ts';
 import { reuseIfEqual } from './reuse-if-equal.ts';
 import { RouteTargets } from './route-targets.ts';
 import { ServiceTable } from './service-table.ts';
@@ -44,6 +45,8 @@ export class ClusterView {
   unserved: readonly UnservedRow[] = [];
   /** Undefined until the first poll of the nodes. */
   summary: Summary | undefined;
+  /** See `readEpoch`. During an outage, it is the last known one. */
+  epoch: string | undefined;
   /** Whether the cluster has ever refused the viewer's credentials. */
   wasRefused = false;
 
@@ -110,7 +113,8 @@ export class ClusterView {
   async #pollOnce(signal: AbortSignal): Promise<void> {
     const call = { signal, timeoutMs: this.#limits.responseTimeoutMs };
     const stale = { ...call, consistency: 'stale' } as const;
-    const [reports, list, holds, alerts, queues] = await Promise.all([
+    const [epoch, reports, list, holds, alerts, queues] = await Promise.all([
+      readEpoch(this.client, stale),
       this.client.statusAll(call),
       // These reads fail without a leader or without permission. The node rows then show fewer details.
       this.client.members.list(stale).catch(() => undefined),
@@ -133,6 +137,8 @@ export class ClusterView {
           )
         : undefined;
     if (signal.aborted) return;
+    const isNewEpoch = epoch !== undefined && epoch !== this.epoch;
+    if (isNewEpoch) this.epoch = epoch;
     this.#state = state;
     this.#probe = probe;
     this.wasRefused ||= this.#probe?.error instanceof StoreError && this.#probe.error.code === 'DENIED';
@@ -144,7 +150,7 @@ export class ClusterView {
     this.#queues = withFailingJobs(this.client, queues ?? []);
     const before = this.nodes;
     this.nodes = reuseIfEqual(before, probe === undefined ? nodeRows(state, holds) : []);
-    if (this.#summarize() || this.nodes !== before) this.#notify([]);
+    if (this.#summarize() || this.nodes !== before || isNewEpoch) this.#notify([]);
   }
 
   /** Updates the summary and the unserved services. Returns whether either has changed. */

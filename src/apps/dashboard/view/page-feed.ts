@@ -27,7 +27,10 @@ export class PageFeed {
   readonly #unsubscribe: () => void;
   readonly #listsServices: boolean;
   readonly #hasSql: boolean;
-  readonly #viewFeed: ViewFeed | undefined;
+  /** Returns the data of the page's view in the current epoch; undefined for a view without a source. */
+  readonly #currentState: () => ViewState | undefined;
+  #viewFeed: ViewFeed | undefined;
+  #epoch: string | undefined;
   #nodes: readonly NodeRow[] | undefined;
   #summary: Summary | undefined;
   #unserved: readonly UnservedRow[] | undefined;
@@ -49,15 +52,18 @@ export class PageFeed {
       this.#wake();
     });
     const source = VIEW_SOURCES.get(viewName);
-    const state = source && ViewState.of(source, { client: view.client, guide, query });
-    this.#viewFeed = state && new ViewFeed(state, () => this.#wake());
+    this.#currentState = () =>
+      source && ViewState.of(source, { client: view.client, guide, query }, view.epoch);
   }
 
   /** Returns the next changes, or an empty update as a heartbeat; undefined once the feed or the view is closed. */
   async next(): Promise<DashboardUpdate | undefined> {
     if (!this.#hasChanges && !this.#isFinished) await this.#waitForChanges();
     if (this.#isFinished) return undefined;
-    const { summary, nodes, unserved, services: table } = this.#view;
+    const { summary, nodes, unserved, epoch, services: table } = this.#view;
+    // The source starts after the first poll. Otherwise it could read data that is older than its epoch.
+    if (summary !== undefined && (this.#summary === undefined || epoch !== this.#epoch))
+      this.#restartSource();
     const services: ServiceRow[] = [];
     const gone: string[] = [];
     for (const name of this.#waiting) {
@@ -70,6 +76,7 @@ export class PageFeed {
     const update: DashboardUpdate = {
       ...(this.#page !== undefined && { page: this.#page, ...(this.#listsServices && { anew: true }) }),
       ...(this.#page !== undefined && this.#hasSql && { hasSql: true }),
+      ...(epoch !== undefined && epoch !== this.#epoch && { epoch }),
       ...(summary !== undefined && summary !== this.#summary && { summary }),
       ...(nodes !== this.#nodes && { nodes }),
       ...(unserved !== this.#unserved && { unserved }),
@@ -79,6 +86,7 @@ export class PageFeed {
       more: this.#waiting.size > 0 || (this.#listsServices && !this.#view.isComplete),
     };
     this.#page = undefined;
+    this.#epoch = epoch;
     this.#summary = summary;
     this.#nodes = nodes;
     this.#unserved = unserved;
@@ -92,15 +100,22 @@ export class PageFeed {
     this.#wake();
   }
 
+  /** Discards all that the source has read or cached. */
+  #restartSource(): void {
+    this.#viewFeed?.close();
+    const state = this.#currentState();
+    this.#viewFeed = state && new ViewFeed(state, () => this.#wake());
+  }
+
   get #isFinished(): boolean {
     return this.#isClosed || this.#view.isClosed;
   }
 
   get #hasChanges(): boolean {
-    const { summary, nodes, unserved } = this.#view;
+    const { summary, nodes, unserved, epoch } = this.#view;
     // A newly loaded page waits for the first summary.
     if (summary === undefined) return false;
-    if (this.#waiting.size > 0 || this.#viewFeed?.hasChanges === true) return true;
+    if (epoch !== this.#epoch || this.#waiting.size > 0 || this.#viewFeed?.hasChanges === true) return true;
     return summary !== this.#summary || nodes !== this.#nodes || unserved !== this.#unserved;
   }
 

@@ -7,6 +7,8 @@ export interface SubscriptionOptions<Update> {
   readonly query: () => string;
   readonly onUpdate: (update: Update) => void;
   readonly onConnection: (isConnected: boolean) => void;
+  /** Called if the server responds, but no longer admits the viewer. */
+  readonly onRefused?: () => void;
 }
 
 /**
@@ -17,6 +19,7 @@ export function subscribeToUpdates<Update>({
   query,
   onUpdate,
   onConnection,
+  onRefused,
 }: SubscriptionOptions<Update>): () => void {
   let source: EventSource | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -44,9 +47,17 @@ export function subscribeToUpdates<Update>({
       onConnection(false);
       opened.close();
       openIn(RECONNECT_DELAY_MS);
+      if (onRefused !== undefined)
+        void isRefused(opened.url).then((refused) => refused && source === opened && onRefused());
     });
   };
   document.addEventListener('visibilitychange', () => (document.hidden ? close() : open()));
   open();
   return open;
+}
+
+/** Asks again, because an `EventSource` does not say why it has failed. */
+async function isRefused(url: string): Promise<boolean> {
+  const response = await fetch(url, { method: 'HEAD' }).catch(() => undefined);
+  return response?.status === 401 || response?.status === 403;
 }
