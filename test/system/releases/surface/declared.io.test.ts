@@ -182,7 +182,13 @@ async function compiled(build: BuiltCommit): Promise<string> {
   if (entryPointsOf(root).every(({ file }) => existsSync(file))) return root;
   const config = join(root, 'tsconfig.surface.json');
   const files = entryPointsOf(root).map(({ file }) => file.replace(/\/dist(\/src\/.*)\.d\.ts$/, '$1.ts'));
-  const compilerOptions = { noCheck: true, sourceMap: false, incremental: false, tsBuildInfoFile: null };
+  const compilerOptions = {
+    noEmit: false,
+    noCheck: true,
+    sourceMap: false,
+    incremental: false,
+    tsBuildInfoFile: null,
+  };
   writeFileSync(
     config,
     JSON.stringify({ extends: './tsconfig.json', compilerOptions, include: [...files, 'cli/kvorum.ts'] }),
