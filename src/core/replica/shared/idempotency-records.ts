@@ -13,7 +13,7 @@ import { prefixEnd } from '../../records/records.ts';
 
 /** What an operator can do about a budget that is used up. */
 export const IDEMPOTENCY_ADVICE =
-  'Shorten `npx kvorum api --idempotency-ttl`, or raise the budget on every node with --limit idempotencyBytesMax=N';
+  'Restart each node with a larger --limit idempotencyBytesMax=N. A shorter `npx kvorum api --idempotency-ttl` applies only to new records';
 
 /**
  * Returns why the budget has no space for the new records of a command; undefined if it has. The HTTP API writes each
