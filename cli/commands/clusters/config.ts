@@ -140,8 +140,10 @@ async function checkAll(file: string, json: boolean): Promise<void> {
 function showCheck({ site, host, programs }: LoadedSite, json: boolean): void {
   warnOfRefusals(programs);
   const names = programs.map(({ name }) => name);
-  if (json) printJson({ file: site.path, host, programs: names });
-  else print(`${site.path} is right; ${host ?? 'this machine'} runs ${names.join(', ')}`);
+  if (json) return printJson({ file: site.path, host, programs: names });
+  const started = programs.filter(({ access }) => access?.refusal === undefined).map(({ name }) => name);
+  const verdict = started.length === names.length ? 'is right' : 'is usable';
+  print(`${site.path} ${verdict}; ${host ?? 'this machine'} runs ${started.join(', ')}`);
 }
 
 /** Names the services that will not start. They are no error of the file, since `kvorum up` runs all other processes. */
