@@ -33,19 +33,34 @@ export function refuseJsonOrder(plan: unknown): void {
   for (const part of Object.values(plan)) refuseJsonOrder(part);
 }
 
-/** Returns the tree with constants in place of its parameters, since DuckDB serializes no plan with unknown types. */
-export function withConstants(original: SyntaxTree, values: readonly unknown[]): SyntaxTree {
+/**
+ * Returns the tree with constants in place of its parameters, since DuckDB serializes no plan with unknown types.
+ *
+ * @param constants - the expression of `constantFor` for each parameter
+ */
+export function withConstants(
+  original: SyntaxTree,
+  values: readonly unknown[],
+  constants: readonly SyntaxNode[],
+): SyntaxTree {
   const tree = structuredClone(original);
-  for (const node of nodesIn(tree).filter((each) => each.class === 'PARAMETER'))
-    replaceNode(node, { class: 'CONSTANT', type: 'VALUE_CONSTANT', literal: literalFor(node, values) });
+  for (const node of nodesIn(tree).filter((each) => each.class === 'PARAMETER')) {
+    // Text stays, since it may be a path or a format.
+    const text = parameterText(node, values);
+    const literal = {
+      class: 'CONSTANT',
+      type: 'VALUE_CONSTANT',
+      literal: { kind: 'STRING', text: text ?? '' },
+    };
+    replaceNode(node, (text === undefined ? constants[Number(node.identifier) - 1] : undefined) ?? literal);
+  }
   return tree;
 }
 
-function literalFor(parameter: SyntaxNode, values: readonly unknown[]): NonNullable<SyntaxNode['literal']> {
-  const text = parameterText(parameter, values);
-  if (text !== undefined) return { kind: 'STRING', text };
-  const isNumber = ['number', 'bigint'].includes(typeof values[Number(parameter.identifier) - 1]);
-  return isNumber ? { kind: 'INTEGER', text: '1' } : { kind: 'NULL_LITERAL' };
+/** Returns SQL for a constant that selects the same functions as a parameter. */
+export function constantFor(value: unknown, type: string): string {
+  if (type.includes('NULL')) return value === null ? 'NULL' : '[]';
+  return `${['number', 'bigint', 'boolean'].includes(typeof value) ? 1 : 'NULL'}::${type}`;
 }
 
 function orderedBy(node: PlanNode): readonly (PlanNode | undefined)[] {

@@ -70,6 +70,15 @@ const SIZE = "(text::JSON->'size')";
 test.each<[string, ...SqlValue[]]>([
   [`SELECT max(${SIZE}) FROM t`],
   [`SELECT $1, $2, $3, max(${SIZE}) FROM t WHERE id IN $4 LIMIT $5`, 'a', new Date(0), true, [0, 1], 1],
+  [`SELECT max(${SIZE}) FROM t WHERE year($1) > 0 AND $1 - INTERVAL 1 DAY < now()`, new Date(0)],
+  [
+    `SELECT max(${SIZE}), $1, len($2), $3[1], $4 FROM t WHERE $5 < 2`,
+    null,
+    [],
+    [new Date(0)],
+    new Uint8Array(1),
+    0.5,
+  ],
   ["SELECT max(json_extract(map, '$.size')) FROM t"],
   ['SELECT max(value) FROM t, json_each(text)'],
   [`SELECT id FROM t ORDER BY ${SIZE}`],
