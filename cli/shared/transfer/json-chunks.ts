@@ -32,11 +32,13 @@ export function parseChunk(text: string, expected: string): readonly unknown[] {
   try {
     return JSON.parse(`[${text}]`) as readonly unknown[];
   } catch (cause) {
+    const lines = text.trimEnd().split('\n').length;
+    const extent = lines > 1 ? ` (in the ${lines} lines from there)` : '';
     if (text.startsWith('{') && !text.endsWith('}'))
-      throw new Error('it is incomplete JSON; the file may be truncated', { cause });
+      throw new Error(`it is incomplete JSON${extent}; the file may be truncated`, { cause });
     // The position is omitted, since it counts from the added bracket.
     throw new Error(
-      `it is not ${expected}: ${errorMessage(cause).replace(/ (?:in JSON )?at position.*| is not valid JSON/s, '')}`,
+      `it is not ${expected}: ${errorMessage(cause).replace(/ (?:in JSON )?at position.*| is not valid JSON/s, '')}${extent}`,
       { cause },
     );
   }
@@ -61,6 +63,14 @@ async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChun
   for await (const ended of lines) {
     const line = ended.replace(/\r?\n$|\r$/, '');
     number++;
+    if (open !== undefined && open.depth <= 0 && line.trim() !== '') {
+      // A field after the comma shows that a surplus brace has ended the record.
+      if (/^\s*"(?:[^"\\]|\\.)*"\s*:/.test(line)) open.depth = 1;
+      else {
+        yield chunkOf(open);
+        open = undefined;
+      }
+    }
     const resumed = line.startsWith('{') ? open && splitOffJsonLine(open) : undefined;
     if (resumed !== undefined) {
       yield* resumed;
@@ -76,11 +86,13 @@ async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChun
       open.length += line.length + 1;
       if (open.length > RECORD_LENGTH_MAX) throw tooLong(open.line);
     }
-    if (open.depth > 0) continue;
-    yield { line: open.line, text: withoutListEnd(open.texts.join('\n')) };
+    if (open.depth > 0 || line.trim() === '' || line.trimEnd().endsWith(',')) continue;
+    yield chunkOf(open);
     open = undefined;
   }
-  if (open !== undefined) yield* splitOffJsonLine(open) ?? [{ line: open.line, text: open.texts.join('\n') }];
+  if (open === undefined) return;
+  if (open.depth <= 0) yield chunkOf(open);
+  else yield* splitOffJsonLine(open) ?? [{ line: open.line, text: open.texts.join('\n') }];
 }
 
 /**
@@ -99,14 +111,18 @@ function splitOffJsonLine({ line, texts }: OpenRecord): readonly JsonChunk[] | u
   ];
 }
 
-function withoutListEnd(text: string): string {
+function chunkOf({ line, texts }: OpenRecord): JsonChunk {
+  const text = texts.join('\n');
   // A pattern for the end would start again at each character of a long run, which takes quadratic time.
   let end = text.length;
   while (end > 0 && /[\s\],]/.test(text.charAt(end - 1))) end--;
-  return text.slice(0, end);
+  return { line, text: text.slice(0, end) };
 }
 
-/** Returns how many more braces and brackets a line opens than it closes. A JSON string cannot span lines. */
+/**
+ * Returns how many more braces and brackets a line opens than it closes. A JSON string cannot span lines, so a line that ends
+ * in one is damaged. Its quotes are then ignored.
+ */
 function depthChange(line: string): number {
   let change = 0;
   let isInString = false;
@@ -117,5 +133,5 @@ function depthChange(line: string): number {
     else if (sign === '{' || sign === '[') change++;
     else if (sign === '}' || sign === ']') change--;
   }
-  return change;
+  return isInString ? depthChange(line.replaceAll('"', '')) : change;
 }

@@ -76,6 +76,20 @@ test.each(Object.entries(LAYOUTS))(
   },
 );
 
+test('a stray quote or brace costs only its own record', async () => {
+  const file = join(temporaryDirectory(), 'records.json');
+  for (const damaged of [
+    '{"id":2,"a":"5" pipe"}',
+    '{"id":2,"a":"5" pipe","lines":[{"id":70}, \n {"id":71}], "more":[{"id":72}, \n {"id":73}, \n {"id":74}]}',
+    '{\n"id":2,\n"a":{"b":1}},\n"lines":[\n{"id":70},\n{"id":71}\n]\n}',
+  ])
+    expect(await read(file, `[{"id":1},\n${damaged},\n\n{"id":3},\n{"id":4}]`)).toEqual({
+      found: [{ id: 1 }, { id: 3 }, { id: 4 }],
+      invalidLines: [2],
+    });
+  expect(() => parseChunk('{"id":2,"a":\n{"id":3}', 'JSON')).toThrow('the 2 lines from there');
+});
+
 test('JSON Lines continue after a truncated line, and a damaged text hides its nested objects', async () => {
   const file = join(temporaryDirectory(), 'records.json');
   expect(
