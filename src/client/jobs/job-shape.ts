@@ -1,13 +1,13 @@
 import type { Shape as ValueShape } from '../../core/machine/features/collection/collection-types.ts';
-import { type BodyOf, type FieldMap, readFields, requireFields } from '../../core/machine/framework/field.ts';
-import { Fields, parse } from '../../core/machine/framework/parse.ts';
+import { type BodyOf, type FieldMap, requireFields } from '../../core/machine/framework/field.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec/standard-schema.ts';
 import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
+import { checkFields } from '../check-fields.ts';
 import { hasFields, isPlain } from '../collection/plain-objects.ts';
 import { readAnyShape } from '../collection/shape/read-shape.ts';
-import { issuesOfFields, mayHaveBytes, refuseIfChanged, withBuffers } from '../stored-values.ts';
+import { mayHaveBytes, refuseIfChanged, withBuffers } from '../stored-values.ts';
 import { refuseStrippedFields } from './stripped-fields.ts';
 
 /** Serializes values to text and parses them back. */
@@ -39,9 +39,6 @@ export type JobValueOf<
     : never;
 
 type ChangeCheck = (what: string, value: unknown, reader: { readonly hasSchema: boolean }) => void;
-
-const NO_FIELDS_ADVICE =
-  'Its definition declares no fields. Declare the input with `fields` in defineJob(), or with `input` in defineWorkflow().';
 
 /**
  * Returns the serialization of the values that a schema describes. A missing schema is an empty set of fields.
@@ -120,24 +117,11 @@ function isDataObject(value: unknown): value is object {
 
 function shapeOfFields(what: string, fields: FieldMap): Shape<unknown> {
   requireFields(fields, what);
-  const check = (value: unknown, isStrict: boolean): unknown => {
-    const parsed = parse(() => {
-      const read = new Fields(what, value ?? {});
-      const body = readFields(read, fields);
-      return isStrict ? read.finish(body) : body;
-    });
-    if (parsed.kind === 'parsed') return parsed.value;
-    throw new StoreError(parsed.code, parsed.message, {
-      outcome: 'not-applied',
-      advice: Object.keys(fields).length === 0 ? NO_FIELDS_ADVICE : undefined,
-      issues: issuesOfFields(what, value ?? {}, fields, parsed.message),
-    });
-  };
   const parseText = (text: string): unknown => fromJson(JSON.parse(text === '' ? '{}' : text), fields);
   return {
     schema: fields,
-    write: (value) => JSON.stringify(withBase64(check(value, true))),
-    read: (text) => check(readJson(what, text, parseText), false),
+    write: (value) => JSON.stringify(withBase64(checkFields(what, fields, value))),
+    read: (text) => checkFields(what, fields, readJson(what, text, parseText), { isStrict: false }),
   };
 }
 
