@@ -30,8 +30,10 @@ async function begin(code: Code, sent: object = SENT, old: z.ZodType = OLD) {
   };
   const { flow, child, work } = define(old);
   store.workflow(child).work(() => sent);
-  const id = await flow.start(sent);
-  await flow.signal(id, 'data', sent);
+  // A sender refuses the fields that its own schema would strip.
+  const sender = define(z.looseObject({})).flow;
+  const id = await sender.start(sent);
+  await sender.signal(id, 'data', sent);
   await using _ = work();
   await store.runDueJobs();
   const finish = () => flow.signal(id, 'go', true).then(() => flow.result(id));
