@@ -209,7 +209,7 @@ describe.each(Object.entries(PRICED))('with %s', (_, schema) => {
     const { raw, t } = await deploy(schema, { id: 'o', cents: 100 });
     const refusal = {
       code: 'BAD_REQUEST',
-      advice: expect.stringContaining('convert the value before the write'),
+      advice: expect.stringContaining('To convert a value, use z.coerce'),
     };
     for (const write of [
       () => t.insert({ id: 'p', cents: 1 }),
