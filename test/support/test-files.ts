@@ -119,6 +119,7 @@ export const DAILY: readonly string[] = [
   'test/system/peers/dashboard/play.test.ts',
   'test/system/peers/dashboard/tasks.test.ts',
   'test/system/peers/dashboard/tutorial.test.ts',
+  'test/system/peers/dashboard/withdrawn-data.test.ts',
   'test/system/processes/cluster-usage.io.test.ts',
   'test/system/releases/backups.long.test.ts',
   'test/system/releases/byte-order-marks.long.test.ts',
