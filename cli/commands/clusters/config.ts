@@ -142,8 +142,8 @@ function showCheck({ site, host, programs }: LoadedSite, json: boolean): void {
   const names = programs.map(({ name }) => name);
   if (json) return printJson({ file: site.path, host, programs: names });
   const started = programs.filter(({ access }) => access?.refusal === undefined).map(({ name }) => name);
-  const verdict = started.length === names.length ? 'is right' : 'is usable';
-  print(`${site.path} ${verdict}; ${host ?? 'this machine'} runs ${started.join(', ')}`);
+  const result = started.length === names.length ? 'is right' : 'is usable';
+  print(`${site.path} ${result}; ${host ?? 'this machine'} runs ${started.join(', ')}`);
 }
 
 /** Names the services that will not start. They are no error of the file, since `kvorum up` runs all other processes. */
