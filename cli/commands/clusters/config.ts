@@ -132,26 +132,25 @@ async function checkBackupFiles(
 
 async function checkAll(file: string, json: boolean): Promise<void> {
   const { hosts, sites } = await loadAllHosts(file);
-  warnOfRefusals(sites.flatMap(({ programs }) => programs));
+  const verdict = judgePrograms(sites.flatMap(({ programs }) => programs));
   if (json) printJson({ file, hosts });
-  else print(`${file} is right for ${hosts.join(', ') || 'any host'}`);
+  else print(`${file} ${verdict} for ${hosts.join(', ') || 'any host'}`);
 }
 
 function showCheck({ site, host, programs }: LoadedSite, json: boolean): void {
-  warnOfRefusals(programs);
-  const names = programs.map(({ name }) => name);
-  if (json) return printJson({ file: site.path, host, programs: names });
+  const verdict = judgePrograms(programs);
   const started = programs.filter(({ access }) => access?.refusal === undefined).map(({ name }) => name);
-  const result = started.length === names.length ? 'is right' : 'is usable';
-  print(`${site.path} ${result}; ${host ?? 'this machine'} runs ${started.join(', ')}`);
+  if (json) printJson({ file: site.path, host, programs: started });
+  else print(`${site.path} ${verdict}; ${host ?? 'this machine'} runs ${started.join(', ')}`);
 }
 
-/** Names the services that will not start. They are no error of the file, since `kvorum up` runs all other processes. */
-function warnOfRefusals(programs: LoadedSite['programs']): void {
+/** Warns of the services that will not start. They are no error of the file, since `kvorum up` runs all other processes. */
+function judgePrograms(programs: LoadedSite['programs']): 'is right' | 'is usable' {
   const lines = programs.flatMap(({ name, access }) =>
     access?.refusal === undefined ? [] : `${name} will not start: ${access.refusal}`,
   );
   for (const line of new Set(lines)) printWarning(line);
+  return lines.length === 0 ? 'is right' : 'is usable';
 }
 
 /** Reports hosts that still run with an earlier version of the file, if the cluster is reachable. */
