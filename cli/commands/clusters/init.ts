@@ -6,7 +6,6 @@ import { ADMIN_USER, PASSWORD_FILE } from '../../../cluster/site/site-authentica
 import type { SiteChoices } from '../../../cluster/site/site-files.ts';
 import { PROGRAM_KINDS } from '../../../cluster/supervisor/program-kinds.ts';
 import { BUILT_IN_ROLE_NAMES } from '../../../src/core/machine/store/auth/auth-requests.ts';
-import { present } from '../../../src/lib/base/assert.ts';
 import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { systemCode } from '../../../src/lib/files/disk-error.ts';
 import { isS3Address } from '../../../src/lib/text/s3-address.ts';
@@ -161,16 +160,13 @@ function parse(hosts: string): readonly string[] {
   }
 }
 
-const READABLE_BY_OTHERS = 0o004;
-
 /**
  * Writes the files of a new deployment into the directory `out`, and returns their paths. A repeated call with the same
  * choices completes an interrupted one.
  */
 async function writeSite(choices: SiteChoices, out: string): Promise<readonly string[]> {
   const { siteFiles } = await import('../../../cluster/site/site-files.ts');
-  const { ignoreInGit } = await import('../../../src/lib/files/git-ignore.ts');
-  const { journalName, writeNewFiles } = await import('../../../src/lib/files/new-files.ts');
+  const { writeNewFiles } = await import('../../../src/lib/files/new-files.ts');
   const { makeDirectory } = await import('../../../src/lib/files/persist-file.ts');
   const files = siteFiles(choices);
   try {
@@ -179,8 +175,6 @@ async function writeSite(choices: SiteChoices, out: string): Promise<readonly st
     if (systemCode(error) !== 'EEXIST') throw error;
     throw badUsage(`--out ${out}: this is a file, and is never replaced; name a new directory`);
   }
-  const secrets = files.filter(({ mode }) => (mode & READABLE_BY_OTHERS) === 0).map(({ name }) => name);
-  ignoreInGit(out, [...secrets, journalName(present(files[0], 'a site has files').name)]);
   await writeNewFiles(
     files.map(({ name, ...file }) => ({ ...file, path: join(out, name) })),
     JSON.stringify(choices),

@@ -7,6 +7,7 @@ import { parseJsonFields } from '../base/parse-json.ts';
 import { isOwnPath } from '../platform/files.ts';
 import { trySyncDirectory } from '../platform/sync-directory.ts';
 import { systemCode, unlessMissing } from './disk-error.ts';
+import { ignoreInGit } from './git-ignore.ts';
 import { persistFile, removeFileSync } from './persist-file.ts';
 
 export interface NewFile {
@@ -15,9 +16,12 @@ export interface NewFile {
   readonly mode: number;
 }
 
+const READABLE_BY_OTHERS = 0o004;
+
 /**
  * Creates a set of related files in one directory. They survive a power failure once the promise resolves. A journal
  * holds their texts meanwhile, so that a repeated call completes an interrupted one, with the keys of the first.
+ * Before it writes anything, it makes git ignore the journal, and the files that only their owner may read.
  *
  * @param request - what the user has asked for; only a call with the same request continues a journal
  * @throws StoreError CONFIG_INVALID if one of them exists, since it may be the only copy of a key
@@ -28,6 +32,8 @@ export async function writeNewFiles(files: readonly NewFile[], request: string):
   const begun = existsSync(first) ? await readJournal(journal, request) : undefined;
   if (begun === undefined) {
     for (const { path } of files) if (await unlessMissing(lstat(path))) throw existsError(path);
+    const secrets = files.filter(({ mode }) => (mode & READABLE_BY_OTHERS) === 0);
+    ignoreInGit(dirname(first), [...secrets.map(({ path }) => basename(path)), journalName('*')]);
     await persistFile(journal, JSON.stringify({ request, texts: files.map(({ text }) => text) }));
   }
   const written: string[] = [];
@@ -50,7 +56,7 @@ export async function writeNewFiles(files: readonly NewFile[], request: string):
 }
 
 /** Returns the name of the journal of a set of files, which contains their secrets. */
-export function journalName(firstPath: string): string {
+function journalName(firstPath: string): string {
   return `.${basename(firstPath)}.journal`;
 }
 

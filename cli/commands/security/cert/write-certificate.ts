@@ -1,6 +1,5 @@
 /** Shared by the commands that issue certificates: flags, loading the CA, and writing files without overwriting any. */
 
-import { basename, dirname } from 'node:path';
 import type { Command } from 'commander';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
 import type { CertificateRequest, KeyedCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
@@ -85,8 +84,6 @@ export async function writeCertificate(
     { path: files.cert, text: cert, mode: 0o644 },
   ];
   await writeNewFiles(pair, JSON.stringify(context().args));
-  const { ignoreInGit } = await import('../../../../src/lib/files/git-ignore.ts');
-  ignoreInGit(dirname(files.key), [basename(files.key)]);
   if (json) printJson(files);
   else for (const file of [files.cert, files.key]) print(file);
   return files;

@@ -19,9 +19,10 @@ test('a CA signs certificates for a node, a user and a server', async () => {
   expect(user).toMatchObject({ status: 0, stdout: '_._ann.pem\n_._ann-key.pem\n' });
   expect(server.stderr).toBe('');
   expect(JSON.parse(server.stdout)).toEqual({ cert: '_.example.org.pem', key: '_.example.org-key.pem' });
-  expect(readFileSync(join(cwd, '.gitignore'), 'utf8').match(/^\/.*/gm)?.toSorted()).toEqual(
-    ['_._ann', '_.example.org', 'ca', 'node-1'].map((name) => `/${name}-key.pem`),
-  );
+  expect(readFileSync(join(cwd, '.gitignore'), 'utf8').match(/^\/.*/gm)?.toSorted()).toEqual([
+    '/.*.journal',
+    ...['_._ann', '_.example.org', 'ca', 'node-1'].map((name) => `/${name}-key.pem`),
+  ]);
   for (const name of readdirSync(cwd))
     expect([name, statSync(join(cwd, name)).mode & 0o777]).toEqual([
       name,
