@@ -44,7 +44,7 @@ export function parseChunk(text: string, expected: string): readonly unknown[] {
   }
 }
 
-/** A record of several lines that has not ended yet. */
+/** A record of several lines that has not been yielded yet. */
 interface OpenRecord {
   readonly line: number;
   readonly texts: string[];
@@ -63,7 +63,7 @@ async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChun
   for await (const ended of lines) {
     const line = ended.replace(/\r?\n$|\r$/, '');
     number++;
-    if (open !== undefined && open.depth <= 0 && line.trim() !== '') {
+    if (open !== undefined && hasEnded(open) && line.trim() !== '') {
       // A field after the comma shows that a surplus brace has ended the record.
       if (/^\s*"(?:[^"\\]|\\.)*"\s*:/.test(line)) open.depth = 1;
       else {
@@ -86,12 +86,13 @@ async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChun
       open.length += line.length + 1;
       if (open.length > RECORD_LENGTH_MAX) throw tooLong(open.line);
     }
-    if (open.depth > 0 || line.trim() === '' || line.trimEnd().endsWith(',')) continue;
+    // A record that ends in a comma waits for the next line, which shows whether it has really ended.
+    if (!hasEnded(open) || line.trim() === '' || line.trimEnd().endsWith(',')) continue;
     yield chunkOf(open);
     open = undefined;
   }
   if (open === undefined) return;
-  if (open.depth <= 0) yield chunkOf(open);
+  if (hasEnded(open)) yield chunkOf(open);
   else yield* splitOffJsonLine(open) ?? [{ line: open.line, text: open.texts.join('\n') }];
 }
 
@@ -109,6 +110,11 @@ function splitOffJsonLine({ line, texts }: OpenRecord): readonly JsonChunk[] | u
     { line, text: texts.slice(0, at).join('\n') },
     { line: line + at, text: last },
   ];
+}
+
+/** Whether all braces and brackets of a record are closed. */
+function hasEnded({ depth }: OpenRecord): boolean {
+  return depth <= 0;
 }
 
 function chunkOf({ line, texts }: OpenRecord): JsonChunk {
