@@ -1,4 +1,3 @@
-import type { Shape as ValueShape } from '../../core/machine/features/collection/collection-types.ts';
 import { type BodyOf, type FieldMap, requireFields } from '../../core/machine/framework/field.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
@@ -6,9 +5,8 @@ import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec
 import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
 import { checkFields } from '../check-fields.ts';
 import { hasFields, isPlain } from '../collection/plain-objects.ts';
-import { readAnyShape } from '../collection/shape/read-shape.ts';
 import { mayHaveBytes, refuseIfChanged, withBuffers } from '../stored-values.ts';
-import { refuseStrippedFields } from './stripped-fields.ts';
+import { createStrippedFieldsCheck } from './stripped-fields.ts';
 
 /** Serializes values to text and parses them back. */
 export interface Shape<Value, Written = Value> {
@@ -85,14 +83,15 @@ function shapeOfSchema(what: string, schema: StandardSchema, onChange: ChangeChe
     const value = readJson(what, text, fromTypedJson);
     return mayHaveBytes(text) ? withBuffers(schema, value) : value;
   };
-  let accepted: ValueShape | undefined;
+  const refuseStrippedFields = createStrippedFieldsCheck(what, schema);
   const write = (given: unknown, { isWhole = false } = {}): string => {
     const value = isDataObject(given) ? { ...given } : given;
     const text = toText(what, value);
     // Validates what the reader will see, so that a value that JSON cannot hold fails in the writer.
-    const output = validate(what, schema, decode(text));
+    const stored = decode(text);
+    validate(what, schema, stored);
     onChange(what, value, { hasSchema: true });
-    if (isWhole) refuseStrippedFields(what, (accepted ??= readAnyShape(schema, 'input')), value, output);
+    if (isWhole) refuseStrippedFields(stored);
     return text;
   };
   return {

@@ -1,4 +1,4 @@
-import { type } from 'arktype';
+import { scope, type } from 'arktype';
 import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
@@ -13,6 +13,9 @@ const PAYMENT = z.discriminatedUnion('by', [
   z.object({ by: z.literal('card'), number: z.string() }),
   z.object({ by: z.literal('bank'), iban: z.string() }),
 ]);
+
+const TREE: z.ZodType = z.lazy(() => z.object({ kids: z.array(TREE).optional() }));
+const ARKTYPE_TREE = scope({ tree: { '+': 'delete', 'kids?': 'tree[]' } }).export().tree;
 
 class Mail {
   readonly to = 'all';
@@ -32,6 +35,13 @@ test.each([
   ['dry_run', v.object({ to: v.string() }), MISSPELT],
   ['dry_run', type({ '+': 'delete', to: 'string' }), MISSPELT],
   ['to', z.object({}), new Mail()],
+  ['dryRun', z.union([z.object({ to: z.string() }), MAIL]), { to: 'all', dryRun: true }],
+  ['dry_run', z.unknown().pipe(MAIL), MISSPELT],
+  ['kids.0.kids.0.kid', TREE, { kids: [{ kids: [{ kid: 1 }] }] }],
+  ['kids.0.kids.0.kid', ARKTYPE_TREE, { kids: [{ kids: [{ kid: 1 }] }] }],
+  ['1.dry_run', type(['string', { '+': 'delete', to: 'string' }]), ['first', MISSPELT]],
+  ['dry_run', type({ '+': 'delete', to: 'string' }).or('string'), MISSPELT],
+  ['1', v.tuple([v.string()]), ['first', 'second']],
 ])('send refuses %s, which its schema would strip', async (path, fields, input) => {
   await expect(send(fields, input)).rejects.toMatchObject({
     code: 'BAD_REQUEST',
@@ -50,6 +60,12 @@ test.each([
     { email: 'all' },
   ],
   ['a record that renames its keys', z.record(z.string().toLowerCase(), z.number()), { A: 1 }],
+  [
+    'a preprocessor that keeps the field which it has read',
+    z.preprocess((old: typeof MISSPELT) => ({ ...old, dryRun: old.dry_run }), MAIL),
+    MISSPELT,
+  ],
+  ['a field that a morph of arktype receives', type({ to: 'string' }).pipe(Object.keys), MISSPELT],
   ['an undefined field', MAIL, { to: 'all', other: undefined }],
   ['a loose object of valibot', v.looseObject({}), MISSPELT],
   ['an object of arktype', type({ to: 'string' }), MISSPELT],
