@@ -33,6 +33,15 @@ export function refuseJsonOrder(plan: unknown): void {
   for (const part of Object.values(plan)) refuseJsonOrder(part);
 }
 
+/** @throws StoreError BAD_REQUEST if DuckDB has given an error in place of a valid statement's plan, which is then unchecked */
+export function requirePlan(plan: unknown): void {
+  if (isObject(plan) && plan['error'] === true)
+    throw invalidSql(
+      `the types of the statement cannot be checked: ${String(plan['error_message'])}`,
+      'Give each parameter a type, as in `$1::INTEGER`.',
+    );
+}
+
 /**
  * Returns the tree with constants in place of its parameters, since DuckDB serializes no plan with unknown types.
  *

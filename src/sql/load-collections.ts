@@ -1,7 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '../client/client.ts';
 import type { HeldSnapshot, SnapshotPart } from '../client/collection/live/read-snapshot.ts';
+import type { PublishedShapes } from '../client/collection/shape/published-shapes.ts';
 import type { Shape } from '../core/machine/features/collection/collection-types.ts';
 import { type ErrorCode, StoreError } from '../lib/base/errors.ts';
+import { unlessCode } from '../lib/base/unless-code.ts';
 import { SerialTasks } from './serial-tasks.ts';
 import { invalidSql } from './statement.ts';
 
@@ -13,12 +16,15 @@ export interface SqlTable extends LoadedCollections {
   readonly isTruncated: boolean;
 }
 
+/** A part of a snapshot. `defaults` are those of the collection's published shapes. */
+export type LoadedPart = SnapshotPart & { readonly defaults: readonly Shape[] };
+
 /** A database that loads one snapshot, in this process or in another. */
 export interface SqlDatabase {
   /** @throws StoreError BAD_REQUEST unless the statement is one query */
   collectionsOf(statement: string): Promise<readonly string[]>;
   /** Returns the number of documents in the part if it is a page. */
-  add(part: SnapshotPart): Promise<number>;
+  add(part: LoadedPart): Promise<number>;
   /** Applies the added parts and the shapes of all collections, or nothing. */
   commit(revision: number, shapes: ReadonlyMap<string, Shape>): Promise<LoadedCollections>;
   /** Discards the parts since the last commit. */
@@ -44,6 +50,13 @@ export interface LoadedCollections {
   readonly mixedFields: readonly string[];
 }
 
+/** What a collection has published, and its size before it is loaded. */
+interface CollectionShapes extends Pick<PublishedShapes, 'united' | 'defaults'> {
+  readonly documents: number;
+}
+
+type Shapes = ReadonlyMap<string, CollectionShapes>;
+
 /** After these errors, changes cannot bring a snapshot up to date. */
 const RELOAD_CODES: ReadonlySet<ErrorCode> = new Set([
   'REVISION_COMPACTED',
@@ -66,6 +79,8 @@ export class CollectionLoader {
   readonly #database: SqlDatabase;
   readonly #client: Pick<Client, 'collections'>;
   readonly #tasks = new SerialTasks();
+  /** The published shapes with which the database was loaded. */
+  #shapes: Shapes = new Map();
 
   constructor(database: SqlDatabase, client: Pick<Client, 'collections'>) {
     this.#database = database;
@@ -80,20 +95,28 @@ export class CollectionLoader {
   load(requested: readonly string[], options: LoadOptions): Promise<void> {
     return this.#tasks.run(async () => {
       const names = [...new Set([...this.names, ...requested])];
+      const shapes = await readShapes(this.#client, names, options);
       const load = async (held?: HeldSnapshot): Promise<LoadedCollections> => {
         try {
-          return await loadCollections(this.#database, this.#client, names, held, options);
+          return await loadCollections(this.#database, this.#client, shapes, held, options);
         } finally {
           await this.#database.rollback();
         }
       };
+      // The loaded documents have got their defaults, so other defaults need them again as they are stored.
+      const isReusable = this.names.every((name) =>
+        isDeepStrictEqual(this.#shapes.get(name)?.defaults, shapes.get(name)?.defaults),
+      );
       const held =
-        this.names.length === 0 ? undefined : { names: this.names, revision: this.loaded.revision };
+        this.names.length === 0 || !isReusable
+          ? undefined
+          : { names: this.names, revision: this.loaded.revision };
       this.loaded = await load(held).catch((error: unknown) => {
         if (held !== undefined && error instanceof StoreError && RELOAD_CODES.has(error.code)) return load();
         throw error;
       });
       this.names = names;
+      this.#shapes = shapes;
     });
   }
 
@@ -107,22 +130,17 @@ export class CollectionLoader {
   }
 }
 
-async function loadCollections(
-  database: SqlDatabase,
+/** @throws StoreError COLLECTION_UNKNOWN, BAD_REQUEST */
+async function readShapes(
   { collections }: Pick<Client, 'collections'>,
   names: readonly string[],
-  held: HeldSnapshot | undefined,
-  { signal, onProgress }: LoadOptions,
-): Promise<LoadedCollections> {
-  if (names.length === 0) return { revision: 0, mixedFields: [] };
+  { signal }: LoadOptions,
+): Promise<Shapes> {
   const call = signal === undefined ? {} : { signal };
-  let documents = 0;
-  let total = 0;
+  const shapes = new Map<string, CollectionShapes>();
   for (const name of names) {
-    const status = await collections.describe(name, call).catch((error: unknown) => {
-      // No collection can have an invalid name.
-      if (!(error instanceof StoreError && error.code === 'BAD_REQUEST')) throw error;
-    });
+    // No collection can have an invalid name.
+    const status = await unlessCode(collections.describe(name, call), 'BAD_REQUEST');
     if (status === undefined)
       throw new StoreError('COLLECTION_UNKNOWN', `there is no collection ${JSON.stringify(name)}`, {
         advice:
@@ -134,14 +152,28 @@ async function loadCollections(
         `the names ${JSON.stringify(name)} and ${JSON.stringify(twin)} differ only in case, which SQL ignores`,
         'Spell a collection as it is named. Two such collections need separate snapshots.',
       );
-    if (held?.names.includes(name) !== true) total += status.documents;
+    const { united, defaults } = await collections.shapesOf(name, call);
+    shapes.set(name, { united, defaults, documents: status.documents });
   }
+  return shapes;
+}
+
+async function loadCollections(
+  database: SqlDatabase,
+  { collections }: Pick<Client, 'collections'>,
+  shapes: Shapes,
+  held: HeldSnapshot | undefined,
+  { signal, onProgress }: LoadOptions,
+): Promise<LoadedCollections> {
+  if (shapes.size === 0) return { revision: 0, mixedFields: [] };
+  let documents = 0;
+  let total = 0;
+  for (const [name, each] of shapes) if (held?.names.includes(name) !== true) total += each.documents;
   const add = async (part: SnapshotPart): Promise<void> => {
-    documents += await database.add(part);
+    documents += await database.add({ ...part, defaults: shapes.get(part.collection)?.defaults ?? [] });
     if (part.kind === 'page') onProgress?.({ documents, total });
   };
-  const revision = await collections.readSnapshot(names, add, call, held);
-  const shapes = new Map<string, Shape>();
-  for (const name of names) shapes.set(name, await collections.shapeOf(name, call));
-  return database.commit(revision, shapes);
+  const call = signal === undefined ? {} : { signal };
+  const revision = await collections.readSnapshot([...shapes.keys()], add, call, held);
+  return database.commit(revision, new Map(Array.from(shapes, ([name, { united }]) => [name, united])));
 }

@@ -1,10 +1,9 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
-import type { SnapshotPart } from '../client/collection/live/read-snapshot.ts';
 import type { DocumentKey, Shape } from '../core/machine/features/collection/collection-types.ts';
 import { errorMessage, StoreError } from '../lib/base/errors.ts';
 import { sizeText } from '../lib/text/size.ts';
 import { CollectionTable } from './collection-table.ts';
-import type { LoadedCollections } from './load-collections.ts';
+import type { LoadedCollections, LoadedPart } from './load-collections.ts';
 import type { NamedFields } from './named-fields.ts';
 import type { Columns } from './rewrite/scope.ts';
 import { StoredCollection } from './stored-collection.ts';
@@ -35,7 +34,7 @@ export class SnapshotTables {
   }
 
   /** Returns the number of documents in the part if it is a page. */
-  async add(part: SnapshotPart): Promise<number> {
+  async add(part: LoadedPart): Promise<number> {
     const { collection } = part;
     if (part.kind === 'writes') {
       if (!this.#writes.has(collection)) this.#writes.set(collection, new Map());
@@ -44,7 +43,7 @@ export class SnapshotTables {
     }
     if (!this.#added.has(collection)) {
       await this.#tables.get(collection)?.drop();
-      this.#added.set(collection, new StoredCollection(collection, part.keyField));
+      this.#added.set(collection, new StoredCollection(collection, part.keyField, part.defaults));
     }
     const count = this.#storedOf(collection).addPage(part.documents);
     this.#checkLimits();

@@ -1,3 +1,4 @@
+import { applyDefaults } from '../client/collection/shape/apply-defaults.ts';
 import type { DocumentKey, Shape } from '../core/machine/features/collection/collection-types.ts';
 import type { JsonObject } from '../core/machine/features/collection/document-json.ts';
 import { StoreError } from '../lib/base/errors.ts';
@@ -15,10 +16,13 @@ export class StoredCollection {
   readonly blocks: DocumentBlocks;
   survey: ValueSurvey;
   #shape: Shape = [];
+  readonly #defaults: readonly Shape[];
   readonly #named = new NamedKeys();
   readonly #unplaced = new Set<ValueSurvey>();
 
-  constructor(name: string, keyField: string) {
+  /** @param defaults - the published defaults, which each document gets as it is added */
+  constructor(name: string, keyField: string, defaults: readonly Shape[] = []) {
+    this.#defaults = defaults;
     this.name = name;
     this.keyField = keyField;
     this.blocks = new DocumentBlocks(keyField);
@@ -33,7 +37,10 @@ export class StoredCollection {
   /** Adds the next page, and returns the number of its documents. */
   addPage(json: string): number {
     const documents = parse(json) as JsonObject[];
-    for (const document of documents) this.#count(document, 1, { isLast: true });
+    for (const document of documents) {
+      applyDefaults(document, this.#defaults);
+      this.#count(document, 1, { isLast: true });
+    }
     this.blocks.append(documents);
     return documents.length;
   }
@@ -43,6 +50,7 @@ export class StoredCollection {
     const before = this.#shape;
     const writes = new Map<DocumentKey, JsonObject | undefined>();
     for (const [key, text] of texts) writes.set(key, text === undefined ? text : (parse(text) as JsonObject));
+    for (const document of writes.values()) applyDefaults(document, this.#defaults);
     const undo = this.#write(writes, shape);
     return () => void this.#write(undo, before);
   }

@@ -56,6 +56,7 @@ export const DAILY: readonly string[] = [
   'test/cli/commands/clusters/operator-confirmations.io.test.ts',
   'test/cli/output/output.io.test.ts',
   'test/cli/connection/started-commands.io.test.ts',
+  'test/client/collection/deployments/readers.io.test.ts',
   'test/client/collection/whole-calls.io.test.ts',
   'test/client/invalid/wrong-types.io.test.ts',
   'test/client/learned-addresses.io.test.ts',

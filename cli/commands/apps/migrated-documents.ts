@@ -37,7 +37,7 @@ export class MigratedDocuments {
       if (status?.indexes.some(({ unique }) => unique) !== true) continue;
       if (texts === undefined)
         throw new UncheckedWrite(`${name} is too large for a check of its unique indexes`);
-      const collection = await client.collections.open(name, call);
+      const collection = await client.collections.open(name, { ...call, force: true });
       await Promise.all(Array.from(texts.keys(), (key) => collection.delete(key, call)));
       const documents = Array.from(texts.values(), (text) => fromTypedJson(text) as Record<string, unknown>);
       const duplicate = (await collection.insertMany(documents, call)).find(

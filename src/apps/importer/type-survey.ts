@@ -36,7 +36,7 @@ export class TypeSurvey {
     call: CallOptions,
   ): Promise<void> {
     for (const field of indexes.flatMap(({ on }) => on)) this.#indexed.set(field, new Set());
-    const collection = await client.collections.open(name, call);
+    const collection = await client.collections.open(name, { ...call, defaults: false });
     // An index on a list can only be read by its items.
     const readable = indexes.filter(({ state, each }) => state === 'ready' && each === undefined);
     for (const index of [key, ...readable.map((each) => each.name)]) {

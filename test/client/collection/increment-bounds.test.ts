@@ -16,9 +16,9 @@ test.each([
   ['valibot', v.object({ id: v.number(), n: v.pipe(v.number(), v.integer(), v.gtValue(0), v.maxValue(3)) })],
   ['arktype', type({ id: 'number', n: '0 < number.integer <= 3' })],
   ['field types', { id: field.integer(), n: field.integer({ min: 1, max: 3 }) }],
-])('the cluster keeps a counter within the bounds of %s', async (_, schema) => {
+])('the cluster keeps a counter within the bounds of %s', async (name, schema) => {
   const store = open();
-  const t = store.collection(defineThings(schema));
+  const t = store.collection(defineThings(schema, { independentCounters: name.endsWith('wrapped') }));
   await t.insert({ id: 1, n: 1 });
   for (const by of [-1, 3, 0.5])
     await expect(t.increment(1, 'n', by, { min: -9, max: 9 })).rejects.toMatchObject(REFUSED);
@@ -41,8 +41,9 @@ test.each([
   await t.insert({ id: 1, n: 0 });
   await expect(t.increment(1, 'n', -1)).rejects.toMatchObject(REFUSED);
   expect(await t.increment(1, 'n')).toBe(1);
-  expect(() => t.op.increment(1, 'n', 1, { min: 0 })).toThrow('other rules for n');
+  expect(() => t.op.increment(1, 'n', 1, { min: 0 })).toThrow('does not read');
   const declared = store.collection(defineThings(schema, { independentCounters: true }));
+  expect(() => declared.op.increment(1, 'n', 1)).toThrow('other rules for n');
   await store
     .txn()
     .do(declared.op.increment(1, 'n', 1, { min: 0 }))
@@ -81,7 +82,7 @@ test.each([
   ['has text there', variant('a').extend({ n: z.string().optional() })],
 ])('initial does not create a field in a variant that %s', async (_, other) => {
   const schema = z.discriminatedUnion('kind', [other, variant('b').extend({ n: z.number().optional() })]);
-  const t = open().collection(defineThings(schema));
+  const t = open().collection(defineThings(schema, { independentCounters: true }));
   await t.insertMany([
     { id: 1, kind: 'a' },
     { id: 2, kind: 'b' },
@@ -98,7 +99,8 @@ test.each([
 test('op.increment takes initial for a field that all variants have', async () => {
   const n = z.number().optional();
   const store = open();
-  const t = store.collection(defineThings(z.union([variant('a').extend({ n }), variant('b').extend({ n })])));
+  const schema = z.union([variant('a').extend({ n }), variant('b').extend({ n })]);
+  const t = store.collection(defineThings(schema, { independentCounters: true }));
   await t.insert({ id: 1, kind: 'a' });
   await store
     .txn()

@@ -54,7 +54,8 @@ test.each<readonly [boolean, unknown]>([
   [false, type({ a: ark.narrow(yes) })],
   [false, ark.pipe(same)],
   [false, ark.or({ m: 'number' })],
-  [false, z3.object({ n: z3.number() })],
+  [true, z3.object({ a: z3.object({ n: z3.number().min(0) }).optional() })],
+  [false, z3.object({ a: z3.object({ n: z3.number() }).refine(yes) })],
 ])('schema %# judges each field alone: %s', (expected, schema) => {
   expect(new DocumentShape('things', schema as never).judgesFieldsAlone).toBe(expected);
 });
@@ -121,4 +122,15 @@ test('a rate limit keeps its retryAfterMs, and is not blamed on increments', asy
     defineThings(zod.extend({ id: z.number() }).refine(yes), { derive, derived: [] }),
   );
   await expect(t.update(1, { n: 1 })).rejects.toMatchObject({ retryAfterMs: 70, advice: limited.advice });
+});
+
+test.each([
+  z.object({ id: z.number(), views: z.number(), seats: zod.refine(yes).optional() }),
+  z3.object({ id: z3.number(), views: z3.number(), seats: z3.object({ n: z3.number() }).refine(yes) }),
+  v.object({ id: v.number(), views: v.number(), seats: v.pipe(valibot, v.check<{ n: number }>(yes)) }),
+  type({ id: 'number', views: 'number', seats: ark.narrow(yes) }),
+])('op.increment is refused only for a counter that a rule of schema %# can see', (schema) => {
+  const { op } = open().collection(defineThings(schema));
+  expect(() => op.increment(1, 'views')).not.toThrow();
+  expect(() => op.increment(1, 'seats.n')).toThrow('may relate seats.n to another field');
 });

@@ -10,7 +10,7 @@ import { defineMigration } from '../../../src/client/collection/migrations/defin
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../support/cases.ts';
 import type { Untyped } from '../../support/untyped.ts';
-import { open } from './fixture.ts';
+import { defineThings, open } from './fixture.ts';
 
 const define = (schema: unknown): Untyped => defineCollection('teams', { key: 'id', schema } as never);
 const RAW = define(z.looseObject({ id: z.number() }));
@@ -160,4 +160,16 @@ test.each([
   const t = open().collection(define(z.object({ id: z.number(), list })));
   const items = (make as (items: unknown[]) => unknown)([{ table: 2, vip: true }, { table: 1 }]);
   await expect(t.insert({ id: 1, list: items })).rejects.toThrow('list.0.vip is not a field');
+});
+
+const upsert = (item: z.ZodType, options = {}) =>
+  open()
+    .collection(defineThings(z.object({ id: z.number(), lines: z.array(item) })))
+    .op.upsert({ id: 1, lines: [{ sku: 'a' }] }, options);
+
+test('op.upsert needs `replace` only for a list whose items would lose unknown fields', () => {
+  const line = z.object({ sku: z.string() });
+  for (const item of [line, line.and(line)]) expect(() => upsert(item)).toThrow('inside a list');
+  for (const item of [line.loose(), z.unknown()]) expect(() => upsert(item)).not.toThrow();
+  expect(() => upsert(line, { replace: true })).not.toThrow();
 });

@@ -46,9 +46,9 @@ export const items = defineCollection('items', {
   ignoreUndefined: true,
   indexes: {
     byCode: { on: FIELDS.byCode, unique: true, collation: 'binary' },
-    byGroup: { on: FIELDS.byGroup },
-    byPlace: { on: FIELDS.byPlace },
-    bySlot: { on: FIELDS.bySlot, unique: true },
+    byGroup: { on: FIELDS.byGroup, missing: 'omit' },
+    byPlace: { on: FIELDS.byPlace, missing: 'omit' },
+    bySlot: { on: FIELDS.bySlot, unique: true, missing: 'omit' },
   },
 }) as unknown as DefinedCollection<ItemTypes>;
 

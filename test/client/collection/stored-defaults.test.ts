@@ -68,10 +68,40 @@ test.each([
   expect(await t.get(3)).toEqual(await t.get(3));
 });
 
-test("after ready(), an old deployment's insert fails no read", async () => {
+test.each([
+  ['a random default', z.string().default(randomUUID)],
+  ['a time in seconds', z.number().default(() => Math.floor(Date.now() / 1_000))],
+  ['a date', z.string().default(() => new Date().toDateString())],
+])(
+  "after ready(), a read of an old deployment's insert fails with its key, if it lacks %s",
+  async (_, value) => {
+    const store = open();
+    const t = store.collection(defineThings(before.extend({ value })));
+    await t.ready();
+    await store.collection(defineThings(before)).insert({ id: 1 });
+    await expect(t.get(1)).rejects.toMatchObject({
+      key: 1,
+      advice: expect.stringContaining('defineMigration'),
+    });
+    expect(await (await store.collections.open('things')).get(1)).toEqual({ id: 1 });
+  },
+);
+
+test('a read fails once a default that seemed constant has changed', async () => {
   const store = open();
-  const t = store.collection(defineThings(before.extend({ value: z.string().default(randomUUID) })));
-  await t.ready();
+  let day = 1;
+  const t = store.collection(defineThings(before.extend({ value: z.number().default(() => day) })));
   await store.collection(defineThings(before)).insert({ id: 1 });
-  expect(await t.get(1)).toEqual({ id: 1, value: expect.any(String) });
+  expect(await t.get(1)).toEqual({ id: 1, value: 1 });
+  day++;
+  await expect(t.get(1)).rejects.toThrow('generated default at value');
+});
+
+test('a transformation that reads the clock for some documents is refused each time', async () => {
+  const stamped = z
+    .object({ id: z.number(), name: z.string().trim(), paidAt: z.number().optional() })
+    .transform((order) => (order.id % 2 === 0 ? order : { ...order, paidAt: Date.now() }));
+  const t = open().collection(defineThings(stamped));
+  await t.insert({ id: 0, name: ' Ann ' });
+  for (let id = 1; id < 20; id += 2) await expect(t.insert({ id, name: ' Ann ' })).rejects.toThrow('paidAt');
 });

@@ -148,7 +148,7 @@ async function outcomeOf(
 ) {
   const defined = define(`items${collections++}`);
   await client.collection(defined).ready();
-  const raw = await client.collections.open(defined.name);
+  const raw = await client.collections.open(defined.name, { defaults: false, force: true });
   await raw.insertMany(STORED);
   const call = (on: object): Promise<unknown> => Reflect.apply(Reflect.get(on, method), on, given);
   const called = isInside

@@ -45,7 +45,7 @@ async function check(
 ): Promise<void> {
   const definitions = [definitionOf(name, deployments[0]), definitionOf(name, deployments[1])] as const;
   await client.collection(definitions[0]).ready();
-  const stored = await client.collections.open(name);
+  const stored = await client.collections.open(name, { defaults: false });
   let model: Accounts = new Map();
   const [outcomes, expected]: [Promise<boolean>[], boolean[]] = [[], []];
   const compare = async (): Promise<void> => {

@@ -15,7 +15,7 @@ import { CommandFailure, notFound } from '../../../output/failure.ts';
 import { print, printDone, printResult, shorten } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { onCollection } from './on-collection.ts';
-import { selectDocuments } from './query-flags.ts';
+import { openForCommand, selectDocuments } from './query-flags.ts';
 import { addSchemaFlag, openDefined, type SchemaFlag } from './schema-flag.ts';
 import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
 import { typedValue } from './typed-value.ts';
@@ -88,7 +88,10 @@ async function getByIndex(
   by: string,
   texts: readonly string[],
 ): Promise<object | CommandFailure> {
-  const { collection, range } = await selectDocuments(cli, name, by, { equal: texts.map((text) => [text]) });
+  const { collection, range } = await selectDocuments(cli, name, by, {
+    equal: texts.map((text) => [text]),
+    missing: 'omit',
+  });
   const values = (range.equal ?? []).flatMap((value) => (value as AnyOf<IndexValue>).anyOf);
   return (
     (await collection.getBy(by, values, cli.call)) ??
@@ -118,12 +121,12 @@ function addDeleteCommand(parent: Command): void {
 
 /** Opens a collection, and gives a key from the command line the type of its keys. */
 export async function locate(
-  { client, call }: CliContext,
+  cli: CliContext,
   name: string,
   text: string,
 ): Promise<Pick<IndexField, 'collection'> & { readonly key: DocumentKey }> {
-  const collection = await client.collections.open(name, call);
-  const key = await typedValue(text, { collection, index: undefined, equal: [], read: call });
+  const collection = await openForCommand(cli, name);
+  const key = await typedValue(text, { collection, index: undefined, equal: [], read: cli.call });
   if (typeof key === 'string' || typeof key === 'number') return { collection, key };
   return { collection, key: text };
 }

@@ -64,7 +64,7 @@ async function writeDocuments(
 ): Promise<number> {
   const { client, call } = cli;
   const { key, documents: total } = await statusOf(cli, name);
-  const collection = await client.collections.open(name, call);
+  const collection = await client.collections.open(name, { ...call, defaults: false });
   const progress = startProgress(flags);
   let read = 0;
   let count = 0;

@@ -23,7 +23,13 @@ import {
 import { printable } from '../../../output/printable.ts';
 import { widthOf } from '../../../output/text-width.ts';
 import { onCollection } from './on-collection.ts';
-import { addQueryFlags, type QueryFlags, type SelectedDocuments, selectDocuments } from './query-flags.ts';
+import {
+  addQueryFlags,
+  openForCommand,
+  type QueryFlags,
+  type SelectedDocuments,
+  selectDocuments,
+} from './query-flags.ts';
 import { addSchemaFlag, openDefined, type SchemaFlag } from './schema-flag.ts';
 import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
 import { parseFields } from './typed-value.ts';
@@ -177,8 +183,7 @@ async function writeMany(
   // Only an update can be refused, by a unique index or a quota.
   if (patch !== undefined)
     await checkDryRun(cli, flags, async (dryRun) => {
-      const checked =
-        (await openDefined(dryRun, name, flags)) ?? (await dryRun.client.collections.open(name, dryRun.call));
+      const checked = (await openDefined(dryRun, name, flags)) ?? (await openForCommand(dryRun, name));
       return checked.updateMany(index, range, patch, { signal: dryRun.signal });
     });
   if (!(await isExplicitlyConfirmed(flags, look))) return;

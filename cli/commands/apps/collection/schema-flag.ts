@@ -9,6 +9,7 @@ import { badUsage } from '../../../output/failure.ts';
 
 export interface SchemaFlag {
   readonly schema?: string;
+  readonly missing?: 'omit';
 }
 
 export function addSchemaFlag(command: Command): Command {
@@ -22,11 +23,12 @@ export function addSchemaFlag(command: Command): Command {
 export async function openDefined(
   { client }: CliContext,
   name: string,
-  { schema }: SchemaFlag,
+  { schema, missing }: SchemaFlag,
 ): Promise<Collection<UntypedCollection> | undefined> {
-  return schema === undefined
-    ? undefined
-    : client.collection<UntypedCollection>(await loadDefinition(schema, name));
+  if (schema === undefined) return undefined;
+  const defined = await loadDefinition(schema, name);
+  const omitting = defined.indexes.map((index) => index.name);
+  return client.collection<UntypedCollection>(missing === 'omit' ? { ...defined, omitting } : defined);
 }
 
 /** @throws CommandFailure BAD_USAGE if the module does not export that collection */

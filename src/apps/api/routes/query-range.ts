@@ -8,6 +8,7 @@ import {
   anyOf,
   indexOf,
   spanOf,
+  enclosingSpan,
 } from '../../../client/collection/queries/index-range.ts';
 import { QUERY_RANGES_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import { errorMessage } from '../../../lib/base/errors.ts';
@@ -64,7 +65,7 @@ export function rangeFields(value: TSchema): TProperties {
 
 /**
  * @param fields - valid by `rangeFields`
- * @throws Problem `invalid`
+ * @throws Problem `invalid`, StoreError BAD_REQUEST
  */
 export function readRange(defined: DefinedCollection, fields: PlainObject): QueryRange {
   const {
@@ -101,12 +102,14 @@ export function readRange(defined: DefinedCollection, fields: PlainObject): Quer
       errors: [{ in: 'body', pointer, detail }],
     });
   }
+  // Valid values may still leave an optional field open. That refusal has its own advice.
+  spanOf(defined, index, range);
   return { index, range };
 }
 
 function whyInvalid(defined: DefinedCollection, index: string, range: AnyIndexRange): string | undefined {
   try {
-    spanOf(defined, index, range);
+    enclosingSpan(defined, index, range);
     return undefined;
   } catch (error) {
     return errorMessage(error);

@@ -176,18 +176,19 @@ async function changeQueue(
 }
 
 async function changeDocument(action: DocumentAction, { client }: ActionContext): Promise<CommandResult> {
-  const collection = await client.collections.open(action.collection);
+  const collection = await client.collections.open(action.collection, { force: true, defaults: false });
+  const published = await client.collections.shapesOf(action.collection);
   const { key = '' } = (await client.collections.describe(action.collection)) ?? {};
   // The filter runs in the transaction that writes, which makes it a compare-and-swap.
   const range = {
     equal: [action.key],
-    filter: (stored: PlainObject) => versionOf(stored) === action.version,
+    filter: (stored: PlainObject) => versionOf(published.withDefaults(stored)) === action.version,
   };
   const conflict = refused('The document was changed or deleted in the meantime, so nothing was written.');
   if (action.kind === 'delete-document')
     return (await collection.deleteMany(key, range)) === 0 ? conflict : done('The document was deleted.');
   const set = action.set.map((field) => [field.name, valueOf(field)] as const);
-  const shapes = action.force === true ? undefined : await client.collections.shapesOf(action.collection);
+  const shapes = action.force === true ? undefined : published;
   if (shapes?.derivesFields === true)
     return refused(
       'The application derives fields of this document, which this edit would leave stale. Edit it through the application, or select "Ignore the schema".',

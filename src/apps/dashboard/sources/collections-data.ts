@@ -50,6 +50,8 @@ export interface DocumentsPage {
   readonly searched: number;
   /** Cursor of the next page; empty on the last one. */
   readonly next: string;
+  /** An optional field without which documents of the range are missing from the index; otherwise empty. */
+  readonly omitted: string;
   /** Why there is no page, such as an index that is not ready; otherwise empty. */
   readonly problem: string;
 }

@@ -42,13 +42,14 @@ export const followCollections: ViewSource = async function* follow(context) {
     const status = await client.collections.describe(name, read);
     if (status === undefined) return none;
     const data = { ...none, collections: [rowOf(status, VIOLATIONS_SHOWN_MAX)], total: 1 };
-    const open = { collection: await client.collections.open(name, read), status, read };
+    const collection = await client.collections.open(name, { ...read, missing: 'omit' });
+    const shapes = await client.collections.shapesOf(name, read);
+    const open = { collection, shapes, status, read };
     if (find) return { ...data, found: await findDocuments(open, find) };
     if (!keyJson) return { ...data, page: await readPage(open, query) };
     const key = parseExactJson(keyJson) as DocumentKey;
     const stored = await open.collection.get(key, read);
     history ??= new DocumentHistory(open, key, scope.signal);
-    const shapes = await client.collections.shapesOf(name, read);
     const shape = await shapes.withDerivedKinds(shapes.united);
     const document = {
       key,

@@ -5,12 +5,14 @@ import type { UntypedCollection } from '../../../client/collection/collections-c
 import type { IndexValue } from '../../../client/collection/define-collection.ts';
 import { type PlainObject, ownValue } from '../../../client/collection/plain-objects.ts';
 import { type AnyIndexRange, anyOf } from '../../../client/collection/queries/index-range.ts';
+import { findOpenField } from '../../../client/collection/queries/open-field.ts';
 import {
   type IndexField,
   readingsOf,
   storedReading,
   typedUpToList,
 } from '../../../client/collection/queries/value-readings.ts';
+import type { PublishedShapes } from '../../../client/collection/shape/published-shapes.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import type {
   CollectionStatus,
@@ -31,6 +33,7 @@ const PAGE_ERRORS: readonly ErrorCode[] = ['INDEX_UNKNOWN', 'INDEX_NOT_READY', '
 /** A collection, as one poll sees it. */
 export interface OpenCollection {
   readonly collection: Collection<UntypedCollection>;
+  readonly shapes: PublishedShapes;
   readonly status: CollectionStatus;
   readonly read: ReadOptions;
 }
@@ -40,7 +43,7 @@ export interface OpenCollection {
  * first fields, `from` and `to` bound the next field, and `q` is a text that a value must contain.
  */
 export async function readPage(open: OpenCollection, query: URLSearchParams): Promise<DocumentsPage> {
-  const { collection, status, read } = open;
+  const { collection, shapes, status, read } = open;
   const index = query.get('index') || status.key;
   const definition = status.indexes.find(({ name }) => name === index) ?? primaryIndex(status.key);
   const text = searchText(query);
@@ -59,11 +62,19 @@ export async function readPage(open: OpenCollection, query: URLSearchParams): Pr
       cursor: query.get('cursor') ?? undefined,
     });
     const total = await collection.count(index, range);
-    return { ...tableOf(documents, status.key, definition.on), total, searched, next: cursor, problem: '' };
+    const omitted = findOpenField(definition, range, (path) => shapes.mayLack(path)) ?? '';
+    return {
+      ...tableOf(documents, status.key, definition.on),
+      total,
+      searched,
+      next: cursor,
+      omitted,
+      problem: '',
+    };
   } catch (error) {
     if (!isPageError(error)) throw error;
     const problem = truncateNote(error.message);
-    return { ...tableOf([], status.key, definition.on), total: 0, searched, next: '', problem };
+    return { ...tableOf([], status.key, definition.on), total: 0, searched, next: '', omitted: '', problem };
   }
 }
 

@@ -42,14 +42,15 @@ export function newDocument(
   given: unknown,
   output: PlainObject = parser.parse(given),
 ): PlainObject {
-  const { changed, dropped, added } = findDifferences(given, output);
+  const differences = findDifferences(given, output);
+  const { changed, dropped, added } = differences;
   if (changed.length + dropped.length + added.length === 0) return output;
   if (changed.length + dropped.length > 0)
     refuseLosses(
       what,
       new UnknownFields(given, output, { mode: 'replace', shape: parser.accepted, derived }),
     );
-  parser.requireSettled(output);
+  parser.requireSettled(output, differences);
   return output;
 }
 
@@ -80,8 +81,9 @@ export function changedDocument(
     origin,
   });
   refuseLosses(what, unknown);
-  if (!isSame(given, output)) parser.requireSettled(output);
-  const { changed } = findDifferences(given, output);
+  const differences = findDifferences(given, output);
+  if (!isSame(given, output)) parser.requireSettled(output, differences);
+  const { changed } = differences;
   if (changed.length > 0) {
     const versions = { stored, fitting, given, output };
     if (mode === 'merge') refuseAlteredValues(rules, changed, versions);

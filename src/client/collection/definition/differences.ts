@@ -71,6 +71,11 @@ export function withoutPositions(path: DocumentPath): string {
   return JSON.stringify(path.map((name) => (typeof name === 'number' ? 0 : name)));
 }
 
+/** Like `withoutPositions`, but faster for the usual path of one name. */
+export function pathKey(path: DocumentPath): string {
+  return path.length === 1 ? `.${path[0]}` : withoutPositions(path);
+}
+
 /** @throws StoreError BAD_REQUEST if a walk has gone so deep that the value cannot be stored */
 export function requireDepth(path: DocumentPath): void {
   if (path.length > DEPTH_MAX)

@@ -15,12 +15,14 @@ import { issuesOfFields } from '../../stored-values.ts';
 import { type DocumentPath, type PlainObject, withoutUnset } from '../plain-objects.ts';
 import { ANY } from '../shape/check-shape.ts';
 import { readAnyShape } from '../shape/read-shape.ts';
-import { findDifferences, isSame } from './differences.ts';
+import { type Differences, findDifferences, isSame, pathKey } from './differences.ts';
 import { declaredPart } from './unknown-fields.ts';
 import { writeRefusal } from './write-refusals.ts';
 
 /** Time in ms within which `Date.now()` changes. */
 const CLOCK_TICK_MS = 1.1;
+/** Maximum number of sets of changed paths for which a parser waits that long. The keys of a record can make any number. */
+const CHANGES_MAX = 1_000;
 
 /** Runs the schema of a collection, whichever library it comes from. */
 export class DocumentParser {
@@ -30,8 +32,8 @@ export class DocumentParser {
   /** The schema in a form that strips unknown fields, which tells them from the fields that an update removes. */
   #stripping: StandardSchema | undefined;
   #accepted: Shape | undefined;
-  /** Whether an output has stayed the same across a tick of the clock. */
-  #ignoresClock = false;
+  /** The sets of changed paths for which an output has stayed the same across a tick of the clock. */
+  readonly #ignoringClock = new Set<string>();
 
   /** @param what - names the document in messages */
   constructor(what: string, schema: StandardSchema | FieldMap | undefined) {
@@ -60,15 +62,20 @@ export class DocumentParser {
   /**
    * Refuses an output that the schema would reject or change, since each later update passes it to the schema again.
    *
+   * @param differences - what the schema has changed in the given document
    * @throws StoreError BAD_REQUEST
    */
-  requireSettled(output: PlainObject): void {
-    // A schema that reads the clock would otherwise pass within a millisecond, and be refused only now and then.
-    if (!this.#ignoresClock) waitForClockTick();
+  requireSettled(output: PlainObject, { changed, added }: Differences): void {
+    // A schema that reads the clock would otherwise pass within a millisecond, and be refused only now and then. It may
+    // read the clock only for some documents, which then differ in what it changes.
+    const paths = [...changed, ...added.map(({ path }) => path)].map(pathKey);
+    const change = [...new Set(paths)].join('\n');
+    const isNew = !this.#ignoringClock.has(change) && this.#ignoringClock.size < CHANGES_MAX;
+    if (isNew) waitForClockTick();
     const again = this.tryParse(output);
     if (!isSame(output, again))
       throw writeRefusal(this.#what, 'unsettled', [this.#unsettledPath(output, again)]);
-    this.#ignoresClock = true;
+    if (isNew) this.#ignoringClock.add(change);
   }
 
   /** Like `parse`, but returns undefined if the document does not fit. */

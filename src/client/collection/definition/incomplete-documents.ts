@@ -10,9 +10,8 @@ import { withKey } from '../collection-errors.ts';
 import type { DefinedCollection } from '../define-collection.ts';
 import { copyOf, nested, patched, type PlainObject, toJson, valueIn } from '../plain-objects.ts';
 import { pageAfter, Pager } from '../queries/pager.ts';
-import { findDifferences, isSame } from './differences.ts';
-import { waitForClockTick } from './document-parser.ts';
-import { generatedDefaultError, incompleteError } from './incomplete-error.ts';
+import { isSame } from './differences.ts';
+import { incompleteError } from './incomplete-error.ts';
 import { pathsOf } from './index-paths.ts';
 
 /**
@@ -47,15 +46,12 @@ function checkPage(defined: DefinedCollection, documents: readonly JsonObject[])
     if (isSame(stored, indexed)) return [];
     const indexedJson = toJson(indexed) as JsonObject;
     const index = indexes.find((each) => !isSame(entriesOf(each, json), entriesOf(each, indexedJson)));
-    if (index === undefined) return isSame(stored, read) ? [] : [{ json, read }];
+    if (index === undefined) return isSame(stored, read) ? [] : [json];
     const path = pathsOf(index).find((each) => !isSame(valueAt(json, each), valueAt(indexedJson, each)));
     throw withKey(incompleteError(name, `${path}, so the index ${index.name} misses it`), json[key]);
   });
-  if (completed.length > 0) waitForClockTick();
-  for (const { json, read } of completed) {
-    const [path] = findDifferences(read, shape.withDefaults(copyOf(json))).changed;
-    if (path !== undefined) throw withKey(generatedDefaultError(name, path), json[key]);
-  }
+  // A read refuses a generated default.
+  for (const json of completed) shape.read(copyOf(json));
 }
 
 /** Adds only the derived fields that a document lacks, since a stored one, such as a time, may differ with each call. */

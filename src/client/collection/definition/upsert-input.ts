@@ -2,7 +2,7 @@
 
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { isPlain, ownValue, type PlainObject } from '../plain-objects.ts';
-import { declaredNames, fieldShape, isAny, partShape } from '../shape/check-shape.ts';
+import { declaredNames, fieldShape, isAny, itemShape, partShape } from '../shape/check-shape.ts';
 import { findDifferences } from './differences.ts';
 
 /**
@@ -36,10 +36,36 @@ export function hasAllFields(shape: Shape, value: unknown): boolean {
 
 /** Whether a value has a list of objects or lists, whose stored items may have unknown fields. */
 export function hasNestedItems(value: unknown, parents: readonly unknown[] = []): boolean {
-  if (Array.isArray(value) || value instanceof Set || value instanceof Map)
-    return [...value.values()].some((item) => isPlain(item) || Array.isArray(item));
+  if (isList(value)) return [...value.values()].some((item) => isPlain(item) || Array.isArray(item));
   if (!isPlain(value) || parents.includes(value)) return false;
   return Object.values(value).some((each) => hasNestedItems(each, [...parents, value]));
+}
+
+/**
+ * Whether a value has an object inside a list, of whose stored version the schema would not know every field. A write
+ * that reads keeps such fields, and one that replaces the list drops them.
+ *
+ * @param depth - the number of lists around the value
+ */
+export function mayDropListFields(shape: Shape, input: unknown, checked: unknown, depth = 0): boolean {
+  // A schema that returns its input, such as z.unknown(), knows every field.
+  if (isAny(shape) || shape.length === 0)
+    return checked !== input && (hasNestedItems(checked) || (depth > 0 && isPlain(checked)));
+  if (isList(checked)) {
+    const inputs = isList(input) ? [...input.values()] : [];
+    return [...checked.values()].some((item, at) =>
+      mayDropListFields(itemShape(shape), inputs[at], item, depth + 1),
+    );
+  }
+  if (!isPlain(checked)) return false;
+  if (depth > 0 && shape.some(({ kind, items }) => kind === 'object' && items === undefined)) return true;
+  return Object.entries(checked).some(([name, each]) =>
+    mayDropListFields(fieldShape(shape, name), ownValue(input, name), each, depth),
+  );
+}
+
+function isList(value: unknown): value is readonly unknown[] | Set<unknown> | Map<unknown, unknown> {
+  return Array.isArray(value) || value instanceof Set || value instanceof Map;
 }
 
 function hasUnion(shape: Shape, value: unknown): boolean {

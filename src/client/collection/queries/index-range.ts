@@ -27,6 +27,7 @@ import { INDEXABLE_ADVICE } from '../collection-errors.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
 import { copyOf, isPlain, ownValue, toJson } from '../plain-objects.ts';
 import { describeShape, kindOf } from '../shape/check-shape.ts';
+import { findOpenField, selectingFields } from './open-field.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {
@@ -101,6 +102,9 @@ export const COUNT_ADVICE = 'To apply a filter, count the documents of `scan`.';
 const LIST_ADVICE = 'An index on a list is queried by equality. Name the item, or several with anyOf().';
 const ANY_OF_ADVICE = 'Select several values with anyOf(...values).';
 const BINARY_ADVICE = 'Use `startsWith`, or an index of this field with the default collation.';
+const OMIT_ADVICE =
+  "To find them too, add an index with `missing: 'last'` under a new name. If they are not meant, give that field a bound, or declare `missing: 'omit'` for the index, which needs no rebuild.";
+const OPENED_OMIT_ADVICE = "If they are not meant, pass `missing: 'omit'` to collections.open().";
 const TYPE_ADVICE = 'Convert the value, since the schema does not parse the values of a query.';
 
 /**
@@ -114,13 +118,28 @@ export function spanOf(
   indexName: string | undefined,
   range: AnyIndexRange,
 ): IndexSpan {
-  const { equal = [], gt, gte, lt, lte, startsWith, startsWithIgnoreCase } = range;
+  const span = enclosingSpan(collection, indexName, range);
+  const { index } = span;
+  if (index.on.length === 1 || collection.omitting?.includes(index.name) === true) return span;
+  const open = findOpenField(index, range, (path) => collection.shape.mayLack(path));
+  if (open === undefined) return span;
+  const message = `the query of ${index.name} would miss the documents without ${open}, which that index omits`;
+  const advice = collection.isStored === true ? OPENED_OMIT_ADVICE : OMIT_ADVICE;
+  throw new StoreError('BAD_REQUEST', message, { advice, indexName: index.name });
+}
+
+/** Like `spanOf`, for a part of a range that `spanOf` has accepted. */
+export function enclosingSpan(
+  collection: DefinedCollection,
+  indexName: string | undefined,
+  range: AnyIndexRange,
+): IndexSpan {
+  const { equal = [] } = range;
   const values = new QueryValues(collection, indexName ?? collection.key);
   const { index } = values;
   if (!Array.isArray(equal))
     throw values.invalid(`needs a list for equal, with values of ${index.on.join(', ')}`);
-  const hasBounds = [gt, gte, lt, lte, startsWith, startsWithIgnoreCase].some((bound) => bound !== undefined);
-  if (equal.length + Number(hasBounds) > index.on.length)
+  if (selectingFields(range) > index.on.length)
     throw values.invalid(`has more values than the index has fields (${index.on.join(', ')})`);
   if (index.each !== undefined && equal.length <= index.on.indexOf(index.each))
     throw values.invalid(`needs a value in equal for the list ${index.each}`, LIST_ADVICE);

@@ -12,7 +12,7 @@ import { isObject } from '../../../lib/base/is-object.ts';
 import type { CollectionChannel, PreparedWrite } from '../collection-channel.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
 import { valueIn } from '../plain-objects.ts';
-import { indexOf, isAnyOf, spanOf } from './index-range.ts';
+import { indexOf, isAnyOf, enclosingSpan } from './index-range.ts';
 
 /** The values of all fields of a unique index. The one value of an index on one field needs no list. */
 export type UniqueValues<Values> = Values extends readonly [infer Only]
@@ -46,7 +46,7 @@ export function uniqueQuery(
   values: unknown,
 ): { readonly equal: readonly IndexValue[]; readonly limit: number } {
   const equal = (Array.isArray(values) ? values : [values]) as readonly IndexValue[];
-  const { unique, on } = spanOf(defined, name, { equal }).index;
+  const { unique, on } = enclosingSpan(defined, name, { equal }).index;
   const isExact = equal.length === on.length && equal.every((value) => value !== null && !isAnyOf(value));
   if (unique && isExact) return { equal, limit: 1 };
   const problem = unique

@@ -21,7 +21,7 @@ import { bindContext } from '../../bind-context.ts';
 import { PagedItems } from '../../paged-items.ts';
 import type { DefinedCollection } from '../define-collection.ts';
 import type { PlainObject } from '../plain-objects.ts';
-import { type AnyIndexRange, spanOf } from './index-range.ts';
+import { type AnyIndexRange, enclosingSpan, spanOf } from './index-range.ts';
 import { type PrefixFilter, prefixFilter } from './prefix-filter.ts';
 
 /** Selects one page of a query. */
@@ -225,7 +225,7 @@ export class Pager {
     const { equal, startsWith, startsWithIgnoreCase, gt, gte, lt, lte } = this.#options;
     return (gt ?? gte ?? lt ?? lte) === undefined
       ? this.#span
-      : spanOf(this.#defined, this.#index, { equal, startsWith, startsWithIgnoreCase });
+      : enclosingSpan(this.#defined, this.#index, { equal, startsWith, startsWithIgnoreCase });
   }
 
   #writeCursor(position: string, heading: Heading): string {

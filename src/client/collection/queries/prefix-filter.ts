@@ -6,7 +6,7 @@
 import { encodeValue } from '../../../core/machine/features/collection/index-keys.ts';
 import { present } from '../../../lib/base/assert.ts';
 import type { DefinedCollection } from '../define-collection.ts';
-import { type AnyIndexRange, spanOf } from './index-range.ts';
+import { type AnyIndexRange, enclosingSpan } from './index-range.ts';
 
 /** Whether `startsWith` selects a position of its span. */
 export type PrefixFilter = (position: string) => boolean;
@@ -21,7 +21,7 @@ export function prefixFilter(
   { equal, startsWith }: AnyIndexRange,
 ): PrefixFilter | undefined {
   if (startsWith === undefined || startsWith === '') return undefined;
-  const { index, from: equalPart } = spanOf(collection, indexName, { equal });
+  const { index, from: equalPart } = enclosingSpan(collection, indexName, { equal });
   if (index.collation === 'binary') return undefined;
   const prefix = comparedText(present(encodeValue(startsWith, index.collation), 'text has an encoding'), 0);
   return (position) => {

@@ -6,7 +6,13 @@
 import { SHAPE_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import type { StandardSchema } from '../../../lib/codec/standard-schema.ts';
 import { has, isAny } from './check-shape.ts';
-import { type ArktypeNode, readShape, type ValibotNode, type ZodNode } from './read-shape.ts';
+import {
+  type ArktypeNode,
+  readAnyShape,
+  type ValibotNode,
+  type Zod3Node,
+  type ZodNode,
+} from './read-shape.ts';
 
 /** The types of zod and valibot that only pass a value, or each of its fields, to their parts. */
 const CONTAINER =
@@ -15,52 +21,78 @@ const PARTS = ['innerType', 'valueType', 'catchall', 'left', 'right', 'wrapped',
 /** The properties of an object of arktype that has no predicate. */
 const ARKTYPE_STRUCTURE = new Set(['domain', 'required', 'optional', 'index', 'undeclared', 'meta']);
 
-/** Returns false for a definition that it does not understand. */
-export function judgesFieldsAlone(schema: StandardSchema): boolean {
+type Definition = ZodNode['_zod']['def'];
+/** The rest of the path to one counter; undefined for all counters. */
+type CounterPath = readonly string[] | undefined;
+
+/**
+ * Returns false for a definition that it does not understand.
+ *
+ * @param path - asks about one counter, which only the rules of the objects around it can see
+ */
+export function judgesFieldsAlone(schema: StandardSchema, path?: readonly string[]): boolean {
   const vendor: unknown = Reflect.get(schema['~standard'], 'vendor');
   try {
-    if (vendor === 'arktype') return isArktypeFieldwise(Reflect.get(schema, 'json'));
-    return ('_zod' in schema || vendor === 'valibot') && isFieldwise(schema, new Set(), 0);
+    if (vendor === 'arktype') return isArktypeFieldwise(Reflect.get(schema, 'json'), path);
+    return (vendor === 'zod' || vendor === 'valibot') && isFieldwise(schema, path, new Set(), 0);
   } catch {
     // Another version of the schema library may have internal definitions that this code cannot read.
     return false;
   }
 }
 
-function isFieldwise(node: object, seen: Set<object>, depth: number): boolean {
-  if (seen.has(node)) return true;
+function isFieldwise(node: object, path: CounterPath, seen: Set<object>, depth: number): boolean {
+  if (path === undefined ? seen.has(node) : path.length === 0) return true;
   seen.add(node);
-  const parts = depth < SHAPE_DEPTH_MAX ? partsOf(node) : undefined;
-  return parts?.every((part) => isFieldwise(part as object, seen, depth + 1)) ?? !mayBeObject(node);
+  const definition = definitionOf(node);
+  const parts = depth < SHAPE_DEPTH_MAX ? partsOf(definition, path?.[0]) : undefined;
+  const isParent = /object|record/.test(definition.type) && definition['pipe'] === undefined;
+  const rest = isParent ? path?.slice(1) : path;
+  return parts?.every((part) => isFieldwise(part as object, rest, seen, depth + 1)) ?? !mayBeObject(node);
 }
 
-/** Returns undefined if the node itself judges or changes the whole value. */
-function partsOf(node: object): readonly unknown[] | undefined {
-  const { _zod: zod, pipe } = node as Partial<ZodNode & ValibotNode>;
-  const definition = zod?.def ?? (node as ZodNode['_zod']['def']);
+/** Returns the definition of a node of zod 4, zod 3 or valibot, with the names of zod 4. */
+function definitionOf(node: object): Definition {
+  const { _zod: zod, _def: zod3 } = node as Partial<ZodNode & Zod3Node>;
+  if (zod !== undefined || zod3 === undefined) return zod?.def ?? (node as Definition);
+  const type = zod3.typeName.slice('Zod'.length).toLowerCase();
+  return { ...zod3, type, checks: [], shape: zod3.shape?.() ?? {} };
+}
+
+/**
+ * Returns undefined if the node itself judges or changes the whole value.
+ *
+ * @param name - of an object's declared fields, returns only this one
+ */
+function partsOf(definition: Definition, name: string | undefined): readonly unknown[] | undefined {
   const { type, checks = [], options = [], shape, entries } = definition;
+  const { pipe } = definition as Partial<ValibotNode>;
   if (checks.length > 0 || 'fallback' in definition) return undefined;
-  if (zod === undefined && pipe !== undefined)
+  if (pipe !== undefined)
     return pipe.slice(1).every(({ kind }) => kind === 'metadata') ? pipe.slice(0, 1) : undefined;
   if (type === 'union') return options.filter(mayBeObject).length > 1 ? undefined : options;
   if (!CONTAINER.test(type)) return undefined;
-  return [...PARTS.flatMap((name) => definition[name] ?? []), ...Object.values(shape ?? entries ?? {})];
+  const fields = Object.entries(shape ?? entries ?? {}).filter(([each]) => each === (name ?? each));
+  return [...PARTS.flatMap((each) => definition[each] ?? []), ...fields.map(([, field]) => field)];
 }
 
 function mayBeObject(node: unknown): boolean {
   return (['input', 'output'] as const)
-    .map((side) => readShape(node as StandardSchema, side))
+    .map((side) => readAnyShape(node as StandardSchema, side))
     .every((shape) => isAny(shape) || has(shape, 'object'));
 }
 
-function isArktypeFieldwise(node: unknown): boolean {
-  if (node === 'object' || !mayBeArktypeObject(node)) return true;
+function isArktypeFieldwise(node: unknown, path: CounterPath): boolean {
+  if (path?.length === 0 || node === 'object' || !mayBeArktypeObject(node)) return true;
   if (Array.isArray(node))
-    return node.filter(mayBeArktypeObject).length === 1 && node.every(isArktypeFieldwise);
+    return (
+      node.filter(mayBeArktypeObject).length === 1 && node.every((each) => isArktypeFieldwise(each, path))
+    );
   const { required = [], optional = [], index = [] } = node as ArktypeNode;
+  const fields = [...required, ...optional].filter(({ key }) => key === (path?.[0] ?? key));
   return (
     Object.keys(node as object).every((name) => ARKTYPE_STRUCTURE.has(name)) &&
-    [...required, ...optional, ...index].every(({ value }) => isArktypeFieldwise(value))
+    [...fields, ...index].every(({ value }) => isArktypeFieldwise(value, path?.slice(1)))
   );
 }
 

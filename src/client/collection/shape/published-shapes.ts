@@ -1,6 +1,8 @@
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
-import { toJson } from '../plain-objects.ts';
+import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
+import { type PlainObject, toJson } from '../plain-objects.ts';
+import { applyDefaults, hasDefaults } from './apply-defaults.ts';
 import {
   accepts,
   ANY,
@@ -8,6 +10,7 @@ import {
   fieldShape,
   has,
   isAny,
+  isOptionalAt,
   itemShape,
   itemsOf,
   kindOf,
@@ -27,6 +30,8 @@ export class PublishedShapes {
   readonly united: Shape;
   /** Whether the newest definition derives fields, which a write without that definition would leave stale. */
   readonly derivesFields: boolean;
+  /** The defaults of each shape, the newest first; empty if none has a constant. See `applyDefaults`. */
+  readonly defaults: readonly Shape[];
   readonly #newest: Shape;
   #newestWithValues: Shape | undefined;
   readonly #scan: () => AsyncIterable<unknown>;
@@ -37,7 +42,43 @@ export class PublishedShapes {
     this.united = shapes.length === 0 ? ANY : shapes.flat();
     this.#newest = shapes[0] ?? ANY;
     this.derivesFields = this.#newest.some(({ derived, derivesAnyField }) => derived ?? derivesAnyField);
+    const defaults = [...new Set(shapes.map(([first]) => JSON.stringify(first?.defaults ?? [])))].map(
+      (text) => JSON.parse(text) as Shape,
+    );
+    this.defaults = defaults.some(hasDefaults) ? defaults.filter(({ length }) => length > 0) : [];
     this.#scan = scan;
+  }
+
+  /** Adds the defaults of missing fields to a stored document, in place. The newest shape that knows a field decides. */
+  applyDefaults(json: unknown): void {
+    applyDefaults(json, this.defaults);
+  }
+
+  /** Returns a copy of a stored document, as a read returns it. */
+  withDefaults(stored: PlainObject): PlainObject {
+    const json = toJson(stored);
+    this.applyDefaults(json);
+    return fromTaggedValue(json) as PlainObject;
+  }
+
+  /** Returns a stored document as each deployment reads it. */
+  readingsOf(json: unknown): readonly unknown[] {
+    return this.defaults.map((own) => {
+      const copy = structuredClone(json);
+      applyDefaults(copy, [own, ...this.defaults]);
+      return copy;
+    });
+  }
+
+  /** Whether the newest shape declares that a document may lack a field. */
+  mayLack(path: string): boolean {
+    const [first] = this.#newest;
+    const defaults = first?.defaults;
+    // Below a transformation, only the input's shape has fields. A field with a default is stored before it is indexed.
+    return (
+      isOptionalAt(this.#newest, path) ||
+      (isAny(this.#newest) && defaults !== undefined && isOptionalAt(defaults, path))
+    );
   }
 
   /** Returns the newest shape, with what stored values need of the older ones; with a path, only that field is exact. */

@@ -51,6 +51,9 @@ export const INCREMENT_OPTIONS: Rules<DocumentIncrementOptions<object>> = {
   create: true,
 };
 
+const INDEPENDENT_ADVICE =
+  ' If no rule relates a counter to another field, declare `independentCounters: true`.';
+
 /** @throws StoreError BAD_REQUEST */
 export function checkIncrementArguments(field: string, by: number): void {
   if (typeof field !== 'string' || !Number.isFinite(by))
@@ -64,12 +67,13 @@ export function incrementCommand(
   options: DocumentIncrementOptions<unknown>,
 ): IncrementField {
   checkIncrementArguments(field, by);
+  channel.requireDerivable();
   const { name: collection, shape } = channel.defined;
   const what = `the document of ${JSON.stringify(collection)}`;
   const reason = whyIncrementReads(channel.defined, field, options);
   if (reason !== undefined)
     throw new StoreError('BAD_REQUEST', `op.increment() does not read ${what}, ${reason}`, {
-      advice: 'Call `increment` of the collection, or of `tx.collection`.',
+      advice: `Call \`increment\` of the collection, or of \`tx.collection\`.${shape.mayRelate(field) ? INDEPENDENT_ADVICE : ''}`,
     });
   if (shape.at(field).length === 0)
     throw withKey(new StoreError('BAD_REQUEST', `${what} has no field ${JSON.stringify(field)}`), key);
@@ -109,6 +113,8 @@ export function whyIncrementReads(
 ): string | undefined {
   const { shape, independentCounters } = defined;
   if (shape.hasDerive) return 'which derive() needs';
+  if (independentCounters !== true && typeof field === 'string' && shape.mayRelate(field))
+    return `whose schema may relate ${field} to another field`;
   const isDeclared = independentCounters === true && (min ?? max) !== undefined;
   if (isDeclared || typeof field !== 'string' || shape.boundsAt(field) !== undefined) return undefined;
   return `whose schema may have other rules for ${field} than bounds`;

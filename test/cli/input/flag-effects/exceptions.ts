@@ -103,6 +103,10 @@ export const UNCHANGING_FLAGS: Readonly<Record<string, string>> = {
     'alert rules --json',
     'alert dashboard --json',
   ]),
+  ...withReason('decides only for an index with an optional later field; see readers.io.test.ts', [
+    'collection update-many --missing',
+    'collection delete-many --missing',
+  ]),
   ...withReason('decides only if a number names two records', [
     ...['show', 'update', 'role', 'reset', 'delete'].map((verb) => `shop user ${verb} --user-by`),
     ...['show', 'update', 'delete'].map((verb) => `shop product ${verb} --product-by`),

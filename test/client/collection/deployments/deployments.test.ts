@@ -113,7 +113,7 @@ async function run(
 function mayRefuse(by: Deployment, stored: Order | undefined, { kind, fields: given }: Write): boolean {
   if (
     kind === 'op.upsert' &&
-    (by.login !== 'absent' || given.pay || (by.plan === 'default' && !given['plan']))
+    (by.login !== 'absent' || given.pay || given.lines?.length || (by.plan === 'default' && !given['plan']))
   )
     return true;
   if (stored === undefined) return false;
@@ -135,7 +135,7 @@ test('each write stores what the model says, or is refused without a change', as
     await using store = memoryStore({ time: 'virtual' });
     const definitions = [definitionOf(deployments[0]), definitionOf(deployments[1])] as const;
     await store.collection(definitions[0]).ready();
-    const raw = await store.collections.open('things');
+    const raw = await store.collections.open('things', { defaults: false });
     let stored: Order | undefined;
     for (const [at, each] of program.entries()) {
       const [by, collection] = [deployments[each.writer], definitions[each.writer]];

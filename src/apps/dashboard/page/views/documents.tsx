@@ -23,7 +23,7 @@ const SHORT_LENGTH_MAX = 24;
 /** Shows one page of documents with a column for each field, and the controls that select a range of an index. */
 export function Documents({ collection, page, location, isCurrent }: DocumentsProps): JSX.Element {
   const { name, key, indexes } = collection;
-  const { documents, moreFields, total, next, problem } = page;
+  const { documents, moreFields, total, next, omitted, problem } = page;
   const usable = [{ name: key, on: [key] }, ...indexes.filter(({ isReady }) => isReady)];
   const chosen = location.get('index') || key;
   const isDescending = location.get('order') === 'descending';
@@ -46,6 +46,7 @@ export function Documents({ collection, page, location, isCurrent }: DocumentsPr
         on={usable.find((index) => index.name === chosen)?.on ?? []}
         location={location}
       />
+      {omitted !== '' && <p class="warning">This index does not list the documents without {omitted}.</p>}
       {problem === '' ? (
         <DataTable
           title={`Documents by ${chosen}`}

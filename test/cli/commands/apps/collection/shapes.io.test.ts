@@ -278,7 +278,7 @@ test('under the shape of a derive without derived from 0.22, writes are refused,
     { ...defined.shape.stored[0], items: [{ kind: 'any' }], derivesAnyField: true },
   ]);
   await sendCommand(client.channel, { kind: 'publish', collection: 'things', shape }, {});
-  const things = await client.collections.open('things');
+  const things = await client.collections.open('things', { force: true });
   const fill = (length: number) =>
     things.insertMany(Array.from({ length }, (_, id) => ({ id, day: new Date(0), ...derive({ id }) })));
   const lines = [
