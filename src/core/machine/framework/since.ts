@@ -108,4 +108,5 @@ export const SINCE = {
   sameSecondRevocation: 22,
 
   idempotencyBudget: 23,
+  strictRuns: 23,
 } as const;

@@ -91,10 +91,15 @@ export function heldMessages(records: ReadRecords, queue: string, max: number): 
 export function heldRuns(
   records: ReadRecords,
   queue: string,
-  { from, upTo }: { readonly from: number; readonly upTo: number },
+  {
+    from,
+    upTo,
+    isStrict = false,
+  }: { readonly from: number; readonly upTo: number; readonly isStrict?: boolean },
   max: number,
 ): readonly MessageRecord[] {
-  const keys = records.range(keyOf('E', queue, from), keyOf('E', queue, upTo + 1), { limit: max });
+  const list = isStrict ? 'F' : 'E';
+  const keys = records.range(keyOf(list, queue, from), keyOf(list, queue, upTo + 1), { limit: max });
   const ids = Array.from(keys, ([key]) => fromOrderedKey(key.slice(-ORDERED_KEY_LENGTH)));
   return ids.flatMap((id) => getMessage(records, queue, id) ?? []);
 }

@@ -1,7 +1,8 @@
 /**
  * A consumer that does not announce a job's `stepsVersion` would ignore its stored steps. If such a job is next in line
  * for such a consumer, it is held back: delayed until a consumer announces that version.
- * Likewise, a run is held back from all consumers but the workers of its workflow with a high enough `version`.
+ * Likewise, a run is held back from all consumers but the workers of its workflow with a high enough `version`,
+ * and a strict run also from the workers that do not announce its `stepsVersion`.
  */
 
 import type { Records } from '../../../records/records.ts';
@@ -13,6 +14,7 @@ import { WAITERS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, putQueueMetadata } from './queue-metadata.ts';
 import type { MessageRecord } from './queue-records.ts';
 import { wake } from './queue-waiters.ts';
+import { takesStrictRuns } from './workflow/deliver-run.ts';
 
 /** Notes that a queue has held messages back, and wakes all consumers, since any of them may be able to take those. */
 export function announceHeld(records: Records, queue: string, at: At): readonly MachineEvent[] {
@@ -29,15 +31,15 @@ export function releaseHeld(records: Records, queue: string, max: number, at: At
 }
 
 /** Makes up to `max` held runs ready again that a worker with this version of their workflow can take. */
-export function releaseRuns(
-  records: Records,
-  { queue, max, workflow, holdsNewRuns }: DeliveryRequest,
-  at: At,
-): readonly MachineEvent[] {
-  const held =
-    workflow === undefined
-      ? []
-      : heldRuns(records, queue, { from: Number(holdsNewRuns), upTo: workflow.version }, max);
+export function releaseRuns(records: Records, request: DeliveryRequest, at: At): readonly MachineEvent[] {
+  const { queue, max, workflow, holdsNewRuns } = request;
+  if (workflow === undefined) return [];
+  const versions = { from: Number(holdsNewRuns), upTo: workflow.version };
+  // Strict runs have their own index. Otherwise a worker that cannot take them would release and hold them endlessly.
+  const strict = takesStrictRuns(request, at)
+    ? heldRuns(records, queue, { ...versions, isStrict: true }, max)
+    : [];
+  const held = [...heldRuns(records, queue, versions, max), ...strict].slice(0, max);
   return held.flatMap((each) => release(records, each, at));
 }
 

@@ -91,3 +91,5 @@ export const SHOWN_VALUE_BYTES_MAX: number = 4 * 1_024 * 1_024;
 export const LISTED_CALLS_MAX = 100;
 /** The format of a job's stored steps that consumers announce. A job with such steps is held back from other consumers. */
 export const STEPS_VERSION = 14;
+/** The `stepsVersion` of a strict run (see `RunIdentity.isStrict`), and of the workers that can replay one. */
+export const STRICT_STEPS_VERSION = 23;

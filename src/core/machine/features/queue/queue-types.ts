@@ -195,6 +195,8 @@ export type QueueCommand =
       readonly id?: number;
       readonly range?: DeadLetterRange;
       readonly retry?: RunRetry;
+      /** Name of a signal. The run with this `id` discards its oldest unread one. */
+      readonly dropSignal?: string;
     }
   /** Deletes dead-lettered messages. `range` is the `rest` of the previous result. */
   | { readonly kind: 'purge'; readonly queue: string; readonly range?: DeadLetterRange }

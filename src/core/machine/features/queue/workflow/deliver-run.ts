@@ -3,8 +3,10 @@
 import { present } from '../../../../../lib/base/assert.ts';
 import type { Records } from '../../../../records/records.ts';
 import type { At } from '../../../framework/machine.ts';
-import { ATTEMPTS_MAX, WORKER_LOSSES_MAX } from '../queue-limits.ts';
+import { SINCE } from '../../../framework/since.ts';
+import { ATTEMPTS_MAX, STRICT_STEPS_VERSION, WORKER_LOSSES_MAX } from '../queue-limits.ts';
 import type { MessageRecord } from '../queue-records.ts';
+import type { QueueReceive } from '../queue-types.ts';
 import { loseAttempts } from './run-attempts.ts';
 import { viewOf } from './run-view.ts';
 import { isWorkflowRun, StoredWorkflow } from './stored-workflow.ts';
@@ -32,15 +34,27 @@ export function adoptMessage(
   return asRun(message);
 }
 
+/** Whether a worker can replay strict runs, and the cluster can record them. */
+export function takesStrictRuns({ stepsVersion = 0 }: QueueReceive, at: At): boolean {
+  return stepsVersion >= STRICT_STEPS_VERSION && at.clusterVersion >= SINCE.strictRuns;
+}
+
 /** Returns what a worker must know about the run that it has just received. */
 export function deliverRun(
   records: Records,
   message: MessageRecord,
-  { holdsNewRuns }: { readonly holdsNewRuns: boolean },
-  { wallMs }: At,
+  request: QueueReceive & { readonly holdsNewRuns: boolean },
+  at: At,
 ): RunView {
+  const { wallMs } = at;
   const run = present(StoredWorkflow.open(records, message), 'a run has its head');
-  if (holdsNewRuns && message.notes?.isChild === true && message.notes.workflowVersion === 0) {
+  // Any worker may take a run that has nothing to replay, so the one that records the first turn decides its rules.
+  const isStrict = takesStrictRuns(request, at) || undefined;
+  if (run.head.turns === 0 && run.head.isStrict !== isStrict) {
+    run.head.isStrict = isStrict;
+    run.save();
+  }
+  if (request.holdsNewRuns && message.notes?.isChild === true && message.notes.workflowVersion === 0) {
     run.head.isResultInParent = true;
     run.save();
   }

@@ -77,6 +77,7 @@ export function stepsOf(run: Run, calls: Iterable<StoredCall>): readonly StoredS
   let bytes = 0;
   for (const call of calls) {
     if (call.task === undefined) break;
+    if (isWithdrawn(run, call)) continue;
     const value = call.signal?.value ?? call.value;
     bytes += value?.length ?? 0;
     const step = call.kind === 'wait' ? waitOf(call, call.task) : stepOf(run, call, call.task);
@@ -84,6 +85,12 @@ export function stepsOf(run: Run, calls: Iterable<StoredCall>): readonly StoredS
   }
   if (ending?.outcome === undefined) return steps;
   return [...steps, { name: ending.reason, state: 'gave-up', wallMs: ending.wallMs }];
+}
+
+/** Whether a call is an open wait that the handler does not await. */
+function isWithdrawn({ head }: Run, { number, signals = [], seenIn }: StoredCall): boolean {
+  const isOpen = signals.length > 0 && seenIn === undefined;
+  return isOpen && head.isStrict === true && head.listening?.includes(number) !== true;
 }
 
 function waitOf({ name, seenIn, signal, signals = [], dueWallMs }: StoredCall, { wallMs }: Task): StoredStep {

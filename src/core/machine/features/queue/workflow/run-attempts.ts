@@ -45,8 +45,9 @@ export function reportAttempt(run: StoredWorkflow, report: AttemptReport, wallMs
     ...withoutUndefined({ startedWallMs: running.startedWallMs, dueWallMs, error }),
   };
   const { head } = run;
+  const unstored = head.isStrict === true ? report.unstored : undefined;
   if (call.undo === undefined)
-    run.putCall({ ...call, task, value, order: task.state === 'due' ? undefined : ++head.order });
+    run.putCall({ ...call, task, value, unstored, order: task.state === 'due' ? undefined : ++head.order });
   else {
     run.putCall({ ...call, undo: task });
     head.ending &&= { ...head.ending, dueWallMs: dueWallMs ?? 0 };

@@ -11,7 +11,7 @@ import type { CancelRun } from '../run-types.ts';
 import type { SendSignal } from '../step-types.ts';
 import { cancelWorkflow, endRun, onDeadLetter } from './end-run.ts';
 import { RunChanges } from './run-changes.ts';
-import { awaitedKey, type RunAddress, type StoredWorkflow } from './stored-workflow.ts';
+import type { RunAddress, StoredWorkflow } from './stored-workflow.ts';
 
 /** Rule 5: queues a signal, unless the run is stopped. */
 export function signalRun(
@@ -27,7 +27,7 @@ export function signalRun(
     if (head.signals >= RUN_CALLS_MAX || head.bytes + value.length > RUN_BYTES_MAX)
       return { kind: 'refused', reason: 'run-full' };
     run.putSignal({ name, value, order: ++head.order, wallMs: at.wallMs });
-    if (run.get(awaitedKey(name)) !== undefined) changes.wake(run);
+    if (run.isAwaited(name)) changes.wake(run);
     return { kind: 'signalled', isAccepted: true };
   });
 }

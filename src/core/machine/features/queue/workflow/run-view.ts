@@ -19,8 +19,8 @@ export function viewOf(
   wallMs: number,
   { dropsWaits = false }: { dropsWaits?: boolean } = {},
 ): RunView {
-  const { ending, failure, reopens, calls, activated } = run.head;
-  const view = Object.assign(identityOf(run.head), { wallMs, hasWork: false });
+  const { ending, failure, reopens, calls, activated, listening } = run.head;
+  const view = Object.assign(identityOf(run.head), { wallMs, hasWork: false }, listening && { listening });
   if (failure !== undefined) return { ...view, isFailing: true };
   if (ending !== undefined) {
     const { from, cancelled, dueWallMs = 0 } = ending;
@@ -36,7 +36,7 @@ export function viewOf(
   }
   if (activated < calls) return { ...view, hasWork: true };
   const attemptMs = run.firstIn('d')?.task?.dueWallMs ?? Infinity;
-  const timed = dropsWaits ? undefined : run.firstIn('w');
+  const timed = dropsWaits ? undefined : firstTimedWait(run);
   const wakeWallMs = Math.min(attemptMs, timed?.dueWallMs ?? Infinity);
   const next = earliest([
     ...firstResult(run),
@@ -51,7 +51,7 @@ export function viewOf(
 
 /** Returns the earliest outcome that no recorded turn has seen, even if the run has failed. */
 export function findNextOutcome(run: Run, wallMs: number): CallOutcome | undefined {
-  return earliest([...firstResult(run), ...endedWaits(run, run.firstIn('w'), wallMs)]);
+  return earliest([...firstResult(run), ...endedWaits(run, firstTimedWait(run), wallMs)]);
 }
 
 /** Whether nothing happens in a run until a time, a signal or a child's outcome. */
@@ -61,8 +61,15 @@ export function isIdle(run: Run, view: RunView): boolean {
   return view.turns > 0 && view.next === undefined && (view.reopens ?? []).length === 0;
 }
 
-export function identityOf({ seed, restarts, epoch, turns, version }: RunHead): RunIdentity {
-  return { seed, restarts, epoch, turns, ...(version !== undefined && { version }) };
+export function identityOf({ seed, restarts, epoch, turns, version, isStrict }: RunHead): RunIdentity {
+  return {
+    seed,
+    restarts,
+    epoch,
+    turns,
+    ...(version !== undefined && { version }),
+    ...(isStrict && { isStrict }),
+  };
 }
 
 /** Returns the outcome of a step or child that has one, or of a wait that the handler has seen. */
@@ -70,13 +77,14 @@ export function outcomeOf({
   number: call,
   task,
   value,
+  unstored,
   signal,
   wasSeenInDoubt = false,
 }: StoredCall): CallOutcome {
   if (signal !== undefined) return { call, signal: signal.name, value: signal.value };
   if (task?.state === 'failed' && task.error !== undefined)
     return { call, error: task.error, inDoubt: wasSeenInDoubt || task.doubts > 0 };
-  return value === undefined ? { call } : { call, value };
+  return value === undefined ? { call } : { call, value, ...(unstored && { unstored }) };
 }
 
 function earliest(candidates: Candidate[]): CallOutcome | undefined {
@@ -90,19 +98,27 @@ function firstResult(run: Run): readonly Candidate[] {
     : [{ outcome: outcomeOf(call), wallMs: call.task?.wallMs ?? 0, order: call.order ?? 0 }];
 }
 
+/** Returns the open wait or sleep that times out first; undefined if none has a timeout. */
+function firstTimedWait(run: Run): StoredCall | undefined {
+  const indexed = run.firstIn('w');
+  if (run.head.listening === undefined) return indexed;
+  return [...(indexed === undefined ? [] : [indexed]), ...run.listeningWaits()]
+    .filter(({ dueWallMs }) => dueWallMs !== undefined)
+    .sort((left, right) => (left.dueWallMs ?? 0) - (right.dueWallMs ?? 0) || left.number - right.number)[0];
+}
+
 /** Recorded times decide between signals and timeouts, so it does not matter when a worker looks. */
 function endedWaits(run: Run, timed: StoredCall | undefined, nowWallMs: number): readonly Candidate[] {
-  const signalled = [...new Set(run.values<number>('a'))].flatMap((number) => {
-    const { signals = [], dueWallMs = Infinity } = run.call(number) ?? {};
-    return signals
+  const signalled = run.listeningWaits().flatMap(({ number, signals = [], dueWallMs = Infinity }) =>
+    signals
       .map((name) => run.firstSignal(name))
       .filter((signal): signal is StoredSignal => signal !== undefined && signal.wallMs <= dueWallMs)
       .map(({ name, value, wallMs, order }) => ({
         outcome: { call: number, signal: name, value },
         wallMs,
         order,
-      }));
-  });
+      })),
+  );
   const { number: call = 0, dueWallMs: wallMs = Infinity } = timed ?? {};
   const timeout = { outcome: { call }, wallMs, order: Number.MAX_SAFE_INTEGER };
   return wallMs <= nowWallMs ? [...signalled, timeout] : signalled;
