@@ -1,5 +1,9 @@
 import { hostname } from 'node:os';
-import { RECEIVE_MAX, STEPS_VERSION } from '../../core/machine/features/queue/queue-limits.ts';
+import {
+  RECEIVE_MAX,
+  STEPS_VERSION,
+  STRICT_STEPS_VERSION,
+} from '../../core/machine/features/queue/queue-limits.ts';
 import type {
   RunStart,
   WorkflowConsumer,
@@ -229,7 +233,7 @@ export class QueueWorker implements AsyncDisposable {
       finishMs: JOB_VISIBILITY_TIMEOUT_MS,
       host: hostname(),
       // Without this, a job with steps would stay held back for ever, instead of being dead-lettered.
-      stepsVersion: STEPS_VERSION,
+      stepsVersion: workflow === undefined ? STEPS_VERSION : STRICT_STEPS_VERSION,
       ...(workflow && { workflow }),
       ...(rate && { rate }),
     };

@@ -11,13 +11,21 @@ import { warnIfChanged } from '../stored-values.ts';
 import type { Transaction } from '../txn/transact.ts';
 import { warnOfConflicts } from '../txn/warn-of-conflicts.ts';
 import { Contention } from './contention.ts';
-import { type AttemptEnd, CONFLICT_BACKOFF, countConflicts, reportOf, resultBytes } from './run-decisions.ts';
+import {
+  type AttemptEnd,
+  CONFLICT_BACKOFF,
+  countConflicts,
+  reportOf,
+  storedResult,
+} from './run-decisions.ts';
 import type { StepContext, WorkflowStepOptions } from './workflow-run.ts';
 
 /** What an attempt needs of its run. Most actions use neither a transaction nor a key, so those are made on demand. */
 export interface AttemptHost {
   readonly channel: ClusterChannel;
   readonly name: string;
+  /** Whether the run records which parts of a result were not stored. */
+  readonly isStrict: boolean;
   readonly options: WorkflowStepOptions<never>;
   readonly makeTransaction: () => Transaction;
   readonly makeKey: () => string;
@@ -128,7 +136,7 @@ export class Attempt {
   }
 
   async #call(action: (step: StepContext) => unknown): Promise<AttemptEnd> {
-    const { makeTransaction, makeKey, name } = this.#host;
+    const { makeTransaction, makeKey, name, isStrict } = this.#host;
     const getTransaction = (): Transaction => {
       this.#tx ??= makeTransaction();
       // An action that is still running after its timeout must not add writes.
@@ -161,7 +169,7 @@ export class Attempt {
       const text = this.begun.isUndo
         ? ''
         : serialize(`the result of the step ${JSON.stringify(name)}`, result, warnIfChanged);
-      return { kind: 'done', value: resultBytes(text) };
+      return { kind: 'done', ...storedResult(text, isStrict && !this.begun.isUndo ? result : undefined) };
     } catch (error) {
       return { kind: 'refused', error };
     }

@@ -13,6 +13,7 @@ interface AttemptsHost {
   readonly retryMs: WorkflowStepOptions<never>['retryMs'];
   /** Aborted when the worker shuts down. */
   readonly closing: AbortSignal;
+  readonly isStrict: boolean;
   readonly makeTransaction: () => Transaction;
   readonly makeKey: (name: string, begun: BegunAttempt) => string;
   readonly onEnd: () => void;
@@ -60,11 +61,12 @@ export class OpenAttempts {
     action: MadeCall['action'],
     reason: Error = STOPPED,
   ): void {
-    const { channel, retryMs, closing, makeTransaction, makeKey, onEnd } = this.#host;
+    const { channel, retryMs, closing, isStrict, makeTransaction, makeKey, onEnd } = this.#host;
     const { record: { name = '' } = {}, options = {} } = call ?? {};
     const attempt: Attempt = new Attempt(begun, {
       channel,
       name,
+      isStrict,
       options: { ...options, retryMs: options.retryMs ?? retryMs },
       makeTransaction,
       makeKey: () => makeKey(name, begun),

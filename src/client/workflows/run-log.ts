@@ -8,7 +8,8 @@ import { setImmediate } from '../../lib/process/node-globals.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
-import { type Execution, Refusal } from './execution.ts';
+import type { Execution } from './execution.ts';
+import { Refusal } from './refusal.ts';
 
 /** A replay lets timers and I/O callbacks run after this many turns. */
 const TURNS_PER_MACROTASK = 500;

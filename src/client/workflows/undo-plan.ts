@@ -71,11 +71,13 @@ export class UndoPlan {
 
   /** Calls the next undo with the result that the handler has received, or would have received. */
   undoNext(step: StepContext): unknown {
-    const { call = -1, value = EMPTY } = this.#remaining.at(-1) ?? {};
+    const { call = -1, value = EMPTY, unstored } = this.#remaining.at(-1) ?? {};
     const { options, output } = this.execution.calls.get(call) ?? {};
     const seen = this.#seen.get(call);
     const read = seen === undefined && output !== undefined ? output.read : fromTypedJson;
-    return options?.undo?.(read(bytesText(seen ?? value)), step);
+    const result = read(bytesText(seen ?? value));
+    this.execution.guardResult({ call, ...(unstored && { unstored }) }, result);
+    return options?.undo?.(result, step);
   }
 
   /** Advances to the following undo once the last attempt at the current one is recorded. */

@@ -1,6 +1,7 @@
 import { testFailures, testRefusals, testUndos } from './fault-scenarios.ts';
 import { testChildren, testRetries, testSignals, testSteps } from './feature-scenarios.ts';
 import type { Site } from './fixture.ts';
+import { testLostFailures, testLostRaces, testUnstoredResults } from './loss-scenarios.ts';
 import { testChildRepairs, testConflicts } from './repair-scenarios.ts';
 
 /** Registers the scenarios that hold on every kind of store. */
@@ -15,6 +16,9 @@ export function testScenarios(site: Site): void {
     testRetries,
     testChildRepairs,
     testConflicts,
+    testLostRaces,
+    testLostFailures,
+    testUnstoredResults,
   ];
   for (const register of groups) register(site);
 }

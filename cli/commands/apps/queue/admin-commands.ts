@@ -26,6 +26,7 @@ type ReturnFlags = Flags & {
   readonly step?: readonly string[];
   readonly fromStep?: string;
   readonly force?: boolean;
+  readonly dropSignal?: string;
 };
 type DeleteFlags = Flags & { readonly schedule?: boolean };
 
@@ -67,10 +68,17 @@ function addReturnCommand(parent: Command): void {
     .option(
       '--force',
       'retry a child whose parent has gone on; with --from-step, repeat steps that have no undo',
+    )
+    .option(
+      '--drop-signal <name>',
+      "discard the run's oldest unread signal of this name, which its schema rejects",
     );
   addConfirmFlags(command);
   onCluster(command, async (cli, name: string, requestedId: JobId | undefined, flags: ReturnFlags) => {
-    const retry = withoutUndefined({ steps: flags.step, from: flags.fromStep, force: flags.force });
+    const { step: steps, fromStep: from, force, dropSignal } = flags;
+    const retry = withoutUndefined({ steps, from, force, dropSignal });
+    if (dropSignal !== undefined && requestedId === undefined)
+      throw badUsage('--drop-signal needs the id of a run');
     const isByStep = Object.keys(retry).length > 0;
     if (isByStep && requestedId === undefined)
       throw badUsage('--step, --from-step and --force need the id of a run');

@@ -71,6 +71,18 @@ test('a run is retried from a step, and a step without an undo needs --force', a
   await reaches('completed');
 });
 
+test('a signal that its schema rejects stays unread, until a retry drops it', async () => {
+  const { client, kvorum, show, reaches } = await prepare();
+  await kvorum('signal', 'order', 'o', 'packed', '--data', '"wrong"');
+  client.workflow(order).work((_, own) => own.waitFor('packed', { timeoutMs: 0 }), QUIET);
+  await reaches('failed');
+  expect(await show('order', 'o')).toMatchObject({ unreadSignals: ['packed'] });
+  expect(await kvorum('retry', 'order', '--drop-signal', 'packed')).toMatchObject({ status: 2 });
+  expect(await kvorum('retry', 'order', 'o', '--drop-signal', 'withdrawn')).toMatchObject({ status: 2 });
+  expect(await kvorum('retry', 'order', 'o', '--drop-signal', 'packed')).toMatchObject({ status: 0 });
+  await reaches('completed');
+});
+
 test('a step in backoff shows its next attempt and runs now, and a pivot step needs a forced cancellation', async () => {
   const { client, kvorum, show, reaches } = await prepare();
   client.workflow(order).work(async (_, own) => {

@@ -1,0 +1,253 @@
+/** A run completes only if it has lost no signal, no failure and no part of a result that it reads. */
+
+import { expect, onTestFinished, test } from 'vitest';
+import { z } from 'zod';
+import { Client } from '../../../src/client/client.ts';
+import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
+import { Declined } from '../../../src/client/workflows/workflow-run.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
+import { type Handler, play, type Run, type Site, type Trial } from './fixture.ts';
+
+const decline = (): Promise<never> => Promise.reject(new Declined('no funds'));
+const send = (run: Run, t: Trial, name: string, data: unknown = name) =>
+  run.step(`send-${name}`, () => t.flow.signal(t.id, name, data));
+
+export function testLostRaces(site: Site): void {
+  test('an entrant that begins to wait after it has lost leaves the signal', async () => {
+    const t = await play(site, async (run, trial) => {
+      const slow = async () => {
+        await run.waitFor('go', { timeoutMs: Infinity }).then(() => run.step('never', trial.did('never')));
+      };
+      const pause = run.sleep('pause', 1);
+      await Promise.race([pause.then(() => run.step('first', () => 1)).then(slow), pause]);
+      await send(run, trial, 'go');
+      await run.sleep('later', 5);
+      return run.waitFor('go');
+    });
+    expect(await t.is('completed', [])).toMatchObject({ result: '"go"' });
+  });
+
+  test('a wait that loses to a child is not shown, and wakes the run once it is awaited again', async () => {
+    const handler: Handler = async (run, { child }) => {
+      const stop = run.waitFor('stop');
+      await Promise.race([stop, run.child('c', child, {})]);
+      await run.waitFor('go');
+      return stop;
+    };
+    const t = await play(site, handler, { child: () => 1 });
+    const { steps } = await t.until((run) => run.steps.at(-1)?.name === 'go');
+    expect(steps.map(({ name }) => name)).toEqual(['c', 'go']);
+    await t.flow.signal(t.id, 'go', true);
+    await t.until((run) => run.state === 'delayed' && run.steps[0]?.name === 'stop');
+    await t.flow.signal(t.id, 'stop', 7);
+    expect(await t.flow.result(t.id)).toBe(7);
+  });
+
+  test('a lost wait keeps its timeout, and leaves a signal that came after it', async () => {
+    const t = await play(site, async (run, trial) => {
+      const timed = run.waitFor('go', { timeoutMs: 0 });
+      await Promise.race([timed, Promise.resolve()]);
+      await run.sleep('pause', 5);
+      await send(run, trial, 'go');
+      return [(await timed) ?? 'timeout', await run.waitFor('go')];
+    });
+    expect(await t.flow.result(t.id)).toEqual(['timeout', 'go']);
+  });
+
+  test('a callback outside the race still gets the signal', async () => {
+    const t = await play(site, async (run, trial) => {
+      let seen: unknown;
+      const stop = run.waitFor('stop');
+      void stop.then((data) => (seen = data));
+      await Promise.race([stop, run.sleep('timer', 0)]);
+      await send(run, trial, 'stop');
+      await run.sleep('pause', 5);
+      return seen;
+    });
+    expect(await t.flow.result(t.id)).toBe('stop');
+  });
+
+  test.for(['wait', 'restart', 'reuse'])(
+    'a signal in a Promise.all that has lost a race: %s',
+    async (next) => {
+      const t = await play(site, async (run, trial) => {
+        await send(run, trial, 'go');
+        const go = run.waitFor('go');
+        await Promise.race([Promise.all([go, run.waitFor('packed')]), run.sleep('timer', 0)]);
+        if (next === 'restart') return run.restart({});
+        return next === 'reuse' ? go : run.waitFor('go');
+      });
+      if (next === 'reuse') expect(await t.flow.result(t.id)).toBe('go');
+      else await t.refused(/the signal "go" would be lost/);
+    },
+  );
+
+  test('a retry from a step after a race lets the wait receive a signal again', async () => {
+    let isFixed = false;
+    const t = await play(site, async (run, trial) => {
+      const stop = run.waitFor('stop');
+      await Promise.race([stop, run.sleep('timer', 0)]);
+      await run.step('check', () => isFixed || decline());
+      return Promise.all([stop, send(run, trial, 'stop')]);
+    });
+    await t.is('failed');
+    isFixed = true;
+    await t.flow.retry(t.id, { from: 'check' });
+    expect(await t.flow.result(t.id)).toEqual(['stop', true]);
+  });
+
+  test('a handler that only depends on a callback of a lost wait is refused', async () => {
+    const t = await play(site, async (run) => {
+      const { promise, resolve } = Promise.withResolvers();
+      await Promise.race([run.waitFor('go').then(resolve), run.sleep('timer', 0)]);
+      await promise;
+    });
+    await t.refused(/only if you await it again/);
+  });
+
+  test.for(['correct', 'drop'])('a rejected signal is kept until a retry: %s', async (repair) => {
+    captureWarnings();
+    const client = new Client({}, site());
+    const version = (...methods: string[]) =>
+      client.workflow(defineWorkflow(`rejected-${repair}`, { signals: { paid: z.enum(methods) } }));
+    const work = (flow: ReturnType<typeof version>) => {
+      const worker = flow.work((_, run) => run.waitFor('paid'), { signals: false });
+      onTestFinished(() => worker.close());
+      return worker;
+    };
+    const [older, newer] = [version('card'), version('card', 'wallet')];
+    const id = await newer.start({});
+    for (const method of ['wallet', 'card']) await newer.signal(id, 'paid', method);
+    const worker = work(older);
+    await expect(older.result(id)).rejects.toThrow(/the signal is kept.*dropSignal/);
+    await expect(older.retry(id, { dropSignal: 'other' })).rejects.toThrow('no unread signal "other"');
+    await expect(older.retry(id, { dropSignal: 'paid', from: 'none' })).rejects.toThrow('no step "none"');
+    await worker.close();
+    work(repair === 'drop' ? older : newer);
+    await newer.retry(id, repair === 'drop' ? { dropSignal: 'paid' } : {});
+    expect(await newer.result(id)).toBe(repair === 'drop' ? 'card' : 'wallet');
+  });
+}
+
+export function testLostFailures(site: Site): void {
+  test('failures that nothing awaits dead-letter the run, and a retry repeats only their steps', async () => {
+    let isDown = true;
+    const t = await play(site, (run, { did }) => {
+      const charge = (item: string) => () => (isDown && item !== 'b' ? decline() : did(item)());
+      // oxlint-disable-next-line typescript/no-misused-promises -- the mistake under test
+      ['a', 'b', 'c'].forEach(async (item) => await run.step(item, charge(item)));
+    });
+    await t.refused(/nothing awaits or catches this failure \(and 1 more\): StepError: a: no funds/, ['b']);
+    isDown = false;
+    await t.flow.retry(t.id);
+    await t.is('completed', ['b', 'a', 'c']);
+  });
+
+  test.for<[string, Handler]>([
+    ['a child', (run, { child }) => void run.child('c', child, {})],
+    [
+      'a wrapped error',
+      (run) => void run.step('a', decline).catch(() => Promise.reject(new Error('wrapped'))),
+    ],
+    [
+      'a function that first awaits a value',
+      (run) => void (async () => [await (0 as any), await run.step('a', decline)])(),
+    ],
+  ])('an unhandled failure of %s dead-letters the run', async ([, handler]) => {
+    const t = await play(site, handler, { child: decline });
+    await t.refused(/nothing awaits or catches/);
+  });
+
+  test('for await, a race and a caught Promise.all handle the failures of their steps', async () => {
+    const t = await play(site, async (run) => {
+      await Promise.all([run.step('a', decline), run.step('b', decline)]).catch(() => undefined);
+      await Promise.race([run.step('c', decline), Promise.resolve()]);
+      try {
+        // oxlint-disable-next-line typescript/await-thenable -- it awaits each item of a list
+        for await (const each of [run.step('d', decline)]) return each;
+      } catch {}
+      return 'handled';
+    });
+    expect(await t.flow.result(t.id)).toBe('handled');
+  });
+}
+
+class Account {
+  readonly id = 1;
+  readonly #cents = 5;
+  get cents(): number {
+    return this.#cents;
+  }
+}
+
+export function testUnstoredResults(site: Site): void {
+  test.for<[string, () => unknown, (result: any) => unknown]>([
+    ['error.message', () => ({ error: new Error('no') }), ({ error }) => error.message],
+    ['1.cents', () => [0, new Account()], (list) => list[1].cents],
+    ['1.cents', () => new Map([['ann', new Account()]]), (map) => map.get('ann').cents],
+    ['toString', () => Buffer.from('text'), (bytes) => bytes.toString()],
+    ['count', () => Object.assign([], { count: 3 }), (rows) => rows.count],
+    ['next', () => ({ next: () => 1 }), (page) => page.next?.()],
+    ['Symbol.iterator', () => new Headers({ a: 'b' }), (headers) => Array.from(headers)],
+    ['Symbol.iterator', () => new ArrayBuffer(1), (buffer) => new Uint8Array(buffer)],
+  ])(
+    'a read of %s dead-letters the run, even if the handler catches the error (%#)',
+    async ([path, make, read]) => {
+      const t = await play(site, async (run, { did }) => {
+        const result = await run.step('load', () => did('load', make())());
+        await run.sleep('pause', 1);
+        await Promise.try(read, result).catch(() => undefined);
+        await run.step('ship', did('ship'));
+      });
+      await t.refused(new RegExp(`reads "${path}" of the result of the step "load"`), ['load']);
+    },
+  );
+
+  test('the stored parts of a result can be read, changed and passed on', async () => {
+    const t = await play(site, async (run) => {
+      const [none, account]: any[] = await run.step('load', () => [undefined, new Account()]);
+      const again = await run.step('pass', () => account);
+      account.cents = 9;
+      return [none === undefined, again.id, again.missing ?? 'missing', { ...account }];
+    });
+    expect(await t.flow.result(t.id)).toEqual([true, 1, 'missing', { id: 1, cents: 9 }]);
+  });
+
+  test('a later action cannot read it, and a retry without the read repeats no finished step', async () => {
+    const handlerOf =
+      (field: string): Handler =>
+      async (run, { did, calls }) => {
+        const account: any = await run.step('load', did('load', new Account()));
+        await run.step('pay', () => calls.push(account[field]));
+      };
+    const t = await play(site, handlerOf('cents'));
+    await t.refused(/reads "cents"/, ['load']);
+    await t.deploy(handlerOf('id'));
+    await t.flow.retry(t.id);
+    await t.is('completed', ['load', 1]);
+  });
+
+  test('a retry from the corrected step gives the handler its data', async () => {
+    let load = (): unknown => new Account();
+    const t = await play(site, async (run) => Object(await run.step('load', () => load())).cents);
+    await t.refused(/retry the run with `from`/);
+    load = () => ({ cents: 5 });
+    await t.flow.retry(t.id, { from: 'load', force: true });
+    expect(await t.flow.result(t.id)).toBe(5);
+  });
+
+  test('an undo cannot read it', async () => {
+    const t = await play(site, async (run, { calls }) => {
+      await run.step('load', () => new Account(), { undo: (account: any) => calls.push(account.cents) });
+      throw run.giveUp('no');
+    });
+    await t.refused(/reads "cents"/, []);
+  });
+
+  test("a parent cannot read it in a child's result", async () => {
+    const t = await play(site, async (run, { child }) => (await run.child('c', child, {})).cents, {
+      child: (run) => run.step('load', () => new Account()),
+    });
+    await t.refused(/reads "cents" of the result of the child "c"/);
+  });
+}

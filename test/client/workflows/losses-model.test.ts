@@ -1,0 +1,142 @@
+/** Generated handlers that could lose a signal, a failure or a result. The in-memory store replays them before each turn. */
+
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { Declined } from '../../../src/client/workflows/workflow-run.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
+import { inMemory, type Run, Trial } from './fixture.ts';
+
+type Entrant = (run: Run, name: string) => Promise<unknown>;
+
+const ENTRANTS = {
+  direct: (run, name) => run.waitFor(name),
+  list: (run, name) => run.waitFor([name]).then(({ data }) => data),
+  caught: (run, name) => run.waitFor(name).catch(() => 'never'),
+  finally: (run, name) => run.waitFor(name).finally(() => undefined),
+  returned: async (run, name) => run.waitFor(name),
+  awaited: async (run, name) => await (async () => [await run.waitFor(name)])().then(([data]) => data),
+  nested: async (run, name) =>
+    (
+      await Promise.all([
+        Promise.any([run.waitFor(name), Promise.reject(new Error('no'))]),
+        Promise.resolve(),
+      ])
+    )[0],
+} satisfies Record<string, Entrant>;
+
+/** Ways to use a step, and whether its failure is then handled. */
+const USES = {
+  awaited: [true, async (call) => await call().catch(() => undefined)],
+  settled: [true, (call) => Promise.allSettled([call()])],
+  late: [true, (call, later) => void later.push(call())],
+  lateFunction: [true, (call, later) => void later.push((async () => [await call()])())],
+  detachedCatch: [true, (call) => void call().catch(() => undefined)],
+  dropped: [false, (call) => void call()],
+  resolved: [false, (call) => void Promise.resolve(call())],
+  chained: [false, (call) => void call().then(() => undefined)],
+  detached: [false, (call) => void (async () => [await call()])()],
+  combined: [false, (call) => void Promise.all([call(), Promise.resolve()])],
+} satisfies Record<string, [boolean, (call: () => Promise<unknown>, later: Promise<unknown>[]) => unknown]>;
+
+const keyOf = <Key extends string>(table: Record<Key, unknown>) =>
+  fc.constantFrom(...(Object.keys(table) as Key[]));
+const name = fc.constantFrom('go', 'stop');
+const race = fc.constantFrom('race', 'any');
+const statement = fc.oneof(
+  { weight: 5, arbitrary: fc.record({ op: fc.constant('send'), name }) },
+  { weight: 6, arbitrary: fc.record({ op: fc.constant('race'), name, race, entrant: keyOf(ENTRANTS) }) },
+  { weight: 3, arbitrary: fc.record({ op: fc.constant('again'), name, race }) },
+  { weight: 2, arbitrary: fc.record({ op: fc.constant('step'), use: keyOf(USES), fails: fc.boolean() }) },
+  fc.record({ op: fc.constantFrom('poll', 'unawaited'), name }),
+  fc.record({ op: fc.constant('fetch'), read: fc.constantFrom(undefined, 'id', 'id', 'status') }),
+  fc.record({ op: fc.constant('restart') }),
+);
+type Statement = typeof statement extends fc.Arbitrary<infer Value> ? Value : never;
+
+/** What a run does: each signal's data is the index of the statement that sends it, or negative if it is early. */
+function model(program: readonly Statement[], early: readonly string[]) {
+  const queues = new Map(
+    ['go', 'stop'].map((each) => [each, early.flatMap((sent, at) => (sent === each ? -1 - at : []))]),
+  );
+  const raced = new Map<string, number | undefined>();
+  const [seen, actions]: [unknown[], number[]] = [[], []];
+  let isLost = false;
+  for (const [at, each] of program.entries()) {
+    const queue = ('name' in each && queues.get(each.name)) || [];
+    if (each.op === 'send') queue.push(at);
+    if (each.op === 'poll') seen.push(queue.shift() ?? 'timer');
+    if (each.op === 'race') raced.set(each.name, undefined);
+    if ((each.op === 'race' || each.op === 'again') && raced.has(each.name)) {
+      raced.set(each.name, raced.get(each.name) ?? queue.shift());
+      seen.push(raced.get(each.name) ?? 'timer');
+    }
+    if (each.op === 'send' || each.op === 'step' || each.op === 'fetch') actions.push(at);
+    if (each.op === 'step') isLost ||= each.fails && !USES[each.use][0];
+    if (each.op === 'fetch' && each.read === 'status') return { actions, end: 'was not stored' };
+    if (each.op === 'fetch' && each.read === 'id') seen.push(at);
+    if (each.op === 'restart' && isLost) break;
+    if (each.op === 'restart') raced.clear();
+  }
+  if (isLost) return { actions, end: 'nothing awaits or catches' };
+  return {
+    actions,
+    end: { seen, unread: [...queues].flatMap(([each, left]) => (left.length > 0 ? each : [])) },
+  };
+}
+
+async function handle(
+  program: readonly Statement[],
+  run: Run,
+  t: Trial,
+  input: { from: number; seen: unknown[] },
+) {
+  const { from, seen } = input;
+  const raced = new Map<string, Promise<unknown>>();
+  const later: Promise<unknown>[] = [];
+  for (const [at, each] of [...program.entries()].slice(from)) {
+    const step = (action: () => unknown) => run.step(`${at}`, () => (t.calls.push(at), action()));
+    if (each.op === 'send') await step(() => t.flow.signal(t.id, each.name, at));
+    if (each.op === 'poll') seen.push((await run.waitFor(each.name, { timeoutMs: 0 })) ?? 'timer');
+    if (each.op === 'unawaited') void run.waitFor(each.name);
+    if (each.op === 'race') raced.set(each.name, ENTRANTS[each.entrant](run, each.name));
+    if ((each.op === 'race' || each.op === 'again') && raced.has(each.name)) {
+      const entrants = [raced.get(each.name)!, run.sleep('timer', 0).then(() => 'timer')];
+      seen.push(await (each.race === 'race' ? Promise.race(entrants) : Promise.any(entrants)));
+    }
+    if (each.op === 'step')
+      await USES[each.use][1](() => step(() => each.fails && Promise.reject(new Declined('no'))), later);
+    if (each.op === 'fetch') {
+      const response = await step(() => Object.assign(new Response(''), { id: at }));
+      if (each.read !== undefined) seen.push(Reflect.get(response as object, each.read));
+    }
+    if (each.op === 'restart')
+      return Promise.allSettled(later).then(() => run.restart({ from: at + 1, seen }));
+  }
+  await Promise.allSettled(later);
+  return seen;
+}
+
+test('runs with races, early signals and unawaited steps equal the model', async () => {
+  captureWarnings();
+  const channel = inMemory();
+  const programs = fc.array(statement, { maxLength: 12, size: 'max' });
+  const property = fc.property(programs, fc.array(name, { maxLength: 2 }), async (program, early) => {
+    const t = new Trial(channel, (run, trial, input) => handle(program, run, trial, input), {
+      input: { from: 0, seen: [] },
+    });
+    try {
+      await t.start();
+      for (const [at, each] of early.entries()) await t.flow.signal(t.id, each, -1 - at);
+      await t.deploy();
+      const end = await t.flow.result(t.id).then(
+        async (seen) => ({ seen, unread: (await t.flow.getRun(t.id))?.unreadSignals }),
+        (error: Error) =>
+          /was not stored|nothing awaits or catches/.exec(error.message)?.[0] ?? error.message,
+      );
+      expect({ actions: t.calls, end }).toEqual(model(program, early));
+    } finally {
+      await t.close();
+    }
+  });
+  await fc.assert(property, { numRuns: 25 });
+});
