@@ -69,6 +69,11 @@ export class Attempt {
     return this.end?.kind === 'done' && this.#tx?.seal() === true ? this.#tx : undefined;
   }
 
+  /** Names the parts of the action's result that are not stored; undefined if there are none. */
+  get unstored(): Uint8Array | undefined {
+    return this.end?.kind === 'done' ? this.end.unstored : undefined;
+  }
+
   /** Whether the run no longer wants the action's result. */
   get isAborted(): boolean {
     return this.#isAborted;

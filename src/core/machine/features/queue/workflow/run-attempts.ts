@@ -29,8 +29,17 @@ export function beginAttempt(run: StoredWorkflow, call: StoredCall, wallMs: numb
   };
 }
 
-/** Records the end of a running attempt. Returns false if there is none. */
-export function reportAttempt(run: StoredWorkflow, report: AttemptReport, wallMs: number): boolean {
+/**
+ * Records the end of a running attempt. Returns false if there is none.
+ *
+ * @param unstored - see `RunUpdate.unstoredInReport`
+ */
+export function reportAttempt(
+  run: StoredWorkflow,
+  report: AttemptReport,
+  wallMs: number,
+  unstored?: Uint8Array,
+): boolean {
   const call = run.call(report.call);
   const running = call?.undo ?? (call?.kind === 'step' ? call.task : undefined);
   if (call === undefined || running?.state !== 'running') return false;
@@ -45,7 +54,6 @@ export function reportAttempt(run: StoredWorkflow, report: AttemptReport, wallMs
     ...withoutUndefined({ startedWallMs: running.startedWallMs, dueWallMs, error }),
   };
   const { head } = run;
-  const unstored = head.isStrict === true ? report.unstored : undefined;
   if (call.undo === undefined)
     run.putCall({ ...call, task, value, unstored, order: task.state === 'due' ? undefined : ++head.order });
   else {
