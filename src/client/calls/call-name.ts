@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { TXN } from '../../core/machine/root/txn/txn-requests.ts';
 import { isDryRun } from '../../core/machine/root/versions/machines-requests.ts';
 import { binaryText } from '../bytes.ts';
-import { type AdminRequest, type Call, LazyBody, type QueryPayload } from './call.ts';
+import { type AdminRequest, type Call, isLazy, type QueryPayload } from './call.ts';
 
 /** Maximum number of characters of a key in an error message. Longer keys are truncated. */
 const CHARACTERS_MAX = 100;
@@ -25,7 +25,7 @@ export function nameOfCall({ kind, machine, body }: Pick<Call, 'kind' | 'machine
     case 'stale-admin-query':
       return (body as AdminRequest).kind;
     case 'session-command':
-      return nameOfRequest(textOf(machine), body instanceof LazyBody ? { kind: 'put', key: body.key } : body);
+      return nameOfRequest(textOf(machine), isLazy(body) ? { kind: 'put', key: body.key } : body);
     case 'query':
     case 'stale-query':
       return nameOfRequest(textOf(machine), (body as QueryPayload).body);

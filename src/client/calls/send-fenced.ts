@@ -4,7 +4,7 @@ import { pickFields } from '../../lib/base/read-fields.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { refusal } from '../kv/key-results.ts';
 import type { WriteOptions } from '../options.ts';
-import { LazyBody, type Reply } from './call.ts';
+import { builtBody, type Reply } from './call.ts';
 import { CALL_OPTIONS } from './option-rules.ts';
 import { withOwnFields } from './with-own-fields.ts';
 
@@ -22,8 +22,7 @@ export function sendFenced<T>(
   shape: (reply: Reply) => T,
 ): Promise<T> {
   const request = (): object => {
-    const made = body();
-    const command = made instanceof LazyBody ? made.make() : made;
+    const command = builtBody(body());
     const operation =
       machine === 'kv' || machine === TXN ? command : { kind: 'command', machine, body: command };
     return {

@@ -15,6 +15,7 @@ import { requireArgument } from '../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toKey, toValue } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
+import type { PackedPut, PutPacker } from '../calls/packed-put.ts';
 import { toLeaseId } from '../lease/lease-id.ts';
 import type {
   DeleteOptions,
@@ -50,6 +51,17 @@ export function putCommand(
   return typeof value === 'string' && value.length > BATCH_FIELD_BYTES_MAX
     ? new LazyBody(name, value, make)
     : make();
+}
+
+/** Creates a put without a condition. A small one without options is packed for a batch at once. */
+export function packedPutCommand(
+  packer: PutPacker,
+  key: Bytes,
+  value: Bytes,
+  options: PutOptions,
+): KvCommand | LazyBody | PackedPut {
+  const isPlain = options.previous !== true && expiryOptions(options) === undefined;
+  return (isPlain ? packer.pack(toKey(key), value) : undefined) ?? putCommand(key, value, options);
 }
 
 function expiryOptions({

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { closedError } from '../../client/calls/call-outcome.ts';
-import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
+import { type AdminRequest, builtBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
 import { ProcessKeepAlive, NO_KEEP_ALIVE } from '../../client/calls/process-keep-alive.ts';
 import { sendFenced } from '../../client/calls/send-fenced.ts';
@@ -94,8 +94,7 @@ export class MemoryChannel implements ClusterChannel {
     if (options.fence !== undefined) return sendFenced(this, machine, make, options, shape);
     if (this.#isInterrupted(options)) return this.#interrupt(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
-      const made = tracedMake();
-      const sent = asSent(made instanceof LazyBody ? made.make() : made);
+      const sent = asSent(builtBody(tracedMake()));
       const body = wellFormed(this.cluster.root.parseCommand(machine, sent));
       return tracedShape(await this.#apply(machine, body));
     });

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { LazyBody } from '../../../src/client/calls/call.ts';
+import { builtBody } from '../../../src/client/calls/call.ts';
 import { READ_OPTIONS, WRITE_OPTIONS } from '../../../src/client/calls/option-rules.ts';
 import type { ClusterChannel } from '../../../src/client/cluster-channel.ts';
 import { pickFields } from '../../../src/lib/base/read-fields.ts';
@@ -47,8 +47,7 @@ export function recordRequests(
 
 function bodyOf(make: () => unknown): unknown {
   try {
-    const body = make();
-    return body instanceof LazyBody ? body.make() : body;
+    return builtBody(make());
   } catch (error) {
     return String(error);
   }
