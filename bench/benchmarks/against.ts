@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
-import type { connect } from '../../src/client/client.ts';
+import type { Client, connect } from '../../src/client/client.ts';
 import type { defineCollection } from '../../src/client/collection/define-collection.ts';
 import { HOUR_MS } from '../../src/lib/base/time-units.ts';
 import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
@@ -23,7 +23,7 @@ import { pagesOf } from './collections.ts';
 import { CONNECTIONS } from './connections.ts';
 import { startService } from './gateway.ts';
 import { startJobs } from './jobs.ts';
-import { fill, keyOf, putOn } from './keys.ts';
+import { fill, keyOf, putOn, VALUE, VALUE_BYTES } from './keys.ts';
 import { startWorkflows, type WorkflowLibrary } from './workflows.ts';
 
 /** Turns of each build in a round. */
@@ -41,6 +41,9 @@ const DELETED_KEYS = 10_000;
 /** Nodes count as idle after a window in which they have used this little CPU time. */
 const IDLE = { windowMs: 250, cpuSecondsMax: 0.025, windowsMax: 20 } as const;
 const MICROS_PER_SECOND = 1e6;
+const JSON_VALUE = JSON.stringify({ text: 'a'.repeat(VALUE_BYTES - '{"text":""}'.length) });
+/** The put of a `concurrent-` load. `key` is one of the filled keys. */
+type Put = (kv: Client['kv'], key: string, sequence: number) => Promise<unknown>;
 
 /** Another build of Kvorum. */
 export interface OtherBuild extends BuiltCommit {
@@ -72,7 +75,7 @@ interface Load {
    */
   readonly warmUpTurns: number;
   /** The measurement that is compared; the servers' CPU time by default. */
-  readonly figure?: 'clientMicros';
+  readonly figure?: 'clientMicros' | 'totalMicros';
   /** An export that early releases lack. */
   readonly needs?: keyof Library;
   /** Starts the processes of a build. */
@@ -81,7 +84,7 @@ interface Load {
 
 interface Loaded {
   readonly target: Target;
-  readonly operation: (sequence: number) => Promise<void>;
+  readonly operation: (sequence: number) => Promise<unknown>;
   /** Writes the data for a turn, which is not measured. */
   readonly prepare?: () => Promise<void>;
 }
@@ -104,6 +107,18 @@ const LOADS: readonly Load[] = [
     start: (bench, build) =>
       startPuts(bench, SecuredKvorum.create({ firstPort: bench.nextPort(), ...build })),
   },
+  concurrentPuts('concurrent-puts', 'put', (kv, key) => kv.put(key, VALUE)),
+  concurrentPuts('concurrent-strings', 'put of a JSON string', (kv, key) => kv.put(key, JSON_VALUE)),
+  concurrentPuts('concurrent-new-keys', 'put of a new key', (kv, key, sequence) =>
+    kv.put(`${key}/${sequence}`, VALUE),
+  ),
+  concurrentPuts('concurrent-ttl', 'put with a TTL', (kv, key) => kv.put(key, VALUE, { ttlMs: HOUR_MS })),
+  concurrentPuts(
+    'concurrent-secured',
+    'put with TLS, RBAC and the audit log',
+    (kv, key) => kv.put(key, VALUE),
+    SecuredKvorum,
+  ),
   {
     name: 'connections',
     asks: `CPU time of three nodes per put, 256 in flight on ${CONNECTIONS} connections`,
@@ -349,6 +364,7 @@ async function meter(
     const clientBefore = process.cpuUsage();
     await runAll(operation, load);
     const client = process.cpuUsage(clientBefore);
+    const clientMicros = (client.user + client.system) / load.count;
     const perSecond = (load.count * 1000) / (performance.now() - startMs);
     if (prepare !== undefined) await waitUntilIdle(target);
     servers = exactCpuSeconds(target.pids);
@@ -356,7 +372,8 @@ async function meter(
     return {
       cpuMicros: micros(servers - serversBefore),
       ...(leader !== undefined && { leaderMicros: micros(leader - leaderBefore) }),
-      clientMicros: (client.user + client.system) / load.count,
+      clientMicros,
+      totalMicros: micros(servers - serversBefore) + clientMicros,
       perSecond,
     };
   };
@@ -405,6 +422,32 @@ async function startDeletions(
 
 async function startCluster(bench: Bench, build: Build): Promise<KvorumTarget> {
   return bench.start(await KvorumTarget.create({ firstPort: bench.nextPort(), ...build }));
+}
+
+/** Returns a load of a client that uses its whole window. The client's CPU time counts too, since it forms the batches. */
+function concurrentPuts(
+  name: string,
+  what: string,
+  put: Put,
+  cluster: typeof KvorumTarget | typeof SecuredKvorum = KvorumTarget,
+): Load {
+  return {
+    name,
+    asks: `CPU time of three nodes and the client per ${what}, 1,024 in flight`,
+    figure: 'totalMicros',
+    inFlight: 1_024,
+    count: 20_000,
+    warmUpTurns: 20,
+    start: async (bench, build) => {
+      const target = await bench.start(await cluster.create({ firstPort: bench.nextPort(), ...build }));
+      await fill(target, bench);
+      const { kv } = target.client;
+      const keys = Array.from({ length: bench.keys }, (_, at) => keyOf(at, bench.keys));
+      let puts = 0;
+      const operation = (): Promise<unknown> => put(kv, keys[puts % keys.length] ?? '', puts++);
+      return { target, operation };
+    },
+  };
 }
 
 async function startPuts(bench: Bench, created: Promise<Target>): Promise<Loaded> {

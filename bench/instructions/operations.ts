@@ -1,4 +1,4 @@
-import { BATCH_WRITES_MAX, packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
+import { packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
 import { MVCC_REQUESTS } from '../../src/core/machine/store/history/mvcc-requests.ts';
 import type { KvPut } from '../../src/core/machine/store/keys/kv-types.ts';
 import { LEASES } from '../../src/core/machine/store/keys/lease-requests.ts';
@@ -26,9 +26,11 @@ export interface Operation {
 const KEYS = 10_000;
 const INSTANCES = 1_000;
 const BATCHES = 4;
+/** Writes in a batch. Every release with batches accepts this many, also with options. */
+const BATCH_WRITES = 128;
 const HOUR_MS = 3_600_000;
 const SERIAL = { steps: 2_000, warmUpRounds: 7, perStep: 1, stepMs: 1 } as const;
-const BATCHED = { steps: 40, warmUpRounds: 5, perStep: BATCHES * BATCH_WRITES_MAX, stepMs: 5 } as const;
+const BATCHED = { steps: 40, warmUpRounds: 5, perStep: BATCHES * BATCH_WRITES, stepMs: 5 } as const;
 
 const SINGLE_PUT: Operation = {
   description: 'a put, one at a time',
@@ -128,14 +130,14 @@ function batchOf(first: number, length: number, put: (at: number) => KvPut): unk
 }
 
 function putAll(client: VirtualClient, count: number, put: (at: number) => KvPut): void {
-  for (let first = 0; first < count; first += BATCH_WRITES_MAX)
-    client.run('kv', batchOf(first, Math.min(BATCH_WRITES_MAX, count - first), put));
+  for (let first = 0; first < count; first += BATCH_WRITES)
+    client.run('kv', batchOf(first, Math.min(BATCH_WRITES, count - first), put));
 }
 
 function prepareBatches(client: VirtualClient): (step: number) => Uint8Array {
   return (step) => {
-    const firsts = Array.from({ length: BATCHES }, (_, at) => (step * BATCHES + at) * BATCH_WRITES_MAX);
-    return client.commands('kv', ...firsts.map((first) => batchOf(first, BATCH_WRITES_MAX, putOf)));
+    const firsts = Array.from({ length: BATCHES }, (_, at) => (step * BATCHES + at) * BATCH_WRITES);
+    return client.commands('kv', ...firsts.map((first) => batchOf(first, BATCH_WRITES, putOf)));
   };
 }
 

@@ -40,7 +40,7 @@ export async function runLoad(
 
 /** Runs the operations 0 to `count` - 1, with `inFlight` of them in flight at any time. */
 export async function runAll(
-  operation: (sequence: number) => Promise<void>,
+  operation: (sequence: number) => Promise<unknown>,
   { inFlight, count }: { readonly inFlight: number; readonly count: number },
 ): Promise<void> {
   let next = 0;

@@ -9,7 +9,7 @@ difference as a share of the median.
 
 - \`clientCpu\`, \`serversCpu\`: CPU seconds per 1,000 operations, of the load generator and of all servers.
 - \`leaderCpu\`: the same for the main thread of Kvorum's leader, which is the limit when each node has its own host.
-- \`cpuMicros\`, \`leaderMicros\`: CPU time per operation in µs, of all servers and of the leader's main thread.
+- \`cpuMicros\`, \`leaderMicros\`: CPU time per operation in µs, of all servers and of the leader's main thread. \`totalMicros\` adds the client's to the servers'.
 - \`othersCores\`: number of CPU cores that other processes kept busy, near 0 on an idle host.
 - \`rssMib\`, \`peakRssMib\`: memory of the largest server, after a round and at its peak since it started.
 - \`wakes\`, \`systemCalls\`, \`messages\`: per 1,000 operations, how often a server thread woke up, how often the

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { LocalCluster } from '../../cluster/local-cluster.ts';
 import type { AccessOptions } from '../../src/client/access/access-options.ts';
 import { type Client, connect } from '../../src/client/client.ts';
+import { present } from '../../src/lib/base/assert.ts';
 import type { NodeId } from '../../src/lib/base/flavor.ts';
 import { createAuthority, issueCertificate } from '../../src/lib/x509/issue-certificate.ts';
 import { type KvorumOptions, leaderPidIn } from './kvorum.ts';
@@ -52,6 +53,11 @@ export class SecuredKvorum implements Target {
   /** The credentials of a client, available once the nodes have started. */
   get access(): AccessOptions {
     return this.#access;
+  }
+
+  /** The client with a token, available once the nodes have started. */
+  get client(): Client {
+    return present(this.#client, 'the nodes have started');
   }
 
   get pids(): readonly number[] {
