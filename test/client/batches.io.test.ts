@@ -18,10 +18,11 @@ const KEYS = ['a', 'b', 'c'];
 async function setUpBatches(
   inFlightMax = 1_024,
   batchMax = 128,
+  largeBatchMax?: number,
 ): Promise<{ readonly cluster: ScriptedCluster; readonly client: Client }> {
   const { cluster, client } = await setUp();
   await client.kv.put('first', '');
-  cluster.node(1).reportLoad(inFlightMax, batchMax);
+  cluster.node(1).reportLoad(inFlightMax, batchMax, largeBatchMax);
   await client.kv.get('first');
   cluster.seen.length = 0;
   return { cluster, client };
@@ -145,6 +146,34 @@ test("a batch stays within the node's limits, in which each write counts", async
   cluster.node(1).cut();
   await Promise.all(puts);
   expect(puts.map((_, at) => cluster.version(`k${at}`))).toEqual(puts.map(() => 1));
+});
+
+test('only puts without options, with any key or value, fill a large batch', async () => {
+  const { cluster, client } = await setUpBatches(1_024, 2, 5);
+  const { kv } = client;
+  await Promise.all(
+    ['a', 'ü', 'c', 'd', 'e', 'f'].map((key, at) => kv.put(key, at < 3 ? '€' : Buffer.of(at))),
+  );
+  await Promise.all(KEYS.map((key) => kv.put(key, '', { ttlMs: 60_000 })));
+  await Promise.all([kv.delete('a'), kv.delete('b'), kv.put('c', ''), kv.delete('d'), kv.put('e', '')]);
+  expect(batchesIn(cluster).map(({ body }) => body.count)).toEqual([5, 2, 2, 2]);
+  expect((await kv.get('ü'))?.text()).toBe('€');
+});
+
+test('if each write of a resent batch is refused, only those with a final refusal fail', async () => {
+  const { cluster, client } = await setUpBatches();
+  failBatches(cluster, 'cut-before');
+  const codes = ['DENIED', 'TOO_BUSY', 'NO_SPACE'] as const;
+  cluster.refuseWrite = (write) => {
+    const code = codes[KEYS.indexOf((write as { key: string }).key)]!;
+    return batchesIn(cluster).length === 2 ? { kind: 'refused', code, message: code } : undefined;
+  };
+  expect(await Promise.all(KEYS.map((key) => failureOf(client.kv.put(key, ''))))).toMatchObject([
+    { code: 'DENIED', outcome: 'unknown', message: 'put "a": DENIED' },
+    { version: 1 },
+    { code: 'NO_SPACE', outcome: 'unknown', message: 'put "c": NO_SPACE' },
+  ]);
+  expect(KEYS.map((key) => cluster.version(key))).toEqual([0, 1, 0]);
 });
 
 test.for<Fault>(['cut-after', 'cut-before', 'LEADERSHIP_LOST'])(

@@ -6,7 +6,14 @@ import { CLOCK, type StoreEvent } from '../../src/core/machine/framework/command
 import type { Upgrade } from '../../src/core/machine/framework/internal-command.ts';
 import { readRootState } from '../../src/core/machine/framework/root-records.ts';
 import { applyAndUndo } from '../../src/core/machine/root/apply-and-undo.ts';
+import { refuseWrites, wholeRefusal } from '../../src/core/machine/root/batch/admit-batch.ts';
+import type {
+  BatchWrite,
+  RequestRefusal,
+  WriteRefusal,
+} from '../../src/core/machine/root/batch/batch-requests.ts';
 import { bodyForLog } from '../../src/core/machine/root/body-for-log.ts';
+import { isBatch } from '../../src/core/machine/root/built-in-requests.ts';
 import { createRoot } from '../../src/core/machine/root/root.ts';
 import { openSessions } from '../../src/core/machine/root/state-metrics.ts';
 import { isDryRun } from '../../src/core/machine/root/versions/machines-requests.ts';
@@ -91,6 +98,8 @@ export class ScriptedCluster {
   /** Every frame that a client sent, with the node that received it. */
   readonly seen: { readonly node: number; readonly frame: ClientFrame }[] = [];
   fault: (frame: ClientFrame, node: number) => Fault | undefined = () => undefined;
+  /** Refuses a write of keys before it enters the log, whether it is sent alone or in a batch. */
+  refuseWrite: (write: BatchWrite) => WriteRefusal | undefined = () => undefined;
   /** Log time in ms. */
   timeMs = 0;
   /** The leader's wall clock in ms since 1970. */
@@ -152,7 +161,12 @@ export class ScriptedCluster {
     const { request, machine, session } = frame;
     const parsed = this.#root.parseCommand(machine, frame.body);
     if (parsed.kind !== 'parsed') return refusal(frame, 'BAD_REQUEST', this.leader, parsed.message);
-    const body = bodyForLog({ machine, body: parsed.value }, this.#random);
+    const admitted = machine === 'kv' ? this.#admit(parsed.value, frame) : parsed;
+    if (!('value' in admitted)) {
+      const { code, message, writes } = admitted;
+      return { ...refusal(frame, code, this.leader, message), ...(writes && { writes }) };
+    }
+    const body = bodyForLog({ machine, body: admitted.value }, this.#random);
     this.#index++;
     const position = { index: this.#index, term: 1 };
     const logged = { machine, session, body, timeMs: this.timeMs, wallMs: this.wallMs() };
@@ -166,6 +180,16 @@ export class ScriptedCluster {
       revision: outcome.revision,
       index: outcome.index,
     };
+  }
+
+  /** Like a leader, replaces each refused write of a batch by its refusal, also one that has no time left. */
+  #admit(body: unknown, { writesLeftMs }: CommandFrame): { readonly value: unknown } | RequestRefusal {
+    if (!isBatch('kv', body)) return this.refuseWrite(body as BatchWrite) ?? { value: body };
+    const late = { kind: 'refused', code: 'TOO_BUSY', message: 'no time is left' } as const;
+    const value = refuseWrites(body, (write, at) =>
+      writesLeftMs?.[at] === 0 ? late : this.refuseWrite(write),
+    );
+    return wholeRefusal(value) ?? { value };
   }
 
   query(frame: QueryFrame): ServerFrame {
@@ -311,8 +335,9 @@ export class ScriptedNode {
   }
 
   /** Tells every client how many requests it may have in flight, and how many writes in a batch. */
-  reportLoad(inFlightMax: number, batchMax?: number): void {
-    for (const socket of this.#server.clients) this.send(socket, { kind: 'load', inFlightMax, batchMax });
+  reportLoad(inFlightMax: number, batchMax?: number, largeBatchMax?: number): void {
+    for (const socket of this.#server.clients)
+      this.send(socket, { kind: 'load', inFlightMax, batchMax, largeBatchMax });
   }
 
   /** Ends every watch, as a node does when it loses the quorum. */

@@ -166,6 +166,7 @@ test('the layout of a batch, and the fields that accompany it, are fixed', () =>
   const writes = [{ kind: 'refused', ...denial, retryAfterMs: 5 }] as const;
   const received = [
     { kind: 'load', inFlightMax: 9, batchMax: 8 },
+    { kind: 'load', inFlightMax: 9, batchMax: 8, largeBatchMax: 64 },
     { kind: 'error', request: 1, ...denial, outcome: 'not-applied', leader: 1, writes },
   ] as const;
   expect(decodeServerFrames(encodeServerFrames(received))).toEqual(received);

@@ -111,3 +111,14 @@ test('a period in which only a light client sends lowers no limit below an even 
   gauge.update(40);
   expect(gauge.inFlightMax(light)).toBe(LIMITS.requestsAtOnce / 2);
 });
+
+test.each([
+  { cost: 800, max: 100 },
+  { cost: 100, max: 1_024 },
+])('800 writes that cost as much as $cost commands lead to a limit of $max', ({ cost, max }) => {
+  const gauge = new LoadGauge(LIMITS);
+  const client = newClient();
+  gauge.arrived(client, 800, 800, cost);
+  gauge.update(20);
+  expect(gauge.inFlightMax(client)).toBe(max);
+});

@@ -1,8 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../../src/client/client.ts';
 
-const KEYS: readonly string[] = Array.from({ length: 20 }, (_, at) => `burst/${at}`);
-
 /** Repeatedly puts several keys in one turn, which a client sends as a batch if the cluster supports that. */
 export class BurstLoad {
   /** Failed puts, and puts that did not take effect exactly once. */
@@ -11,11 +9,14 @@ export class BurstLoad {
   single = 0;
   /** Number of bursts in which puts shared a log entry. */
   batched = 0;
+  /** Largest number of puts that have shared a log entry. */
+  largest = 0;
   #isFinished = false;
   readonly #done: Promise<void>;
 
-  constructor(client: Client) {
-    this.#done = this.#run(client).catch((error: unknown) => void this.failures.push(String(error)));
+  constructor(client: Client, { prefix = 'burst/', puts = 20 }: { prefix?: string; puts?: number } = {}) {
+    const keys = Array.from({ length: puts }, (_, at) => prefix + at);
+    this.#done = this.#run(client, keys).catch((error: unknown) => void this.failures.push(String(error)));
   }
 
   async stop(): Promise<void> {
@@ -23,12 +24,14 @@ export class BurstLoad {
     await this.#done;
   }
 
-  async #run({ kv }: Client): Promise<void> {
+  async #run({ kv }: Client, keys: readonly string[]): Promise<void> {
     for (let round = 1; !this.#isFinished; round++) {
-      const puts = await Promise.all(KEYS.map((key) => kv.put(key, String(round), { timeoutMs: 60_000 })));
+      const puts = await Promise.all(keys.map((key) => kv.put(key, String(round), { timeoutMs: 60_000 })));
       if (puts.some(({ version }) => version !== round))
         throw new Error(`round ${round} led to the versions ${puts.map(({ version }) => version).join()}`);
-      if (new Set(puts.map(({ index }) => index)).size < puts.length) this.batched++;
+      const entries = Map.groupBy(puts, ({ index }) => index);
+      this.largest = Math.max(this.largest, ...entries.values().map(({ length }) => length));
+      if (entries.size < puts.length) this.batched++;
       else this.single++;
       await sleep(10);
     }

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { connect } from '../../../src/client/client.ts';
 import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { until } from '../../support/until.ts';
 import { BurstLoad } from '../processes/burst-load.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { ReleasedProgram } from './released-program.ts';
@@ -17,21 +18,32 @@ test('no call fails in a rolling upgrade from the last release, whichever releas
   await reach(cluster, protocol);
   await using client = connect(cluster.endpoints);
   using program = new ReleasedProgram(last.library, cluster.endpoints);
-  const bursts = new BurstLoad(client);
+  const released = (await import(last.library)) as { readonly connect: typeof connect };
+  await using releasedClient = released.connect(cluster.endpoints);
+  const bursts = new BurstLoad(client, { puts: 1_024 });
+  const releasedBursts = new BurstLoad(releasedClient, { prefix: 'released/', puts: 1_024 });
   try {
     for (const id of cluster.local.ids) {
       await transferTo(cluster, client, id);
       await moreBatches(bursts);
+      // The last release would refuse a larger batch that is resent to it.
+      expect(bursts.largest).toBeLessThanOrEqual(128);
       await change(cluster, id, undefined);
       await transferTo(cluster, client, id);
       await moreBatches(bursts);
     }
     await reach(cluster, PROTOCOL_VERSION);
+    await until('a large batch', () => bursts.largest > 128 || bursts.failures.length > 0);
+    const leader = await cluster.leader();
+    await cluster.local.kill(leader);
     await moreBatches(bursts);
+    await change(cluster, leader, undefined);
+    await moreBatches(releasedBursts);
   } finally {
-    await bursts.stop();
+    await Promise.all([bursts.stop(), releasedBursts.stop()]);
   }
-  expect(bursts.failures).toEqual([]);
+  expect([bursts.failures, releasedBursts.failures]).toEqual([[], []]);
+  expect(releasedBursts.largest).toBeLessThanOrEqual(128);
   expect((await program.stop()).failures).toEqual([]);
 
   // After the switch, the last release no longer starts, and leaves the directory usable.

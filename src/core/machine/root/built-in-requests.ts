@@ -17,7 +17,7 @@ import { KV_REQUESTS } from '../store/kv/kv-requests.ts';
 import { LOCK_REQUESTS } from '../store/lock/lock-requests.ts';
 import { QUOTA_REQUESTS } from '../store/quota/quota-requests.ts';
 import { SESSION_REQUESTS } from '../store/sessions/sessions-requests.ts';
-import type { Batch } from './batch/batch-requests.ts';
+import { type Batch, PUTS_PER_COMMAND } from './batch/batch-requests.ts';
 import { TXN_REQUESTS } from './txn/txn-requests.ts';
 import { MACHINES_REQUESTS } from './versions/machines-requests.ts';
 
@@ -72,6 +72,13 @@ export function isBatch(machine: string, body: unknown): body is Batch {
 /** Returns how many commands a parsed command counts as in limits and metrics. */
 export function commandCount({ machine, body }: Request): number {
   return isBatch(machine, body) ? body.count : 1;
+}
+
+/** Returns the approximate work for a parsed command, in single commands. Only the packed puts of a batch count as less. */
+export function commandCost({ machine, body }: Request): number {
+  if (!isBatch(machine, body)) return 1;
+  const others = body.others.length;
+  return others + Math.ceil((body.count - others) / PUTS_PER_COMMAND);
 }
 
 /** Returns whether a request counts towards its user's quotas. */

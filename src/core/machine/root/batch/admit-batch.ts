@@ -8,6 +8,7 @@ import type { AnyMachine, Parsed } from '../../framework/machine.ts';
 import { BUILT_IN_REQUESTS } from '../built-in-requests.ts';
 import {
   type Batch,
+  BATCH_OTHERS_MAX,
   BATCH_WRITES_MAX,
   type BatchItem,
   BatchReader,
@@ -24,6 +25,7 @@ export function parseBatch(value: object, machine: AnyMachine): Parsed<Batch> {
   const hasFields = typeof count === 'number' && bytes instanceof Uint8Array && Array.isArray(others);
   if (!hasFields || Object.keys(value).length !== 4) return malformed('has count, bytes and others');
   if (!(count >= 1 && count <= BATCH_WRITES_MAX)) return malformed(`has 1 to ${BATCH_WRITES_MAX} writes`);
+  if (others.length > BATCH_OTHERS_MAX) return malformed(`has at most ${BATCH_OTHERS_MAX} others`);
   const valueBytesMax = largestValueIn({ kind: 'batch', count, bytes, others });
   if (valueBytesMax === undefined) return malformed('has lengths that match its content');
   const parsed = others.map((other) => itemOf(machine, machine.parseCommand(other)));
