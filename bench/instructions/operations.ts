@@ -51,6 +51,11 @@ const BATCHED_PUT: Operation = {
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'single-put': SINGLE_PUT,
   'batched-put': BATCHED_PUT,
+  'batched-put-with-ttl': {
+    ...BATCHED_PUT,
+    description: `a put with a TTL, ${BATCHED.perStep} at a time`,
+    prepare: (client) => prepareBatches(client, (at) => ({ ...putOf(at), ttlMs: HOUR_MS })),
+  },
   'single-put-beside-rules': besideRules(SINGLE_PUT),
   'batched-put-beside-rules': besideRules(BATCHED_PUT),
   get: {
@@ -134,10 +139,10 @@ function putAll(client: VirtualClient, count: number, put: (at: number) => KvPut
     client.run('kv', batchOf(first, Math.min(BATCH_WRITES, count - first), put));
 }
 
-function prepareBatches(client: VirtualClient): (step: number) => Uint8Array {
+function prepareBatches(client: VirtualClient, put = putOf): (step: number) => Uint8Array {
   return (step) => {
     const firsts = Array.from({ length: BATCHES }, (_, at) => (step * BATCHES + at) * BATCH_WRITES);
-    return client.commands('kv', ...firsts.map((first) => batchOf(first, BATCH_WRITES, putOf)));
+    return client.commands('kv', ...firsts.map((first) => batchOf(first, BATCH_WRITES, put)));
   };
 }
 

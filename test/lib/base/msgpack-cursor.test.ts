@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { expect, test } from 'vitest';
-import { MsgpackCursor } from '../../../src/lib/base/msgpack-cursor.ts';
+import { encodedNegatedLength, MsgpackCursor } from '../../../src/lib/base/msgpack-cursor.ts';
 
 const large = fc.constantFrom<unknown>(
   'x'.repeat(70_000),
@@ -25,3 +25,14 @@ test('the cursor skips any value that msgpackr encodes, and reads the binary str
     ),
   );
 });
+
+test.each([1, 0x20, 0x80, 0x8000, 2 ** 31, 2 ** 32].flatMap((edge) => [edge, edge + 1]))(
+  'the cursor writes -%i like msgpackr, and reads it back',
+  (magnitude) => {
+    const bytes = Buffer.alloc(encodedNegatedLength(magnitude));
+    const cursor = new MsgpackCursor(bytes);
+    cursor.writeNegated(magnitude);
+    expect([bytes, cursor.at]).toEqual([pack(-magnitude), bytes.length]);
+    expect(new MsgpackCursor(bytes).readMagnitude()).toBe(magnitude);
+  },
+);
