@@ -40,11 +40,17 @@ export class CallQueues {
     return isForAnyNode(call) ? this.#toAny : this.#toLeader;
   }
 
-  /** Puts calls that are retried before all others. */
+  /** Puts calls that are retried before all new ones, in the order in which they were sent. */
   pushFront(returned: readonly Call[]): void {
     for (const queue of this.all) {
       const calls = returned.filter((call) => this.of(call) === queue);
-      if (calls.length > 0) queue.pushFront(calls);
+      if (calls.length === 0) continue;
+      // The refusals of a former leader may arrive in several messages, so earlier calls may have returned already.
+      for (let next = queue.peek(); next !== undefined && next.request !== 0; next = queue.peek()) {
+        calls.push(next);
+        queue.shift();
+      }
+      queue.pushFront(calls.sort((left, right) => left.request - right.request));
     }
   }
 
