@@ -166,7 +166,7 @@ function checkError({ step, error }: Made): void {
   if (error.code !== 'TOO_BUSY') expect(error.message).toContain(`${step.kind} "${step.key}"`);
   if (error.code === 'DENIED') expect(isDenied).toBe(true);
   else if (error.code === 'ABORTED') expect(step.limit).toBeTypeOf('number');
-  else expect(step.limit, error.message).toBe('timeout');
+  else expect({ limit: step.limit, error }).toMatchObject({ limit: 'timeout' });
 }
 
 /** Replays the cluster's events on a map, and compares the results, and the order of the writes, with the program. */
@@ -182,8 +182,7 @@ async function checkEvents(calls: readonly Made[], client: Client, fromRevision:
     ({ step, error }) => step.kind === 'delete' && error?.outcome === 'unknown',
   );
   for (const event of events) {
-    const { revision } = event;
-    const key = String(event.key);
+    const { revision, key } = event;
     const before = entries.get(key);
     if (event.kind !== 'put') {
       entries.delete(key);
