@@ -9,19 +9,13 @@ import { isObject } from '../../lib/base/is-object.ts';
 import { tryOr } from '../../lib/base/try-or.ts';
 import { attempt, outputOf, type StandardSchema } from '../../lib/codec/standard-schema.ts';
 import { type DocumentPath, isPlain, ownValue } from '../collection/plain-objects.ts';
+import { listArktypeNodes } from '../collection/shape/arktype-nodes.ts';
 import type { ArktypeNode, ValibotNode, Zod3Node, ZodNode } from '../collection/shape/read-shape.ts';
 
 type Paths = readonly DocumentPath[];
 
 /** Returns what one node of a schema strips from an object, a list, a set or a map. */
 type Reader = (node: never, value: object) => Paths;
-
-/** A node of an ArkType type. One with a `resolution` is an alias. */
-interface ArktypeTree {
-  readonly json: object;
-  readonly children?: readonly ArktypeTree[];
-  readonly resolution?: ArktypeTree;
-}
 
 const PROBLEM = 'is not a field of the schema';
 const ADVICE =
@@ -58,7 +52,7 @@ function readerOf(schema: StandardSchema): readonly [read: Reader, root: unknown
   const vendor: unknown = Reflect.get(schema['~standard'], 'vendor');
   if (vendor === 'zod') return [readZod3, schema];
   if (vendor === 'valibot') return [readValibot, schema];
-  return [readArktype, vendor === 'arktype' ? withResolvedAliases(schema as object as ArktypeTree) : KEPT];
+  return [readArktype, vendor === 'arktype' ? withResolvedAliases(schema) : KEPT];
 }
 
 function visit(read: Reader, node: unknown, value: unknown): Paths {
@@ -182,8 +176,12 @@ function readZod3({ _def: definition }: Zod3Node, value: object): Paths {
     case 'ZodIntersection':
       return visitIntersection(readZod3, [def['left'], def['right']], value);
     case 'ZodPipeline': {
-      const isEffect = (def['in'] as Zod3Node)._def.typeName === 'ZodEffects';
-      return visitPipe(readZod3, isEffect ? [def['in']] : [def['in'], def['out']], value);
+      const { effect } = (def['in'] as Zod3Node)._def;
+      return visitPipe(
+        readZod3,
+        effect !== undefined && effect.type !== 'refinement' ? [def['in']] : [def['in'], def['out']],
+        value,
+      );
     }
     case 'ZodEffects':
       return def.effect?.type === 'preprocess' ? [] : visit(readZod3, def.schema, value);
@@ -245,13 +243,10 @@ function readArktype(node: ArktypeNode | string | readonly ArktypeNode[], value:
 }
 
 /** Returns the JSON of a type, in which the name of each recursive type is replaced by that type's JSON. */
-function withResolvedAliases(root: ArktypeTree): unknown {
-  const nodes = new Set([root]);
+function withResolvedAliases(schema: StandardSchema): unknown {
   const aliases = new Map<unknown, object>();
-  for (const { json, children = [], resolution } of nodes) {
-    for (const child of resolution === undefined ? children : [resolution]) nodes.add(child);
+  for (const { json, resolution } of listArktypeNodes(schema))
     if (resolution !== undefined) aliases.set(ownValue(json, 'reference'), resolution.json);
-  }
   const copies = new Map<object, object>();
   const resolve = (given: unknown): unknown => {
     const json = aliases.get(given) ?? given;
@@ -261,7 +256,7 @@ function withResolvedAliases(root: ArktypeTree): unknown {
     for (const [name, part] of Object.entries(json)) Reflect.set(copy, name, resolve(part));
     return copy;
   };
-  return resolve(root.json);
+  return resolve(Reflect.get(schema, 'json'));
 }
 
 /** ArkType accepts a union that strips only if its branches differ in their kind, or in a required field. */

@@ -36,3 +36,28 @@ test('each use of a range that leaves an optional field open is refused, until t
   expect(await store.collection(define({ missing: 'omit' })).count('byDue', ACME)).toBe(1);
   expect(await (await store.collections.open('things', { missing: 'omit' })).count('byDue', ACME)).toBe(1);
 });
+
+const base = z.object({ id: z.number(), tenant: z.string() });
+const derivation = { derive: () => ({}), derived: ['dueAt'] };
+
+test.each([
+  ['transformed', base.extend({ dueAt: z.string().transform(Number).optional() }), {}],
+  [
+    'preprocessed',
+    base.extend({ dueAt: z.preprocess((given) => given || undefined, z.number().optional()) }),
+    {},
+  ],
+  ['of any kind', base.extend({ dueAt: z.unknown().optional() }), {}],
+  ['in an intersection', base.and(z.object({ dueAt: z.number().optional() })), {}],
+  ['derived', base, derivation],
+  ['unknown to Kvorum', z.custom(), {}],
+])('the application and the tools refuse such a range if the field is %s', async (_, optional, options) => {
+  const store = open();
+  const t = store.collection(
+    defineThings(optional, { indexes: { byDue: { on: ['tenant', 'dueAt'] } }, ...options }),
+  );
+  await t.ready();
+  await t.insert({ id: 1, tenant: 'acme' });
+  for (const each of [t, await store.collections.open('things')])
+    await expect(each.count('byDue', ACME)).rejects.toThrow('without dueAt');
+});

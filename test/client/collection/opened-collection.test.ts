@@ -82,6 +82,8 @@ test('a bulk update with a function is refused if it would store a default on wh
     await store.collection(defineThings(z.object({ id, plan: z.string().default(plan) }))).ready();
   const opened = await store.collections.open('things');
   expect(await opened.get(1)).toEqual({ id: 1, plan: 'trial' });
-  await expect(opened.updateMany('id', {}, (thing) => thing)).rejects.toThrow('disagree on a default');
+  await expect(opened.updateMany('id', {}, (thing) => thing)).rejects.toThrow(
+    'a default on which the deployments disagree',
+  );
   expect(await opened.updateMany('id', {}, (thing) => ({ ...thing, plan: 'paid' }))).toBe(1);
 });

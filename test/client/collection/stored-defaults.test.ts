@@ -71,6 +71,10 @@ test.each([
 test.each([
   ['a random default', z.string().default(randomUUID)],
   ['a time in seconds', z.number().default(() => Math.floor(Date.now() / 1_000))],
+  [
+    'a date of Temporal',
+    z.string().default(() => String(Reflect.get(globalThis, 'Temporal').Now.plainDateISO())),
+  ],
   ['a date', z.string().default(() => new Date().toDateString())],
 ])(
   "after ready(), a read of an old deployment's insert fails with its key, if it lacks %s",

@@ -2,6 +2,7 @@ import { scope, type } from 'arktype';
 import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import { z as z3 } from 'zod/v3';
 import { defineJob, defineWorkflow } from '../../../src/index.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
@@ -37,6 +38,14 @@ test.each([
   ['to', z.object({}), new Mail()],
   ['dryRun', z.union([z.object({ to: z.string() }), MAIL]), { to: 'all', dryRun: true }],
   ['dry_run', z.unknown().pipe(MAIL), MISSPELT],
+  [
+    'dry_run',
+    z3
+      .unknown()
+      .refine(Boolean)
+      .pipe(z3.object({ to: z3.string() })),
+    MISSPELT,
+  ],
   ['kids.0.kids.0.kid', TREE, { kids: [{ kids: [{ kid: 1 }] }] }],
   ['kids.0.kids.0.kid', ARKTYPE_TREE, { kids: [{ kids: [{ kid: 1 }] }] }],
   ['1.dry_run', type(['string', { '+': 'delete', to: 'string' }]), ['first', MISSPELT]],

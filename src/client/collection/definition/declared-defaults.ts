@@ -34,14 +34,16 @@ export function readDeclaredDefaults(schema: StandardSchema): Shape {
   return shape;
 }
 
-/** Returns only what tools need of that shape: the fields that may be absent, and the literals that tell variants apart. */
+/** Returns only what tools need of that shape: the fields that may be absent, and what tells the variants of a union apart. */
 export function publishedDefaults(shape: Shape): Shape {
   const isUnion = shape.filter(({ kind }) => kind === 'object').length > 1;
   return shape.flatMap((variant): ShapeVariant | [] => {
     const { kind, fields = {}, items = [] } = variant;
     if (kind === 'absent') return variant;
     const kept = Object.entries(fields).flatMap(([name, field]) => {
-      const inner = isUnion && isLiteral(field) ? field : publishedDefaults(field);
+      const optional = publishedDefaults(field);
+      const required: Shape = optional.length === 0 ? [{ kind: 'any' }] : optional;
+      const inner = isUnion ? (isLiteral(field) ? field : required) : optional;
       return inner.length === 0 ? [] : [[name, inner] as const];
     });
     const keptItems = publishedDefaults(items);
@@ -54,7 +56,7 @@ export function publishedDefaults(shape: Shape): Shape {
   });
 }
 
-/** Evaluates a default, and notes whether it asks `Date` for the time. Two values of a time in seconds would not show that. */
+/** Evaluates a default, and notes whether it asks `Date` or `Temporal` for the time. Two values of a time in seconds would not show that. */
 function evaluateBesideClock(evaluate: () => unknown): {
   readonly value: unknown;
   readonly readsClock: boolean;
@@ -71,11 +73,20 @@ function evaluateBesideClock(evaluate: () => unknown): {
       return Reflect.construct(target, values) as object;
     },
   });
+  const temporal = Object(Reflect.get(globalThis, 'Temporal')) as { Now?: object };
+  const { Now } = temporal;
   Reflect.set(globalThis, 'Date', observed);
+  temporal.Now = new Proxy(Now ?? {}, {
+    get(target, name) {
+      readsClock = true;
+      return Reflect.get(target, name) as unknown;
+    },
+  });
   try {
     const value = tryOr(evaluate, undefined);
     return { value, readsClock };
   } finally {
     Reflect.set(globalThis, 'Date', original);
+    Reflect.set(temporal, 'Now', Now);
   }
 }

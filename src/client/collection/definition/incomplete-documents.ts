@@ -1,6 +1,6 @@
 /** Finds stored documents that lack a value which a read would make up, or which an index needs. It changes none. */
 
-import type { IndexDefinition } from '../../../core/machine/features/collection/collection-types.ts';
+import type { IndexDefinition, Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { type JsonObject, valueAt } from '../../../core/machine/features/collection/document-json.ts';
 import { heldEntries, indexEntries } from '../../../core/machine/features/collection/index-keys.ts';
 import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
@@ -10,34 +10,44 @@ import { withKey } from '../collection-errors.ts';
 import type { DefinedCollection } from '../define-collection.ts';
 import { copyOf, nested, patched, type PlainObject, toJson, valueIn } from '../plain-objects.ts';
 import { pageAfter, Pager } from '../queries/pager.ts';
-import { isSame } from './differences.ts';
+import { applyDefaults } from '../shape/apply-defaults.ts';
+import { publishedDefaults } from './declared-defaults.ts';
+import { findDifferences, isSame } from './differences.ts';
 import { incompleteError } from './incomplete-error.ts';
 import { pathsOf } from './index-paths.ts';
 
+/** Maximum number of computed paths that are published. The keys of a record can make any number. */
+const COMPUTED_PATHS_MAX = 1_000;
+
 /**
  * Checks all documents if the definition is not the last one that was published, and otherwise the first page. So only
- * the first start of a changed definition reads the whole collection.
+ * the first start of a changed definition reads the whole collection. Returns the paths at which a read adds a value that
+ * the published defaults do not describe.
  *
  * @throws StoreError BAD_REQUEST that names the migration to run
  */
 export async function requireCompleteDocuments(
   channel: CollectionChannel,
   call: () => CallOptions,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { defined, cluster } = channel;
-  if (!defined.shape.mayAddFields) return;
+  if (!defined.shape.mayAddFields) return [];
   const describe = { kind: 'describe', collection: defined.name, withShapes: true } as const;
   const { shapes = [] } = await sendQuery(cluster, describe, call());
-  const isChecked = shapes[0] === channel.publishedShape;
+  const known = (JSON.parse(shapes[0] ?? '[]') as Shape)[0]?.computed ?? [];
+  const isChecked = shapes[0] === channel.shapeText(known);
+  const computed = new Set(isChecked ? known : []);
   for (let { page } = new Pager(defined, undefined, {}); ;) {
     const { documents, last } = await channel.page(page, call());
-    checkPage(defined, documents);
-    if (isChecked || last === undefined) return;
+    for (const path of checkPage(defined, documents))
+      if (computed.size < COMPUTED_PATHS_MAX) computed.add(path);
+    if (isChecked || last === undefined) return [...computed];
     page = pageAfter(page, last);
   }
 }
 
-function checkPage(defined: DefinedCollection, documents: readonly JsonObject[]): void {
+/** Returns the paths at which tools would read one of the documents differently. */
+function checkPage(defined: DefinedCollection, documents: readonly JsonObject[]): readonly string[] {
   const { name, key, shape, indexes } = defined;
   const completed = documents.flatMap((json) => {
     const stored = fromTaggedValue(copyOf(json));
@@ -50,8 +60,17 @@ function checkPage(defined: DefinedCollection, documents: readonly JsonObject[])
     const path = pathsOf(index).find((each) => !isSame(valueAt(json, each), valueAt(indexedJson, each)));
     throw withKey(incompleteError(name, `${path}, so the index ${index.name} misses it`), json[key]);
   });
-  // A read refuses a generated default.
-  for (const json of completed) shape.read(copyOf(json));
+  const defaults = [publishedDefaults(shape.defaults)];
+  return completed.flatMap((json) => {
+    // A read refuses a generated default.
+    const read = shape.read(copyOf(json));
+    applyDefaults(json, defaults);
+    const { added, dropped, changed } = findDifferences(fromTaggedValue(json), read);
+    const paths = [...changed, ...[...added, ...dropped].map(({ path }) => path)];
+    return paths
+      .filter((path) => path.every((step) => typeof step === 'string'))
+      .map((path) => path.join('.'));
+  });
 }
 
 /** Adds only the derived fields that a document lacks, since a stored one, such as a time, may differ with each call. */

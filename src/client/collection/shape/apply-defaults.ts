@@ -2,7 +2,7 @@
 
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
-import { declaredNames, fieldShape, itemShape, itemsOf, objectsFor } from './check-shape.ts';
+import { declaredNames, fieldShape, itemShape, itemsOf, objectFor } from './check-shape.ts';
 
 /**
  * Adds the defaults of missing fields to typed JSON, in place. The first definition in which a field may be absent decides
@@ -20,7 +20,7 @@ export function applyDefaults(json: unknown, defaults: readonly Shape[]): void {
   const fields = fieldsOf(json);
   if (fields !== json) return;
   const objects = defaults.map((shape) =>
-    objectsFor(shape, (name) => (Object.hasOwn(fields, name) ? fields[name] : undefined)),
+    objectFor(shape, (name) => (Object.hasOwn(fields, name) ? fields[name] : undefined)),
   );
   for (const [name, value] of Object.entries(fields))
     if (typeof value === 'object')
@@ -49,13 +49,6 @@ export function hasDefaults(shape: Shape): boolean {
   );
 }
 
-/** Returns undefined also if the document may belong to several variants of a union, and these disagree. */
 function defaultOf(objects: readonly Shape[], name: string): string | undefined {
-  for (const shape of objects) {
-    const absent = fieldShape(shape, name).filter(({ kind }) => kind === 'absent');
-    const [first] = absent;
-    if (first !== undefined)
-      return absent.every((each) => each.default === first.default) ? first.default : undefined;
-  }
-  return undefined;
+  return objects.flatMap((shape) => fieldShape(shape, name)).find(({ kind }) => kind === 'absent')?.default;
 }

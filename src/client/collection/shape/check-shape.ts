@@ -95,16 +95,18 @@ export function fieldShape(shape: Shape, name: string): Shape {
 }
 
 /**
- * Returns the objects of a shape that can accept a value, judging by their literal fields, or else all of them.
+ * Returns the first object of a shape that can accept a value, judging by its literal and its required fields.
  *
  * @param fieldOf - returns a field of the value as typed JSON
  */
-export function objectsFor(shape: Shape, fieldOf: (name: string) => unknown): Shape {
+export function objectFor(shape: Shape, fieldOf: (name: string) => unknown): Shape {
   const objects = shape.filter(({ kind }) => kind === 'object');
   const fits = ({ fields = {} }: ShapeVariant): boolean =>
-    Object.entries(fields).every(([name, field]) => !isLiteral(field) || accepts(field, fieldOf(name)));
-  const fitting = objects.length > 1 ? objects.filter(fits) : objects;
-  return fitting.length > 0 ? fitting : objects;
+    Object.entries(fields).every(([name, field]) => {
+      const value = fieldOf(name);
+      return value === undefined ? has(field, 'absent') : !isLiteral(field) || accepts(field, value);
+    });
+  return objects.length > 1 ? objects.filter(fits).slice(0, 1) : objects;
 }
 
 /** Whether a shape lists all its values, as the field does that tells the variants of a union apart. */
@@ -118,18 +120,6 @@ export function isLiteral(shape: Shape): boolean {
 /** Like `fieldShape`, for a path such as `address.city`. */
 export function shapeAt(shape: Shape, path: string): Shape {
   return path.split('.').reduce(fieldShape, shape);
-}
-
-/** Whether a shape declares that a field, or an object on its path, may be missing and has no default. */
-export function isOptionalAt(shape: Shape, path: string): boolean {
-  let parent = shape;
-  for (const name of path.split('.')) {
-    if (has(parent, 'null')) return true;
-    parent = fieldShape(parent, name);
-    if (parent.some((each) => each.kind === 'absent' && (each.default ?? each.isGenerated) === undefined))
-      return true;
-  }
-  return false;
 }
 
 /** Returns what a shape's lists and sets allow as items. */

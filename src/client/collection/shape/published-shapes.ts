@@ -1,4 +1,8 @@
-import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import type {
+  CollectionStatus,
+  IndexStatus,
+  Shape,
+} from '../../../core/machine/features/collection/collection-types.ts';
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
 import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
 import { type PlainObject, toJson } from '../plain-objects.ts';
@@ -10,13 +14,13 @@ import {
   fieldShape,
   has,
   isAny,
-  isOptionalAt,
   itemShape,
   itemsOf,
   kindOf,
   shapeAt,
   type ShapeIssue,
 } from './check-shape.ts';
+import { mayLack } from './may-lack.ts';
 
 /** Returns the alternatives to add for a stored value that a shape lacks. `older` is what older shapes allow there. */
 type Addition = (json: unknown, shape: Shape, older: Shape) => Shape;
@@ -32,6 +36,8 @@ export class PublishedShapes {
   readonly derivesFields: boolean;
   /** The defaults of each shape, the newest first; empty if none has a constant. See `applyDefaults`. */
   readonly defaults: readonly Shape[];
+  /** The paths at which a deployment's reads add a value that `defaults` do not describe. */
+  readonly computed: readonly string[];
   readonly #newest: Shape;
   #newestWithValues: Shape | undefined;
   readonly #scan: () => AsyncIterable<unknown>;
@@ -46,6 +52,7 @@ export class PublishedShapes {
       (text) => JSON.parse(text) as Shape,
     );
     this.defaults = defaults.some(hasDefaults) ? defaults.filter(({ length }) => length > 0) : [];
+    this.computed = this.#newest[0]?.computed ?? [];
     this.#scan = scan;
   }
 
@@ -70,15 +77,13 @@ export class PublishedShapes {
     });
   }
 
-  /** Whether the newest shape declares that a document may lack a field. */
-  mayLack(path: string): boolean {
-    const [first] = this.#newest;
-    const defaults = first?.defaults;
-    // Below a transformation, only the input's shape has fields. A field with a default is stored before it is indexed.
-    return (
-      isOptionalAt(this.#newest, path) ||
-      (isAny(this.#newest) && defaults !== undefined && isOptionalAt(defaults, path))
-    );
+  /**
+   * Whether a document may lack a field of an index. Where the newest shape cannot tell, the answer is whether the index
+   * omits any document now.
+   */
+  mayLack(path: string, { documents, indexes }: CollectionStatus): boolean {
+    const omitsAny = ({ on, entries = 0 }: IndexStatus): boolean => on.includes(path) && entries < documents;
+    return mayLack(this.#newest, this.#newest[0]?.defaults ?? [], path) ?? indexes.some(omitsAny);
   }
 
   /** Returns the newest shape, with what stored values need of the older ones; with a path, only that field is exact. */

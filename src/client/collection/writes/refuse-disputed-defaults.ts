@@ -6,48 +6,95 @@ import type { CallOptions } from '../../options.ts';
 import type { CollectionChannel } from '../collection-channel.ts';
 import { withKey } from '../collection-errors.ts';
 import { isSame } from '../definition/differences.ts';
+import { copyOf, isPlain, ownValue, patched, type PlainObject, valueIn } from '../plain-objects.ts';
 import { pageAfter, Pager, type QueryOptions } from '../queries/pager.ts';
+import type { PublishedShapes } from '../shape/published-shapes.ts';
 
 /** What decides the result of a bulk write. */
 export interface BulkSelection {
   readonly index: string;
   readonly range: QueryOptions;
-  /** The caller's function, if the write updates with one. */
-  readonly edit?: ((document: never) => unknown) | undefined;
+  /** The patch or the function of an update. */
+  readonly change?: unknown;
 }
 
+type Filter = (document: PlainObject) => unknown;
+
+const ADVICE = 'Store those values with a migration without a function, and then repeat this.';
+
 /**
- * Reads the range of a bulk write without a definition, and refuses it if deployments with different defaults would
- * select different documents, or store different ones.
+ * Reads the range of a bulk write without a definition, and refuses it if its result depends on a value that a document
+ * does not store, unless all deployments have published the same one.
  *
  * @throws StoreError BAD_REQUEST
  */
 export async function refuseDisputedDefaults(
   channel: CollectionChannel,
-  { index, range, edit }: BulkSelection,
+  selection: BulkSelection,
   call: () => CallOptions,
 ): Promise<void> {
+  const { index, range, change } = selection;
   const { name, key, shape } = channel.defined;
-  const { filter } = range;
   const shapes = shape.appliedShapes;
-  if (shapes === undefined || shapes.defaults.length === 1 || (filter ?? edit) === undefined) return;
-  const outcomeOf = (json: unknown): unknown => {
-    const document = fromTaggedValue(json) as never;
-    return (filter === undefined || Boolean(filter(document))) && (edit?.(document) ?? true);
-  };
+  if (shapes === undefined || (range.filter ?? change) === undefined) return;
+  if (shapes.defaults.length < 2 && shapes.computed.length === 0) return;
   for (let { page } = new Pager(channel.defined, index, { ...range, cursor: undefined }); ;) {
     const { documents, last } = await channel.page(page, pickFields(call(), CALL_OPTIONS));
     for (const json of documents) {
-      const readings = shapes.readingsOf(json);
-      if (areAllSame(readings) || areAllSame(readings.map(outcomeOf))) continue;
-      const message = `the deployments of ${JSON.stringify(name)} disagree on a default on which this write depends`;
-      const advice =
-        'Store the defaults of the right definition, with a migration without a function, and then repeat this.';
-      throw withKey(new StoreError('BAD_REQUEST', message, { outcome: 'not-applied', advice }), json[key]);
+      const problem = findDispute(shapes, selection, json);
+      if (problem === undefined) continue;
+      const message = `this write depends on ${problem} for ${JSON.stringify(name)}`;
+      throw withKey(
+        new StoreError('BAD_REQUEST', message, { outcome: 'not-applied', advice: ADVICE }),
+        json[key],
+      );
     }
     if (last === undefined) return;
     page = pageAfter(page, last);
   }
+}
+
+function findDispute(
+  shapes: PublishedShapes,
+  { range, change }: BulkSelection,
+  json: unknown,
+): string | undefined {
+  const filter = (range.filter ?? (() => true)) as Filter;
+  const stored = fromTaggedValue(copyOf(json)) as PlainObject;
+  const computed = shapes.computed.find((path) => readsMissing(filter, shapes, stored, path.split('.')));
+  if (computed !== undefined)
+    return `${computed}, which the document does not store, and only the application computes`;
+  const readings = shapes.readingsOf(json);
+  if (areAllSame(readings)) return undefined;
+  const outcomes = readings.map((reading) => {
+    const document = fromTaggedValue(reading) as PlainObject;
+    return Boolean(filter(document)) && writtenBy(change, document);
+  });
+  return areAllSame(outcomes) ? undefined : 'a default on which the deployments disagree';
+}
+
+/** Whether a filter looks at a field that a document lacks. */
+function readsMissing(
+  filter: Filter,
+  shapes: PublishedShapes,
+  stored: PlainObject,
+  path: readonly string[],
+): boolean {
+  if (valueIn(stored, path) !== undefined) return false;
+  const document = shapes.withDefaults(stored);
+  const parent = valueIn(document, path.slice(0, -1));
+  let isRead = false;
+  if (!isPlain(parent)) return false;
+  Object.defineProperty(parent, path.at(-1) ?? '', { get: () => void (isRead = true), enumerable: true });
+  filter(document);
+  return isRead;
+}
+
+/** Returns what an update stores of a document. A patch stores only the objects into which it merges. */
+function writtenBy(change: unknown, document: PlainObject): unknown {
+  if (typeof change === 'function') return change(document);
+  const merged = Object.entries(Object(change) as PlainObject).filter(([, value]) => isPlain(value));
+  return merged.map(([name, patch]) => patched(ownValue(document, name), patch));
 }
 
 function areAllSame(values: readonly unknown[]): boolean {

@@ -1,0 +1,65 @@
+import { type } from 'arktype';
+import * as v from 'valibot';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { z as z3 } from 'zod/v3';
+import { defineThings, open } from './fixture.ts';
+
+const base = z.object({ id: z.number() });
+const status = z.object({ status: z.string().default('active') });
+const vBase = v.object({ id: v.number() });
+const isInactive = (thing: Record<string, unknown>): boolean => thing['status'] !== 'active';
+
+/** Stores a document without its defaults, and publishes a schema. */
+async function deploy(schema: unknown, fields: object = {}) {
+  const store = open();
+  await store.collection(defineThings(base.loose())).insert({ id: 1, ...fields });
+  const things = store.collection(defineThings(schema));
+  await things.ready();
+  return { store, things, opened: await store.collections.open('things') };
+}
+
+test.each([
+  ['an intersection', base.and(status), {}],
+  ['a nested intersection', base.extend({ a: status.and(z.object({})) }), { a: {} }],
+  ['a preprocessed object', z.preprocess((same) => same, base.extend(status.shape)), {}],
+  [
+    'a preprocessed field',
+    base.extend({ status: z.preprocess((given) => given ?? 'active', z.string()) }),
+    {},
+  ],
+  ['a union without a tag', z.union([base.extend({ phone: z.string() }), base.extend(status.shape)]), {}],
+  ['zod 3', z3.object({ id: z3.number() }).and(z3.object({ status: z3.string().default('active') })), {}],
+  ['exactOptional', v.object({ ...vBase.entries, status: v.exactOptional(v.string(), 'active') }), {}],
+  ['v.intersect', v.intersect([vBase, v.object({ status: v.optional(v.string(), 'active') })]), {}],
+  ['a morph of arktype', type({ id: 'number', status: "string.trim = ' active'" }), {}],
+  ['a function of arktype', type({ id: 'number', tags: ['string[]', '=', () => []], at: 'bigint = 1n' }), {}],
+])('a tool reads the default of %s as the application does', async (_, schema, fields) => {
+  const { things, opened } = await deploy(schema, fields);
+  expect(await things.get(1)).not.toEqual({ id: 1, ...fields });
+  expect(await opened.get(1)).toEqual(await things.get(1));
+});
+
+test('a bulk write is refused only if it filters by a computed field that a document lacks, also after a restart', async () => {
+  const schema = base.transform((thing) => ({ status: 'active', ...thing }));
+  const { store } = await deploy(schema);
+  await store.collection(defineThings(schema)).ready();
+  const opened = await store.collections.open('things');
+  await expect(opened.deleteMany('id', { filter: isInactive })).rejects.toThrow('depends on status');
+  expect(await opened.updateMany('id', { filter: ({ id }) => id === 1 }, { status: 'closed' })).toBe(1);
+  expect(await opened.deleteMany('id', { filter: isInactive })).toBe(1);
+});
+
+test.each(['update', 'upsert', 'increment'])(
+  'an %s by a tool keeps the rest of the default of an object',
+  async (kind) => {
+    const limits = z.object({ seats: z.number(), gb: z.number() }).default({ seats: 5, gb: 10 });
+    const { things, opened } = await deploy(base.extend({ limits }));
+    if (kind === 'increment') await opened.increment(1, 'limits.gb', 10);
+    else
+      await (kind === 'update'
+        ? opened.update(1, { limits: { gb: 20 } })
+        : opened.upsert({ id: 1, limits: { gb: 20 } }));
+    expect(await things.get(1)).toEqual({ id: 1, limits: { seats: 5, gb: 20 } });
+  },
+);
