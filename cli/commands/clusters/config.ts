@@ -132,16 +132,16 @@ async function checkBackupFiles(
 
 async function checkAll(file: string, json: boolean): Promise<void> {
   const { hosts, sites } = await loadAllHosts(file);
-  const verdict = judgePrograms(sites.flatMap(({ programs }) => programs));
+  const result = judgePrograms(sites.flatMap(({ programs }) => programs));
   if (json) printJson({ file, hosts });
-  else print(`${file} ${verdict} for ${hosts.join(', ') || 'any host'}`);
+  else print(`${file} ${result} for ${hosts.join(', ') || 'any host'}`);
 }
 
 function showCheck({ site, host, programs }: LoadedSite, json: boolean): void {
-  const verdict = judgePrograms(programs);
+  const result = judgePrograms(programs);
   const started = programs.filter(({ access }) => access?.refusal === undefined).map(({ name }) => name);
   if (json) printJson({ file: site.path, host, programs: started });
-  else print(`${site.path} ${verdict}; ${host ?? 'this machine'} runs ${started.join(', ')}`);
+  else print(`${site.path} ${result}; ${host ?? 'this machine'} runs ${started.join(', ')}`);
 }
 
 /** Warns of the services that will not start. They are no error of the file, since `kvorum up` runs all other processes. */

@@ -62,7 +62,7 @@ export async function readPage(open: OpenCollection, query: URLSearchParams): Pr
       cursor: query.get('cursor') ?? undefined,
     });
     const total = await collection.count(index, range);
-    const omitted = findOpenField(definition, range, (path) => shapes.mayLack(path, status)) ?? '';
+    const omitted = findOpenField(definition, range, (path) => shapes.mayBeMissing(path, status)) ?? '';
     return {
       ...tableOf(documents, status.key, definition.on),
       total,

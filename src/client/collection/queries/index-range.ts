@@ -121,7 +121,7 @@ export function spanOf(
   const span = enclosingSpan(collection, indexName, range);
   const { index } = span;
   if (index.on.length === 1 || collection.omitting?.includes(index.name) === true) return span;
-  const open = findOpenField(index, range, (path) => collection.shape.mayLack(path));
+  const open = findOpenField(index, range, (path) => collection.shape.mayBeMissing(path));
   if (open === undefined) return span;
   const message = `the query of ${index.name} would miss the documents without ${open}, which that index omits`;
   const advice = collection.isStored === true ? OPENED_OMIT_ADVICE : OMIT_ADVICE;

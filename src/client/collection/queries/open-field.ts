@@ -10,18 +10,18 @@ type Selection = { readonly equal?: readonly unknown[] | undefined } & Partial<
  * Returns an optional field of a sparse index about which a range says nothing, although it selects by an earlier field.
  * The range then describes documents that are not in the index.
  *
- * @param mayLack - whether a document may lack the field at a path
+ * @param mayBeMissing - whether a document may lack the field at a path
  */
 export function findOpenField(
   { on, missing, where = [] }: IndexDefinition,
   range: Selection,
-  mayLack: (path: string) => boolean,
+  mayBeMissing: (path: string) => boolean,
 ): string | undefined {
   const selecting = selectingFields(range);
   if (missing !== undefined || selecting === 0) return undefined;
   const isRequired = (path: string): boolean =>
     where.some(({ field, equals }) => field === path && equals !== 'null');
-  return on.slice(selecting).find((path) => mayLack(path) && !isRequired(path));
+  return on.slice(selecting).find((path) => mayBeMissing(path) && !isRequired(path));
 }
 
 /** Returns by how many of an index's first fields a range selects. */

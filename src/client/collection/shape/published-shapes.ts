@@ -20,7 +20,7 @@ import {
   shapeAt,
   type ShapeIssue,
 } from './check-shape.ts';
-import { mayLack } from './may-lack.ts';
+import { mayBeMissing } from './may-be-missing.ts';
 
 /** Returns the alternatives to add for a stored value that a shape lacks. `older` is what older shapes allow there. */
 type Addition = (json: unknown, shape: Shape, older: Shape) => Shape;
@@ -81,9 +81,9 @@ export class PublishedShapes {
    * Whether a document may lack a field of an index. Where the newest shape cannot tell, the answer is whether the index
    * omits any document now.
    */
-  mayLack(path: string, { documents, indexes }: CollectionStatus): boolean {
+  mayBeMissing(path: string, { documents, indexes }: CollectionStatus): boolean {
     const omitsAny = ({ on, entries = 0 }: IndexStatus): boolean => on.includes(path) && entries < documents;
-    return mayLack(this.#newest, this.#newest[0]?.defaults ?? [], path) ?? indexes.some(omitsAny);
+    return mayBeMissing(this.#newest, this.#newest[0]?.defaults ?? [], path) ?? indexes.some(omitsAny);
   }
 
   /** Returns the newest shape, with what stored values need of the older ones; with a path, only that field is exact. */

@@ -8,7 +8,7 @@ import { declares, fieldShape, has } from './check-shape.ts';
  * @param stored - what a write stores
  * @param defaults - what the schema accepts, at least its optional fields. It tells where a transformation hides `stored`.
  */
-export function mayLack(stored: Shape, defaults: Shape, path: string): boolean | undefined {
+export function mayBeMissing(stored: Shape, defaults: Shape, path: string): boolean | undefined {
   const derived = stored.flatMap((variant) => variant.derived ?? []);
   if (derived.some((each) => `${path}.`.startsWith(`${each}.`))) return true;
   if (isOptionalAt(stored, path) || isOptionalAt(defaults, path)) return true;
