@@ -38,7 +38,7 @@ export interface RequestSummary {
   readonly state: RequestState;
   /** Human-readable reason for a failure. */
   readonly error?: string;
-  /** Service to which a gateway forwarded the request. Absent if it was not forwarded, and in the records of services. */
+  /** Service to which a gateway forwarded the request, or that has listed it. Absent in the records of services. */
   readonly to?: string;
 }
 

@@ -57,6 +57,13 @@ test('a request is traced from the gateway through all services, including their
   });
   expect(JSON.stringify(requests)).not.toContain('secret');
   expect((await lastRequests(store, 10)).requests[0]).toMatchObject({ id, to: 'shop' });
+  const direct = 'without-a-gateway';
+  await fetch(`${urlOf(shop)}/direct`, { headers: { 'x-request-id': direct } });
+  const listed = (await lastRequests(store, 10, { withServices: true })).requests;
+  expect([id, direct].map((each) => listed.filter((request) => request.id === each))).toMatchObject([
+    [{ service: 'kvorum-gateway' }],
+    [{ service: 'shop', to: 'shop', path: '/direct' }],
+  ]);
 });
 
 test('a service shows its recent requests only to internal callers', async () => {

@@ -1,8 +1,6 @@
 import type { Command } from 'commander';
 import type { Client } from '../../../src/client/client.ts';
-import type { RegistryClient } from '../../../src/client/registry-client.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
-import { GATEWAY_NAME } from '../../../src/service/gateway-name.ts';
 import type { HandledRequest, RequestSummary } from '../../../src/service/handled-request.ts';
 import {
   findRequest,
@@ -55,19 +53,25 @@ export function addTraceCommand(parent: Command): void {
     if (id === undefined) {
       const found = await requestsOf(client, flags);
       showList(found, flags);
-      if (found.requests.length === 0 && flags.json !== true) note(await noRequests(client.registry, found));
+      if (found.requests.length === 0 && flags.json !== true)
+        note(
+          `No ${found.silent.length > 0 ? 'other ' : ''}gateway or service has recorded a failed or slow request.`,
+        );
     } else showOne(id, await findRequest(client, id, trustOf(flags)), flags);
   });
 }
 
 /**
- * Queries the gateways for the latest requests. With `--since` or `--until`, fetches all retained requests before
+ * Queries the gateways and services for the latest requests. With `--since` or `--until`, fetches all retained requests before
  * filtering, since the latest ones may be outside that period.
  */
 async function requestsOf(client: Client, flags: TraceFlags): Promise<RequestSearchResult<RequestSummary>> {
   const { limit, since, until } = flags;
   const isPeriod = (since ?? until) !== undefined;
-  const found = await lastRequests(client, isPeriod ? RETAINED_MAX : limit, trustOf(flags));
+  const found = await lastRequests(client, isPeriod ? RETAINED_MAX : limit, {
+    secureContext: trustOf(flags),
+    withServices: true,
+  });
   return {
     ...found,
     requests: found.requests.filter(({ startMs }) => isWithin(flags, startMs)).slice(0, limit),
@@ -87,17 +91,6 @@ function showList(result: RequestSearchResult<RequestSummary>, { json = false }:
   ]);
   printSentences(['TIME', 'ID', 'STATUS', 'TOOK', 'REQUEST'], rows);
   if (context().stdout.isTTY) note(`\n${NEXT}`);
-}
-
-async function noRequests(
-  registry: RegistryClient,
-  { silent }: RequestSearchResult<RequestSummary>,
-): Promise<string> {
-  if (silent.length > 0) return 'No other gateway has recorded a failed or slow request.';
-  const gateways = await registry.lookup(GATEWAY_NAME, { consistency: 'stale' });
-  return gateways.length === 0
-    ? 'No gateway is running, and only gateways list requests: `npx kvorum gateway start` starts one.'
-    : 'No gateway has recorded a failed or slow request.';
 }
 
 function showOne(

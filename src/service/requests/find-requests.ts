@@ -32,15 +32,27 @@ export interface RequestSearchResult<Item> {
 /**
  * Queries all gateways for the latest failed or slow requests.
  *
- * @param secureContext - TLS context for verifying the instances; Node's default CAs if omitted
+ * @param options - `secureContext` verifies the instances, and defaults to Node's CAs. `withServices` also queries all
+ *   instances, for the requests that no gateway lists.
  */
 export async function lastRequests(
   client: Client,
   limit: number,
-  secureContext?: SecureContext,
+  {
+    secureContext,
+    withServices = false,
+  }: { readonly secureContext?: SecureContext | undefined; readonly withServices?: boolean } = {},
 ): Promise<RequestSearchResult<RequestSummary>> {
   const search = new RequestSearch(client, secureContext);
-  const found = await search.query(await search.instancesOf(GATEWAY_NAME), `?limit=${limit}`, readSummary);
+  const path = `?limit=${limit}`;
+  const found = [...(await search.query(await search.instancesOf(GATEWAY_NAME), path, readSummary))];
+  const ofServices = withServices ? await search.query(await search.allInstances(), path, readSummary) : [];
+  // Each process on a request's way may list it. The outermost one took longest.
+  const listed = new Set(found.map(({ id }) => id));
+  for (const request of ofServices.toSorted((one, other) => other.tookMs - one.tookMs)) {
+    if (!listed.has(request.id)) found.push({ ...request, to: request.service });
+    listed.add(request.id);
+  }
   const requests = found.toSorted((one, other) => other.startMs - one.startMs).slice(0, limit);
   return { requests, silent: search.silent };
 }
@@ -60,14 +72,8 @@ export async function findRequest(
   const search = new RequestSearch(client, secureContext);
   const path = `/${encodeURIComponent(id)}`;
   const requests = [...(await search.query(await search.instancesOf(GATEWAY_NAME), path, readRequest))];
-  if (requests.length === 0) {
-    const services = await client.registry.services({ consistency: 'stale' });
-    // Truncates the list of services before looking up their instances, to bound the cost in a huge registry.
-    const searched = services
-      .slice(0, QUERIED_INSTANCES_MAX)
-      .map(({ service }) => search.instancesOf(service));
-    requests.push(...(await search.query((await Promise.all(searched)).flat(), path, readRequest)));
-  }
+  if (requests.length === 0)
+    requests.push(...(await search.query(await search.allInstances(), path, readRequest)));
   // Retries with a normalized id, because other tools may show ids in upper case or with surrounding spaces.
   const plain = id.trim().toLowerCase();
   if (requests.length === 0 && plain !== id) return findRequest(client, plain, secureContext);
@@ -103,6 +109,13 @@ class RequestSearch {
     const instances = found.filter((instance) => selfReportPort(instance, REQUESTS_REPORT) !== undefined);
     this.#services.set(service, instances);
     return instances;
+  }
+
+  async allInstances(): Promise<readonly ServiceInstance[]> {
+    const services = await this.#registry.services({ consistency: 'stale' });
+    // Truncates the list of services before looking up their instances, to bound the cost in a huge registry.
+    const searched = services.slice(0, QUERIED_INSTANCES_MAX).map(({ service }) => this.instancesOf(service));
+    return (await Promise.all(searched)).flat();
   }
 
   /** @param below - suffix appended to `REQUESTS_PATH` */
