@@ -9,8 +9,9 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { fetchStages } from '../cluster/node-stages.ts';
 import { connect } from '../src/client/client.ts';
+import { readFromNodes } from '../src/client/cluster/read-from-nodes.ts';
+import type { StageReport } from '../src/node/metrics/stage-histograms.ts';
 import { pagesOf } from './benchmarks/collections.ts';
 import { startJobs } from './benchmarks/jobs.ts';
 import { fill, keyOf, VALUE } from './benchmarks/keys.ts';
@@ -133,7 +134,9 @@ async function printStages(leader: number): Promise<void> {
   const endpoint = target.cluster.addressOf(leader);
   const access = target instanceof SecuredKvorum ? target.access : {};
   await using client = connect(endpoint, access);
-  const stages = (await fetchStages(client, endpoint)) ?? [];
+  const reports = await client.statusAll();
+  const nodes = await readFromNodes<readonly StageReport[]>(client, reports, '/stages', { timeoutMs: 5_000 });
+  const stages = nodes.flatMap((node) => ('body' in node && node.nodeId === leader ? node.body : []));
   const rows = stages.map(({ stage, count, p50Us, p99Us }) =>
     [stage.padEnd(10), ...[count, p50Us, p99Us].map((each) => String(Math.round(each)).padStart(9))].join(
       ' ',

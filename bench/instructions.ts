@@ -4,7 +4,7 @@
  */
 
 import { execFile, spawnSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
@@ -96,6 +96,11 @@ async function bundle(root: string, name: string): Promise<string> {
       const path = relative(OWN_ROOT, resolve(dirname(importer), id));
       return id.startsWith('.') && path.startsWith(`src${sep}`) ? join(root, path) : undefined;
     },
+    // A checkout of release 0.23 or earlier has no meter.
+    load: (id) =>
+      id.endsWith('create-meters.ts') && !existsSync(join(root, 'src/node/costs'))
+        ? 'export const createMeters = () => ({});'
+        : undefined,
   };
   await using built = await rolldown({
     input: 'bench/instructions/counted-process.ts',

@@ -92,6 +92,7 @@ export const SUBCOMMANDS: Readonly<Record<string, Commands>> = {
   },
   status: {
     upgrade: async () => (await import('./commands/monitoring/upgrade/upgrade.ts')).addUpgradeCommand,
+    usage: async () => (await import('./commands/monitoring/usage.ts')).addUsageCommand,
   },
   why: {
     stages: async () => (await import('./commands/monitoring/stages.ts')).addStagesCommand,

@@ -186,7 +186,7 @@ function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
       : `give node ${member} more memory, since its memory determines the limit`;
   const message =
     `the store is ${state}: its records use ${percent(stateShare)} % of stateBytesMax, which is ` +
-    `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, or ${advice}` +
+    `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, which \`npx kvorum usage\` lists, or ${advice}` +
     describeIdempotencyRecords(status.idempotencyRecords);
   return [{ code: 'NO_SPACE', kind: 'store-full', message }, ...ofBudgets];
 }

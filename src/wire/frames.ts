@@ -2,6 +2,7 @@
 
 import type { AdminFrame, ClusterFrame, MembersFrame, PlacedFrame } from './admin-frames.ts';
 import type {
+  CallerFrame,
   CommandFrame,
   ErrorFrame,
   GoodbyeFrame,
@@ -24,6 +25,7 @@ import type {
 /** Frames that clients send. */
 export type ClientFrame =
   | HelloFrame
+  | CallerFrame
   | CommandFrame
   | QueryFrame
   | WatchFrame

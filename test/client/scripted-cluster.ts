@@ -428,6 +428,8 @@ export class ScriptedNode {
           if (watch.socket === socket && watch.request === frame.request) this.#watches.delete(watch);
         }
         return;
+      case 'caller':
+        return;
       case 'member-list':
         return this.send(socket, this.#members(frame.request));
       case 'command':

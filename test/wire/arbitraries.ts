@@ -79,6 +79,7 @@ export const clientFrame: Arbitrary<ClientFrame> = fc.oneof(
     progress: maybe(fc.constant(true)),
   }),
   fc.record({ kind: fc.constantFrom('unwatch' as const, 'status-request' as const), request: count }),
+  fc.record({ kind: fc.constant('caller' as const), name: fc.string({ maxLength: 60 }) }),
   fc.record({ kind: fc.constant('ping' as const), isStandby: fc.boolean() }, { requiredKeys: ['kind'] }),
   fc.record({ kind: fc.constant('member-list' as const), request: count }),
   fc.record({

@@ -35,6 +35,7 @@ test('the kind numbers of all frames and entries are fixed', () => {
   }).toMatchInlineSnapshot(`
     {
       "CLIENT_KINDS": {
+        "caller": 14,
         "command": 2,
         "hello": 1,
         "join": 10,

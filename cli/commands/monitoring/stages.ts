@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
-import { fetchStages } from '../../../cluster/node-stages.ts';
 import { evaluateCluster, noResponseError } from '../../../src/client/cluster/evaluate-cluster.ts';
-import { distinctNodes } from '../../../src/client/fetch-all-statuses.ts';
+import { readFromNodes } from '../../../src/client/cluster/read-from-nodes.ts';
 import type { StageReport } from '../../../src/node/metrics/stage-histograms.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { note, printJson, printTable } from '../../output/output.ts';
@@ -32,13 +31,11 @@ export function addStagesCommand(parent: Command): void {
   onCluster(command, async ({ client, call }, flags: DataFlags) => {
     const nodes: NodeStages[] = [];
     const reports = await client.statusAll(call);
-    for (const report of distinctNodes(reports)) {
-      const stages =
-        'status' in report ? await fetchStages(client, report.endpoint, report.status.nodeId) : undefined;
-      if ('error' in report || stages === undefined) note(`${report.endpoint}: does not respond`);
+    for (const node of await readFromNodes<readonly StageReport[]>(client, reports, '/stages', call)) {
+      if ('problem' in node) note(`${node.endpoint}: ${node.problem}`);
       else {
-        const { nodeId, role } = report.status;
-        nodes.push({ nodeId, endpoint: report.endpoint, role, stages });
+        const { nodeId, endpoint, role, body } = node;
+        nodes.push({ nodeId, endpoint, role, stages: body.map(({ buckets: _, ...stage }) => stage) });
       }
     }
     if (flags.json === true) printJson({ nodes });

@@ -36,6 +36,8 @@ export interface ClientLimits {
   readonly clientPingMs: number;
   /** Idle timeout: a client's connection is closed after this time without any activity. */
   readonly idleMs: number;
+  /** A request that takes this long from its arrival to its response is logged as `slow request`, at a bounded rate. */
+  readonly slowRequestMs: number;
   /** Maximum in-flight requests per connection. */
   readonly requestsInFlightMax: number;
   /**
@@ -92,6 +94,7 @@ export const CLIENT_LIMITS: ClientLimits = {
   receiptMs: 1_500,
   clientPingMs: 20_000,
   idleMs: 60_000,
+  slowRequestMs: 250,
   requestsInFlightMax: 4_096,
   requestsAtOnce: 192,
   requestBytesAtOnce: 8 * MIB,

@@ -1,6 +1,13 @@
 import { performance } from 'node:perf_hooks';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { evaluateCluster, noResponseError } from '../../../../src/client/cluster/evaluate-cluster.ts';
+import {
+  COST_GROUPINGS,
+  COST_WINDOW_MS_MAX,
+  type CostGrouping,
+  DEFAULT_COST_QUERY,
+  PREFIX_DEPTH_MAX,
+} from '../../../../src/lib/metrics/node-costs.ts';
 import { onAbort } from '../../../../src/lib/process/on-abort.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { abortWhenReplaced } from '../../../connection/abort-on-stop.ts';
@@ -11,11 +18,17 @@ import {
   type CliContext,
 } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
+import { timeParser, wholeParser } from '../../../input/parsers.ts';
+import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { drawTables } from '../../../output/draw-tables.ts';
 import { printJson } from '../../../output/output.ts';
 
 interface TopFlags extends DataFlags {
   readonly once?: boolean;
+  readonly clients?: boolean;
+  readonly by: CostGrouping;
+  readonly last: number;
+  readonly depth: number;
 }
 
 /** Minimum interval between readings, in ms. */
@@ -26,17 +39,53 @@ const REST_FACTOR = 4;
 const HELP = `
 Rates, errors and latencies cover the last 30 seconds, and the sparklines show the last hour. P is the share of requests
 in the last hour that succeeded within a second. A is the availability, derived from the
-instances that responded. WHOLE is the availability of a request, which needs the service and all services that it calls.`;
+instances that responded. WHOLE is the availability of a request, which needs the service and all services that it calls.
+
+With --clients, TIME is the share of a node's main thread, and LATENCY the time that a request spends in that node.
+The clients of other users and their prefixes need the permission cluster:audit.`;
 
 /** Adds `kvorum top`, which shows the traffic of the whole cluster until Ctrl-C. */
 export function addTopCommand(program: Command): void {
-  dataCommand(program, 'top', 'Show an hour of node, service and gateway traffic', [
+  const command = dataCommand(program, 'top', "Show an hour of traffic, or who takes the nodes' time", [
     'npx kvorum top',
     'npx kvorum top --once --json',
+    'npx kvorum top --clients --once',
+    'npx kvorum top --clients --by prefix --depth 2 --last 5m --once',
   ])
     .option('--once', 'show the metrics once, and exit')
+    .option('--clients', "show who takes each node's time")
+    .addOption(
+      new Option('--by <label>', 'group that time').choices(COST_GROUPINGS).default(DEFAULT_COST_QUERY.by),
+    )
+    .addOption(
+      new Option('--last <duration>', 'show that time for this period, at most 5m')
+        .argParser(timeParser({ plain: 's', min: 1_000, max: COST_WINDOW_MS_MAX }))
+        .default(DEFAULT_COST_QUERY.windowMs, '10s'),
+    )
+    .option(
+      '--depth <levels>',
+      'show this many levels of a prefix',
+      wholeParser(1, PREFIX_DEPTH_MAX),
+      DEFAULT_COST_QUERY.depth,
+    )
     .addHelpText('after', HELP)
-    .action((flags: TopFlags) => withClient(flags, (cli) => showTraffic(flags, cli)));
+    .action((flags: TopFlags) =>
+      withClient(flags, async (cli) => {
+        if (flags.clients !== true) return showTraffic(flags, cli);
+        const { showClients } = await import('./show-clients.ts');
+        return showClients(
+          cli,
+          { by: flags.by, windowMs: Math.round(flags.last), depth: flags.depth },
+          flags,
+        );
+      }),
+    );
+  refuseIfUnused<TopFlags>(
+    command,
+    'without --clients',
+    ['--by', '--last', '--depth'],
+    (flags) => flags.clients !== true,
+  );
 }
 
 async function showTraffic(

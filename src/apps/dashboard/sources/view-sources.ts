@@ -3,6 +3,7 @@ import { ifAllowed } from '../../../client/if-allowed.ts';
 import { MetricsCollector } from '../../../service/metrics/metrics-collector.ts';
 import type { TrafficReport } from '../../../service/metrics/traffic-report.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
+import { followClients } from './clients-source.ts';
 import { followCollections } from './collections-source.ts';
 import { followConfiguration } from './configuration-source.ts';
 import { followInstances } from './instances-source.ts';
@@ -28,6 +29,7 @@ export const VIEW_SOURCES: ReadonlyMap<string, ViewSource> = new Map([
   ['services', followInstances],
   ['routes', followRoutes],
   ['traffic', followTraffic],
+  ['clients', followClients],
   ['configuration', followConfiguration],
   ['keys', followKeys],
   ['collections', followCollections],

@@ -1,5 +1,6 @@
 import { promisify } from 'node:util';
 import type { BodyHandler } from '../../../http/message.ts';
+import { serveCaller } from '../../shared/serve-caller.ts';
 import type { StreamCall } from '../calls/etcd-call.ts';
 import type { EtcdError } from '../calls/etcd-error.ts';
 import { MESSAGES, type MessageName } from '../messages/messages.ts';
@@ -59,9 +60,11 @@ export class GrpcStream implements BodyHandler, CallOwner {
 
   async #run(call: StreamCall<MessageName, MessageName>, fields: GrpcFields): Promise<void> {
     try {
-      this.#running = this.#calls.begin(fields, this, NO_TIMEOUT);
+      const running = (this.#running = this.#calls.begin(fields, this, NO_TIMEOUT));
       this.#response.begin();
-      await call.handle(this.#requests, (response) => this.#send(call.response, response), this.#running);
+      await serveCaller(fields, () =>
+        call.handle(this.#requests, (response) => this.#send(call.response, response), running),
+      );
       this.#response.finish();
     } catch (error) {
       this.#response.refuse(this.#calls.explain(error, this.#running));

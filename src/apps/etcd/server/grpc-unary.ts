@@ -1,4 +1,5 @@
 import type { BodyHandler } from '../../../http/message.ts';
+import { serveCaller } from '../../shared/serve-caller.ts';
 import type { UnaryCall } from '../calls/etcd-call.ts';
 import type { EtcdError } from '../calls/etcd-error.ts';
 import { type MessageName, MESSAGES } from '../messages/messages.ts';
@@ -74,8 +75,8 @@ export class GrpcUnary implements BodyHandler, CallOwner {
       const message = fullMessage ?? this.#frames?.next();
       if (message === undefined) throw unexpectedEofError();
       const decoded = MESSAGES[request].decode(message);
-      this.#running = this.#calls.begin(this.#fields, this, this.#call);
-      this.#call.handle(decoded, this.#running).then(
+      const running = (this.#running = this.#calls.begin(this.#fields, this, this.#call));
+      serveCaller(this.#fields, () => this.#call.handle(decoded, running)).then(
         (response) => this.#send(name, response),
         (error: unknown) => this.#fail(error),
       );

@@ -6,6 +6,8 @@ interface Cohort<Watch> {
   readonly watches: Set<Watch>;
   /** The remaining steps of the read in progress. */
   read: Iterator<unknown> | undefined;
+  /** The watches for which that read was begun. */
+  served: readonly Watch[];
 }
 
 /** What lagging watches read with. */
@@ -14,6 +16,8 @@ export interface CatchUp<Watch> {
   read(position: Revision, watches: readonly Watch[]): Iterator<unknown>;
   /** Returns the total work so far: see `RecordTree.readWork`. */
   work(): number;
+  /** Reports the work of some steps of a read. */
+  worked(watches: readonly Watch[], work: number): void;
 }
 
 /** Maximum number of reads that continue in a later turn, since each holds its events in memory. */
@@ -56,7 +60,12 @@ export class LaggingWatches<Watch> {
   }
 
   add(watch: Watch, position: Revision): void {
-    const cohort = this.#cohorts.get(position) ?? { position, watches: new Set(), read: undefined };
+    const cohort = this.#cohorts.get(position) ?? {
+      position,
+      watches: new Set(),
+      read: undefined,
+      served: [],
+    };
     cohort.watches.add(watch);
     this.#cohorts.set(position, cohort);
   }
@@ -101,10 +110,15 @@ export class LaggingWatches<Watch> {
   }
 
   #continueRead(cohort: Cohort<Watch>, catchUp: CatchUp<Watch>, workEnd: number): void {
-    const read = (cohort.read ??= catchUp.read(cohort.position, [...cohort.watches]));
+    if (cohort.read === undefined) cohort.served = [...cohort.watches];
+    const read = (cohort.read ??= catchUp.read(cohort.position, cohort.served));
+    const before = catchUp.work();
     this.#open.add(cohort);
-    while (read.next().done !== true) if (catchUp.work() >= workEnd) return;
-    this.#closeRead(cohort);
+    let isDone = false;
+    do isDone = read.next().done === true;
+    while (!isDone && catchUp.work() < workEnd);
+    catchUp.worked(cohort.served, catchUp.work() - before);
+    if (isDone) this.#closeRead(cohort);
   }
 
   #closeRead(cohort: Cohort<Watch>): void {

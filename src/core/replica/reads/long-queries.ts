@@ -5,8 +5,8 @@ import { kindOf, type Overrun, type TimeLimit } from '../../machine/root/time-li
 import type { TimedRoot } from '../../machine/root/time-limit/timed-root.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaLimits } from '../shared/config.ts';
+import type { CostMeter } from '../shared/cost-meter.ts';
 import type { QueryInput } from '../shared/input.ts';
-import type { QueryTimer } from '../shared/query-timer.ts';
 
 export type LongQueryLimits = Pick<
   ReplicaLimits,
@@ -60,16 +60,16 @@ const NOTHING: readonly CompletedQuery[] = [];
  */
 export class LongQueries {
   readonly #limits: LongQueryLimits;
-  readonly #timer: QueryTimer;
+  readonly #costs: CostMeter;
   #new: WaitingQuery[] = [];
   /** Queries that are known to be long, or to have large results. They start once fewer queries are open. */
   #waiting: WaitingQuery[] = [];
   #open: RunningQuery[] = [];
   #ticks = 0;
 
-  constructor(limits: LongQueryLimits, timer: QueryTimer) {
+  constructor(limits: LongQueryLimits, costs: CostMeter) {
     this.#limits = limits;
-    this.#timer = timer;
+    this.#costs = costs;
   }
 
   get size(): number {
@@ -181,12 +181,12 @@ export class LongQueries {
     const { queryWorkPerTurn, queriesOpenMax } = this.#limits;
     const { open, due, index, sinceTick } = query;
     const before = open.work;
-    const sinceMs = this.#timer.nowMs();
+    const sinceMs = this.#costs.nowMs();
     const outcome =
       limit === undefined
         ? open.advance(SLICE * queryWorkPerTurn)
         : goOnInTime(query, SLICE * queryWorkPerTurn, limit);
-    this.#timer.worked(due.query, sinceMs);
+    this.#costs.worked(due.query, sinceMs);
     const work = 1 + open.work - before;
     if (outcome === undefined && this.#open.length < queriesOpenMax) {
       this.#open.push(query);

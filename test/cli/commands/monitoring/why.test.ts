@@ -5,7 +5,7 @@ import {
   withRestarts,
 } from '../../../../cli/commands/monitoring/why/not-in-rotation.ts';
 import { explainRequest } from '../../../../cli/commands/monitoring/why/refused.ts';
-import { explainSpeed } from '../../../../cli/commands/monitoring/why/slow.ts';
+import { explainStages } from '../../../../cli/commands/monitoring/why/slow.ts';
 import { explainReadiness } from '../../../../cli/commands/monitoring/why/unready.ts';
 import { explainLeader, explainLock } from '../../../../cli/commands/monitoring/why/why.ts';
 import type { Alert } from '../../../../src/client/alerts/alerts-client.ts';
@@ -15,6 +15,7 @@ import { evaluateCluster } from '../../../../src/client/cluster/evaluate-cluster
 import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { DurationHistogram } from '../../../../src/lib/metrics/duration-histogram.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
 
 const UNREACHABLE_ERROR = new StoreError('UNREACHABLE', 'connection refused');
@@ -55,29 +56,26 @@ test('without a quorum, the nodes to start are named', () => {
   );
 });
 
-function stage(name: string, p50Us: number, count = 9): object {
-  return { stage: name, count, p50Us, p99Us: p50Us * 2, maxUs: 1 };
+function stage(name: string, ms: number, count = 9) {
+  const durations = new DurationHistogram();
+  durations.observe(ms, count);
+  return { stage: name, buckets: durations.report() };
 }
 
 test('the node with the slow disk is named, rather than the quorum that waits for it', () => {
   const nodes = [
-    { nodeId: 1, role: 'leader', stages: [stage('fdatasync', 900), stage('replicate', 45_000)] },
-    { nodeId: 2, role: 'follower', stages: [stage('fdatasync', 44_000)] },
+    { nodeId: 1, role: 'leader', stages: [stage('fdatasync', 0.9), stage('replicate', 60)] },
+    { nodeId: 2, role: 'follower', stages: [stage('fdatasync', 44)] },
   ];
-  expect(explainSpeed(nodes as never).answer).toBe(
-    'n2 is slow: its disk is slow to sync the log, with a median of 44.0 ms.',
+  expect(explainStages(nodes, 20)?.answer).toBe(
+    'n2 is slow: its disk is slow to sync the log, with a median of about 38 ms.',
   );
-  expect(explainSpeed([{ nodeId: 1, role: 'leader', stages: [stage('wait', 50)] }] as never).answer).toBe(
-    'No stage of a put is slow.',
-  );
+  expect(explainStages([{ nodeId: 1, role: 'leader', stages: [stage('wait', 0.05)] }], 20)).toBeUndefined();
 });
 
-test('a node that was slow for a single put is not called slow', () => {
-  const nodes = [{ nodeId: 2, role: 'follower', stages: [stage('replicate', 70_300, 1)] }];
-  expect(explainSpeed(nodes as never)).toEqual({
-    answer: 'No stage of a put is slow.',
-    evidence: [['replicate at n2 (follower)', 'p50 70.3 ms, p99 141 ms, once']],
-  });
+test('a node that was slow for a single put is not called slow, nor is the replication of a single node', () => {
+  for (const slow of [stage('fdatasync', 70, 1), stage('replicate', 70)])
+    expect(explainStages([{ nodeId: 1, role: 'leader', stages: [slow] }], 20)).toBeUndefined();
 });
 
 test('an instance without requests is reported with the output of its failed check', () => {

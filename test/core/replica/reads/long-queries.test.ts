@@ -8,8 +8,8 @@ import {
   type DueQuery,
   type LongQueryLimits,
 } from '../../../../src/core/replica/reads/long-queries.ts';
+import { NO_METER } from '../../../../src/core/replica/shared/cost-meter.ts';
 import type { QueryInput } from '../../../../src/core/replica/shared/input.ts';
-import { NO_TIMER } from '../../../../src/core/replica/shared/query-timer.ts';
 import { Store } from '../../machine/store.ts';
 import { put, started } from '../replica-cluster.ts';
 
@@ -28,7 +28,7 @@ function staleQuery(caller: number, body: unknown): QueryInput {
 /** A store of 100 keys, and queries to it that run over several turns. */
 class QueryFixture {
   readonly store: Store = new Store([createKv()]);
-  readonly long: LongQueries = new LongQueries(LIMITS, NO_TIMER);
+  readonly long: LongQueries = new LongQueries(LIMITS, NO_METER);
   #callers = 0;
 
   constructor() {

@@ -15,6 +15,8 @@ export const PATHS: Readonly<Record<string, Pick<Sample, 'open' | 'changes'>>> =
   '/ready': { open: 'load balancers have no credentials, and learn a yes or no' },
   '/status': {},
   '/stages': {},
+  '/costs': {},
+  '/usage': {},
   '/metrics': {},
   '/figures': {},
   '/faults': { changes: true },
@@ -48,6 +50,7 @@ export const FRAMES: Readonly<
 > = {
   hello: 'every other sample begins with it',
   ping: 'it carries no data',
+  caller: 'it only labels the following requests',
   unwatch: "it cancels the connection's own watch",
   command: { machine: 'kv', body: { kind: 'delete', key: 'deletable' } },
   query: { ...GET, consistency: 'linearizable' },

@@ -84,6 +84,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   dashboard: 'each viewer logs in, and the nodes judge what the viewer asks',
   stages: [],
   top: [],
+  usage: [],
   'lock hold': ['x', 'true'],
   'lock list': [],
   'lock show': ['x'],

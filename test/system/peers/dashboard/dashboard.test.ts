@@ -143,6 +143,7 @@ const VIEWS: readonly (readonly [address: string, selector: string, text: RegExp
   ['?view=jobs&queue=report', 'main', /runs at every.*next at.*no printer.*2 of 3/s],
   [`?view=jobs&queue=${encodeURIComponent(MARKUP)}`, 'main', /Runs \(1\).*<img/s],
   ['?view=shop', 'main', /No product is oversold.*Mug/s],
+  ['?view=clients', 'main', /Share of each node's time.*unattributed/s],
   ['?view=requests', 'main', /No gateway is running/],
 ];
 

@@ -1,3 +1,4 @@
+import { Clients } from './clients.tsx';
 import { Collections, documentSearch } from './collections.tsx';
 import { Configuration } from './configuration.tsx';
 import { Jobs } from './jobs.tsx';
@@ -15,7 +16,11 @@ const OVERVIEW: View = { name: '', title: 'Overview', hasHealth: true, Content: 
 
 /** All views by group, in navigation order. A view that needs data beyond nodes and services has an entry in `VIEW_SOURCES`. */
 export const VIEW_GROUPS: Readonly<Record<string, readonly View[]>> = {
-  Cluster: [OVERVIEW, { name: 'traffic', title: 'Traffic', hasHealth: true, Content: Traffic }],
+  Cluster: [
+    OVERVIEW,
+    { name: 'traffic', title: 'Traffic', hasHealth: true, Content: Traffic },
+    { name: 'clients', title: 'Clients', hasHealth: false, Content: Clients },
+  ],
   Data: [
     { name: 'keys', title: 'Keys', hasHealth: false, Content: Keys, searchAt: keySearch },
     {

@@ -2,7 +2,6 @@ import { performance } from 'node:perf_hooks';
 import { isBuiltIn } from '../../core/machine/root/built-in-requests.ts';
 import { kindOf } from '../../core/machine/root/time-limit/time-limit.ts';
 import type { QueryInput } from '../../core/replica/shared/input.ts';
-import type { QueryTimer } from '../../core/replica/shared/query-timer.ts';
 import { createLruCache } from '../../lib/cache/create-lru-cache.ts';
 import type { Alarm } from '../../wire/client-frames.ts';
 
@@ -19,7 +18,7 @@ interface SlowQuery {
 }
 
 /** Detects queries of custom state machines that block the node, so that its status can name them. */
-export class SlowQueries implements QueryTimer {
+export class SlowQueries {
   readonly #nowMs: () => number;
   /** Slow queries by name. */
   readonly #slow = createLruCache<string, SlowQuery>(KINDS_MAX);
@@ -28,17 +27,12 @@ export class SlowQueries implements QueryTimer {
     this.#nowMs = nowMs;
   }
 
-  nowMs(): number {
-    return this.#nowMs();
-  }
-
-  worked({ machine, body }: QueryInput, sinceMs: number): void {
-    const lastMs = this.#nowMs();
-    const durationMs = lastMs - sinceMs;
+  /** Reports the duration of a query, or of a slice of it. */
+  took({ machine, body }: QueryInput, durationMs: number): void {
     if (durationMs < SLOW_MS || isBuiltIn(machine)) return;
     const name = `${kindOf(body) || 'without a kind'} of the state machine ${machine}`;
     const longestMs = Math.max(durationMs, this.#slow.get(name)?.longestMs ?? 0);
-    this.#slow.set(name, { longestMs, lastMs });
+    this.#slow.set(name, { longestMs, lastMs: this.#nowMs() });
   }
 
   get alarms(): readonly Alarm[] {

@@ -1,0 +1,45 @@
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { complete } from '../../../src/core/machine/framework/steps.ts';
+import { RecordTree } from '../../../src/core/records/record-tree.ts';
+import { measureUsage } from '../../../src/node/costs/measure-usage.ts';
+
+const VIEWER = { user: 'root', mayAudit: true, mayRead: () => true };
+const anyKey = fc.string({ unit: fc.constantFrom('a', 'b', '/', ':', '\xff'), minLength: 1, maxLength: 6 });
+
+function treeOf(keys: Iterable<string>): RecordTree {
+  const tree = new RecordTree();
+  for (const key of keys) tree.space('kv').put(key, key);
+  return tree;
+}
+
+test('a row counts exactly the keys with its prefix, and the rows add up to all keys below the given one', () => {
+  const property = fc.property(
+    fc.uniqueArray(anyKey, { maxLength: 60 }),
+    fc.constantFrom('', 'a', 'a/', 'b:'),
+    (keys, prefix) => {
+      const below = keys.filter((key) => key.startsWith(prefix));
+      const { rows, bytes } = complete(measureUsage(treeOf(keys), { prefix, machines: [] }, VIEWER));
+      expect([bytes, rows.reduce((sum, { count = 0 }) => sum + count, 0)]).toEqual([
+        treeOf(below).bytes,
+        below.length,
+      ]);
+      for (const { name, count } of rows.filter((row) => row.name?.includes('\\') === false))
+        expect(count).toBe(below.filter((key) => key.startsWith(name!)).length);
+    },
+  );
+  return fc.assert(property);
+});
+
+test('many keys take many steps, and many prefixes give few rows', () => {
+  const tree = treeOf(
+    Array.from({ length: 20_000 }, (_, at) => `user${at}/${at === 7 ? 'long'.repeat(9) : 'a'}`),
+  );
+  const steps = measureUsage(tree, { prefix: undefined, machines: [] }, VIEWER);
+  let count = 0;
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next()) count++;
+  const { rows, bytes } = step.value;
+  expect(count).toBeGreaterThanOrEqual(20);
+  expect([bytes, rows.length, rows[0]?.count, rows[1]?.name]).toEqual([tree.bytes, 101, 19_900, 'user7/']);
+});
