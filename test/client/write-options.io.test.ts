@@ -63,7 +63,7 @@ async function outcomeOf(client: Client, name: string, options: object): Promise
 /** Unlike `length`, this also counts the parameters that have defaults. */
 function parameterCount(method: unknown): number {
   let [depth, count] = [0, 1];
-  for (const sign of String(method)) {
+  for (const sign of String(method).replaceAll(/,\s*\)/g, ')')) {
     if ('({['.includes(sign)) depth++;
     if (')}]'.includes(sign) && --depth === 0) break;
     if (sign === ',' && depth === 1) count++;
