@@ -5,7 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { hasProgram } from '../../support/shell.ts';
 
 /** Fault that is injected into each sync: a delay, or the error EIO. */
-export type SyncFault = { readonly kind: 'delay'; readonly delayMs: number } | { readonly kind: 'eio' };
+export type SyncFault =
+  | { readonly kind: 'delay'; readonly delayMs: number; readonly isOfAllThreads?: boolean }
+  | { readonly kind: 'eio' };
 
 const WATCH_MS = 50;
 const WATCH_MS_MAX = 3_000;
@@ -44,7 +46,8 @@ export class SyncTracer {
 
   static async attach(pid: number, fault: SyncFault): Promise<SyncTracer> {
     // An error must hit the first sync of any thread. Tracing all threads for a delay would slow the process too much.
-    const thread = fault.kind === 'eio' ? undefined : await syncingThread(pid);
+    const thread =
+      fault.kind === 'eio' || fault.isOfAllThreads === true ? undefined : await syncingThread(pid);
     const whom = thread === undefined ? ['-f', '-p', String(pid)] : ['-p', String(thread)];
     const how = fault.kind === 'eio' ? 'error=EIO' : `delay_enter=${Math.round(fault.delayMs * 1000)}`;
     const calls = thread === undefined || thread === pid ? SYNCED_WRITES : 'fdatasync';

@@ -73,7 +73,8 @@ test('it names a slow disk, and not the client that waits for it', async () => {
   const web = clientOf(cluster().endpoints, { name: 'web' });
   await using _light = repeat(1, () => web.kv.put('probe', 'x'));
   const { pid } = await web.status(cluster().endpoints[id - 1]!);
-  const tracer = await SyncTracer.attach(pid, { kind: 'delay', delayMs: 60 });
+  // A node leaves its syncs to another thread once they are slow.
+  const tracer = await SyncTracer.attach(pid, { kind: 'delay', delayMs: 60, isOfAllThreads: true });
   try {
     await untilFinding(new RegExp(`^n${id} is slow: .*disk`));
   } finally {
