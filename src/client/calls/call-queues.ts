@@ -40,7 +40,7 @@ export class CallQueues {
     return isForAnyNode(call) ? this.#toAny : this.#toLeader;
   }
 
-  /** Puts calls that are retried before all new ones, in the order in which they were sent. */
+  /** Puts calls that are retried before all new ones, in the order in which they were made. */
   pushFront(returned: readonly Call[]): void {
     for (const queue of this.all) {
       const calls = returned.filter((call) => this.of(call) === queue);
@@ -50,7 +50,7 @@ export class CallQueues {
         calls.push(next);
         queue.shift();
       }
-      queue.pushFront(calls.sort((left, right) => left.request - right.request));
+      queue.pushFront(calls.sort((left, right) => left.order - right.order));
     }
   }
 
