@@ -41,8 +41,10 @@ export interface CostRow {
   readonly prefix?: string | undefined;
   /** Fraction of the time of the node's main thread, from 0 to 1. */
   readonly share: number;
-  /** By client or user: requests per second. Each write of a batch counts. */
+  /** By client or user: accepted requests per second. Each write of a batch counts. */
   readonly requestsPerSecond?: number | undefined;
+  /** By client or user: the requests per second that a rate limit has refused. */
+  readonly throttledPerSecond?: number | undefined;
   /** By client or user: the mean time from the arrival of a sampled request to its response. */
   readonly latencyMs?: number | undefined;
   /** The kind and prefix that take most of the row's time. */
@@ -56,6 +58,6 @@ export interface NodeCosts {
   readonly rows: readonly CostRow[];
   /** Number of further rows. */
   readonly omitted: number;
-  /** By client or user: the rows with the highest latency, the highest first. */
+  /** By client or user: the throttled rows, and then those with the highest latency. */
   readonly slowest: readonly CostRow[];
 }

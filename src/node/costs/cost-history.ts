@@ -16,6 +16,8 @@ export class Account {
   readonly label: string;
   /** Requests that are in no slot yet, including each write of a batch. */
   requests = 0;
+  /** Those of `requests` that a rate limit has refused. */
+  throttled = 0;
   nextLatencyAtMs = 0;
 
   constructor(client: string, { user, address }: Principal) {
@@ -33,6 +35,7 @@ export interface ClientLabel {
 /** What one client, or the node itself, has done in a period. */
 export interface Usage {
   requests: number;
+  throttled: number;
   /** Number and sum of the sampled latencies. */
   latencies: number;
   latencySumMs: number;
@@ -74,15 +77,16 @@ export class CostHistory {
     activities.set(label, (activities.get(label) ?? 0) + ms);
   }
 
-  /** Reports the latency of a request, once `Account.nextLatencyAtMs` has come. */
-  addLatency(account: Account, latencyMs: number, nowMs: number): void {
+  /** Reports a response, once `Account.nextLatencyAtMs` has come. A refusal at the request's arrival has no latency. */
+  addLatency(account: Account, latencyMs: number | undefined, nowMs: number): void {
     account.nextLatencyAtMs = nowMs + LATENCY_INTERVAL_MS;
     const { usages } = this.#current;
     if (usages.size >= CLIENTS_MAX && !usages.has(account.label)) {
-      account.requests = 0;
+      account.requests = account.throttled = 0;
       return;
     }
     const usage = this.#collect(account);
+    if (latencyMs === undefined) return;
     usage.latencies++;
     usage.latencySumMs += latencyMs;
   }
@@ -116,7 +120,8 @@ export class CostHistory {
   #collect(account: Account): Usage {
     const usage = this.#usageOf(account.label);
     usage.requests += account.requests;
-    account.requests = 0;
+    usage.throttled += account.throttled;
+    account.requests = account.throttled = 0;
     return usage;
   }
 
@@ -126,7 +131,7 @@ export class CostHistory {
 }
 
 export function createUsage(): Usage {
-  return { requests: 0, latencies: 0, latencySumMs: 0, activities: new Map() };
+  return { requests: 0, throttled: 0, latencies: 0, latencySumMs: 0, activities: new Map() };
 }
 
 function startSlot(startMs: number): Slot {

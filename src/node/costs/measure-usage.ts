@@ -96,7 +96,7 @@ function* measureAll(
   const bytesOf = (...spaces: readonly string[]): number =>
     spaces.reduce((sum, name) => sum + tree.space(name).settledBytes, 0);
   const bySpace: readonly UsageRow[] = [
-    ...collections.toRows('collection', () => viewer.mayAudit, bytesOf(COLLECTIONS)),
+    ...withinBytes(collections.toRows('collection', () => viewer.mayAudit, bytesOf(COLLECTIONS))),
     ...withinBytes(queues.toRows('queue', () => viewer.mayAudit, bytesOf(QUEUES))),
     { kind: 'history', bytes: historyBytes(tree) },
     { kind: 'kept-history', bytes: bytesOf(KEPT, KEPT_VERSIONS) },
@@ -177,7 +177,7 @@ function* scanSizes(
   }
 }
 
-/** Scales estimates down if they exceed the true size, which leaves the last row, that of the rest, negative. */
+/** Scales estimated or outdated sizes down if they exceed the present one, which leaves the last row, that of the rest, negative. */
 function withinBytes(rows: readonly UsageRow[]): readonly UsageRow[] {
   const named = rows.slice(0, -1);
   const totalBytes = sumOf(rows, 'bytes');

@@ -45,10 +45,15 @@ export function reportCosts(period: CostPeriod, query: CostQuery, viewer: DataVi
     rows: [...all.slice(0, ROWS_MAX.costliest), rest],
     omitted: Math.max(0, all.length - ROWS_MAX.costliest),
     slowest: all
-      .filter(({ latencyMs }) => latencyMs !== undefined)
-      .sort((one, other) => (other.latencyMs ?? 0) - (one.latencyMs ?? 0))
+      .filter((row) => delayOf(row) > 0)
+      .sort((one, other) => delayOf(other) - delayOf(one))
       .slice(0, ROWS_MAX.slowest),
   };
+}
+
+/** A throttled client waits in its own retries, for a time that the node does not see. */
+function delayOf({ latencyMs = 0, throttledPerSecond }: CostRow): number {
+  return throttledPerSecond === undefined ? latencyMs : Number.MAX_SAFE_INTEGER;
 }
 
 /** Adds up the slots first, so that each label is parsed and authorized only once. */
@@ -64,7 +69,8 @@ function addUp(slots: CostPeriod['usages']): ReadonlyMap<string, Usage> {
   return sums;
 }
 
-function addCounts(sum: Usage, { requests, latencies, latencySumMs }: Usage): void {
+function addCounts(sum: Usage, { requests, throttled, latencies, latencySumMs }: Usage): void {
+  sum.throttled += throttled;
   sum.requests += requests;
   sum.latencies += latencies;
   sum.latencySumMs += latencySumMs;
@@ -91,14 +97,15 @@ function showPrefix(
 }
 
 function rowOf(labels: Labels, usage: Usage, wholeMs: number): CostRow {
-  const { requests, latencies, latencySumMs, activities } = usage;
+  const { requests, throttled, latencies, latencySumMs, activities } = usage;
   const ranked = [...activities].sort(([, one], [, other]) => other - one);
   // Receiving and sending only accompany the requests, which say more.
   const [mostly] = ranked.find(([name]) => name !== 'receive' && name !== 'send') ?? ranked[0] ?? [];
   return {
     ...labels,
     share: ranked.reduce((sum, [, ms]) => sum + ms, 0) / wholeMs,
-    requestsPerSecond: requests === 0 ? undefined : (1_000 * requests) / wholeMs,
+    requestsPerSecond: requests === 0 ? undefined : (1_000 * (requests - throttled)) / wholeMs,
+    throttledPerSecond: throttled === 0 ? undefined : (1_000 * throttled) / wholeMs,
     latencyMs: latencies === 0 ? undefined : latencySumMs / latencies,
     mostly,
   };

@@ -125,9 +125,24 @@ test('the HTTP, etcd and Consul servers show their own callers', async () => {
 });
 
 test.each([
-  ['/srv/billing/dist/server.js', 'billing/server.js'],
-  ['C:\\apps\\report\\main.ts', 'report/main.ts'],
-  [undefined, 'kvorum-client'],
-])('the client of the script %s is named %s', (script, name) => {
-  expect(nameProgram(script)).toBe(name);
+  ['/srv/billing/dist/server.js', [], 'billing/server.js'],
+  ['/secret/argument', ['--eval=connect()'], 'kvorum-client'],
+  ['-', [], 'kvorum-client'],
+])(
+  'the client of a process with the argument %s and the flags %j is named %s',
+  (argument, execArgv, name) => {
+    expect(nameProgram({ argv: ['node', argument], execArgv })).toBe(name);
+  },
+);
+
+test('a rate limit shows as refused requests, which do not count towards the rate', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await cluster.leader();
+  await run(['quota', 'user', 'anonymous', '--requests=1/s'], { endpoints: cluster.endpoints });
+  const client = clientOf(cluster.endpoints, { name: 'throttled' });
+  for (let at = 0; at < 50; at++) client.kv.get('a').catch(() => undefined);
+  const row = await until('a refusal', async () =>
+    (await rowsAt(cluster.address(1))).find(({ throttledPerSecond }) => throttledPerSecond !== undefined),
+  );
+  expect(row.client).toBe('throttled');
 });

@@ -37,6 +37,11 @@ function flatten(node: NodeResponse<NodeCosts>): object {
 }
 
 function viewOf(nodes: readonly NodeResponse<NodeCosts>[], { by, windowMs }: CostQuery): TablesView {
+  // A node that has started or erased its samples recently covers less.
+  const coveredMs = Math.min(
+    windowMs,
+    ...nodes.map((node) => ('body' in node ? node.body.windowMs : windowMs)),
+  );
   const columns = COST_COLUMNS[by];
   const rows = nodes
     .flatMap((node) => ('body' in node ? node.body.rows.map((row) => ({ row, nodeId: node.nodeId })) : []))
@@ -55,5 +60,8 @@ function viewOf(nodes: readonly NodeResponse<NodeCosts>[], { by, windowMs }: Cos
     ]),
     rows.map(({ row }) => row.share),
   );
-  return { head: [`Share of each node's time in the last ${windowMs / 1_000} s`, ...notes], tables: [table] };
+  return {
+    head: [`Share of each node's time in the last ${Math.round(coveredMs / 1_000)} s`, ...notes],
+    tables: [table],
+  };
 }

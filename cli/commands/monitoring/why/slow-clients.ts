@@ -43,6 +43,20 @@ export function explainCosts(nodes: readonly CostsOfNode[], slowMs: number): Fin
   };
 }
 
+/** Names a client whose requests a rate limit refuses, since its retries then take long. */
+export function explainThrottling(nodes: readonly CostsOfNode[]): Finding | undefined {
+  const throttled = nodes
+    .flatMap(({ nodeId, body }) => body.slowest.map((row) => ({ ...row, nodeId })))
+    .filter(({ throttledPerSecond }) => throttledPerSecond !== undefined);
+  const [first] = throttled;
+  if (first === undefined) return undefined;
+  return {
+    answer: `A quota refuses requests of ${nameOf(first)}, which then wait for their retries.`,
+    evidence: throttled.map((row) => [`${nameOf(row)} at n${row.nodeId}`, describeRow(row)]),
+    next: 'If that is not intended, raise the rate limit that `npx kvorum quota list` shows.',
+  };
+}
+
 /** Lists the clients that take the most time, and those that wait longest. */
 export function describeClients(nodes: readonly CostsOfNode[], slowMs: number): Finding['evidence'] {
   const rows = [
@@ -65,10 +79,11 @@ function nameOf({ source, client = '', user = '', address = '' }: CostRow): stri
   return source === 'hidden' ? 'the load of other users' : "the cluster's own maintenance";
 }
 
-function describeRow({ share, requestsPerSecond, latencyMs, mostly }: CostRow): string {
+function describeRow({ share, requestsPerSecond, throttledPerSecond, latencyMs, mostly }: CostRow): string {
   const parts = [
     `${shareText(share)} of the time`,
     ...(requestsPerSecond === undefined ? [] : [`${rateText(requestsPerSecond)} requests/s`]),
+    ...(throttledPerSecond === undefined ? [] : [`${rateText(throttledPerSecond)} refused/s`]),
     ...(latencyMs === undefined ? [] : [`latency ${latencyText(latencyMs)}`]),
     ...(mostly === undefined ? [] : [`mostly ${printable(mostly)}`]),
   ];
@@ -81,7 +96,10 @@ function adviseOn({ source, user = '', share, requestsPerSecond = 0, mostly = ''
   if (/^\S+ watch\b/.test(mostly))
     return 'Quotas do not count watches. Let it open fewer, and resume them from its last revision.';
   // At this rate, the client would take a tenth of the node's time.
-  const rate = `--requests ${Math.max(1, Math.floor((requestsPerSecond * 0.1) / share))}/s`;
+  const perSecond = Math.floor((requestsPerSecond * 0.1) / share);
+  if (perSecond === 0 && requestsPerSecond < 2)
+    return 'Make its requests smaller. They are too few for a quota, which counts requests, to limit them.';
+  const rate = `--requests ${Math.max(1, perSecond)}/s`;
   const advice = 'Make its requests smaller or rarer.';
   if (user !== ANONYMOUS)
     return `${advice} To limit its user:\n  npx kvorum quota user ${printable(shellQuote(user))} ${rate}`;
