@@ -77,11 +77,9 @@ function addReturnCommand(parent: Command): void {
   onCluster(command, async (cli, name: string, requestedId: JobId | undefined, flags: ReturnFlags) => {
     const { step: steps, fromStep: from, force, dropSignal } = flags;
     const retry = withoutUndefined({ steps, from, force, dropSignal });
-    if (dropSignal !== undefined && requestedId === undefined)
-      throw badUsage('--drop-signal needs the id of a run');
     const isByStep = Object.keys(retry).length > 0;
     if (isByStep && requestedId === undefined)
-      throw badUsage('--step, --from-step and --force need the id of a run');
+      throw badUsage('--step, --from-step, --force and --drop-signal need the id of a run');
     const id = typeof requestedId === 'string' ? await idOf(cli, name, requestedId) : requestedId;
     const look = async () => {
       const failed = await failedMessages(cli, name, id);
