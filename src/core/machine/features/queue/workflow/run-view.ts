@@ -101,7 +101,7 @@ function firstResult(run: Run): readonly Candidate[] {
 /** Returns the open wait or sleep that times out first; undefined if none has a timeout. */
 function firstTimedWait(run: Run): StoredCall | undefined {
   const indexed = run.firstIn('w');
-  if (run.head.listening === undefined) return indexed;
+  if ((run.head.listening ?? run.head.polled) === undefined) return indexed;
   return [...(indexed === undefined ? [] : [indexed]), ...run.listeningWaits()]
     .filter(({ dueWallMs }) => dueWallMs !== undefined)
     .sort((left, right) => (left.dueWallMs ?? 0) - (right.dueWallMs ?? 0) || left.number - right.number)[0];
