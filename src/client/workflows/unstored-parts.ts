@@ -22,8 +22,8 @@ interface Gaps {
 const SYMBOLS = new Map<string, symbol>(
   (['iterator', 'asyncIterator', 'toPrimitive'] as const).map((name) => [`Symbol.${name}`, Symbol[name]]),
 );
-/** Properties that are read whenever a value is passed on or serialized. */
-const PROBED: ReadonlySet<string> = new Set(['constructor', 'then', 'toJSON']);
+/** Properties that are read whenever a value is inspected or serialized. */
+const PROBED: ReadonlySet<string> = new Set(['constructor', 'toJSON']);
 /** Methods that every copy inherits, but with another result than a class's own. */
 const CONVERSIONS: ReadonlySet<string> = new Set(['toString', 'toLocaleString', 'valueOf']);
 

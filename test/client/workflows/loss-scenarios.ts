@@ -188,6 +188,8 @@ export function testUnstoredResults(site: Site): void {
     ['toString', () => Buffer.from('text'), (bytes) => bytes.toString()],
     ['count', () => Object.assign([], { count: 3 }), (rows) => rows.count],
     ['next', () => ({ next: () => 1 }), (page) => page.next?.()],
+    ['0.then', () => [1, 2].map(async (item) => item), (list) => Promise.all(list)],
+    ['ok.then', () => ({ ok: Promise.resolve(false) }), async ({ ok }) => await ok],
     ['Symbol.iterator', () => new Headers({ a: 'b' }), (headers) => Array.from(headers)],
     ['Symbol.iterator', () => new ArrayBuffer(1), (buffer) => new Uint8Array(buffer)],
   ])(
