@@ -12,11 +12,12 @@
  */
 
 import type { HookCallbacks } from 'node:v8';
-import type { Edge, PromiseNode } from './promise-node.ts';
+import { isHandled, link, type PromiseNode, settle } from './promise-node.ts';
 import { hookPromises, ignore } from './run-turn.ts';
 
 type Callback<Result> = ((value: unknown) => Result | PromiseLike<Result>) | null | undefined;
 type Combinator = (this: unknown, entrants: Iterable<unknown>) => Promise<unknown>;
+type CombinatorName = (typeof COMBINATORS)[number];
 type Resolve = (this: unknown, value: unknown) => unknown;
 
 interface TrackedNode extends PromiseNode {
@@ -61,10 +62,12 @@ class TrackedPromise extends Promise<unknown> {
 export class PromiseTracker {
   /** Set if a race was decided while the runtime, which has no promise hooks, hid what one of its entrants awaits. */
   hasHiddenEntrant = false;
+  /** Number of the running or latest turn, counted from 1. */
+  turn = 0;
   /** False between turns, and while the tracker itself uses promises. */
   #isTracking = false;
   #hasHooks = false;
-  /** The promise whose `constructor` was just read. The next new promise wraps it. */
+  /** The promise whose `constructor` was just read. The next new promise wraps it, unless the handler has read it. */
   #wrapped: PromiseNode | undefined;
   /** The promise that the running job resolves with another one. */
   #adopter: PromiseNode | undefined;
@@ -80,9 +83,10 @@ export class PromiseTracker {
       before: (promise) => this.#onJob(promise),
       settled: (promise) => this.#onSettled(promise),
     };
+    this.turn++;
     const unhook = hookPromises(hooks);
     const originals = COMBINATORS.map((name) => [name, Reflect.get(Promise, name) as Combinator] as const);
-    for (const [name, original] of originals) Reflect.set(Promise, name, this.#replace(original));
+    for (const [name, original] of originals) Reflect.set(Promise, name, this.#replace(name, original));
     const resolve = Reflect.get(Promise, 'resolve') as Resolve;
     Reflect.set(Promise, 'resolve', keepTracked(resolve));
     this.#hasHooks = unhook !== undefined;
@@ -101,7 +105,7 @@ export class PromiseTracker {
   track(promise: Promise<unknown>): PromiseNode {
     const known = nodeOf(promise);
     if (known !== undefined) return known;
-    const node = { tracker: this, edges: [], isHandled: false };
+    const node = { tracker: this, edges: [] };
     (promise as WithNode)[NODE] = node;
     if (Object.getPrototypeOf(promise) === Promise.prototype)
       Object.setPrototypeOf(promise, TrackedPromise.prototype);
@@ -111,12 +115,17 @@ export class PromiseTracker {
 
   /** Notes that a tracked promise is about to settle, which a runtime without hooks does not report. */
   markSettled(node: PromiseNode): void {
-    node.settledAt ??= this.#settledCount++;
+    if (node.settledAt === undefined) settle(node, this.#settledCount++);
+  }
+
+  /** Notes that a tracked promise is that of a step or a child which the handler has just called. */
+  markEffect(node: PromiseNode): void {
+    node.effectAt = this.#settledCount;
   }
 
   /** Returns the reasons of the rejections that nothing has awaited or caught so far, each once. */
   unhandledRejections(): readonly unknown[] {
-    this.#rejections = this.#rejections.filter(({ node }) => !node.isHandled);
+    this.#rejections = this.#rejections.filter(({ node }) => !isHandled(node));
     return [...new Set(this.#rejections.map(({ reason }) => reason))];
   }
 
@@ -137,11 +146,17 @@ export class PromiseTracker {
     const adopter = this.#adopter;
     this.#wrapped = this.#adopter = undefined;
     if (adopter !== undefined) {
+      // `for await` subscribes to its wrapper without any report.
+      if (adopter.mayWrap === node) adopter.isOpaque = true;
       link(node, 'forward', adopter);
       return derived;
     }
     const to = Object.assign(this.track(derived), { hasCallback: true });
     link(node, typeof onFulfilled === 'function' ? 'code' : 'forward', to);
+    if (!this.#hasHooks) {
+      const onSettled = (): void => this.markSettled(to);
+      void this.#untracked(() => derived.then(onSettled, onSettled));
+    }
     return derived;
   }
 
@@ -157,8 +172,7 @@ export class PromiseTracker {
     // The runtime's own code has called the native `then`.
     if (owner === wrapped) link(wrapped, 'code', Object.assign(node, { hasCallback: true }));
     else if (owner !== undefined) link(node, 'code', owner);
-    // `for await` subscribes to its wrapper without any report.
-    else node.isHandled = node.isOpaque = true;
+    else node.mayWrap = wrapped;
   }
 
   #onJob(promise: Promise<unknown>): void {
@@ -178,10 +192,10 @@ export class PromiseTracker {
   #watch(promise: Promise<unknown>): void {
     const node = nodeOf(promise);
     if (node === undefined || node.isOpaque === true) promise.catch(ignore);
-    else if (!node.isHandled) promise.catch((reason: unknown) => this.#rejections.push({ node, reason }));
+    else if (!isHandled(node)) promise.catch((reason: unknown) => this.#rejections.push({ node, reason }));
   }
 
-  #replace(original: Combinator): Combinator {
+  #replace(name: CombinatorName, original: Combinator): Combinator {
     const combine = (receiver: unknown, entrants: Iterable<unknown>): Promise<unknown> => {
       if (!this.#isTracking) return original.call(receiver, entrants);
       let listed: readonly unknown[];
@@ -190,20 +204,27 @@ export class PromiseTracker {
       } catch (error) {
         return Promise.reject(error);
       }
-      return this.#combine(listed, () => original.call(receiver, listed));
+      return this.#combine(name, listed, () => original.call(receiver, listed));
     };
     return function (entrants) {
       return combine(this, entrants);
     };
   }
 
-  #combine(entrants: readonly unknown[], combine: () => Promise<unknown>): Promise<unknown> {
+  #combine(
+    name: CombinatorName,
+    entrants: readonly unknown[],
+    combine: () => Promise<unknown>,
+  ): Promise<unknown> {
     const result = this.#untracked(combine);
     const node = this.track(result);
     const hidden = new Set<unknown>();
+    let canWin = name === 'race' || name === 'any';
     for (const entrant of entrants) {
       const from = entrant instanceof Promise ? nodeOf(entrant) : undefined;
-      if (from !== undefined) link(from, 'combinator', node);
+      // No entrant wins a race against a settled one that is listed before it.
+      if (name === 'race' && from?.settledAt !== undefined) canWin = false;
+      if (from !== undefined) link(from, 'combinator', node, canWin ? this.turn : undefined);
       else if (entrant instanceof Promise && !this.#hasHooks) {
         const onSettled = (): boolean => hidden.delete(entrant);
         hidden.add(entrant);
@@ -211,20 +232,30 @@ export class PromiseTracker {
       }
     }
     const onSettled = (isRejected: boolean) => (): void => {
-      this.markSettled(node);
       node.isRejected = isRejected;
+      this.markSettled(node);
+      if (isRejected) for (const entrant of entrants) this.#noteRejection(entrant);
       this.hasHiddenEntrant ||= hidden.size > 0;
     };
     void this.#untracked(() => result.then(onSettled(false), onSettled(true)));
     return result;
   }
 
+  /** Finds out whether an entrant has settled with a rejection, which no hook reports. */
+  #noteRejection(entrant: unknown): void {
+    if (!(entrant instanceof Promise)) return;
+    const node = nodeOf(entrant);
+    if (node?.settledAt !== undefined)
+      void this.#untracked(() => entrant.catch(() => (node.isRejected = true)));
+  }
+
   #untracked<Result>(use: () => Result): Result {
+    const wasTracking = this.#isTracking;
     this.#isTracking = false;
     try {
       return use();
     } finally {
-      this.#isTracking = true;
+      this.#isTracking = wasTracking;
     }
   }
 }
@@ -238,9 +269,4 @@ function keepTracked(resolve: Resolve): Resolve {
 
 function nodeOf(promise: object): TrackedNode | undefined {
   return (promise as WithNode)[NODE];
-}
-
-function link(from: PromiseNode, kind: Edge['kind'], to: PromiseNode): void {
-  from.edges.push({ kind, to });
-  from.isHandled = true;
 }

@@ -129,6 +129,134 @@ export function testLostRaces(site: Site): void {
   });
 }
 
+export function testPolledWaits(site: Site): void {
+  const poll = (wait: Promise<unknown>) => Promise.race([wait, Promise.resolve(false)]);
+
+  test.for<[string, (run: Run) => Promise<Promise<unknown>[]> | Promise<unknown>[]]>([
+    ['a new wait', (run) => [run.waitFor('stop')]],
+    ['a wait behind then', (run) => [run.waitFor('stop').then(() => true)]],
+    [
+      'a wait that has lost a race',
+      async (run) => {
+        const stop = run.waitFor('stop');
+        await Promise.race([stop, run.sleep('trial', 0)]);
+        return [stop];
+      },
+    ],
+  ])('a poll sees the signal of %s', async ([, open]) => {
+    const t = await play(site, async (run, trial) => {
+      const [stop] = await open(run);
+      for (const month of [0, 1, 2]) {
+        if (await poll(stop!)) return 'stopped';
+        await run.step(`bill-${month}`, trial.did(month));
+        if (month === 1) await send(run, trial, 'stop');
+      }
+      return 'never stopped';
+    });
+    expect(await t.is('completed', [0, 1])).toMatchObject({ result: '"stopped"' });
+  });
+
+  test('a wait wins against a finished step, and keeps the handler from throwing', async () => {
+    const t = await play(site, async (run, trial) => {
+      const stop = run.waitFor('stop');
+      const work = send(run, trial, 'stop');
+      await work;
+      if ((await Promise.race([stop, work])) !== 'stop') throw new Error('not stopped');
+    });
+    await t.is('completed');
+  });
+
+  test('a poll sees the timeout of a wait', async () => {
+    const t = await play(site, async (run) => {
+      const timed = run.waitFor('stop', { timeoutMs: 0 });
+      await run.sleep('pause', 5);
+      return (await poll(timed)) ?? 'timeout';
+    });
+    expect(await t.flow.result(t.id)).toBe('timeout');
+  });
+
+  test('a wait that is listed after a finished step leaves its signal', async () => {
+    const t = await play(site, async (run, trial) => {
+      const stop = run.waitFor('stop');
+      const work = send(run, trial, 'stop');
+      await work;
+      return [await Promise.race([work, stop]), await run.waitFor('stop')];
+    });
+    expect(await t.flow.result(t.id)).toEqual([true, 'stop']);
+  });
+
+  test('new waits may lose to steps that have finished out of order', async () => {
+    const t = await play(site, async (run) => {
+      const steps = ['a', 'b'].map((name) => run.step(name, () => name));
+      for (const each of [run.sleep('slow', 5), ...steps]) await Promise.race([run.waitFor('stop'), each]);
+    });
+    await t.is('completed');
+  });
+
+  test.for(['loop', 'restart'])('a %s that polls only new waits is refused', async (kind) => {
+    const t = await play(site, async (run, { did }, { isRestarted }) => {
+      for (const month of [0, 1]) {
+        await run.sleep('month', 0);
+        if (isRestarted || (await poll(run.waitFor('stop')))) return 'stopped';
+        await run.step(`bill-${month}`, did(month));
+        if (kind === 'restart') return run.restart({ isRestarted: true });
+      }
+      return 'never stopped';
+    });
+    await t.refused(/run\.waitFor\("stop", \{ timeoutMs: 0 \}\)/);
+  });
+}
+
+export function testSignalsInAll(site: Site): void {
+  const fail = (run: Run) => run.sleep('pause', 5).then(() => run.step('charge', decline));
+
+  test.for<[string, (run: Run, sent: Promise<unknown>) => Promise<unknown>]>([
+    ['then', (run) => run.waitFor('go').then((data) => ({ data }))],
+    ['finally', (run) => run.waitFor('go').finally(() => undefined)],
+    ['an async function', async (run) => ({ data: await run.waitFor('go') })],
+    ['a function that then sleeps', async (run) => [await run.waitFor('go'), await run.sleep('nap', 0)]],
+    [
+      'a function that outlasts another step',
+      async (run) => [await run.waitFor('go'), await run.sleep('nap', 20)],
+    ],
+    ['a function that begins with a step', async (run, sent) => [await sent, await run.waitFor('go')]],
+  ])('a signal that reaches a failed or losing Promise.all through %s is not lost', async ([, entrant]) => {
+    for (const isRaced of [false, true]) {
+      const t = await play(site, async (run, trial) => {
+        const sent = send(run, trial, 'go');
+        await sent;
+        const [got, failed] = [entrant(run, sent), fail(run)];
+        const end = isRaced
+          ? Promise.race([Promise.all([got, run.waitFor('packed')]), failed])
+          : Promise.all([got, failed]);
+        await end.catch(() => undefined);
+        return run.waitFor('go');
+      });
+      await t.refused(/the signal "go" would be lost/);
+    }
+  });
+
+  test.for(['race', 'all'])('a signal that makes Promise.%s fail is consumed', async (name) => {
+    const t = await play(site, async (run, trial) => {
+      await send(run, trial, 'stop');
+      const entrants = [run.waitFor('stop').then(decline), run.waitFor('go')];
+      await (name === 'race' ? Promise.race(entrants) : Promise.all(entrants)).catch(() => undefined);
+      return (await run.waitFor('stop', { timeoutMs: 0 })) ?? 'consumed';
+    });
+    expect(await t.flow.result(t.id)).toBe('consumed');
+  });
+
+  test('an entrant that awaits a step after its signal has consumed the signal', async () => {
+    const t = await play(site, async (run, trial) => {
+      await send(run, trial, 'go');
+      const use = run.waitFor('go').then((data) => run.step('use', trial.did(data)));
+      await Promise.all([use, fail(run)]).catch(() => undefined);
+      return (await run.waitFor('go', { timeoutMs: 0 })) ?? 'consumed';
+    });
+    expect(await t.is('completed', ['go'])).toMatchObject({ result: '"consumed"' });
+  });
+}
+
 export function testLostFailures(site: Site): void {
   test('failures that nothing awaits dead-letter the run, and a retry repeats only their steps', async () => {
     let isDown = true;
@@ -152,6 +280,14 @@ export function testLostFailures(site: Site): void {
     [
       'a function that first awaits a value',
       (run) => void (async () => [await (0 as any), await run.step('a', decline)])(),
+    ],
+    [
+      "a function that is called after a read of a promise's constructor",
+      (run) => [run.sleep('pause', 0).constructor, (async () => [await run.step('a', decline)])()].length,
+    ],
+    [
+      "a step that is called after a read of a promise's constructor",
+      (run) => [run.sleep('pause', 0).constructor, run.step('a', decline)].length,
     ],
   ])('an unhandled failure of %s dead-letters the run', async ([, handler]) => {
     const t = await play(site, handler, { child: decline });

@@ -46,6 +46,8 @@ const statement = fc.oneof(
   { weight: 5, arbitrary: fc.record({ op: fc.constant('send'), name }) },
   { weight: 6, arbitrary: fc.record({ op: fc.constant('race'), name, race, entrant: keyOf(ENTRANTS) }) },
   { weight: 3, arbitrary: fc.record({ op: fc.constant('again'), name, race }) },
+  { weight: 3, arbitrary: fc.record({ op: fc.constant('open'), name }) },
+  { weight: 6, arbitrary: fc.record({ op: fc.constant('peek'), name, race }) },
   { weight: 2, arbitrary: fc.record({ op: fc.constant('step'), use: keyOf(USES), fails: fc.boolean() }) },
   fc.record({ op: fc.constantFrom('poll', 'unawaited'), name }),
   fc.record({ op: fc.constant('fetch'), read: fc.constantFrom(undefined, 'id', 'id', 'status') }),
@@ -65,8 +67,8 @@ function model(program: readonly Statement[], early: readonly string[]) {
     const queue = ('name' in each && queues.get(each.name)) || [];
     if (each.op === 'send') queue.push(at);
     if (each.op === 'poll') seen.push(queue.shift() ?? 'timer');
-    if (each.op === 'race') raced.set(each.name, undefined);
-    if ((each.op === 'race' || each.op === 'again') && raced.has(each.name)) {
+    if (each.op === 'race' || each.op === 'open') raced.set(each.name, undefined);
+    if ((each.op === 'race' || each.op === 'again' || each.op === 'peek') && raced.has(each.name)) {
       raced.set(each.name, raced.get(each.name) ?? queue.shift());
       seen.push(raced.get(each.name) ?? 'timer');
     }
@@ -103,6 +105,12 @@ async function handle(
       const entrants = [raced.get(each.name)!, run.sleep('timer', 0).then(() => 'timer')];
       seen.push(await (each.race === 'race' ? Promise.race(entrants) : Promise.any(entrants)));
     }
+    if (each.op === 'open') raced.set(each.name, run.waitFor(each.name));
+    if (each.op === 'peek' && raced.has(each.name)) {
+      await run.step(`before-${at}`, () => undefined);
+      const entrants = [raced.get(each.name)!, Promise.resolve('timer')];
+      seen.push(await (each.race === 'race' ? Promise.race(entrants) : Promise.any(entrants)));
+    }
     if (each.op === 'step')
       await USES[each.use][1](() => step(() => each.fails && Promise.reject(new Declined('no'))), later);
     if (each.op === 'fetch') {
@@ -116,7 +124,7 @@ async function handle(
   return seen;
 }
 
-test('runs with races, early signals and unawaited steps equal the model', async () => {
+test('runs with races, polls, early signals and unawaited steps equal the model', async () => {
   captureWarnings();
   const channel = inMemory();
   const programs = fc.array(statement, { maxLength: 12, size: 'max' });

@@ -1,7 +1,13 @@
 import { testFailures, testRefusals, testUndos } from './fault-scenarios.ts';
 import { testChildren, testRetries, testSignals, testSteps } from './feature-scenarios.ts';
 import type { Site } from './fixture.ts';
-import { testLostFailures, testLostRaces, testUnstoredResults } from './loss-scenarios.ts';
+import {
+  testLostFailures,
+  testLostRaces,
+  testPolledWaits,
+  testSignalsInAll,
+  testUnstoredResults,
+} from './loss-scenarios.ts';
 import { testChildRepairs, testConflicts } from './repair-scenarios.ts';
 
 /** Registers the scenarios that hold on every kind of store. */
@@ -17,6 +23,8 @@ export function testScenarios(site: Site): void {
     testChildRepairs,
     testConflicts,
     testLostRaces,
+    testPolledWaits,
+    testSignalsInAll,
     testLostFailures,
     testUnstoredResults,
   ];
