@@ -27,6 +27,7 @@ import { PUT_OVER_DISK_BENCHMARK } from './put-over-disk.ts';
 import { RANGES_BENCHMARK } from './ranges.ts';
 import { reconnectBenchmark } from './reconnect.ts';
 import { SECURED_PUTS_BENCHMARK } from './secured-puts.ts';
+import { SHARDS_BENCHMARK } from './shards.ts';
 import { SHOP_BENCHMARK } from './shop.ts';
 import { SIMULATOR_BENCHMARK } from './simulator.ts';
 import { FIVE_NODES_BENCHMARK, LARGE_VALUES_BENCHMARK, MILLION_KEYS_BENCHMARK } from './sizes.ts';
@@ -57,6 +58,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   FIXED_RATE_BENCHMARK,
   LEASE_KEEP_ALIVES_BENCHMARK,
   LOCKS_BENCHMARK,
+  SHARDS_BENCHMARK,
   JOBS_BENCHMARK,
   JOB_TENANTS_BENCHMARK,
   WORKFLOWS_BENCHMARK,

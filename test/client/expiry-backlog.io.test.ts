@@ -50,7 +50,7 @@ test.each(Object.entries(WRITERS))(
   async (_, writer) => {
     const sizes = fc.array(fc.integer({ min: 2, max: 700 }), { minLength: 3, maxLength: 6 });
     const property = fc.property(sizes, async (counts) => {
-      const channel = new MemoryChannel([], 'virtual');
+      const channel = new MemoryChannel({ time: 'virtual' });
       await using client = new Client({}, channel);
       let next = 0;
       const write = (length: number) =>

@@ -11,7 +11,7 @@ import { until } from '../support/until.ts';
 const SESSION_DAYS = 30;
 
 async function logIn() {
-  const channel = new MemoryChannel([], 'virtual');
+  const channel = new MemoryChannel({ time: 'virtual' });
   const client = new Client({}, channel);
   onTestFinished(() => client.close());
   const { users } = client.shop;

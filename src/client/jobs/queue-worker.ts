@@ -189,6 +189,7 @@ export class QueueWorker implements AsyncDisposable {
     const releaseProcess = this.#channel.hold?.();
     const forget = signals ? stopOnSignals(() => this.#shutDown()) : undefined;
     const renewing = setInterval(() => this.#renew(), JOB_VISIBILITY_TIMEOUT_MS / 3);
+    const unlisten = this.#channel.onClose(() => this.#abandon());
     const { schedule } = this.#job;
     try {
       const scheduler =
@@ -202,10 +203,18 @@ export class QueueWorker implements AsyncDisposable {
       this.#prefetched.release();
       await this.#finish();
       clearInterval(renewing);
+      unlisten();
       forget?.();
       releaseProcess?.();
       workers.delete(this);
     }
+  }
+
+  /** Stops at once, since no outcome can be reported without the channel. */
+  #abandon(): void {
+    this.#closing.abort();
+    this.#over.abort();
+    for (const run of this.#running) run.end(CLOSED);
   }
 
   async #reportDeadLetters(): Promise<void> {

@@ -106,8 +106,11 @@ export class LeasesClient {
       letGo: (own) => this.#releaseProcess(own),
     });
     this.#renewer.add(lease);
-    const releaseStandby = lease.signal.aborted ? undefined : this.#channel.keepStandby?.();
-    if (releaseStandby !== undefined) lease.signal.addEventListener('abort', releaseStandby, { once: true });
+    if (lease.signal.aborted) return lease;
+    const subject = () => ({ kind: 'lease', id: toLeaseId(lease.id) }) as const;
+    const onExpired = (): void => lease.end('it was not renewed in time');
+    for (const undo of [this.#channel.keepStandby?.(), this.#channel.addRenewal?.({ subject, onExpired })])
+      if (undo !== undefined) lease.signal.addEventListener('abort', undo, { once: true });
     return lease;
   }
 

@@ -2,6 +2,7 @@ import type { LockRefusal, LockResult } from '../../core/machine/store/lock/lock
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Rules } from '../../lib/base/read-fields.ts';
 import { performance } from '../../lib/process/node-globals.ts';
+import { untilAborted } from '../../lib/process/on-abort.ts';
 import { Backoff, sleep, waitAtMost } from '../../lib/process/retry.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 import { toBinary, toValue, type Bytes } from '../bytes.ts';
@@ -18,7 +19,7 @@ import { WITHDRAW_MS } from './run-with-lock.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
 /** Default lease TTL in ms. If a lock's holder dies, the next waiter gets the lock after this time. */
-const TTL_MS = 10_000;
+export const LOCK_TTL_MS = 10_000;
 
 /** Minimum and maximum backoff before requesting a lease again, in ms. */
 const BACKOFF_MIN_MS = 20;
@@ -112,13 +113,26 @@ export class LockAcquirer implements LockSource {
     return Promise.allSettled(this.#pending.values());
   }
 
+  /** Opens a session with a lease of its own, which the caller revokes. Waits through an outage until `signal` aborts. */
+  async openSession(ttlMs: number, signal: AbortSignal): Promise<LockSession> {
+    const lease = await this.#leases.open({ ttlMs, signal, timeoutMs: Infinity });
+    this.#warnIfNeverRenewed(lease);
+    try {
+      signal.throwIfAborted();
+      return await untilAborted(LockSession.open(this.#channel, lease), signal);
+    } catch (error) {
+      await waitAtMost(lease.revoke({ timeoutMs: WITHDRAW_MS }), WITHDRAW_MS).catch(() => undefined);
+      throw error;
+    }
+  }
+
   get #tryTimeoutMs(): number {
     return (this.#channel.timeoutMs ?? Infinity) + GRANT_FAILURE_MS;
   }
 
   async #acquire(
     { name, holders, wait, value }: LockAcquireRequest,
-    { ttlMs = TTL_MS, program }: LockOptions,
+    { ttlMs = LOCK_TTL_MS, program }: LockOptions,
     deadline: WaitDeadline,
   ): Promise<HeldLock | undefined> {
     const key = toBinary(name);
@@ -190,10 +204,12 @@ export class LockAcquirer implements LockSource {
     const forget = (): void => {
       if (this.#sessions.get(ttlMs) === opened) this.#sessions.delete(ttlMs);
     };
-    const opened = this.#leases.open({ ttlMs }).then((lease) => {
+    const opened = this.#leases.open({ ttlMs }).then(async (lease) => {
       lease.signal.addEventListener('abort', forget);
       this.#warnIfNeverRenewed(lease);
-      return LockSession.open(this.#channel, lease);
+      const session = await LockSession.open(this.#channel, lease);
+      session.endWhenIdle();
+      return session;
     });
     this.#sessions.set(ttlMs, opened);
     opened.catch(forget);
@@ -217,7 +233,8 @@ export class LockAcquirer implements LockSource {
   }
 }
 
-function waitForGrant(
+/** Waits until a request holds its lock. The result is undefined if the lock is taken, and the request did not wait. */
+export function waitForGrant(
   session: LockSession,
   name: string,
   key: string,

@@ -8,6 +8,7 @@ import { binaryText, toBinary, type Bytes } from '../bytes.ts';
 import { READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import type { KvClient } from '../kv/kv-client.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { ReadOptions, WriteOptions } from '../options.ts';
@@ -19,6 +20,7 @@ import { LockAcquirer } from './lock-acquirer.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { Semaphore } from './semaphore.ts';
+import { Shards } from './shards/shards.ts';
 
 const OPTIONS_ADVICE =
   'Pass options to the call that acquires the lock, as in mutex(name).lock({ ttlMs: 5_000 }).';
@@ -41,10 +43,16 @@ export interface ListedLock {
 export class LocksClient {
   readonly #channel: ClusterChannel;
   readonly #acquirer: LockAcquirer;
+  readonly #kv: KvClient;
+  /** What the client stops gracefully when it is closed. */
+  readonly #workers: Set<AsyncDisposable>;
   readonly #machine;
 
-  constructor(channel: ClusterChannel, leases: LeasesClient) {
+  /** @internal */
+  constructor(channel: ClusterChannel, leases: LeasesClient, kv: KvClient, workers: Set<AsyncDisposable>) {
     this.#channel = channel;
+    this.#kv = kv;
+    this.#workers = workers;
     this.#machine = builtInMachineClient(channel, LOCK_REQUESTS);
     this.#acquirer = new LockAcquirer(channel, leases);
   }
@@ -71,6 +79,13 @@ export class LocksClient {
   election(name: string): Election {
     checkArguments(arguments, { call: 'election()', count: 1, advice: OPTIONS_ADVICE });
     return new Election(this.#acquirer, this.#channel, name);
+  }
+
+  /** A fixed number of shards, at most 4,096, that the running members divide among themselves. */
+  shards(name: string, count: number): Shards {
+    checkArguments(arguments, { call: 'shards()', count: 2, advice: 'Pass options to run(work, options).' });
+    const host = { channel: this.#channel, kv: this.#kv, acquirer: this.#acquirer };
+    return new Shards(host, this.#workers, name, count);
   }
 
   /** A barrier at which processes wait until its holder releases it. */

@@ -34,7 +34,11 @@ export function prefixSource<Value>(
     watch: (options) => channel.watch(target, options, sameEvent),
     entryOf({ key, revision, value }) {
       const change = value as KvPutEvent | KvDeleteEvent;
-      return { key, revision, decode: () => ('value' in change ? decode(new KeyValue(key, change)) : undefined) };
+      return {
+        key,
+        revision,
+        decode: () => ('value' in change ? decode(new KeyValue(key, change)) : undefined),
+      };
     },
   };
 }

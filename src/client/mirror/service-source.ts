@@ -1,4 +1,5 @@
 import type {
+  RegistryQueryRequest,
   RegistryQueryResult,
   ServiceInstance,
 } from '../../core/machine/features/registry/registry-types.ts';
@@ -22,8 +23,8 @@ export function serviceSource(
   return {
     name: `the service ${JSON.stringify(service)}`,
     async *read(call) {
-      for (let after: string | undefined = ''; after !== undefined; ) {
-        const query = { kind: 'lookup', service, after };
+      for (let after: string | undefined = ''; after !== undefined;) {
+        const query: RegistryQueryRequest = { kind: 'lookup', service, ...(after !== '' && { after }) };
         const reply = await channel.query(
           MACHINE,
           () => query,

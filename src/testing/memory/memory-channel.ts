@@ -6,7 +6,7 @@ import { ProcessKeepAlive, NO_KEEP_ALIVE } from '../../client/calls/process-keep
 import { sendFenced } from '../../client/calls/send-fenced.ts';
 import { traceStoreCall } from '../../client/calls/trace-store-call.ts';
 import { Watches, type WatchOptions } from '../../client/calls/watches.ts';
-import type { ClusterChannel, ScheduleClock } from '../../client/cluster-channel.ts';
+import type { ClusterChannel, Renewal, ScheduleClock } from '../../client/cluster-channel.ts';
 import type { StatusProbe } from '../../client/connections/status-probe.ts';
 import { unencodableError } from '../../client/connections/unencodable-error.ts';
 import { exactBackoffMs } from '../../client/jobs/job-failure.ts';
@@ -21,7 +21,7 @@ import type { Watch } from '../../client/watch.ts';
 import type { SessionStamp } from '../../core/machine/framework/command.ts';
 import type { AnyMachine, Parsed } from '../../core/machine/framework/machine.ts';
 import type { UnknownMachine } from '../../core/machine/root/root.ts';
-import { REPLICA_LIMITS } from '../../core/replica/shared/config.ts';
+import type { CallerId, Input } from '../../core/replica/shared/input.ts';
 import type { WatchOutput } from '../../core/replica/shared/output.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
@@ -29,14 +29,21 @@ import { rejectLater } from '../../lib/process/retry.ts';
 import type { MembersFrame } from '../../wire/admin-frames.ts';
 import type { RequestId } from '../../wire/client-frames.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
-import type { MemoryTime } from './memory-clock.ts';
-import { MEMORY_ADDRESS, MemoryCluster, copyViaCodec, resultOf } from './memory-cluster.ts';
+import {
+  MEMORY_ADDRESS,
+  MemoryCluster,
+  type MemoryClusterOptions,
+  type MemoryConnection,
+  type MemoryReply,
+  copyViaCodec,
+  resultOf,
+} from './memory-cluster.ts';
 
 /** Session TTL in ms, set to the maximum allowed. The channel opens a new session when the old one expires. */
 const SESSION_TTL_MS = 3_600_000;
 
 /** Channel to a cluster in the same process. Calls are validated, applied and copied just as they are over a network. */
-export class MemoryChannel implements ClusterChannel {
+export class MemoryChannel implements ClusterChannel, MemoryConnection {
   readonly endpoints: readonly string[] = [MEMORY_ADDRESS];
   readonly replaced: Promise<StoreError> = new Promise(() => undefined);
   readonly cluster: MemoryCluster;
@@ -49,28 +56,24 @@ export class MemoryChannel implements ClusterChannel {
   readonly #watches: Watches;
   readonly #onClose = new Set<() => void>();
   readonly #holds = new ProcessKeepAlive();
-  readonly #time: MemoryTime;
+  /** Whether this is the store's own client, which ends the cluster when it closes, and whose leases `advance` expires. */
+  readonly #ownsCluster: boolean;
+  readonly #renewals = new Set<Renewal>();
+  /** The IDs of this client's subscriptions. */
+  readonly #subscriptions = new Set<RequestId>();
+  /** While the client is paused: what it would have sent or received, in order. */
+  #deferred: (() => void)[] | undefined;
   #session: Promise<number> | undefined;
   #sequence = 0;
   #isClosed = false;
 
-  constructor(
-    machines: readonly AnyMachine[],
-    time: MemoryTime,
-    machineTimeMs: number = REPLICA_LIMITS.machineTimeMs,
-    { checksDeterminism = true }: { readonly checksDeterminism?: boolean | undefined } = {},
-  ) {
-    let requests = 0;
-    this.#time = time;
-    this.cluster = new MemoryCluster({
-      machines,
-      time,
-      machineTimeMs,
-      checksDeterminism,
-      onWatch: (output) => this.#onWatch(output),
-    });
+  /** @param cluster - an existing cluster to connect to, or the options of a new one */
+  constructor(cluster: MemoryCluster | MemoryClusterOptions) {
+    this.#ownsCluster = !(cluster instanceof MemoryCluster);
+    this.cluster = cluster instanceof MemoryCluster ? cluster : new MemoryCluster(cluster);
+    this.cluster.clients.add(this);
     this.clock = this.cluster.clock;
-    const node = { send: (frame: ClientFrame) => this.#handleFrame(frame) };
+    const node = { send: (frame: ClientFrame) => this.#whenRunning(() => this.#handleFrame(frame)) };
     this.#watches = new Watches(
       clientSettings({ endpoints: MEMORY_ADDRESS }),
       {
@@ -80,9 +83,13 @@ export class MemoryChannel implements ClusterChannel {
         markUnavailable: () => undefined,
         hold: () => this.hold(),
       },
-      () => ++requests,
+      () => ++this.cluster.requests,
       () => Promise.resolve(this.cluster.status.revision),
     );
+  }
+
+  get renewals(): Iterable<Renewal> {
+    return this.#ownsCluster || this.#deferred !== undefined ? [] : this.#renewals;
   }
 
   async command<T>(
@@ -96,7 +103,7 @@ export class MemoryChannel implements ClusterChannel {
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
       const sent = asSent(builtBody(tracedMake()));
       const body = wellFormed(this.cluster.root.parseCommand(machine, sent));
-      return tracedShape(await this.#apply(machine, body));
+      return tracedShape(await this.#apply(machine, body, options));
     });
   }
 
@@ -110,7 +117,7 @@ export class MemoryChannel implements ClusterChannel {
     const { consistency, maxStaleMs } = resolveReadOptions(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
       const body = wellFormed(this.cluster.root.parseQuery(machine, asSent(tracedMake())));
-      const reply = await this.cluster.request((caller) => ({
+      const reply = await this.#request(options, (caller) => ({
         kind: 'query',
         caller,
         machine,
@@ -153,7 +160,6 @@ export class MemoryChannel implements ClusterChannel {
     // Lets the calls that were already made reach the old modules.
     await setImmediate();
     this.cluster.restart(machines);
-    this.#watches.onSwitch();
     this.cluster.finishMigrations();
   }
 
@@ -186,20 +192,81 @@ export class MemoryChannel implements ClusterChannel {
    * automatically, so the process would hang.
    */
   hold(): () => void {
-    return this.#time === 'real' ? this.#holds.add() : NO_KEEP_ALIVE;
+    return this.cluster.time === 'real' ? this.#holds.add() : NO_KEEP_ALIVE;
   }
 
   unref(): void {
     this.#holds.end();
   }
 
-  async close(): Promise<void> {
+  addRenewal(renewal: Renewal): () => void {
+    this.#renewals.add(renewal);
+    return () => this.#renewals.delete(renewal);
+  }
+
+  /** See `MemoryClient.pause`. */
+  pause(): void {
+    if (!this.#isClosed) this.#deferred ??= [];
+  }
+
+  /** See `MemoryClient.resume`. */
+  resume(): void {
+    const deferred = this.#deferred;
+    if (deferred === undefined) return;
+    // What the client does about an expiry stays behind its earlier calls.
+    for (const renewal of this.#renewals) if (this.cluster.hasExpired(renewal)) renewal.onExpired();
+    this.#deferred = undefined;
+    for (const action of deferred) action();
+  }
+
+  /** Disconnects at once. The cluster hears nothing more from this client. */
+  crash(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.cluster.clients.delete(this);
+    this.#renewals.clear();
     this.#holds.end();
     for (const action of this.#onClose) action();
     this.#watches.close();
-    this.cluster.stop();
+    this.resume();
+    if (this.#ownsCluster) this.cluster.stop();
+  }
+
+  async close(): Promise<void> {
+    this.crash();
+  }
+
+  onRestart(): void {
+    this.#whenRunning(() => {
+      this.#subscriptions.clear();
+      this.#watches.onSwitch();
+    });
+  }
+
+  onWatch(output: WatchOutput): void {
+    const requests = output.kind === 'events' ? output.watches : [output.watch];
+    if (!requests.some((request) => this.#subscriptions.has(request))) return;
+    // The events are copied now, since the node may reuse their memory.
+    const own = output.kind === 'events' ? { ...output, events: copyViaCodec(output.events) } : output;
+    this.#whenRunning(() => this.#deliver(own));
+  }
+
+  #whenRunning(action: () => void): void {
+    if (this.#deferred === undefined) action();
+    else this.#deferred.push(action);
+  }
+
+  /** Sends a request. A paused client neither sends it nor sees its reply. */
+  #request(options: CallOptions, make: (caller: CallerId) => Input): Promise<MemoryReply> {
+    if (this.#ownsCluster) return this.cluster.request(make);
+    return new Promise((resolve) =>
+      this.#whenRunning(() => {
+        if (this.#isInterrupted(options)) return resolve(this.#interrupt(options));
+        const reply = this.cluster.request(make);
+        const onSettled = (): void => this.#whenRunning(() => resolve(reply));
+        reply.then(onSettled, onSettled);
+      }),
+    );
   }
 
   #isInterrupted(options: CallOptions): boolean {
@@ -213,13 +280,13 @@ export class MemoryChannel implements ClusterChannel {
   }
 
   /** Applies a command, opening a new session if the current one has expired. */
-  async #apply(machine: string, body: unknown): Promise<Reply> {
+  async #apply(machine: string, body: unknown, options: CallOptions): Promise<Reply> {
     this.#session ??= this.#openSession();
     const session = this.#session;
     const id = await session;
     const sequence = ++this.#sequence;
     const stamp: SessionStamp = { id, sequence, ackedBelow: sequence };
-    const reply = await this.cluster.request((caller) => ({
+    const reply = await this.#request(options, (caller) => ({
       kind: 'command',
       caller,
       command: { machine, session: stamp, body },
@@ -227,7 +294,7 @@ export class MemoryChannel implements ClusterChannel {
     }));
     if (reply.kind !== 'error' || reply.code !== 'SESSION_EXPIRED') return resultOf(reply);
     if (this.#session === session) this.#session = undefined;
-    return this.#apply(machine, body);
+    return this.#apply(machine, body, options);
   }
 
   async #openSession(): Promise<number> {
@@ -243,16 +310,19 @@ export class MemoryChannel implements ClusterChannel {
   }
 
   #handleFrame(frame: ClientFrame): void {
-    if (frame.kind === 'unwatch') this.cluster.submit({ kind: 'unwatch', watch: frame.request });
-    if (frame.kind !== 'watch') return;
+    if (frame.kind === 'unwatch' && this.#subscriptions.delete(frame.request))
+      this.cluster.submit({ kind: 'unwatch', watch: frame.request });
+    if (frame.kind !== 'watch' || this.#isClosed) return;
     const { kind, request, fromRevision, ...selection } = frame;
-    if (this.cluster.root.machines.includes(frame.machine))
+    if (this.cluster.root.machines.includes(frame.machine)) {
+      this.#subscriptions.add(request);
       return this.cluster.submit({ kind, watch: request, selection, fromRevision, by: 'internal' });
+    }
     const message = `no state machine ${JSON.stringify(frame.machine)} runs here`;
     queueMicrotask(() => this.#watches.onEnded(request, 'UNKNOWN_MACHINE', message));
   }
 
-  #onWatch(output: WatchOutput): void {
+  #deliver(output: WatchOutput): void {
     switch (output.kind) {
       case 'started':
         return this.#watches.onStarted({
@@ -261,6 +331,7 @@ export class MemoryChannel implements ClusterChannel {
           fromRevision: output.fromRevision,
         });
       case 'ended':
+        this.#subscriptions.delete(output.watch);
         return this.#watches.onEnded(output.watch, output.code, output.message, output);
       case 'events': {
         const { watches, after, revision, events } = output;
@@ -270,7 +341,7 @@ export class MemoryChannel implements ClusterChannel {
           requests,
           after,
           revision,
-          events: copyViaCodec(events),
+          events,
         });
       }
     }

@@ -1,3 +1,4 @@
+import type { Renewal } from '../../client/cluster-channel.ts';
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import { readRootState } from '../../core/machine/framework/root-records.ts';
 import type { Root } from '../../core/machine/root/root.ts';
@@ -29,17 +30,28 @@ import { builtInMachines } from '../../node/built-in-machines.ts';
 import { checkDeterminism } from './check-determinism.ts';
 import { MemoryClock, type MemoryTime } from './memory-clock.ts';
 import { MemoryMonitor } from './memory-monitor.ts';
+import { hasExpired, renewUntil } from './memory-renewals.ts';
 
 export interface MemoryClusterOptions {
-  readonly machines: readonly AnyMachine[];
+  readonly machines?: readonly AnyMachine[];
   readonly time: MemoryTime;
-  readonly machineTimeMs: number;
-  readonly checksDeterminism: boolean;
-  readonly onWatch: (output: WatchOutput) => void;
+  readonly machineTimeMs?: number | undefined;
+  readonly checksDeterminism?: boolean | undefined;
+}
+
+/** A client, as its in-memory cluster sees it. */
+export interface MemoryConnection {
+  /** What `advance` keeps alive for this client. */
+  readonly renewals: Iterable<Renewal>;
+  /** Gets the output of all watches, and picks its own. */
+  onWatch(output: WatchOutput): void;
+  /** Called when the node has restarted, which ends all subscriptions. */
+  onRestart(): void;
+  crash(): void;
 }
 
 /** A reply, with the exception of a custom state machine that caused it. */
-type MemoryReply = ReplicaReply & { readonly cause?: unknown };
+export type MemoryReply = ReplicaReply & { readonly cause?: unknown };
 
 /** Address under which the cluster lists its only member. Nothing listens there. */
 export const MEMORY_ADDRESS = 'memory:1';
@@ -76,11 +88,15 @@ export class MemoryCluster {
   #replica: Replica;
   readonly #machineTimeMs: number;
   readonly #checksDeterminism: boolean;
-  readonly #onWatch: (output: WatchOutput) => void;
   readonly #callers = new Map<CallerId, (reply: ReplicaReply) => void>();
   readonly #timer: NodeJS.Timeout | undefined;
+  readonly time: MemoryTime;
   readonly clock: MemoryClock;
   readonly monitor: MemoryMonitor = new MemoryMonitor();
+  /** The open clients. */
+  readonly clients: Set<MemoryConnection> = new Set();
+  /** Number of requests and watches that the clients have started. It also numbers the watches. */
+  requests = 0;
   #inputs: Input[] = [];
   #isTurning = false;
   #lastCaller: CallerId = 0;
@@ -90,12 +106,17 @@ export class MemoryCluster {
   #lost: StoreError | undefined;
   #skipped: Stall | undefined;
 
-  constructor({ machines, time, machineTimeMs, checksDeterminism, onWatch }: MemoryClusterOptions) {
+  constructor({
+    machines = [],
+    time,
+    machineTimeMs = REPLICA_LIMITS.machineTimeMs,
+    checksDeterminism = true,
+  }: MemoryClusterOptions) {
+    this.time = time;
     this.#checksDeterminism = checksDeterminism;
     this.#machineTimeMs = machineTimeMs;
     this.#root = this.#rootOf(machines);
     this.clock = new MemoryClock(time);
-    this.#onWatch = onWatch;
     this.#replica = replicaFor(this.#root, RecordTree.untracked(PACKING), { index: 0, term: 0 });
     this.#startUp({ isFirst: true });
     if (time === 'real') this.#timer = setInterval(() => this.#tick(), TICK_MS).unref();
@@ -126,6 +147,7 @@ export class MemoryCluster {
     this.#root = root;
     this.#replica = replica;
     this.#startUp({ isFirst: false });
+    for (const client of this.clients) client.onRestart();
   }
 
   /**
@@ -173,6 +195,7 @@ export class MemoryCluster {
   request(make: (caller: CallerId) => Input): Promise<MemoryReply> {
     return new Promise((resolve) => {
       this.#throwOverrun();
+      this.requests++;
       const caller = ++this.#lastCaller;
       this.#callers.set(caller, (reply) => {
         const isFailure = reply.kind === 'error' && reply.code === 'MACHINE_FAILED';
@@ -219,6 +242,8 @@ export class MemoryCluster {
     const { records } = this.#replica;
     this.#tick();
     const endMs = readRootState(records).timeMs + ms;
+    for (const client of this.clients)
+      for (const renewal of client.renewals) renewUntil(records, renewal, endMs);
     for (let leftMs = ms; leftMs > 0;) {
       const dueMs = Math.min(this.root.nextDeadlineMs(records) ?? endMs, endMs);
       const stepMs = Math.min(leftMs, Math.max(1, dueMs - (endMs - leftMs)));
@@ -229,7 +254,13 @@ export class MemoryCluster {
     this.#throwOverrun();
   }
 
+  /** Whether a lease or a registration has outlasted its TTL. */
+  hasExpired(renewal: Renewal): boolean {
+    return hasExpired(this.#replica.records, renewal);
+  }
+
   stop(): void {
+    for (const client of this.clients) client.crash();
     clearInterval(this.#timer);
     for (const onReply of this.#callers.values())
       onReply({
@@ -270,7 +301,7 @@ export class MemoryCluster {
     if (syncState) this.#inputs.push({ kind: 'state-synced', index: this.#replica.applied.index });
     if (purge?.kind === 'state') purge.records.close();
     if (purge !== undefined) this.#inputs.push({ kind: 'purged', isDone: true, compactTo: 0 });
-    for (const output of watches) this.#onWatch(output);
+    for (const output of watches) for (const client of this.clients) client.onWatch(output);
     for (const reply of replies) {
       const skipped = reply.kind === 'error' && decodeReason(reply) === 'skipped' ? this.#skipped : undefined;
       const described = skipped && { message: describeOverrun(skipped.overrun) };

@@ -1,10 +1,10 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '../../client/client.ts';
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
-import { readOptions } from '../../lib/base/read-options.ts';
+import { checkArguments, readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument, wrongArgument } from '../../lib/base/require-argument.ts';
+import { pause } from '../../lib/process/node-globals.ts';
 import { MemoryChannel } from './memory-channel.ts';
 import type { MemoryTime } from './memory-clock.ts';
 import type { MemoryCluster } from './memory-cluster.ts';
@@ -23,10 +23,30 @@ export interface MemoryStoreOptions {
   readonly checkDeterminism?: boolean;
 }
 
+/** A further client of an in-memory store, which stands for one process. */
+export interface MemoryClient extends Client {
+  /**
+   * Ends the client without a word to the cluster, like SIGKILL. Its leases, locks, registrations and running jobs stay
+   * until they expire. Its signals abort, its workers stop, and its calls fail with CLOSED.
+   */
+  crash(): void;
+  /** Freezes the client, like SIGSTOP: it renews nothing, gets no events, and its calls wait. Your own timers still run. */
+  pause(): void;
+  /** Ends a pause. The client notices what has expired, and its waiting calls continue. */
+  resume(): void;
+}
+
 /** A client of a cluster in this process. */
 export interface MemoryStore extends Client {
-  /** Advances the cluster's time. Keys, leases, user sessions and reservations each expire at their scheduled time. */
+  /**
+   * Advances the cluster's time. Keys, leases, user sessions and reservations each expire at their scheduled time.
+   * The running clients of `connect` keep their leases, locks and registrations, but the store's own client does not.
+   */
   advance(ms: number): void;
+  /** Returns a further client, which a test can crash, pause and resume. It ends with the store. */
+  connect(): MemoryClient;
+  /** Waits until the watches and mirrors of all running clients have caught up, and the clients have reacted. */
+  settled(): Promise<void>;
   /** Current time on the cluster's clock, which `advance` moves. */
   now(): Date;
   /**
@@ -54,6 +74,8 @@ export interface MemoryStore extends Client {
 const SETTLE_MS = 2;
 /** Number of such pauses without any activity after which the workers count as idle. */
 const QUIET_ROUNDS = 3;
+/** Number of such pauses after which `settled` returns although a client never stops sending requests. */
+const SETTLE_ROUNDS_MAX = 100;
 /** If the queues make no progress for this many ms of cluster time, `runAllJobs` assumes that no worker is running. */
 const IDLE_MS_MAX = 86_400_000;
 
@@ -84,15 +106,45 @@ export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
   for (const machine of machines) requireArgument(machine, 'an object', 'a state machine', example);
   if (machineTimeMs !== undefined && (!Number.isSafeInteger(machineTimeMs) || machineTimeMs < 1))
     throw new StoreError('CONFIG_INVALID', 'machineTimeMs must be a positive integer');
-  const channel = new MemoryChannel(machines, time, machineTimeMs, { checksDeterminism: checkDeterminism });
+  const channel = new MemoryChannel({ machines, time, machineTimeMs, checksDeterminism: checkDeterminism });
   const client = new Client({}, channel);
   return Object.assign(client, {
     advance: (ms: number) => channel.cluster.advance(ms),
+    connect: (...args: readonly unknown[]) => connect(channel.cluster, args),
+    settled: () => settle(channel.cluster),
     now: () => new Date(channel.cluster.clock.nowMs()),
     upgrade: (next: readonly AnyMachine[]) => channel.upgrade(next),
     runAllJobs: () => runAllJobs(client, channel.cluster),
     runDueJobs: () => runDueJobs(client, channel.cluster),
   });
+}
+
+/** See `MemoryStore.connect`. */
+function connect(cluster: MemoryCluster, args: readonly unknown[]): MemoryClient {
+  checkArguments(args, { call: 'connect()', count: 0 });
+  if (cluster.clients.size === 0) throw new StoreError('CLOSED', 'the store is closed');
+  const channel = new MemoryChannel(cluster);
+  const client = new Client({}, channel);
+  const close = client.close.bind(client);
+  return Object.assign(client, {
+    crash: () => channel.crash(),
+    pause: () => channel.pause(),
+    resume: () => channel.resume(),
+    // A graceful shutdown needs the cluster, so a paused client would wait for ever.
+    close: () => (channel.resume(), close()),
+  });
+}
+
+/**
+ * The cluster hands each event to its watch in the same turn, so only the readers' reactions remain. They have ended once
+ * a few turns of the event loop pass without a request.
+ */
+async function settle(cluster: MemoryCluster): Promise<void> {
+  for (let round = 0, quiet = 0; quiet < QUIET_ROUNDS && round < SETTLE_ROUNDS_MAX; round++) {
+    const { requests } = cluster;
+    await pause(SETTLE_MS);
+    quiet = cluster.requests === requests ? quiet + 1 : 0;
+  }
 }
 
 /** Waits until no job runs, and the workers have stopped sending commands. See `MemoryStore.runDueJobs`. */

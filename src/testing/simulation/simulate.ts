@@ -32,7 +32,12 @@ export { type Failure, replayCommand, runSeed, type RunOptions, type RunResult }
 export type { Invariant, Subject } from './subject.ts';
 export { machineRecords } from './machine-records.ts';
 export type { MemoryTime } from '../memory/memory-clock.ts';
-export { memoryStore, type MemoryStore, type MemoryStoreOptions } from '../memory/memory-store.ts';
+export {
+  type MemoryClient,
+  memoryStore,
+  type MemoryStore,
+  type MemoryStoreOptions,
+} from '../memory/memory-store.ts';
 export { replayRun, type ReplayResult } from './play/replay-run.ts';
 export { runSchedule, type ScheduleOptions, type ScheduleStep } from './schedule.ts';
 export type { Simulation } from './simulation.ts';

@@ -69,7 +69,7 @@ test('a caller waiting for a result learns that the job was dead-lettered', asyn
       return result as T;
     }
   }
-  await using client = new Client({}, new Channel([], 'virtual'));
+  await using client = new Client({}, new Channel({ time: 'virtual' }));
   const id = await client.job(sum).send({ of: [] });
   await expect(client.job(sum).result(id)).rejects.toMatchObject({ code: 'JOB_FAILED' });
 });

@@ -56,7 +56,7 @@ test('a wait for tomorrow ends when the clock is set backwards or forwards', asy
 });
 
 test('a worker continues after its host wakes from sleep, even though its session has expired', async () => {
-  const channel = new MemoryChannel([], 'virtual');
+  const channel = new MemoryChannel({ time: 'virtual' });
   const command = channel.command.bind(channel);
   const lost = new Set(['receive', 'send']);
   channel.command = (machine, make, options, shape) => {

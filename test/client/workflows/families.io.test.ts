@@ -47,7 +47,7 @@ function children(depth: number): fc.Arbitrary<Call> {
 class Family {
   readonly problems: string[] = [];
   boundaries = 0;
-  readonly #channel = new MemoryChannel([], 'virtual');
+  readonly #channel = new MemoryChannel({ time: 'virtual' });
   readonly #client = new Client({}, this.#channel);
   readonly #flow = this.#client.workflow(defineWorkflow('family'));
   readonly #processes: Process[] = [];

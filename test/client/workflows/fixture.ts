@@ -30,7 +30,7 @@ export type Handler = (run: Run, t: Trial, input: any) => unknown;
 export type Site = () => ClusterChannel;
 
 export const inMemory: Site = () => {
-  const channel = new MemoryChannel([], 'real');
+  const channel = new MemoryChannel({ time: 'real' });
   onTestFinished(() => channel.close());
   return channel;
 };

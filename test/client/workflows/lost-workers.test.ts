@@ -3,7 +3,7 @@ import { QUEUES } from '../../../src/core/machine/features/queue/queue-requests.
 import { MemoryChannel } from '../../../src/testing/memory/memory-channel.ts';
 
 test('a compensation that makes progress survives any number of lost workers', async () => {
-  const channel = new MemoryChannel([], 'virtual');
+  const channel = new MemoryChannel({ time: 'virtual' });
   onTestFinished(() => channel.close());
   const send = (body: object): Promise<any> =>
     channel.command(

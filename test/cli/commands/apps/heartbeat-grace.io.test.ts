@@ -40,3 +40,24 @@ test.each(['14d', '500ms'])('`run` refuses a grace of %s before it starts the pr
     stderr: expect.stringContaining('--heartbeat-grace'),
   });
 });
+
+test('`run --ttl` sets the TTL of its instance, and refuses one that the registry would', async () => {
+  const { cluster, client } = await setUp(1);
+  const port = String((await freePorts(1))[0]);
+  const line = (ttl: string): string[] =>
+    ['run', '--service', 'web', '--port', port, '--notice', '0', '--ttl', ttl].concat(
+      '--',
+      process.execPath,
+      '-e',
+      SERVER,
+    );
+  expect(await run(line('500ms'), { endpoints: cluster.endpoints })).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('--ttl must be from 1s'),
+  });
+  const running = start(line('40s'), { endpoints: cluster.endpoints });
+  const instance = await until('the registration', async () => (await client.registry.lookup('web'))[0]);
+  expect(instance.ttlMs).toBe(40_000);
+  running.process.kill('SIGTERM');
+  await running.ended;
+});

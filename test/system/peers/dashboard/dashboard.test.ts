@@ -69,6 +69,8 @@ beforeAll(async () => {
   await client.queue(MARKUP).send(MARKUP);
   for (const message of await client.queue(MARKUP).receive())
     await message.giveBack({ isFinal: true, reason: MARKUP });
+  const shards = client.locks.shards(MARKUP, 12);
+  void shards.run(() => undefined, { id: MARKUP, ttlMs: 600_000, signals: false });
   await makeReports();
   await fill(client.collection(tickets), 30);
   await client.collection(tickets).insert(ticket(30, { id: MARKUP, email: MARKUP }));
@@ -127,6 +129,7 @@ test('the dashboard leads with the leader and the problems, and escapes markup i
 const VIEWS: readonly (readonly [address: string, selector: string, text: RegExp])[] = [
   ['?', 'main', /api.*disk-slow.*revision 2/s],
   ['?view=services&service=api', 'tbody', /fails a health check/],
+  ['?view=shards', 'tbody', /<img.*<img.*0-11/s],
   ['?view=routes&try=GET+/v1/orders/7', '.card', /orders\/\* matches/],
   ['?view=traffic', 'main', /Nodes \(3\)/],
   ['?view=configuration&revision=2', 'pre', /\+.*3s/],

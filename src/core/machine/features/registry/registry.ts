@@ -117,7 +117,7 @@ function isEqual(one: unknown, other: unknown): boolean {
  * Returns the time in ms until an instance's next deadline: `ttlMs`, or for a critical instance the larger of
  * `ttlMs` and `deregisterAfterMs`, so that an instance is not removed before its next heartbeat is due.
  */
-function graceMsOf({
+export function graceMsOf({
   status,
   ttlMs,
   deregisterAfterMs,
