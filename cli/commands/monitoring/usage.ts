@@ -4,7 +4,6 @@ import { expectOk } from '../../../src/client/access/request-node.ts';
 import { shareText } from '../../../src/client/cluster/cost-table.ts';
 import { evaluateCluster, noResponseError } from '../../../src/client/cluster/evaluate-cluster.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { eitherSignal } from '../../../src/lib/process/either-signal.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import type { NodeStatus } from '../../../src/wire/client-frames.ts';
 import type { SpaceUsage, UsageKind, UsageRow } from '../../../src/wire/space-usage.ts';
@@ -66,7 +65,7 @@ async function readUsage(
     .sort(({ status: one }, { status: other }) => rankOf(other) - rankOf(one));
   if (nodes.length === 0) throw noResponseError(evaluateCluster({ reports }));
   const path = prefix === undefined ? '/usage' : `/usage?${new URLSearchParams({ prefix }).toString()}`;
-  const signal = eitherSignal([call.signal, AbortSignal.timeout(Math.max(call.timeoutMs, MEASURE_MS))]);
+  const signal = AbortSignal.any([call.signal, AbortSignal.timeout(Math.max(call.timeoutMs, MEASURE_MS))]);
   for (const { endpoint, status } of nodes) {
     const response = await client.requestNode(endpoint, {
       method: 'GET',

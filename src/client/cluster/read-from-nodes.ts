@@ -1,7 +1,6 @@
 import { json } from 'node:stream/consumers';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import type { CostQuery, NodeCosts } from '../../lib/metrics/node-costs.ts';
-import { eitherSignal } from '../../lib/process/either-signal.ts';
 import { expectOk } from '../access/request-node.ts';
 import type { Client, NodeReport } from '../client.ts';
 import { isRefusal } from '../connections/refused-client.ts';
@@ -29,7 +28,7 @@ export function readFromNodes<Body>(
   path: string,
   { timeoutMs, signal: aborted }: NodeReadOptions,
 ): Promise<readonly NodeResponse<Body>[]> {
-  const signal = eitherSignal([AbortSignal.timeout(timeoutMs), ...(aborted === undefined ? [] : [aborted])]);
+  const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(aborted === undefined ? [] : [aborted])]);
   const read = async (report: NodeReport): Promise<NodeResponse<Body>> => {
     const { endpoint } = report;
     if (!('status' in report)) return { endpoint, problem: 'does not respond' };

@@ -9,7 +9,7 @@ const LISTENERS = new WeakMap<AbortSignal, Listener>();
 /**
  * Calls `action` when the signal is aborted. Returns a function that unregisters it.
  *
- * All calls that share a signal share one listener, because Node warns of a memory leak if a signal has more than ten.
+ * All calls that share a signal share one listener, because adding a listener takes time in proportion to those that exist.
  * The listener is removed together with its last action.
  */
 export function onAbort(signal: AbortSignal, action: () => void): () => void {
