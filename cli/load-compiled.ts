@@ -2,7 +2,7 @@
  * Loads a CommonJS file using V8's code cache from an earlier start. Without the cache, parsing and compiling take a
  * third of the run time of a short command. Unlike Node's `enableCompileCache`, it removes old cache files.
  */
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire, Module } from 'node:module';
 import { homedir } from 'node:os';
@@ -20,7 +20,7 @@ const DIGEST_BYTES = 32;
 export function loadCompiled(file: string): unknown {
   const bytes = readFileSync(file);
   // An upgrade may replace the file while this process runs, so the cache is keyed by what is compiled here.
-  const compiled = createHash('sha256').update(bytes).digest();
+  const compiled = hash('sha256', bytes, 'buffer');
   // The build output is pure ASCII, and latin1 is the fastest encoding to read.
   const source = `(function (exports, require, module, __filename, __dirname, __import) {${bytes.toString('latin1')}\n})`;
   const cachedData = readCodeCache(file, compiled);
@@ -104,6 +104,6 @@ function codeCachePath(file: string): string {
   const directory = process.env['XDG_CACHE_HOME'] ? 'kvorum' : join('.cache', 'kvorum');
   // The package can be installed once per project, and V8 rejects code that was compiled under other flags.
   const key = JSON.stringify([file, process.execArgv]);
-  const keyHash = createHash('sha256').update(key).digest('hex').slice(0, 12);
+  const keyHash = hash('sha256', key).slice(0, 12);
   return join(cacheRoot(), directory, `${process.version}-${process.arch}-${keyHash}.code`);
 }

@@ -1,6 +1,6 @@
 /** Detects configuration drift: each host of a site compares its configuration with the others' to find missed changes. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Client, connect } from '../../src/client/client.ts';
@@ -124,7 +124,7 @@ function settingOf(name: string): readonly string[] {
 }
 
 function print(value: unknown): string {
-  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 12);
+  return hash('sha256', JSON.stringify(value)).slice(0, 12);
 }
 
 function fingerprints({ fields }: SiteFile): Readonly<Record<string, string>> {

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { ClusterState } from '../../client/cluster/cluster-state.ts';
 import { HOUR_MS } from '../../lib/base/time-units.ts';
 import { uniqueClusterId } from '../../lib/text/cluster-name.ts';
@@ -48,7 +48,7 @@ export class OutageIds {
       return uniqueClusterId(this.#current.cluster, this.#current.clusterNumber);
     return uniqueClusterId(
       'unknown',
-      createHash('sha256').update(this.#endpoints.join()).digest().readUInt32BE(),
+      hash('sha256', this.#endpoints.join(), 'buffer').readUInt32BE(),
     );
   }
 

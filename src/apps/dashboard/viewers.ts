@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Client } from '../../client/client.ts';
 import { StoreError } from '../../lib/base/errors.ts';
@@ -225,5 +225,5 @@ function accessIn(authorization = ''): ViewerAccess | undefined {
  * Returns the cache key of credentials. It covers the password, so a user's name alone never reaches that user's view.
  */
 function keyOf(access: ViewerAccess): string {
-  return createHash('sha256').update(JSON.stringify(access)).digest('base64');
+  return hash('sha256', JSON.stringify(access), 'base64');
 }

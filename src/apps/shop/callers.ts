@@ -1,4 +1,4 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { hash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { CallOptions } from '../../client/options.ts';
 import type { CachedSession, ShopSessionCache } from '../../client/shop/shop-session-cache.ts';
@@ -161,5 +161,5 @@ function checkedKey(key: string): string {
 
 /** Hashes a string to a fixed length, because `timingSafeEqual` compares only buffers of equal length. */
 function digest(text: string): Buffer {
-  return createHash('sha256').update(text).digest();
+  return hash('sha256', text, 'buffer');
 }

@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import type { Role, ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
 import { readFields } from '../../lib/base/read-fields.ts';
 import { readOptions } from '../../lib/base/read-options.ts';
@@ -221,5 +221,5 @@ function newToken(): string {
 function hashOf(token: string): Uint8Array {
   if (!ArrayBuffer.isView(token))
     requireArgument(token, 'a string', 'a token', 'users.session(started.token)');
-  return new Uint8Array(createHash('sha256').update(token).digest());
+  return new Uint8Array(hash('sha256', token, 'buffer'));
 }

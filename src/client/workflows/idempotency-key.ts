@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { RunIdentity } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 
 /** Identifies the effect that a key stands for, within its run. */
@@ -18,8 +18,6 @@ export function idempotencyKey(
   { seed, restarts }: Pick<RunIdentity, 'seed' | 'restarts'>,
   { name, role, generation }: Effect,
 ): string {
-  const hex = createHash('sha256')
-    .update(JSON.stringify([workflow, seed, restarts, role, name, generation]))
-    .digest('hex');
+  const hex = hash('sha256', JSON.stringify([workflow, seed, restarts, role, name, generation]));
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${hex.slice(18, 30)}`;
 }

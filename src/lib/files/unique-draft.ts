@@ -3,7 +3,7 @@
  * process can delete what a killed one has left behind.
  */
 
-import { createHash, randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -44,5 +44,5 @@ export function removeAbandonedDrafts(directory: string): void {
 
 /** Identifies the host and the container in which this process's pid is valid. */
 function pidScope(): string {
-  return createHash('sha256').update(`${hostname()} ${ownNamespace()}`).digest('hex').slice(0, 8);
+  return hash('sha256', `${hostname()} ${ownNamespace()}`).slice(0, 8);
 }

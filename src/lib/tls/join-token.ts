@@ -1,4 +1,4 @@
-import { createHash, randomBytes, type X509Certificate } from 'node:crypto';
+import { hash, randomBytes, type X509Certificate } from 'node:crypto';
 import { StoreError } from '../base/errors.ts';
 
 /** A join token, which lets one new node join the cluster. */
@@ -51,5 +51,5 @@ export function isAuthorityOf({ authority }: JoinToken, certificate: X509Certifi
 }
 
 function hashOf({ raw }: X509Certificate): Buffer {
-  return createHash('sha256').update(raw).digest();
+  return hash('sha256', raw, 'buffer');
 }

@@ -1,6 +1,6 @@
 /** Issues X.509 certificates (RFC 5280): a CA, and certificates for nodes, users and servers. */
 
-import { createHash, createPublicKey, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { hash, createPublicKey, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
 import * as csr from '@peculiar/asn1-csr';
@@ -188,9 +188,7 @@ function holderName(identity: Identity | undefined, hosts: readonly string[]): s
 
 /** Computes a key identifier as in RFC 7093, section 2, method 1, over the key and its algorithm (SPKI). */
 function keyId(key: KeyObject): Uint8Array {
-  return createHash('sha256')
-    .update(key.export({ type: 'spki', format: 'der' }))
-    .digest()
+  return hash('sha256', key.export({ type: 'spki', format: 'der' }), 'buffer')
     .subarray(0, 20);
 }
 

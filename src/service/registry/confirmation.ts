@@ -1,6 +1,6 @@
 /** How an instance confirms to its callers, without the registry, that it is the registered one and ready. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
@@ -22,7 +22,7 @@ const EMPTY_GRPC_MESSAGE = new Uint8Array(5);
 
 /** Returns a digest, which reveals no names to external callers. */
 export function confirmationOf(service: string, id: string): string {
-  return createHash('sha256').update(`${service}/${id}`).digest('hex');
+  return hash('sha256', `${service}/${id}`);
 }
 
 /**

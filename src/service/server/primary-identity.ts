@@ -1,5 +1,5 @@
 import cluster from 'node:cluster';
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { identify } from '../../lib/platform/process-identity.ts';
 
@@ -11,5 +11,5 @@ export function primaryIdentity(): string | undefined {
   if (!cluster.isWorker) return undefined;
   const { ppid, env } = process;
   const parts = [hostname(), ppid, identify(ppid)?.startedAt, env['pm_id'] === undefined ? '' : env['name']];
-  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 16);
+  return hash('sha256', JSON.stringify(parts)).slice(0, 16);
 }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Command, Option } from 'commander';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
@@ -215,7 +215,7 @@ async function refundOnce(
   if (reference === undefined) return client.shop.orders.refund(orderId, refund, call);
   if (reference === '') throw badUsage('--reference is empty');
   // Hash the reference, because an idempotency key must be short and ASCII.
-  const idempotencyKey = createHash('sha256').update(`refund/${orderId}/${reference}`).digest('hex');
+  const idempotencyKey = hash('sha256', `refund/${orderId}/${reference}`);
   const reply = await client.shop.orders.refund(orderId, refund, { ...call, idempotencyKey });
   if (reply.kind !== 'refused' || reply.reason !== 'key-reused') return reply;
   return {

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -181,7 +181,7 @@ export class AgentDirectory {
   #fileOf(path: string, service: Pick<ServiceDefinition, 'id' | 'node'>): string {
     return join(
       path,
-      `${createHash('sha256').update(hostScopedKey(service)).digest('hex').slice(0, 32)}.json`,
+      `${hash('sha256', hostScopedKey(service)).slice(0, 32)}.json`,
     );
   }
 }

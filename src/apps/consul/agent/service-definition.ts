@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { InstanceDescription } from '../../../client/registry-client.ts';
 import { INSTANCE_TTL_DEFAULT_MS } from '../../../core/machine/features/registry/registry-limits.ts';
 import type {
@@ -194,7 +194,7 @@ function writeNote(definition: ServiceDefinition, ownAddress: string): string | 
  * unique per host, whereas registry ids must be unique per service and have a restricted alphabet.
  */
 export function instanceId(node: string, id: string): string {
-  const hash = createHash('sha256').update(`${node}\0${id}`).digest('hex').slice(0, 12);
+  const digest = hash('sha256', `${node}\0${id}`).slice(0, 12);
   const readable = `${node}-${id}`.replaceAll(/[^A-Za-z0-9.-]+/g, '-').replace(/^[.-]+/, '');
-  return `${readable.slice(0, 100)}-${hash}`.replace(/^-/, '');
+  return `${readable.slice(0, 100)}-${digest}`.replace(/^-/, '');
 }

@@ -1,6 +1,6 @@
 /** Formats instances for Consul's API, with Consul's field names. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { nodeOf, serviceIdOf } from './catalog.ts';
@@ -51,13 +51,13 @@ export function nodeShape(instance: ServiceInstance): Json {
 
 /** Returns a host's Consul node id: a UUID derived from the host name, so that every agent computes the same id. */
 export function nodeId(name: string): string {
-  const hash = createHash('sha256').update(name).digest('hex');
+  const digest = hash('sha256', name);
   return [
-    hash.slice(0, 8),
-    hash.slice(8, 12),
-    `4${hash.slice(13, 16)}`,
-    `8${hash.slice(17, 20)}`,
-    hash.slice(20, 32),
+    digest.slice(0, 8),
+    digest.slice(8, 12),
+    `4${digest.slice(13, 16)}`,
+    `8${digest.slice(17, 20)}`,
+    digest.slice(20, 32),
   ].join('-');
 }
 

@@ -1,6 +1,6 @@
 /** Converts between the fields of a document and the texts that the page shows and edits. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { PlainObject } from '../../../client/collection/plain-objects.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { parseExactJson } from '../../../lib/codec/exact-json.ts';
@@ -10,7 +10,7 @@ import { type DocumentField, fieldJson, type FieldValue, UNEDITABLE_CHARACTERS }
 
 /** Identifies the content of a document, so that a write can check that it has not changed. */
 export function versionOf(document: PlainObject): string {
-  return createHash('sha256').update(toTypedJson(document)).digest('base64url');
+  return hash('sha256', toTypedJson(document), 'base64url');
 }
 
 export function shownFields(document: PlainObject): readonly DocumentField[] {

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Client } from '../../../client/client.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import { permissionsOf } from '../../../client/readable.ts';
@@ -15,7 +15,7 @@ export async function readEpoch(client: Client, read: ReadOptions): Promise<stri
   try {
     const { erasures } = await client.past.erasures(read);
     const state = [erasures[0]?.index, await permissionsOf(client)];
-    return createHash('sha256').update(JSON.stringify(state)).digest('base64url');
+    return hash('sha256', JSON.stringify(state), 'base64url');
   } catch (error) {
     return error instanceof StoreError && error.code === 'DENIED' ? REFUSED : undefined;
   }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { isRecord } from '../../../lib/base/is-object.ts';
 import { plural } from '../../../lib/text/plural.ts';
 import { type Message, MESSAGES } from '../messages/messages.ts';
@@ -25,7 +25,7 @@ export function readDump(text: string): EtcdSource {
   const leased = kvs.length - entries.length;
   const lacksValues = kvs.length > 0 && kvs.every(({ value }) => value.length === 0);
   return {
-    name: createHash('sha256').update(text).digest('hex'),
+    name: hash('sha256', text),
     revision: header?.revision ?? 0,
     leases: new Map(),
     leftOut: [

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Client } from '../../../client/client.ts';
 import type { NodeStatus } from '../../../client/cluster/cluster-state.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
@@ -170,5 +170,5 @@ export function memberIdOf(id: NodeId): bigint {
 
 /** Returns a cluster's id as etcd clients see it. It has 52 bits, because longer ids are much slower to encode. */
 export function clusterIdOf(clusterId: string): bigint {
-  return createHash('sha256').update(clusterId).digest().readBigUInt64BE(0) >> 12n;
+  return hash('sha256', clusterId, 'buffer').readBigUInt64BE(0) >> 12n;
 }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { durationText } from '../../../lib/text/duration.ts';
 import type { ForwardAuthRules, RouteFilters } from '../gateway-route.ts';
 import { describeHeaders } from './header-rules.ts';
@@ -42,6 +42,6 @@ function describeForwardAuth({ service, path, headers, timeoutMs }: ForwardAuthR
 
 /** Identifies a page by its length and a hash prefix, so that any change is visible. */
 export function describePage(page: string): string {
-  const hash = createHash('sha256').update(page).digest('hex').slice(0, 8);
-  return `${page.length} characters, ${hash}`;
+  const digest = hash('sha256', page).slice(0, 8);
+  return `${page.length} characters, ${digest}`;
 }

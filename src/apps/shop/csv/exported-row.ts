@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
 
 /** A product as it was when its row was exported. Text fields are stored only as fingerprints (short hashes). */
@@ -68,8 +68,8 @@ export function fingerprintOfSku(sku = ''): string {
 
 /** Returns a short hash that is equal for equal texts, whichever spreadsheet saved them. */
 export function fingerprint(text: string): string {
-  const hash = createHash('sha256').update(plainText(text)).digest('base64url');
-  return hash.slice(0, FINGERPRINT_LENGTH);
+  const digest = hash('sha256', plainText(text), 'base64url');
+  return digest.slice(0, FINGERPRINT_LENGTH);
 }
 
 /**

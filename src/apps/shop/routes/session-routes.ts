@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { Type } from 'typebox';
 import type { CallOptions } from '../../../client/options.ts';
 import { SESSION_LABEL_LENGTH_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
@@ -167,5 +167,5 @@ async function endSession(
 function keyOfLogin(name: string, key: string | undefined): { readonly idempotencyKey?: string } {
   if (key === undefined) return {};
   const text = JSON.stringify(['login', name.trim().toLowerCase(), key]);
-  return { idempotencyKey: createHash('sha256').update(text).digest('base64url') };
+  return { idempotencyKey: hash('sha256', text, 'base64url') };
 }

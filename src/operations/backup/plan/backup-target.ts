@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import type { Recipients } from '../age-stream.ts';
 import type { SegmentFile } from '../log/segment-names.ts';
@@ -56,5 +56,5 @@ export interface BackupTarget {
 /** Returns a hash that changes with the destination or its recipients, and reveals neither. */
 export function fingerprintOf(destination: readonly string[], recipients: Recipients): string {
   const text = JSON.stringify([destination, recipients.toSorted()]);
-  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+  return hash('sha256', text).slice(0, 16);
 }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import type { CompletedPart, GetObjectCommandInput, ListObjectsV2Output } from '@aws-sdk/client-s3';
 import { OperationError } from '../../../lib/base/operation-error.ts';
@@ -245,7 +245,7 @@ function listingOf(directory: string): {
 }
 
 function bodyOf(Body: Buffer): { readonly Body: Buffer; readonly ContentMD5: string } {
-  return { Body, ContentMD5: createHash('md5').update(Body).digest('base64') };
+  return { Body, ContentMD5: hash('md5', Body, 'base64') };
 }
 
 /** Yields parts of exactly `PART_BYTES`, as some services require, and then the rest. */

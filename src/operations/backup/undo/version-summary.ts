@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
 
 /** A version without its value, since the values of a window may not fit into memory. */
@@ -23,6 +23,6 @@ export function summarizeVersion(
   { value, revision, expiresMs, isLeased = false }: ItemVersion,
   content: Uint8Array = value,
 ): VersionSummary {
-  const hash = createHash('sha256').update(content).digest('base64');
-  return { revision, expiresMs, isLeased, hash, bytes: value.length };
+  const digest = hash('sha256', content, 'base64');
+  return { revision, expiresMs, isLeased, hash: digest, bytes: value.length };
 }
