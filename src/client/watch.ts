@@ -140,9 +140,8 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
    */
   async take(): Promise<TakenEvents<Event> | undefined> {
     while (!this.#isClosed && this.#buffer.length === 0 && this.#nextRevision === this.#takeFrom) {
-      const woken = new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
+      const { promise: woken, resolve } = Promise.withResolvers<void>();
+      this.#wake = resolve;
       await this.#keepAliveDuring(woken);
     }
     this.#stopIfAborted();

@@ -38,17 +38,16 @@ const DISK_FULL_TIMEOUT_MS = 1_000;
 
 /** Shuts a node down: on request (graceful shutdown), because the cluster removed it, or after a failure. */
 export class NodeShutdown {
-  readonly stopped: Promise<StopReason>;
+  readonly #stopped = Promise.withResolvers<StopReason>();
+  readonly stopped: Promise<StopReason> = this.#stopped.promise;
   readonly #dependencies: NodeShutdownDependencies;
   #isLeaving = false;
   #reason: StopReason | undefined;
   /** Whether the final disk writes were abandoned after a timeout. A later failure of those writes is not reported. */
   #hasGivenUp = false;
-  #resolve: (reason: StopReason) => void = () => undefined;
 
   constructor(dependencies: NodeShutdownDependencies) {
     this.#dependencies = dependencies;
-    this.stopped = new Promise((resolve) => (this.#resolve = resolve));
   }
 
   /** Whether the node is about to stop: it still serves, but should get no new traffic. */
@@ -159,7 +158,7 @@ export class NodeShutdown {
     const isClosed = await finishesWithin(closing, () => stopCloseMs);
     const final = isClosed ? (this.#reason ?? reason) : stuck(stopCloseMs);
     log.info('stopped', final.kind === 'asked' ? {} : { code: final.code });
-    this.#resolve(final);
+    this.#stopped.resolve(final);
   }
 
   /**

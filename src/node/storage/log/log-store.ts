@@ -102,9 +102,7 @@ export class LogStore implements LogStorage {
   async open(): Promise<LogContents> {
     assert(this.#lock === undefined && this.#failure === undefined, 'a log is opened once');
     this.#lock = await acquirePartLock(this.#directory);
-    const opened = new Promise<LogContents>((resolve, reject) => {
-      this.#opening = { resolve, reject };
-    });
+    const { promise: opened } = (this.#opening = Promise.withResolvers<LogContents>());
     const worker = new Worker(entryPointUrl(import.meta.url, './log-worker.ts'), { workerData: this.#data });
     this.#worker = worker;
     worker.on('message', (reply: LogReply) => this.#onReply(reply));
