@@ -1,3 +1,4 @@
+import { type PointInTime, toWallMs } from '../point-in-time.ts';
 import { inspect } from 'node:util';
 import { QUEUE_LIST_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
@@ -18,7 +19,6 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { isPlainObject, readFields, requireSelector, type Rules } from '../../lib/base/read-fields.ts';
 import { checkArguments, readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
-import { tryOr } from '../../lib/base/try-or.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
@@ -57,7 +57,7 @@ export interface SendOptions extends WriteOptions {
    * Time for which the message is scheduled; it is not delivered earlier. Consumers see it as `dueAt`. A cluster outage
    * in the meantime delays the message by the length of the outage.
    */
-  readonly at?: Date;
+  readonly at?: PointInTime;
   /** The message is dead-lettered after this many attempts; 5 by default. */
   readonly attempts?: number;
   /** Deduplication key. If a message with this key waits for its first delivery, `send` adds none and returns that one's id. */
@@ -512,10 +512,9 @@ export function deliveryFields({
 /** Returns the command fields for a message that must not be delivered before this time. */
 export function dueAt(
   channel: ClusterChannel,
-  at: Date,
+  at: PointInTime,
 ): { readonly dueWallMs: number; readonly delayMs: number } {
-  // Untyped callers may also pass a string or a number.
-  const dueWallMs = tryOr(() => new Date(at).getTime(), NaN);
+  const dueWallMs = toWallMs(at);
   if (Number.isNaN(dueWallMs))
     throw new StoreError('BAD_REQUEST', `\`at\` must be a point in time, not ${inspect(at)}`);
   const nowMs = channel.clock?.nowMs() ?? wallMs();

@@ -1,5 +1,6 @@
 /** Validates the arguments of `run`'s calls, and returns what the cluster records of them. */
 
+import { type PointInTime, toWallMs } from '../point-in-time.ts';
 import {
   ATTEMPTS_MAX,
   MESSAGE_BYTES_MAX,
@@ -76,10 +77,9 @@ export function newSleep(name: string, durationMs: number): NewCall {
   return { kind: 'wait', name, delayMs: wholeMs(durationMs) };
 }
 
-export function newSleepUntil(name: string, time: Date): NewCall {
+export function newSleepUntil(name: string, time: PointInTime): NewCall {
   checkArguments(arguments, { call: 'run.sleepUntil()', count: 2 });
-  // Untyped callers may also pass a string or a number.
-  const wallMs = new Date(time ?? Number.NaN).getTime();
+  const wallMs = toWallMs(time);
   demand(!Number.isNaN(wallMs), `a valid date, not ${String(time)}`);
   return { kind: 'wait', name, dueWallMs: Math.max(0, wallMs) };
 }
