@@ -138,7 +138,7 @@ consumers: { robot: { key: 1234 } }
       routes[0].too, line 3: there is no such field; did you mean \`to\`?
       routes[0].use, line 4: there is no policy \`custmer\`; did you mean \`customer\`?
       routes[1].path, line 5: must be a path such as \`/orders\` or \`/orders/*\`, with \`*\` only after the last slash
-      routes[1].to.a, line 6: must not be negative
+      routes[1].to.a, line 6: must be at least 0
       routes[1].timeout, line 7: must be a duration such as \`500ms\`, \`90s\`, \`1h30m\` or \`2w\`, up to 24d, not \`15\`
       routes[1].method[1], line 8: must be a method such as \`GET\`
       routes[2].host, line 9: must be a host such as \`shop.example.com\` or \`*.example.com\`, without a port

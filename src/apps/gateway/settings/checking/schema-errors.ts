@@ -1,5 +1,6 @@
 import { nearestWord } from '../../../../lib/base/nearest-word.ts';
 import type { FieldPath, SettingsIssue } from '../../../../lib/config/settings-error.ts';
+import { describeSchemaError } from '../../../shared/describe-schema-error.ts';
 import { pointerSegments } from '../../../shared/json-pointer.ts';
 import { type SchemaFinding, schemaFindings, groupOf } from './settings-schema.ts';
 
@@ -109,18 +110,11 @@ function errorsOf({ finding, schema }: SchemaFinding, value: unknown): readonly 
           detail: `must be ${kindOf(String(finding.params.type), schema)}${isList(path, value) ? ', not a list' : ''}`,
         },
       ];
-    case 'enum':
-      return [{ path, detail: `must be one of ${finding.params.allowedValues.join(', ')}` }];
     case 'anyOf':
     case 'pattern':
       return [{ path, detail: `must be ${String(schema['description'])}` }];
-    case 'minLength':
-    case 'minItems':
-      return [{ path, detail: 'must not be empty' }];
-    case 'minimum':
-      return [{ path, detail: 'must not be negative' }];
     default:
-      return [{ path, detail: finding.message }];
+      return [{ path, detail: describeSchemaError(finding, schema) }];
   }
 }
 
