@@ -1,6 +1,30 @@
 /**
  * Commands, queries and results of the state machine `kvorum-queue`. Names of queues and groups are binary strings, one
- * character for each byte. Times are log time.
+ * character for each byte. Times are log time, except in fields whose name ends in `WallMs` or is `wallMs`.
+ *
+ * Delivery is at-least-once: a message stays in its queue until it is acknowledged. A plain message moves between the
+ * values of `MessageState` as follows. message-states.ts has most of these transitions.
+ *
+ * | From       | By                                      | To                                                     |
+ * |------------|-----------------------------------------|--------------------------------------------------------|
+ * |            | `send`                                  | `ready`, `delayed`, or `behind` if its group is busy   |
+ * | `behind`   | the end of the message in front of it   | `ready` or `delayed`                                   |
+ * | `delayed`  | its due time, or `promote`              | `ready`                                                |
+ * | `ready`    | `receive`                               | `received`, with a new receipt                         |
+ * | `received` | `acknowledge`                           | deleted                                                |
+ * | `received` | `give-back`, or its visibility timeout  | `ready` or `delayed`; `failed` after the last attempt  |
+ * | `failed`   | `return`                                | `ready` or `behind`, with all its attempts             |
+ * | `failed`   | `purge`, or the end of `failedTtlMs`    | deleted                                                |
+ *
+ * A receipt acts as a fencing token. `acknowledge`, `give-back` and `extend` need the receipt of the latest delivery, and
+ * are otherwise refused with `message-gone`. A receipt outlives its visibility timeout until the next delivery, so a slow
+ * consumer can still acknowledge a message that no other consumer has received.
+ *
+ * A job is a message whose consumer may also record steps (step-types.ts), and which may leave a run in the history
+ * (run-types.ts). A run of `defineWorkflow` is a message that advances by `turn` commands (workflow/workflow-types.ts).
+ * The unions in this file include their commands and results.
+ *
+ * Commands are stored in the log, and results in the sessions, so a field keeps its name.
  */
 
 import type {
