@@ -1,6 +1,6 @@
 /**
  * Runs the queries that `Reads` has found due, without letting them make a turn long. Most queries run at once, in a
- * single step. The others continue in a later turn:
+ * single step. The others may continue in a later turn:
  * - A query that reads cold values may wait in the `QueryPrefetcher` until they are in memory.
  * - A query that needs several steps goes to `LongQueries`. So does a query with a large result, or of a costly kind, once
  *   the turn's budget is used up. Cheap queries of built-in state machines are still served, so a get need not wait for scans.

@@ -8,7 +8,7 @@
  * | From       | By                                      | To                                                     |
  * |------------|-----------------------------------------|--------------------------------------------------------|
  * |            | `send`                                  | `ready`, `delayed`, or `behind` if its group is busy   |
- * | `behind`   | the end of the message in front of it   | `ready` or `delayed`                                   |
+ * | `behind`   | its predecessor's deletion or failure   | `ready` or `delayed`                                   |
  * | `delayed`  | its due time, or `promote`              | `ready`                                                |
  * | `ready`    | `receive`                               | `received`, with a new receipt                         |
  * | `received` | `acknowledge`                           | deleted                                                |
