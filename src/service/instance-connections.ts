@@ -1,6 +1,6 @@
 import type { SecureContext } from 'node:tls';
 import type { ServiceInstance } from '../core/machine/features/registry/registry-types.ts';
-import { OwnDispatcher } from './calls/own-dispatcher.ts';
+import { CustomCaDispatcher } from './calls/custom-ca-dispatcher.ts';
 
 /** A connection pool (undici dispatcher) that can be passed to `fetch`. */
 export type FetchDispatcher = NonNullable<RequestInit['dispatcher']>;
@@ -63,7 +63,7 @@ export function newConnections(
   if (shared?.constructor.name === 'Agent')
     return new (shared.constructor as new (options: object) => FetchDispatcher)(options);
   if (!('secureContext' in connect)) return undefined;
-  return new OwnDispatcher(options) as unknown as FetchDispatcher;
+  return new CustomCaDispatcher(options) as unknown as FetchDispatcher;
 }
 
 /** Makes subsequent calls open new connections. Requests on existing connections continue. */

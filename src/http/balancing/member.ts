@@ -15,7 +15,7 @@ export class Member<T extends Instance> {
    */
   isReplaced = false;
   /** Virtual time at which the `round-robin` policy next chooses this instance; maintained by `WeightedRoundRobin`. */
-  turn = -1;
+  virtualDeadline = -1;
   #instance: T;
   #weight: number;
   /** Time since which the instance has been passing. */

@@ -11,9 +11,9 @@ import type { Instance } from './instance.ts';
  */
 export class WeightedRoundRobin<T extends Instance> {
   #candidates: Candidates<T> | undefined;
-  /** Min-heap of candidate indexes, ordered by the virtual time at which each is next chosen (`Member.turn`). */
+  /** Min-heap of candidate indexes, ordered by the virtual time at which each is next chosen (`Member.virtualDeadline`). */
   #heap: number[] = [];
-  /** Current virtual time: the `Member.turn` of the last candidate that was chosen. */
+  /** Current virtual time: the `Member.virtualDeadline` of the last candidate that was chosen. */
   #now = 0;
 
   /** Returns the index of the next candidate. `left`, if given, is an index to exclude. */
@@ -22,8 +22,8 @@ export class WeightedRoundRobin<T extends Instance> {
     if (this.#heap[0] === left) this.#skipFirst(candidates);
     const position = present(this.#heap[0], 'there is a candidate');
     const member = candidates.at(position);
-    this.#now = member.turn;
-    member.turn += 1 / candidates.weightAt(position);
+    this.#now = member.virtualDeadline;
+    member.virtualDeadline += 1 / candidates.weightAt(position);
     this.#siftDown(candidates);
     return position;
   }
@@ -34,7 +34,7 @@ export class WeightedRoundRobin<T extends Instance> {
     if (first === undefined || left === undefined) return;
     const isRight = right !== undefined && isBefore(candidates, right, left);
     const second = isRight ? right : left;
-    candidates.at(first).turn = candidates.at(second).turn;
+    candidates.at(first).virtualDeadline = candidates.at(second).virtualDeadline;
     this.#heap[0] = second;
     this.#heap[isRight ? 2 : 1] = first;
   }
@@ -47,10 +47,10 @@ export class WeightedRoundRobin<T extends Instance> {
     this.#candidates = candidates;
     for (const [position, member] of candidates.members.entries()) {
       const interval = 1 / candidates.weightAt(position);
-      const turn = member.turn < 0 ? this.#now + interval / 2 : member.turn;
+      const deadline = member.virtualDeadline < 0 ? this.#now + interval / 2 : member.virtualDeadline;
       // Clamp the instance's next turn to at most one interval from now and not into the past. So a previously excluded
       // instance does not catch up on missed turns, and an instance whose weight has increased does not wait long.
-      member.turn = Math.min(Math.max(turn, this.#now), this.#now + interval);
+      member.virtualDeadline = Math.min(Math.max(deadline, this.#now), this.#now + interval);
     }
     // Build the heap by sorting, since a sorted list satisfies the heap property.
     this.#heap = candidates.members.map((_, position) => position);
@@ -77,6 +77,6 @@ export class WeightedRoundRobin<T extends Instance> {
 
 /** Whether candidate `one` is scheduled before candidate `other`. Ties are broken by list order. */
 function isBefore<T extends Instance>(candidates: Candidates<T>, one: number, other: number): boolean {
-  const difference = candidates.at(one).turn - candidates.at(other).turn;
+  const difference = candidates.at(one).virtualDeadline - candidates.at(other).virtualDeadline;
   return difference < 0 || (difference === 0 && one < other);
 }

@@ -15,8 +15,8 @@ export function parseShopId(text: string | null): number | undefined {
 }
 
 /** Creates a repeatable search for users by ID, or by a part of a name or an email address. Exact matches come first. */
-export function userSearch(users: ShopUsers, typed: string, call: ReadOptions): () => Promise<FoundUsers> {
-  const text = typed.trim().toLowerCase();
+export function userSearch(users: ShopUsers, input: string, call: ReadOptions): () => Promise<FoundUsers> {
+  const text = input.trim().toLowerCase();
   const id = parseShopId(text);
   let scanned: Awaited<ReturnType<typeof scan>> | undefined;
   let nextScanMs = 0;

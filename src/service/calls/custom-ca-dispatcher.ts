@@ -10,7 +10,7 @@ type Handler = Partial<Record<'onResponseError', (...values: unknown[]) => void>
  * A pool with a configured CA, for a process whose global dispatcher was replaced, and so may trust other CAs. It loads
  * undici at its first request.
  */
-export class OwnDispatcher implements Dispatching {
+export class CustomCaDispatcher implements Dispatching {
   readonly #options: { readonly connect: object };
   #pool: Promise<Dispatching> | undefined;
 
@@ -20,7 +20,7 @@ export class OwnDispatcher implements Dispatching {
 
   dispatch(options: object, handler: Handler): boolean {
     (this.#pool ??= this.#createPool())
-      .then((own) => own.dispatch(options, handler))
+      .then((pool) => pool.dispatch(options, handler))
       .catch((error: unknown) => handler.onResponseError?.(undefined, error));
     return true;
   }
