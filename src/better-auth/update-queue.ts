@@ -1,5 +1,5 @@
 import { bindContext } from '../client/bind-context.ts';
-import type { Transaction } from '../client/txn/transact.ts';
+import type { Transaction } from '../client/txn/transaction.ts';
 import { StoreError } from '../lib/base/errors.ts';
 
 /** Checks its own conditions, and returns the rows that it has changed. */

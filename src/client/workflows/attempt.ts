@@ -8,7 +8,7 @@ import { clearTimeout, setTimeout, performance } from '../../lib/process/node-gl
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { serialize } from '../jobs/job-shape.ts';
 import { warnIfChanged } from '../stored-values.ts';
-import type { Transaction } from '../txn/transact.ts';
+import type { Transaction } from '../txn/transaction.ts';
 import { warnOfConflicts } from '../txn/warn-of-conflicts.ts';
 import { Contention } from './contention.ts';
 import {

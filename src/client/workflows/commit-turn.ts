@@ -5,7 +5,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { retry } from '../../lib/process/retry.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
-import type { Transaction } from '../txn/transact.ts';
+import type { Transaction } from '../txn/transaction.ts';
 
 /** `conflict` and `refused` mean that nothing was changed. `gone` means that the worker has lost the run. */
 export type CommitResult =

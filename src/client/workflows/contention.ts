@@ -10,7 +10,7 @@ import type {
 import { encodeKey, rangesOf } from '../../core/machine/features/collection/index-keys.ts';
 import { rangeContains } from '../../lib/base/range-contains.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
-import type { Transaction } from '../txn/transact.ts';
+import type { Transaction } from '../txn/transaction.ts';
 
 interface Write {
   /** Undefined for a key of the key-value store. */

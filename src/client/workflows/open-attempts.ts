@@ -1,7 +1,7 @@
 import type { BegunAttempt } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
-import type { Transaction } from '../txn/transact.ts';
+import type { Transaction } from '../txn/transaction.ts';
 import { Attempt } from './attempt.ts';
 import { ConflictLane } from './conflict-lane.ts';
 import type { MadeCall } from './execution.ts';

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
-import type { Transaction } from '../../../src/client/txn/transact.ts';
+import type { Transaction } from '../../../src/client/txn/transaction.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
 import { APP, ITEMS, startApi, type TestApi } from './api-fixture.ts';

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { op } from '../../../src/client/txn/operations.ts';
-import type { Transaction } from '../../../src/client/txn/transact.ts';
+import type { Transaction } from '../../../src/client/txn/transaction.ts';
 import { fill, idsOf, open, ticket, tickets } from './fixture.ts';
 
 const notes = defineCollection('notes', {

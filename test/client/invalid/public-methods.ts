@@ -3,7 +3,7 @@
 import type { Client } from '../../../src/client/client.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { op } from '../../../src/client/txn/operations.ts';
-import { Transaction } from '../../../src/client/txn/transact.ts';
+import { Transaction } from '../../../src/client/txn/transaction.ts';
 import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { CLIENT_ENTRY_POINTS, PARTS } from '../../stress/permissions/entry-points/client-entry-points.ts';
 import { ticket, viewedTickets as tickets } from '../collection/fixture.ts';

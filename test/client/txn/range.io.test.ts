@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { op } from '../../../src/client/txn/operations.ts';
-import type { Transaction } from '../../../src/client/txn/transact.ts';
+import type { Transaction } from '../../../src/client/txn/transaction.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { setUp } from '../fixture.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import type { Transaction } from '../../../src/client/txn/transact.ts';
+import type { Transaction } from '../../../src/client/txn/transaction.ts';
 import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';

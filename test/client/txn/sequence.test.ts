@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { Client } from '../../../src/client/client.ts';
 import type { PutOptions } from '../../../src/client/kv/key-types.ts';
 import { op } from '../../../src/client/txn/operations.ts';
-import type { Transaction } from '../../../src/client/txn/transact.ts';
+import type { Transaction } from '../../../src/client/txn/transaction.ts';
 import type { Fence } from '../../../src/core/machine/store/keys/kv-types.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';

@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../../client/kv/key-value.ts';
-import type { Transaction } from '../../../client/txn/transact.ts';
+import type { Transaction } from '../../../client/txn/transaction.ts';
 import { lockDelayKey, lockKey, metadataKey } from './internal-keys.ts';
 
 /** Consul's metadata for a key, which the store itself does not track. */

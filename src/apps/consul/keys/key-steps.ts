@@ -1,4 +1,4 @@
-import type { Transaction } from '../../../client/txn/transact.ts';
+import type { Transaction } from '../../../client/txn/transaction.ts';
 import { ConsulError } from '../http/consul-error.ts';
 import { lockDelayKey, lockKey, metadataKey } from './internal-keys.ts';
 import { type KeyState, putMetadata, readState } from './key-state.ts';

@@ -14,7 +14,7 @@ import type { ClusterChannel } from '../../cluster-channel.ts';
 import { ifAllowed } from '../../if-allowed.ts';
 import type { WriteOptions } from '../../options.ts';
 import { op } from '../../txn/operations.ts';
-import type { Transaction } from '../../txn/transact.ts';
+import type { Transaction } from '../../txn/transaction.ts';
 import { commitOperation, Txn } from '../../txn/txn.ts';
 import { sendCommand, sendQuery } from '../collection-channel.ts';
 import type { DefinedCollection } from '../define-collection.ts';
