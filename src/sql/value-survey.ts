@@ -3,7 +3,7 @@
  * it is given, so a type is chosen only after every value has been seen. Counts let a type narrow again when values are removed.
  */
 
-import { declaredNames, fieldShape, itemShape, kindOf } from '../client/collection/shape/check-shape.ts';
+import { declaredNames, fieldShape, itemShape, kindOf } from '../client/collection/shape/shape-variants.ts';
 import type { DocumentKey, Shape, ShapeKind } from '../core/machine/features/collection/collection-types.ts';
 import type { JsonObject } from '../core/machine/features/collection/document-json.ts';
 import { parseDate } from '../lib/codec/iso-date.ts';

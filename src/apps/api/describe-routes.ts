@@ -1,6 +1,6 @@
 import { type TSchema, Type } from 'typebox';
-import { ANY, has, isAny } from '../../client/collection/shape/check-shape.ts';
 import { readShape, type Side } from '../../client/collection/shape/read-shape.ts';
+import { ANY, hasKind, isAny } from '../../client/collection/shape/shape-variants.ts';
 import type { DefinedJob } from '../../client/jobs/define-job.ts';
 import type { Shape as JobShape } from '../../client/jobs/job-shape.ts';
 import type { Shape, ShapeVariant } from '../../core/machine/features/collection/collection-types.ts';
@@ -112,7 +112,7 @@ function withRequiredPayloads(body: TSchema, { shapes }: Subject): TSchema {
 }
 
 function isRequired(shape: Shape): boolean {
-  return !has(shape, 'absent') && !isAny(shape);
+  return !hasKind(shape, 'absent') && !isAny(shape);
 }
 
 function payloadSchema({ names, shapes }: Subject, name: Payload): TSchema {

@@ -1,5 +1,5 @@
 import type { DefinedCollection } from '../../client/collection/define-collection.ts';
-import { describeShape, kindOf } from '../../client/collection/shape/check-shape.ts';
+import { describeShape, kindOf } from '../../client/collection/shape/shape-variants.ts';
 import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
 import { invalidFieldsProblem } from '../shared/input-validator.ts';
 import type { FieldError } from '../shared/problem.ts';

@@ -1,4 +1,5 @@
-import { checkShape, fieldShape, type ShapeIssue } from '../../client/collection/shape/check-shape.ts';
+import { checkShape, type ShapeIssue } from '../../client/collection/shape/check-shape.ts';
+import { fieldShape } from '../../client/collection/shape/shape-variants.ts';
 import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
 import { parseJsonOr } from '../../lib/base/parse-json.ts';
 

@@ -2,7 +2,7 @@
 
 import type { Client } from '../../client/client.ts';
 import { type PlainObject, valueIn } from '../../client/collection/plain-objects.ts';
-import { fieldShape, has } from '../../client/collection/shape/check-shape.ts';
+import { fieldShape, hasKind } from '../../client/collection/shape/shape-variants.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { CollectionStatus } from '../../core/machine/features/collection/collection-types.ts';
 import type { Conversion } from './convert-fields.ts';
@@ -69,7 +69,7 @@ export class TypeSurvey {
       const types = this.#lookalikes.get(field) ?? this.#suspects;
       if (value === null || value === '' || types.length === 0) continue;
       const isDeclared =
-        this.#conversion.types.has(field) || has(fieldShape(this.#conversion.shape, field), 'text');
+        this.#conversion.types.has(field) || hasKind(fieldShape(this.#conversion.shape, field), 'text');
       // Digits with a leading zero are an id or a postal code, which must stay text.
       const mayConvert = typeof value === 'string' && !/^0\d+$/.test(value) && !isDeclared;
       this.#lookalikes.set(

@@ -7,13 +7,9 @@ import * as mini from 'zod/mini';
 import { z as z3 } from 'zod/v3';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
 import { toJson } from '../../../src/client/collection/plain-objects.ts';
-import {
-  ANY,
-  checkShape,
-  describeShape,
-  fieldShape,
-} from '../../../src/client/collection/shape/check-shape.ts';
+import { checkShape } from '../../../src/client/collection/shape/check-shape.ts';
 import { readShape } from '../../../src/client/collection/shape/read-shape.ts';
+import { ANY, describeShape, fieldShape } from '../../../src/client/collection/shape/shape-variants.ts';
 import { COLLECTIONS } from '../../../src/core/machine/features/collection/collection-requests.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
 import { attempt } from '../../../src/lib/codec/standard-schema.ts';

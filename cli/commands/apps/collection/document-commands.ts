@@ -3,7 +3,7 @@ import type { IndexValue } from '../../../../src/client/collection/define-collec
 import { nested, patched } from '../../../../src/client/collection/plain-objects.ts';
 import type { AnyOf } from '../../../../src/client/collection/queries/index-range.ts';
 import type { IndexField } from '../../../../src/client/collection/queries/value-readings.ts';
-import { isAny } from '../../../../src/client/collection/shape/check-shape.ts';
+import { isAny } from '../../../../src/client/collection/shape/shape-variants.ts';
 import { summandAt } from '../../../../src/client/collection/writes/increment.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';

@@ -6,7 +6,7 @@ import {
   declaredNames,
   describeShape,
   fieldShape,
-} from '../../../../src/client/collection/shape/check-shape.ts';
+} from '../../../../src/client/collection/shape/shape-variants.ts';
 import { readableCollections } from '../../../../src/client/readable.ts';
 import type {
   CollectionStatus,

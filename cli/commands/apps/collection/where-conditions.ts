@@ -7,14 +7,14 @@ import {
   toJson,
   valueIn,
 } from '../../../../src/client/collection/plain-objects.ts';
+import type { PublishedShapes } from '../../../../src/client/collection/shape/published-shapes.ts';
 import {
   accepts,
   declares,
   describeShape,
   isAny,
   shapeAt,
-} from '../../../../src/client/collection/shape/check-shape.ts';
-import type { PublishedShapes } from '../../../../src/client/collection/shape/published-shapes.ts';
+} from '../../../../src/client/collection/shape/shape-variants.ts';
 import type { Shape } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { badUsage } from '../../../output/failure.ts';

@@ -1,7 +1,8 @@
 import { dismissAlert } from '../../../client/alerts/dismiss-alert.ts';
 import type { Client } from '../../../client/client.ts';
 import { type PlainObject, toJson } from '../../../client/collection/plain-objects.ts';
-import { ANY, checkShape } from '../../../client/collection/shape/check-shape.ts';
+import { checkShape } from '../../../client/collection/shape/check-shape.ts';
+import { ANY } from '../../../client/collection/shape/shape-variants.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import { SCHEDULED_BODY } from '../../../client/jobs/run-job-schedule.ts';
 import { defineWorkflow } from '../../../client/workflows/define-workflow.ts';

@@ -12,7 +12,7 @@ import {
   withoutUnset,
   withValues,
 } from '../plain-objects.ts';
-import { isAny, partShape } from '../shape/check-shape.ts';
+import { isAny, partShape } from '../shape/shape-variants.ts';
 import { areLists, findDifferences, isSame } from './differences.ts';
 import type { DocumentParser } from './document-parser.ts';
 import { declaredPart, type FieldRules, isDerived, UnknownFields } from './unknown-fields.ts';

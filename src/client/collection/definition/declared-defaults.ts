@@ -4,8 +4,8 @@ import type { Shape, ShapeVariant } from '../../../core/machine/features/collect
 import { tryOr } from '../../../lib/base/try-or.ts';
 import type { StandardSchema } from '../../../lib/codec/standard-schema.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
-import { isLiteral } from '../shape/check-shape.ts';
 import { readDefaultsShape } from '../shape/read-shape.ts';
+import { isLiteral } from '../shape/shape-variants.ts';
 import { isSame } from './differences.ts';
 import { waitForClockTick } from './document-parser.ts';
 

@@ -13,8 +13,8 @@ import {
 } from '../../../lib/codec/standard-schema.ts';
 import { issuesOfFields } from '../../stored-values.ts';
 import { type DocumentPath, type PlainObject, withoutUnset } from '../plain-objects.ts';
-import { ANY } from '../shape/check-shape.ts';
 import { readAnyShape } from '../shape/read-shape.ts';
+import { ANY } from '../shape/shape-variants.ts';
 import { type Differences, findDifferences, isSame, pathKey } from './differences.ts';
 import { declaredPart } from './unknown-fields.ts';
 import { writeRefusal } from './write-refusals.ts';

@@ -4,7 +4,7 @@ import type { IndexDefinition } from '../../../core/machine/features/collection/
 import { StoreError } from '../../../lib/base/errors.ts';
 import { fromTypedJson } from '../../../lib/codec/typed-json.ts';
 import { listOnPath, type PlainObject } from '../plain-objects.ts';
-import { describeShape, has, isAny } from '../shape/check-shape.ts';
+import { describeShape, hasKind, isAny } from '../shape/shape-variants.ts';
 import type { DocumentShape } from './document-shape.ts';
 
 /** The parts of a definition that decide whether its indexes can match. */
@@ -29,7 +29,7 @@ export function checkIndexPaths({ name, indexes, shape }: IndexedCollection): vo
     const path = pathsOf(index).find((each) => shape.at(each).length === 0);
     if (path !== undefined) {
       const parents = Array.from(path.matchAll(/\./g), (dot) => path.slice(0, dot.index));
-      const list = parents.find((parent) => has(shape.at(parent), 'list') || has(shape.at(parent), 'set'));
+      const list = parents.find((parent) => hasKind(shape.at(parent), 'list') || hasKind(shape.at(parent), 'set'));
       if (list !== undefined) throw throughListError(name, index, path, list);
       throw new StoreError(
         'BAD_REQUEST',

@@ -2,7 +2,7 @@
 
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { isPlain, ownValue, type PlainObject } from '../plain-objects.ts';
-import { declaredNames, fieldShape, isAny, itemShape, partShape } from '../shape/check-shape.ts';
+import { declaredNames, fieldShape, isAny, itemShape, partShape } from '../shape/shape-variants.ts';
 import { findDifferences } from './differences.ts';
 
 /**

@@ -26,7 +26,7 @@ import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { INDEXABLE_ADVICE } from '../collection-errors.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
 import { copyOf, isPlain, ownValue, toJson } from '../plain-objects.ts';
-import { describeShape, kindOf } from '../shape/check-shape.ts';
+import { describeShape, kindOf } from '../shape/shape-variants.ts';
 import { findOpenField, selectingFields } from './open-field.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */

@@ -2,7 +2,7 @@
 
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
-import { declaredNames, fieldShape, itemShape, itemsOf, objectFor } from './check-shape.ts';
+import { declaredNames, fieldShape, itemShape, itemsOf, objectFor } from './shape-variants.ts';
 
 /**
  * Adds the defaults of missing fields to typed JSON, in place. The first definition in which a field may be absent decides

@@ -1,13 +1,18 @@
 /** Compares values with a published shape. They are typed JSON as `JSON.parse` returns it, so the dashboard's page can check them too. */
 
-import type {
-  Shape,
-  ShapeKind,
-  ShapeVariant,
-} from '../../../core/machine/features/collection/collection-types.ts';
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
-import { isRecord } from '../../../lib/base/is-object.ts';
 import { excerpt } from '../../../lib/text/excerpt.ts';
+import {
+  accepts,
+  declaredNames,
+  describeShape,
+  fieldShape,
+  hasKind,
+  isAny,
+  itemShape,
+  itemsOf,
+} from './shape-variants.ts';
 
 /** A difference between a value and its shape. */
 export interface ShapeIssue {
@@ -16,20 +21,6 @@ export interface ShapeIssue {
   readonly path: string;
   readonly message: string;
 }
-
-export const ANY: Shape = [{ kind: 'any' }];
-
-/** Maximum number of alternatives that a message lists. */
-const ALTERNATIVES_SHOWN_MAX = 12;
-
-const TAGGED_KINDS: Readonly<Record<string, ShapeKind>> = {
-  $date: 'date',
-  $bytes: 'bytes',
-  $bigint: 'bigint',
-  $number: 'number',
-  $map: 'map',
-  $set: 'set',
-};
 
 /**
  * Returns the issues of the parts of a value that differ from the stored one.
@@ -42,7 +33,7 @@ export function checkShape(shape: Shape, json: unknown, stored: unknown, path = 
   if (shape.length === 0)
     return json === undefined ? [] : [{ isError: false, path, message: `the schema has no field ${path}` }];
   if (json === undefined)
-    return has(shape, 'absent') ? [] : [{ isError: false, path, message: `the schema requires ${path}` }];
+    return hasKind(shape, 'absent') ? [] : [{ isError: false, path, message: `the schema requires ${path}` }];
   if (!accepts(shape, json)) {
     const actual = excerpt(JSON.stringify(json));
     return [{ isError: true, path, message: `${path} must be ${describeShape(shape)}, not ${actual}` }];
@@ -63,110 +54,4 @@ export function checkShape(shape: Shape, json: unknown, stored: unknown, path = 
   return [...new Set([...after.keys(), ...expected])].flatMap((name) =>
     checkShape(fieldShape(shape, name), after.get(name), before.get(name), inner(name)),
   );
-}
-
-/** Whether a shape has the kind of a value, and the value itself if it lists values. It ignores the value's parts. */
-export function accepts(shape: Shape, json: unknown): boolean {
-  const kind = kindOf(json);
-  const hasKind = (variant: ShapeVariant): boolean =>
-    variant.kind === kind || variant.kind === 'any' || (variant.kind === 'integer' && Number.isInteger(json));
-  return shape.some(
-    (variant) => hasKind(variant) && variant.values?.includes(JSON.stringify(json)) !== false,
-  );
-}
-
-export function has(shape: Shape, kind: ShapeKind): boolean {
-  return shape.some((variant) => variant.kind === kind);
-}
-
-export function isAny(shape: Shape): boolean {
-  return has(shape, 'any');
-}
-
-/** Returns what any of a shape's objects allows in a field; no alternative if none of them has the field. */
-export function fieldShape(shape: Shape, name: string): Shape {
-  if (isAny(shape)) return ANY;
-  const objects = shape.filter(({ kind }) => kind === 'object');
-  const found = objects.flatMap(({ fields = {}, items = [] }) =>
-    Object.hasOwn(fields, name) ? (fields[name] ?? []) : items,
-  );
-  const isDeclaredByAll = objects.every(({ fields = {} }) => Object.hasOwn(fields, name));
-  return found.length === 0 || isDeclaredByAll ? found : [...found, { kind: 'absent' }];
-}
-
-/**
- * Returns the first object of a shape that can accept a value, judging by its literal and its required fields.
- *
- * @param fieldOf - returns a field of the value as typed JSON
- */
-export function objectFor(shape: Shape, fieldOf: (name: string) => unknown): Shape {
-  const objects = shape.filter(({ kind }) => kind === 'object');
-  const fits = ({ fields = {} }: ShapeVariant): boolean =>
-    Object.entries(fields).every(([name, field]) => {
-      const value = fieldOf(name);
-      return value === undefined ? has(field, 'absent') : !isLiteral(field) || accepts(field, value);
-    });
-  return objects.length > 1 ? objects.filter(fits).slice(0, 1) : objects;
-}
-
-/** Whether a shape lists all its values, as the field does that tells the variants of a union apart. */
-export function isLiteral(shape: Shape): boolean {
-  return (
-    shape.some(({ values }) => values !== undefined) &&
-    shape.every(({ kind, values }) => values ?? kind === 'absent')
-  );
-}
-
-/** Like `fieldShape`, for a path such as `address.city`. */
-export function shapeAt(shape: Shape, path: string): Shape {
-  return path.split('.').reduce(fieldShape, shape);
-}
-
-/** Returns what a shape's lists and sets allow as items. */
-export function itemShape(shape: Shape): Shape {
-  return shape.flatMap(({ kind, items = ANY }) =>
-    kind === 'list' || kind === 'set' || kind === 'any' ? items : [],
-  );
-}
-
-/** Returns what a shape allows in a field, or at a list position. */
-export function partShape(shape: Shape, name: string | number): Shape {
-  return typeof name === 'number' ? itemShape(shape) : fieldShape(shape, name);
-}
-
-/** Returns the names of the fields that a shape's objects declare. */
-export function declaredNames(shape: Shape): readonly string[] {
-  return [...new Set(shape.flatMap(({ fields = {} }) => Object.keys(fields)))];
-}
-
-/** Whether a shape names each field of a path. */
-export function declares(shape: Shape, path: string): boolean {
-  const names = path.split('.');
-  return names.every((name, at) =>
-    declaredNames(names.slice(0, at).reduce(fieldShape, shape)).includes(name),
-  );
-}
-
-/** Describes the values of a shape, such as `"open" or "done" or null`. */
-export function describeShape(shape: Shape): string {
-  const all = [...new Set(shape.flatMap(({ kind, values }) => (kind === 'absent' ? [] : (values ?? kind))))];
-  const more = all.length - ALTERNATIVES_SHOWN_MAX;
-  const listed = more > 0 ? [...all.slice(0, ALTERNATIVES_SHOWN_MAX), `${more} more`] : all;
-  return listed.join(' or ') || 'absent';
-}
-
-export function kindOf(json: unknown): ShapeKind {
-  if (json === undefined) return 'absent';
-  if (json === null) return 'null';
-  if (typeof json === 'string') return 'text';
-  if (typeof json === 'number') return 'number';
-  if (typeof json === 'boolean') return 'boolean';
-  if (Array.isArray(json)) return 'list';
-  return (fieldsOf(json) === undefined ? TAGGED_KINDS[Object.keys(json)[0] ?? ''] : undefined) ?? 'object';
-}
-
-/** Returns the items of a list or a set. */
-export function itemsOf(json: unknown): readonly unknown[] {
-  const items = isRecord(json) ? json['$set'] : json;
-  return Array.isArray(items) ? items : [];
 }

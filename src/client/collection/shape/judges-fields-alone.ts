@@ -5,7 +5,6 @@
 
 import { SHAPE_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import type { StandardSchema } from '../../../lib/codec/standard-schema.ts';
-import { has, isAny } from './check-shape.ts';
 import {
   type ArktypeNode,
   readAnyShape,
@@ -13,6 +12,7 @@ import {
   type Zod3Node,
   type ZodNode,
 } from './read-shape.ts';
+import { hasKind, isAny } from './shape-variants.ts';
 
 /** The types of zod and valibot that only pass a value, or each of its fields, to their parts. */
 const CONTAINER =
@@ -79,7 +79,7 @@ function partsOf(definition: Definition, name: string | undefined): readonly unk
 function mayBeObject(node: unknown): boolean {
   return (['input', 'output'] as const)
     .map((side) => readAnyShape(node as StandardSchema, side))
-    .every((shape) => isAny(shape) || has(shape, 'object'));
+    .every((shape) => isAny(shape) || hasKind(shape, 'object'));
 }
 
 function isArktypeFieldwise(node: unknown, path: CounterPath): boolean {

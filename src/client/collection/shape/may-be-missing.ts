@@ -1,5 +1,5 @@
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
-import { declares, fieldShape, has } from './check-shape.ts';
+import { declares, fieldShape, hasKind } from './shape-variants.ts';
 
 /**
  * Whether a stored document may lack the field at a path; undefined if the shapes cannot tell. `derive` may omit each of
@@ -19,7 +19,7 @@ export function mayBeMissing(stored: Shape, defaults: Shape, path: string): bool
 function isOptionalAt(shape: Shape, path: string): boolean {
   let parent = shape;
   for (const name of path.split('.')) {
-    if (has(parent, 'null')) return true;
+    if (hasKind(parent, 'null')) return true;
     parent = fieldShape(parent, name);
     if (parent.some((each) => each.kind === 'absent' && (each.default ?? each.isGenerated) === undefined))
       return true;

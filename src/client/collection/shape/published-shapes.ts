@@ -7,20 +7,19 @@ import { fieldsOf } from '../../../core/machine/features/collection/document-jso
 import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
 import { type PlainObject, toJson } from '../plain-objects.ts';
 import { applyDefaults, hasDefaults } from './apply-defaults.ts';
+import { checkShape, type ShapeIssue } from './check-shape.ts';
+import { mayBeMissing } from './may-be-missing.ts';
 import {
   accepts,
   ANY,
-  checkShape,
   fieldShape,
-  has,
+  hasKind,
   isAny,
   itemShape,
   itemsOf,
   kindOf,
   shapeAt,
-  type ShapeIssue,
-} from './check-shape.ts';
-import { mayBeMissing } from './may-be-missing.ts';
+} from './shape-variants.ts';
 
 /** Returns the alternatives to add for a stored value that a shape lacks. `older` is what older shapes allow there. */
 type Addition = (json: unknown, shape: Shape, older: Shape) => Shape;
@@ -171,7 +170,7 @@ function olderVariants(json: unknown, _: Shape, older: Shape): Shape {
 }
 
 function storedKind(json: unknown, shape: Shape): Shape {
-  return shape.length === 0 || has(shape, kindOf(json)) ? [] : [{ kind: kindOf(json), items: ANY }];
+  return shape.length === 0 || hasKind(shape, kindOf(json)) ? [] : [{ kind: kindOf(json), items: ANY }];
 }
 
 /** Returns the shape with the additions for a stored value and its parts; the same object if there are none. */

@@ -21,8 +21,8 @@ import { forKey, isCollectionRefusal, refusalWithKey, withKey } from '../collect
 import type { DefinedCollection, FieldAtPath, IndexPath } from '../define-collection.ts';
 import { type PlainObject, isPlain, ownValue } from '../plain-objects.ts';
 import { keySpan } from '../queries/index-range.ts';
-import { fieldShape, has, isAny } from '../shape/check-shape.ts';
 import { UNBOUNDED } from '../shape/read-bounds.ts';
+import { fieldShape, hasKind, isAny } from '../shape/shape-variants.ts';
 import type { UpdateChain } from './write-order.ts';
 
 /** The paths of a document's numbers. */
@@ -169,7 +169,7 @@ export function mayMixVariants(defined: DefinedCollection, { field, initial }: I
 }
 
 function hasVariantWithoutNumber(shape: Shape, [name, ...rest]: readonly string[]): boolean {
-  if (name === undefined) return !isAny(shape) && !has(shape, 'number') && !has(shape, 'integer');
+  if (name === undefined) return !isAny(shape) && !hasKind(shape, 'number') && !hasKind(shape, 'integer');
   const objects = shape.filter(({ kind }) => kind === 'object');
   return objects.some((object) => hasVariantWithoutNumber(fieldShape([object], name), rest));
 }

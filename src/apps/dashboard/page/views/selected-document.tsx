@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { isAny, type ShapeIssue } from '../../../../client/collection/shape/check-shape.ts';
+import type { ShapeIssue } from '../../../../client/collection/shape/check-shape.ts';
+import { isAny } from '../../../../client/collection/shape/shape-variants.ts';
 import { checkField, type DocumentField, FIELD_TYPES, fieldJson } from '../../document-field.ts';
 import type { CollectionRow, CollectionsData, ShownDocument } from '../../sources/collections-data.ts';
 import { ActionButton } from '../action-button.tsx';

@@ -5,7 +5,7 @@ import {
   type DocumentBatch,
   readDocuments,
 } from '../../../../../cli/commands/apps/collection/read-documents.ts';
-import { ANY } from '../../../../../src/client/collection/shape/check-shape.ts';
+import { ANY } from '../../../../../src/client/collection/shape/shape-variants.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 
 async function batchesOf(content: string | Uint8Array): Promise<readonly DocumentBatch[]> {
