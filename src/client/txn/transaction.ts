@@ -1,3 +1,22 @@
+/**
+ * One attempt of an optimistic transaction, which transact.ts runs and retries. A read goes to the cluster at once, and adds a
+ * comparison that fails if its result changes. A write is only buffered. The commit sends both as one `txn` command:
+ *
+ * ```ts
+ * const entry = await tx.get('a'); // compare: the modRevision of a is still 7
+ * tx.put('b', entry.text());       // success: put b
+ * ```
+ *
+ * The cluster applies the writes only if all comparisons hold, which makes transactions serializable. The reads share no
+ * snapshot, so the callback may see an inconsistent state, but such an attempt cannot commit.
+ *
+ * The command lists the writes of keys first, one for each key (`#writes`), and then all other operations in call order
+ * (`#others`). A read sees the writes of `put`, `delete` and `collection`. The client cannot predict the effect of the
+ * operations of `do`, so it refuses a read of what they may write.
+ *
+ * A transaction accepts writes until `commit`, `holds` or `seal` finishes it. A later write throws, since it would be lost.
+ */
+
 import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
 import type {
   TxnComparison,
@@ -102,6 +121,7 @@ export class Transaction {
     if (written !== undefined) return bufferedEntry(name, written.after);
     if (this.#read.has(name)) return this.#read.get(name);
     const entry = await this.#kv.get(key, this.#options());
+    // A concurrent `get` of this key may have returned meanwhile. Its entry stays, so that reads are repeatable.
     if (!this.#read.has(name)) {
       this.#read.set(name, entry);
       this.#compare.push({ key: name, target: 'modRevision', is: '=', than: entry?.modRevision ?? 0 });
@@ -254,6 +274,7 @@ export class Transaction {
       await this.commit();
       return reply;
     } finally {
+      // The operation belongs to this call alone. A further call must not send it again.
       this.#others.pop();
     }
   }
@@ -277,6 +298,7 @@ export class Transaction {
     return sendTxn(this.#channel, request, options, ({ result, revision }) => {
       const outcome = result as TxnResult;
       if (outcome.kind === 'refused') {
+        // The cluster names a position in `success`, where the writes of keys precede `#others`.
         const at = Number(/^success\[(\d+)\]/.exec(outcome.part)?.[1]) - this.#writes.size;
         if (at >= 0) this.#refusedAt = at;
         const isKeyWrite = operationAt(request, outcome.part)?.kind !== 'command';
@@ -313,6 +335,8 @@ export class Transaction {
       const limit = Math.min(keysMax - entriesByKey.size, RANGE_LIMIT_MAX);
       const { entries, next, revision } = await this.#kv.range(rest, { ...this.#options(), limit, reverse });
       for (const entry of entries) entriesByKey.set(toBinary(entry.keyBytes), entry);
+      // Each page is read at its own revision, and so gets its own comparisons. A page that has a successor covers the
+      // range up to and including its last key, and the final page covers the rest.
       const last = next === undefined ? undefined : entries.at(-1);
       const edge = last === undefined ? undefined : toBinary(last.keyBytes) + (reverse ? '' : '\0');
       if (reverse) this.#compareRange(edge ?? from, to, entries.length, revision);
@@ -324,6 +348,7 @@ export class Transaction {
 
   /** Adds comparisons that detect a change to a range: its key count must be the same, and no key may be newer. */
   #compareRange(from: string, to: Bound, keys: number, revision: number): void {
+    // A put raises a key's revision, but a deleted key leaves no revision to compare. Only the count reveals a deletion.
     const range = to === undefined ? { from } : { from, to };
     this.#compare.push({ ...range, target: 'count', is: '=', than: keys });
     if (keys > 0) this.#compare.push({ ...range, target: 'modRevision', is: '<', than: revision + 1 });

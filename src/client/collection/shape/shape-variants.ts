@@ -1,4 +1,14 @@
-/** Compares values with a published shape. They are typed JSON as `JSON.parse` returns it, so the dashboard's page can check them too. */
+/**
+ * Reads shapes. A shape describes the values that a schema allows as plain data, for tools that do not have the schema. It is
+ * a list of variants, of which a value must match one. `z.object({ age: z.number().optional() })` has this shape:
+ *
+ * ```ts
+ * [{ kind: 'object', fields: { age: [{ kind: 'number' }, { kind: 'absent' }] } }]
+ * ```
+ *
+ * The variant `absent` means that a field may be missing. `ANY` allows every value, and the empty shape allows none, as for a
+ * field that the schema does not have. Values are typed JSON as `JSON.parse` returns it: a date is `{ $date: … }`.
+ */
 
 import type {
   Shape,
@@ -40,10 +50,14 @@ export function isAny(shape: Shape): boolean {
   return hasKind(shape, 'any');
 }
 
-/** Returns what any of a shape's objects allows in a field; no alternative if none of them has the field. */
+/**
+ * Returns the shape of a field: the union of its shapes in all object variants. For `{ a: text } | { b: number }`, the field `a`
+ * is `text | absent`, since the second variant lacks it, and the field `c` has the empty shape.
+ */
 export function fieldShape(shape: Shape, name: string): Shape {
   if (isAny(shape)) return ANY;
   const objects = shape.filter(({ kind }) => kind === 'object');
+  // An object's `items` is the shape of its undeclared fields, as in a record.
   const found = objects.flatMap(({ fields = {}, items = [] }) =>
     Object.hasOwn(fields, name) ? (fields[name] ?? []) : items,
   );
