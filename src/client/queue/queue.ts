@@ -1,3 +1,22 @@
+/**
+ * The client of one queue. It keeps no state: each method validates its arguments, and sends commands or queries to the state
+ * machine in src/core/machine/features/queue, which enforces the guarantees. A message is in one of these states:
+ *
+ * - `ready`: a consumer can receive it.
+ * - `delayed`: it becomes ready at a later time.
+ * - `behind`: it waits for an earlier message of its group.
+ * - `received`: a consumer has it until its visibility timeout. An acknowledgement removes it. If the timeout expires or the
+ *   consumer gives it back, it is delivered again.
+ * - `failed`: it has used up its attempts, and is a dead letter.
+ *
+ * Delivery is at-least-once, because a consumer may die between its work and its acknowledgement. Each delivery has its own
+ * receipt, so a slow consumer cannot acknowledge a message that another has received since. With `op.acknowledge`, a
+ * transaction commits only under a valid receipt, so its writes take effect once.
+ *
+ * Jobs and workflow runs are messages too, which is why this class also reads and manages runs. receive-messages.ts implements
+ * the blocking receive, and queue-message.ts what a consumer does with a message.
+ */
+
 import { type PointInTime, toWallMs } from '../point-in-time.ts';
 import { inspect } from 'node:util';
 import { QUEUE_LIST_MAX } from '../../core/machine/features/queue/queue-limits.ts';
@@ -214,6 +233,7 @@ export class Queue {
     for (;;) {
       const [message] = await this.receive(options);
       if (message === undefined) return;
+      // A failed renewal is ignored, since the next one still comes before the visibility timeout expires.
       const extend = (): unknown => message.renew(finishMs).catch(() => undefined);
       const timer = setInterval(extend, Math.min(finishMs / 3, TIMER_MS_MAX));
       timer.unref();
@@ -260,6 +280,7 @@ export class Queue {
   async get(id: number, options: ReadOptions = {}): Promise<ListedMessage | undefined> {
     options = readOptions(arguments, { call: 'get()', at: 1, known: READ_OPTIONS });
     const number = readId(id);
+    // The page starts at this ID. If the message does not exist, the page has a later one, which `find` rejects.
     const query = { kind: 'messages', queue: this.#key, after: Math.max(0, number - 1), limit: 1 } as const;
     const { messages } = expectKind((await this.#machine.query(query, options)).result, 'messages');
     return messages.map(decodeListed).find((message) => message.id === number);
@@ -321,6 +342,8 @@ export class Queue {
     const one = id === undefined ? {} : { id };
     let count = 0;
     let range: DeadLetterRange | undefined;
+    // Each command handles one page, and returns the range that is left. That range only shrinks, so a message that fails
+    // again meanwhile is not requeued twice, and the loop ends.
     for (let more = true; more;) {
       const command: QueueCommand = { kind: 'return', queue: this.#key, ...one, ...(range && { range }) };
       const returned = expectKind((await this.#machine.command(command, call())).result, 'returned');
