@@ -3,7 +3,7 @@
  * Whatever depends on that order is refused. Equality and grouping are exact, and stay allowed.
  */
 
-import type { Layout } from '../column-type.ts';
+import type { JsonLayout } from '../column-type.ts';
 import { invalidSql } from '../statement.ts';
 import type { SyntaxNode } from '../syntax-tree.ts';
 
@@ -15,7 +15,7 @@ const ORDERS_ALL = /^(?:least|greatest)$/;
 const ORDER_COMPARISON = /^COMPARE_(?:LESSTHAN|GREATERTHAN|(?:NOT_)?BETWEEN)/;
 
 /** Whether a value, or a part of it, has several kinds. */
-export function isMixed(layout: Layout | undefined): boolean {
+export function isMixed(layout: JsonLayout | undefined): boolean {
   if (layout === undefined) return false;
   const { type = '', items, fields, hasMixed = false } = layout;
   return (
@@ -36,7 +36,7 @@ export function ordersOperand(name: string, at: number): boolean {
 }
 
 /** @throws StoreError BAD_REQUEST if the value has several kinds */
-export function refuseMixedOrder(layout: Layout | undefined, name = 'a value'): void {
+export function refuseMixedOrder(layout: JsonLayout | undefined, name = 'a value'): void {
   if (!isMixed(layout)) return;
   throw invalidSql(
     `${name} has values of several kinds, which have no common order`,

@@ -1,6 +1,22 @@
 /**
  * Maps and wide or deep objects are JSON in their tables, and DuckDB would compare their fields as text. So a statement is rewritten
- * to convert each path into them that it names. A value whose origin cannot be followed stays JSON. The same pass makes `//` exact.
+ * to convert each path into them that it names. If the column `sizes` is JSON, and its field `width` holds numbers:
+ *
+ * ```sql
+ * SELECT sizes.width FROM products WHERE sizes.width > 9
+ * -- becomes
+ * SELECT convert_1(convert_0(sizes)) AS width FROM products WHERE convert_1(convert_0(sizes)) > 9
+ * ```
+ *
+ * The macro `convert_0` extracts the field, and `convert_1` gives it the SQL type of its stored values. `JsonPaths` collects the
+ * macros, and the caller creates them. The alias keeps the name that the result's column had before the rewrite.
+ *
+ * This file walks the queries and their clauses, and `ExpressionRewriter` the expressions. Both change a copy of the syntax tree in
+ * place. To know which names lead into JSON, they track a `JsonLayout` for each value, which says which of its parts are JSON. So
+ * each function that rewrites a query or a table returns its columns with their layouts, and those form the scope of the enclosing
+ * query. A value whose origin cannot be followed has no layout, and stays JSON.
+ *
+ * The same pass makes `//` exact, and refuses to order values of several kinds (see mixed-order.ts).
  */
 
 import {
@@ -26,8 +42,8 @@ import {
 
 interface Rewrite {
   readonly expressions: ExpressionRewriter;
-  /** The selected expressions without an alias, each with its original form. */
-  readonly unnamed: Map<SyntaxNode, SyntaxNode>;
+  /** The selected expressions without an alias, each with its form before the rewrite, after which DuckDB names its column. */
+  readonly unaliased: Map<SyntaxNode, SyntaxNode>;
 }
 
 /**
@@ -47,26 +63,32 @@ export async function rewriteStatement(
   const tree = structuredClone(original);
   const rewrite: Rewrite = {
     expressions: new ExpressionRewriter(paths, values, (node, scope) => rewriteQuery(rewrite, node, scope)),
-    unnamed: new Map(),
+    unaliased: new Map(),
   };
   rewrite.expressions.rewriteWithin(tree, { sources, tables: new Map(), columns: [] });
   if (paths.macros.size === 0) return undefined;
-  for (const [item, original] of rewrite.unnamed) {
+  // The aliases that keep the columns' names are added only now, because the pass takes each alias for one of the user's.
+  for (const [item, before] of rewrite.unaliased) {
     const node = {
       type: 'SELECT_NODE',
       cte_map: { map: [] },
-      select_list: [original],
+      select_list: [before],
       from_table: { type: 'EMPTY' },
       aggregate_handling: 'STANDARD_HANDLING',
     };
+    // DuckDB names a column after the last name of a path, or else after the SQL of its expression.
     if (item.class !== 'COLUMN_REF' && item.class !== 'POSITIONAL_REFERENCE')
       item.alias =
-        original.column_names?.at(-1) ??
+        before.column_names?.at(-1) ??
         (await print({ ...tree, statements: [{ node }] })).slice('SELECT '.length);
   }
   return print(tree);
 }
 
+/**
+ * Rewrites a query, and returns its columns. The clauses follow in the order in which they define names for each other: WITH,
+ * FROM, the select list, and then the rest.
+ */
 function rewriteQuery(rewrite: Rewrite, query: SyntaxNode, outer: Scope): Columns {
   const {
     cte_map: defined,
@@ -89,6 +111,7 @@ function rewriteQuery(rewrite: Rewrite, query: SyntaxNode, outer: Scope): Column
   const selected: Columns[number][] = [];
   const inner = innerScope(innerScope(scope, selected), columns, tables);
   for (const item of items) selected.push(...rewriteSelected(rewrite, item, inner));
+  // In HAVING, an alias takes precedence over a column of the same name, unless the query groups by that name.
   const grouped = new Set(
     query.group_expressions?.map(({ column_names: path }) => path?.at(-1)?.toLowerCase()),
   );
@@ -103,6 +126,7 @@ function rewriteQuery(rewrite: Rewrite, query: SyntaxNode, outer: Scope): Column
       if (checkSelectedOrder(expression, selected)) rewrite.expressions.rewrite(expression, inner);
       else rewrite.expressions.rewriteOrdered(expression, inner);
   }
+  // Both repairs depend on which expressions the rewrite has changed, so they come last.
   keepSortColumns(rewrite, query, columns, selected);
   keepGroupsReadable(rewrite, query, columns);
   return selected;
@@ -122,9 +146,13 @@ function checkSelectedOrder(key: SyntaxNode, selected: Columns): boolean {
   return named.length > 0;
 }
 
-/** A converted `a.x` gets the alias `x`, which ORDER BY and DISTINCT ON prefer to the column `x`, except within an expression. */
+/**
+ * Keeps an added alias from capturing a key of ORDER BY or DISTINCT ON. In `SELECT a.x FROM t ORDER BY x`, the key means the
+ * column `x` of `t`. The rewrite gives `a.x` the alias `x`, and DuckDB prefers an alias to a column if the key is a bare name. So
+ * the key becomes the position of the column `x` in the select list, or else the expression `coalesce(x)`.
+ */
 function keepSortColumns(
-  { unnamed }: Rewrite,
+  { unaliased }: Rewrite,
   { select_list: items = [], modifiers = [] }: SyntaxNode,
   columns: Columns,
   selected: Columns,
@@ -132,7 +160,7 @@ function keepSortColumns(
   const added = new Set(
     items
       .filter((item) => item.class !== 'COLUMN_REF')
-      .map((item) => unnamed.get(item)?.column_names?.at(-1)?.toLowerCase()),
+      .map((item) => unaliased.get(item)?.column_names?.at(-1)?.toLowerCase()),
   );
   for (const { alias } of items) added.delete(alias?.toLowerCase());
   const keys = modifiers.flatMap(({ orders = [], distinct_on_targets: targets = [] }) => [
@@ -154,7 +182,10 @@ function keepSortColumns(
   }
 }
 
-/** Groups by the stored form of a path that a JSON function reads, since the converted form follows from it. */
+/**
+ * Groups by the stored form of a path that a JSON function reads. In `SELECT a.x, json_type(a.x) FROM t GROUP BY a.x`, the
+ * function gets `a.x` as JSON, which DuckDB cannot compute from a converted key. It can compute the converted form from the JSON.
+ */
 function keepGroupsReadable({ expressions }: Rewrite, query: SyntaxNode, columns: Columns): void {
   const { select_list: items = [], group_expressions: groups = [], having, modifiers } = query;
   for (const group of groups) {
@@ -222,6 +253,7 @@ function mergeColumns(columns: Columns): Columns {
   ]);
 }
 
+/** Rewrites a table or a join of a FROM clause. Returns the scope with its tables and columns. */
 function rewriteTable(rewrite: Rewrite, table: SyntaxNode, scope: Scope): Scope {
   const { left, right, ...rest } = table;
   if (left === undefined || right === undefined) {
@@ -232,8 +264,10 @@ function rewriteTable(rewrite: Rewrite, table: SyntaxNode, scope: Scope): Scope 
     return innerScope(scope, columns, new Map(names.map((name) => [name.toLowerCase(), columns])));
   }
   const first = rewriteTable(rewrite, left, scope);
+  // The right side may refer to the left side's columns, as in a lateral join.
   const second = rewriteTable(rewrite, right, first);
   const all = [...first.columns, ...second.columns];
+  // USING and NATURAL merge the columns of one name into one, at the position of the first.
   const using = new Set(table.using_columns?.map((name) => name.toLowerCase()));
   const shared = new Map(
     mergeColumns(all.filter(([name]) => table.ref_type === 'NATURAL' || using.has(name))),
@@ -246,6 +280,7 @@ function rewriteTable(rewrite: Rewrite, table: SyntaxNode, scope: Scope): Scope 
   return table.join_type === 'SEMI' || table.join_type === 'ANTI' ? first : joined;
 }
 
+/** Rewrites a table that is no join: a collection, a common table expression, a subquery, a PIVOT or a table function. */
 function rewriteSource(rewrite: Rewrite, table: SyntaxNode, scope: Scope): Columns {
   const { source, subquery, function: call, ...rest } = table;
   if (table.type === 'EMPTY') return [];
@@ -256,7 +291,7 @@ function rewriteSource(rewrite: Rewrite, table: SyntaxNode, scope: Scope): Colum
     // The columns of a PIVOT are named after its aggregates, if it has several.
     const { aggregates = [] } = table;
     for (const each of aggregates)
-      if (aggregates.length > 1 && !each.alias) rewrite.unnamed.set(each, structuredClone(each));
+      if (aggregates.length > 1 && !each.alias) rewrite.unaliased.set(each, structuredClone(each));
     rewrite.expressions.rewriteWithin(
       rest,
       source === undefined ? scope : rewriteTable(rewrite, source, scope),
@@ -272,13 +307,14 @@ function rewriteSource(rewrite: Rewrite, table: SyntaxNode, scope: Scope): Colum
   return renameColumns(UNKNOWN_COLUMNS, /^json_/i.test(call.function_name ?? '') ? ['key', 'value'] : []);
 }
 
-function rewriteSelected({ expressions, unnamed }: Rewrite, item: SyntaxNode, scope: Scope): Columns {
+/** Rewrites an item of a select list, and returns its columns. A wildcard, COLUMNS or `unnest` may give several. */
+function rewriteSelected({ expressions, unaliased }: Rewrite, item: SyntaxNode, scope: Scope): Columns {
   if (item.class === 'STAR') return rewriteWildcard(expressions, item, scope);
   const original = structuredClone(item);
   const [operand, option] = operandsOf(item);
   const name = (item.alias || (item.column_names?.at(-1) ?? '')).toLowerCase();
   const isExpanded = nodesIn(item).some((node) => node.class === 'STAR' && node.columns === true);
-  if (!item.alias && !isExpanded) unnamed.set(item, original);
+  if (!item.alias && !isExpanded) unaliased.set(item, original);
   if (!isUnnest(item) || operand === undefined) {
     const layout = expressions.rewrite(item, scope);
     return isExpanded ? UNKNOWN_COLUMNS : [[name, layout]];

@@ -1,8 +1,8 @@
 /** The names that an expression can see, all in lower case. */
 
-import type { Layout } from '../column-type.ts';
+import type { JsonLayout } from '../column-type.ts';
 
-export type Columns = readonly (readonly [name: string, layout: Layout | undefined])[];
+export type Columns = readonly (readonly [name: string, layout: JsonLayout | undefined])[];
 
 export interface Scope {
   /** The collections and common table expressions. */
@@ -25,7 +25,7 @@ export function innerScope(outer: Scope, columns: Columns, tables: Scope['tables
 export function findColumn(
   scope: Scope | undefined,
   path: readonly string[],
-): { readonly length: number; readonly layout?: Layout | undefined } {
+): { readonly length: number; readonly layout?: JsonLayout | undefined } {
   if (scope === undefined) return { length: path.length };
   const names = path.map((name) => name.toLowerCase());
   const alias = names.length === 1 ? scope.aliases?.find(([name]) => name === names[0]) : undefined;
