@@ -13,7 +13,7 @@ import type { Endpoint } from './endpoint.ts';
 import { EVENT_ENDPOINTS } from './event-endpoints.ts';
 import { KV_ENDPOINTS } from './kv-endpoints.ts';
 import { READ_ENDPOINTS } from './read-endpoints.ts';
-import { chooseCatalog } from './read-source.ts';
+import { prepareCatalogRead } from './read-source.ts';
 import { SESSION_ENDPOINTS } from './session-endpoints.ts';
 import { TXN_ENDPOINTS } from './txn-endpoint.ts';
 
@@ -64,7 +64,7 @@ const PROMETHEUS_ENDPOINTS: readonly Endpoint[] = [
     access: { kind: 'services', named: servicesIn },
     isOwn: true,
     handle: async (request, dependencies) => {
-      const catalog = await chooseCatalog(request, dependencies);
+      const catalog = await prepareCatalogRead(request, dependencies);
       const wanted = servicesIn(request);
       const names =
         wanted.length > 0 ? wanted : await visibleServices(request, dependencies, catalog.services);
