@@ -7,7 +7,7 @@
  * - `behind`: it waits for an earlier message of its group.
  * - `received`: a consumer has it until its visibility timeout. An acknowledgement removes it. If the timeout expires or the
  *   consumer gives it back, it is delivered again.
- * - `failed`: it has used up its attempts, and is a dead letter.
+ * - `failed`: it is a dead letter, usually because it has used up its attempts.
  *
  * Delivery is at-least-once, because a consumer may die between its work and its acknowledgement. Each delivery has its own
  * receipt, so a slow consumer cannot acknowledge a message that another has received since. With `op.acknowledge`, a

@@ -11,10 +11,10 @@
  * The macro `convert_0` extracts the field, and `convert_1` gives it the SQL type of its stored values. `JsonPaths` collects the
  * macros, and the caller creates them. The alias keeps the name that the result's column had before the rewrite.
  *
- * This file walks the queries and their clauses, and `ExpressionRewriter` the expressions. Both change a copy of the syntax tree in
- * place. To know which names lead into JSON, they track a `JsonLayout` for each value, which says which of its parts are JSON. So
- * each function that rewrites a query or a table returns its columns with their layouts, and those form the scope of the enclosing
- * query. A value whose origin cannot be followed has no layout, and stays JSON.
+ * This file walks the queries and their clauses, and `ExpressionRewriter` the expressions. Both change a copy of the syntax
+ * tree in place. To know which names lead into JSON, they track a `JsonLayout` for each value, which says which of its parts
+ * are JSON. So each function that rewrites a query or a table returns its columns with their layouts, and those form the
+ * scope of the enclosing query. A value whose origin cannot be followed has no layout, and stays JSON.
  *
  * The same pass makes `//` exact, and refuses to order values of several kinds (see mixed-order.ts).
  */

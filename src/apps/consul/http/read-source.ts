@@ -1,6 +1,6 @@
 /**
- * Chooses where a read gets its data. Both `prepare…` functions record their choice in `request.source`, from which the response
- * gets its headers, such as the age of the data.
+ * Chooses where a read gets its data. Both `prepare…` functions record their choice in `request.source`, from which the
+ * response gets its headers, such as the age of the data.
  *
  * Keys, sessions, events and members are read from a node (`prepareNodeRead`). That is the leader, unless the request allows a
  * stale read. Services are read from one of three catalogs (`prepareCatalogRead`):

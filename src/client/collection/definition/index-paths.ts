@@ -29,7 +29,9 @@ export function checkIndexPaths({ name, indexes, shape }: IndexedCollection): vo
     const path = pathsOf(index).find((each) => shape.at(each).length === 0);
     if (path !== undefined) {
       const parents = Array.from(path.matchAll(/\./g), (dot) => path.slice(0, dot.index));
-      const list = parents.find((parent) => hasKind(shape.at(parent), 'list') || hasKind(shape.at(parent), 'set'));
+      const list = parents.find(
+        (parent) => hasKind(shape.at(parent), 'list') || hasKind(shape.at(parent), 'set'),
+      );
       if (list !== undefined) throw throughListError(name, index, path, list);
       throw new StoreError(
         'BAD_REQUEST',
