@@ -68,11 +68,11 @@ export class RecoveredEntries {
   /** Returns the entries before the first gap, and those after it. `beyond` is undefined if there is no gap. */
   split(): { readonly entries: readonly Entry[]; readonly beyond: readonly Entry[] | undefined } {
     const gap = this.#slots.indexOf(undefined);
-    if (gap < 0) return { entries: present(this.#slots), beyond: undefined };
-    return { entries: present(this.#slots.slice(0, gap)), beyond: present(this.#slots.slice(gap)) };
+    if (gap < 0) return { entries: withoutGaps(this.#slots), beyond: undefined };
+    return { entries: withoutGaps(this.#slots.slice(0, gap)), beyond: withoutGaps(this.#slots.slice(gap)) };
   }
 }
 
-function present(slots: readonly (Entry | undefined)[]): readonly Entry[] {
+function withoutGaps(slots: readonly (Entry | undefined)[]): readonly Entry[] {
   return slots.filter((entry) => entry !== undefined);
 }

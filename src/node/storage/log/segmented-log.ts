@@ -52,9 +52,18 @@ const LAST_SHARE = 1 / 16;
 /**
  * The write-ahead log on disk. This comment is also the overview of this directory.
  *
+ * Once `append` has returned `written`, its records survive a crash or a power failure. A crash during `append` leaves
+ * all of its records or none.
+ *
  * The log is a sequence of files, the segments. A segment starts with a header (segment-header.ts), and ends with a
  * copy of that header. The header contains a summary of the log before the segment (log-summary.ts). So older segments
  * can be removed once their entries are in the state (log compaction).
+ *
+ * ```text
+ * log-00000007.segment   | header | frame 41 | frame 42 | unused | header |
+ * log-00000008.segment   | header | frame 43 | unused            | header |   the next frame goes to `#end`
+ * seal                   frame 43 of segment 8 is durable
+ * ```
  *
  * Frames (frame.ts) fill the space between the two headers. One frame is one write and one fdatasync. It contains the
  * records (log-records.ts) of all writes that were pending when the previous frame finished (group commit). Frames are
@@ -76,9 +85,12 @@ export class SegmentedLog {
   readonly #seal: SealFile;
   /** Buffer in which frames are built. */
   readonly #scratch: Scratch;
+  /** Oldest first. Only the last segment receives frames, and it is never retired. */
   #segments: Segment[] = [];
+  /** Number of the newest segment. */
   #lastSegment = 0;
   #tail: LogTail = new LogTail(EMPTY_SUMMARY);
+  /** Sequence number of the next frame. */
   #nextFrame = 1;
   /** Offset of the next frame in the last segment. */
   #end = 0;
@@ -122,6 +134,7 @@ export class SegmentedLog {
     const { directory, fileSystem, create } = this.#options;
     return this.#guarded('opening the log', () => {
       fileSystem.makeDirectory(directory);
+      // Recovery comes first and only reads, so a log that is refused stays unchanged.
       const recovered = recoverLog(fileSystem, directory);
       if (recovered === undefined && !create) {
         throw new StoreError('AMNESIA', `${directory}: the log that was here is gone`);
@@ -130,6 +143,7 @@ export class SegmentedLog {
       this.#seal.open();
       if (recovered === undefined) this.#begin();
       else this.#resume(recovered);
+      // The seal claims that the last frame is durable, which is certain only after `#resume` has synced it.
       this.#writeSeal();
       const { hardState, compacted: base } = this.#tail;
       return recovered?.contents ?? { hardState, base, entries: [] };
@@ -154,6 +168,8 @@ export class SegmentedLog {
       const frameBytes = frameBytesFor(bodyBytes);
       const hasSpace = this.#end + frameBytes <= framesEnd(this.#active) || this.#roll(frameBytes, options);
       if (!hasSpace) return 'full';
+      // The frame is built only now: it contains its segment's salt and its offset, and building it advances the tail,
+      // which must not happen for a write that returns `full`.
       const frame = this.#frame(bodies, checksums, frameBytes);
       const { file } = this.#active;
       file.write(frame, this.#end);
@@ -174,12 +190,15 @@ export class SegmentedLog {
       if (this.#purge?.index !== index) this.#purge = { index, first: undefined };
       this.#preallocated.removeUsed();
       if (this.#purge.first === undefined) {
+        // The new segment starts only when the log has reached `index`, so that no entry up to `index` is written to it.
+        // Its file is filled one step per call, so that writes can proceed in between.
         const mustWait = this.#tail.lastIndex < index || this.#preallocated.step();
         if (mustWait || !this.#roll(0, { willShorten: true })) return { isDone: false, compactTo: 0 };
         this.#purge.first = this.#lastSegment;
       }
       const { first } = this.#purge;
       while (this.#retire());
+      // A segment's last index is in the next segment's header. The caller must compact that far, and call again.
       const ends = this.#segments
         .slice(1)
         .flatMap(({ header }) => (header.sequence <= first ? [header.before.lastIndex] : []));
@@ -306,17 +325,20 @@ export class SegmentedLog {
     checksums: readonly (number | undefined)[],
     frameBytes: number,
   ): Uint8Array {
+    // The frame summarizes the log before its own records, so the summary is taken before they are applied.
     const before = this.#tail.summary;
     const frame = frameInPlace(bodies, frameBytes) ?? this.#scratch.take(frameBytes);
     let at = FRAME_HEADER_BYTES;
     let bodyCrc = 0;
     for (const [index, body] of bodies.entries()) {
+      // A record that may not follow the tail throws here, before anything is written.
       this.#applyToTail(body);
       if (body.buffer !== frame.buffer) copyBytes(body, frame, at);
       const crc = checksums[index];
       bodyCrc = crc === undefined ? continuedCrc(bodyCrc, body) : joinedCrc(bodyCrc, crc, body.length);
       at += body.length;
     }
+    // The padding of a reused buffer still holds earlier data.
     frame.fill(0, at);
     sealFrame(frame, {
       salt: this.#active.header.salt,
@@ -368,6 +390,7 @@ export class SegmentedLog {
     this.#segments.push({ path, header, file: blank.file, bytes: blank.bytes, damagedHeaders: [] });
     this.#lastSegment = header.sequence;
     this.#end = SEGMENT_HEADER_BYTES;
+    assert(this.#end + frameBytes <= framesEnd(this.#active), 'a new segment has space for its first frame');
     return true;
   }
 
@@ -387,6 +410,7 @@ export class SegmentedLog {
     return true;
   }
 
+  /** Runs an operation unless an earlier one has failed. Any error fails the log permanently. */
   #guarded<T>(doing: string, action: () => T): T {
     if (this.#failure !== undefined) throw this.#failure;
     try {
