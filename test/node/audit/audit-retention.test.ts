@@ -70,7 +70,7 @@ test.each([
   // The first line fills a file, which has the new date and starts another pass.
   const trail = new AuditTrail(directory, { ...AUDIT_LIMITS, auditFileBytes: 1 }, SILENT_LOG);
   const by = { user: 'ann', address: '127.0.0.1' };
-  trail.note({ by, index: 3, revision: 3, wallMs: 0, machine: 'kv', kind: 'put', record: undefined });
+  trail.record({ by, index: 3, revision: 3, wallMs: 0, machine: 'kv', kind: 'put', record: undefined });
   trail.flush();
   vi.advanceTimersByTime(uptimeMs);
   await trail.close();
