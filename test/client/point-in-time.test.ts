@@ -8,7 +8,10 @@ const HOUR_MS = 3_600_000;
 test.each([
   ['a Date', (timeMs: number) => new Date(timeMs)],
   ['an Instant', (timeMs: number) => Temporal.Instant.fromEpochMilliseconds(timeMs)],
-  ['a ZonedDateTime', (timeMs: number) => Temporal.Instant.fromEpochMilliseconds(timeMs).toZonedDateTimeISO('Asia/Tokyo')],
+  [
+    'a ZonedDateTime',
+    (timeMs: number) => Temporal.Instant.fromEpochMilliseconds(timeMs).toZonedDateTimeISO('Asia/Tokyo'),
+  ],
 ])('messages, jobs, runs and sleeps wait for %s', async (_, timeOf) => {
   await using store = memoryStore({ time: 'virtual' });
   const dueMs = store.now().getTime() + HOUR_MS;
@@ -22,7 +25,7 @@ test.each([
     await run.sleepUntil('later', timeOf(dueMs + HOUR_MS));
     done.push('sleep');
   });
-  await Promise.all([store.queue('queue').send('', { at }), job.send(undefined, { at }), flow.start(undefined, { at })]);
+  await Promise.all([store.queue('queue').send('', { at }), job.send({}, { at }), flow.start({}, { at })]);
   const doneAfter = async (ms: number): Promise<unknown> => {
     store.advance(ms);
     await store.runDueJobs();

@@ -46,10 +46,7 @@ export class OutageIds {
   get uniqueId(): string {
     if (this.#current !== undefined)
       return uniqueClusterId(this.#current.cluster, this.#current.clusterNumber);
-    return uniqueClusterId(
-      'unknown',
-      hash('sha256', this.#endpoints.join(), 'buffer').readUInt32BE(),
-    );
+    return uniqueClusterId('unknown', hash('sha256', this.#endpoints.join(), 'buffer').readUInt32BE());
   }
 
   observe({ leader, clusterId, nodes }: ClusterState): void {

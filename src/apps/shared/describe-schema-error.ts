@@ -15,7 +15,10 @@ const TYPES: Readonly<Record<string, string>> = {
  *
  * @param schema - the schema that the value violates
  */
-export function describeSchemaError(error: TLocalizedValidationError, schema: Readonly<Record<string, unknown>>): string {
+export function describeSchemaError(
+  error: TLocalizedValidationError,
+  schema: Readonly<Record<string, unknown>>,
+): string {
   switch (error.keyword) {
     case 'type':
       return `must be ${TYPES[String(error.params.type)] ?? String(error.params.type)}`;

@@ -28,7 +28,10 @@ export function readFromNodes<Body>(
   path: string,
   { timeoutMs, signal: aborted }: NodeReadOptions,
 ): Promise<readonly NodeResponse<Body>[]> {
-  const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(aborted === undefined ? [] : [aborted])]);
+  const signal = AbortSignal.any([
+    AbortSignal.timeout(timeoutMs),
+    ...(aborted === undefined ? [] : [aborted]),
+  ]);
   const read = async (report: NodeReport): Promise<NodeResponse<Body>> => {
     const { endpoint } = report;
     if (!('status' in report)) return { endpoint, problem: 'does not respond' };

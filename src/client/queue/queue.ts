@@ -17,7 +17,6 @@
  * the blocking receive, and queue-message.ts what a consumer does with a message.
  */
 
-import { type PointInTime, toWallMs } from '../point-in-time.ts';
 import { inspect } from 'node:util';
 import { QUEUE_LIST_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
@@ -48,6 +47,7 @@ import { sendSignal, signalCommand } from '../jobs/job-signal.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems, eachItem } from '../paged-items.ts';
+import { type PointInTime, toWallMs } from '../point-in-time.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { QueueMessage } from './queue-message.ts';
 import { readId } from './read-id.ts';

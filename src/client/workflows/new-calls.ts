@@ -1,6 +1,5 @@
 /** Validates the arguments of `run`'s calls, and returns what the cluster records of them. */
 
-import { type PointInTime, toWallMs } from '../point-in-time.ts';
 import {
   ATTEMPTS_MAX,
   MESSAGE_BYTES_MAX,
@@ -13,6 +12,7 @@ import { checkArguments, type Signature } from '../../lib/base/read-options.ts';
 import { toValue } from '../bytes.ts';
 import { JOB_ATTEMPTS_DEFAULT } from '../jobs/define-job.ts';
 import { toStepName } from '../jobs/job-signal.ts';
+import { type PointInTime, toWallMs } from '../point-in-time.ts';
 import type { ChildOptions, WorkflowStepOptions } from './workflow-run.ts';
 
 export const CHILD: Signature<Rules<ChildOptions<never>>> = {

@@ -188,8 +188,7 @@ function holderName(identity: Identity | undefined, hosts: readonly string[]): s
 
 /** Computes a key identifier as in RFC 7093, section 2, method 1, over the key and its algorithm (SPKI). */
 function keyId(key: KeyObject): Uint8Array {
-  return hash('sha256', key.export({ type: 'spki', format: 'der' }), 'buffer')
-    .subarray(0, 20);
+  return hash('sha256', key.export({ type: 'spki', format: 'der' }), 'buffer').subarray(0, 20);
 }
 
 function nameOf(name: string): x509.Name {

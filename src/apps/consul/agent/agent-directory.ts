@@ -179,9 +179,6 @@ export class AgentDirectory {
 
   /** Returns the path of a service's file. The name is a hash, because service ids may contain any characters. */
   #fileOf(path: string, service: Pick<ServiceDefinition, 'id' | 'node'>): string {
-    return join(
-      path,
-      `${hash('sha256', hostScopedKey(service)).slice(0, 32)}.json`,
-    );
+    return join(path, `${hash('sha256', hostScopedKey(service)).slice(0, 32)}.json`);
   }
 }

@@ -129,3 +129,44 @@ test('an interrupted snapshot is resumed by the next leader', () => {
   cluster.tick(10);
   expectCaughtUp(cluster, behind);
 });
+
+test('a stale read that waits for one snapshot to be stored is not served from the state that the next one discards', () => {
+  const cluster = started();
+  const behind = [...cluster.nodes.values()].find((node) => node !== cluster.leader)!;
+  const id = cluster.open();
+  write(cluster, id, 1, 1);
+  cluster.tick(10);
+  const fallBehind = (change: () => void): void => {
+    cluster.cut.add(behind.replica.status().id);
+    change();
+    cluster.cut.clear();
+  };
+  // The first snapshot is small, so it completes in the turn that admits the query.
+  const run = behind.run.bind(behind);
+  const query = {
+    kind: 'query',
+    machine: 'kv',
+    body: { kind: 'get', key: 'key-1' },
+    by: 'internal',
+  } as const;
+  behind.run = (inputs, now) => {
+    const hasChunk = inputs.some(
+      (each) => each.kind === 'message' && each.message.kind === 'snapshot-request',
+    );
+    return run(hasChunk ? [{ ...query, caller: 1_000_000, consistency: 'stale' }, ...inputs] : inputs, now);
+  };
+  behind.holdsSnapshot = true;
+  fallBehind(() => {
+    for (let sequence = 2; sequence <= 600; sequence++)
+      cluster.command('kv', { kind: 'delete', key: 'missing' }, { id, sequence, ackedBelow: sequence });
+  });
+  cluster.tick(20);
+  fallBehind(() => write(cluster, id, 601, 1_200));
+  for (let tick = 0; tick < 200 && behind.replica.records.size > 0; tick++) cluster.tick(1);
+  expect(behind.replica.records.size).toBe(0);
+  behind.holdsSnapshot = false;
+  cluster.tick(100);
+  const results = behind.replies.filter((reply) => reply.caller === 1_000_000 && reply.kind === 'result');
+  expect(results.length).toBeGreaterThan(0);
+  for (const reply of results) expect(reply).toMatchObject({ result: { entry: { key: 'key-1' } } });
+});
