@@ -430,3 +430,19 @@ test('after a full disk, the state continues without a second copy of its record
   const { records, applied, setAside } = await contentsOf(directory);
   expect([records.length, applied.index, setAside]).toEqual([8, 8, undefined]);
 });
+
+test('a switch that fails after a full disk is not repeated with an empty state', async () => {
+  const directory = temporaryDirectory();
+  const state = stateIn(directory);
+  await state.open();
+  await state.write([new StoredRecords().change('m/old', 1)], { index: 1, term: 1 });
+  await state.stage([change(new StoredRecords(), 1)]);
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(StateDirectory.prototype, 'switchTo')
+    .mockRejectedValueOnce(noSpace())
+    .mockRejectedValueOnce(Object.assign(new Error('I/O error'), { code: 'EIO' }));
+  const failure = await state.replace({ index: 9, term: 2 }).catch((error: unknown) => error);
+  await state.close();
+  expect(await contentsOf(directory)).toMatchObject({ records: [['m/old', 1]], applied: { index: 1 } });
+  expect(failure).toBeInstanceOf(Error);
+});
