@@ -134,6 +134,9 @@ export class TestNode {
   /** State machines besides `kv`, effective from the next start. */
   machines: readonly AnyMachine[] = [growing, alerts, lease, maintenanceMode, queue, spare, leaderPreference];
 
+  /** Limits that differ from the usual ones, effective from the next start. */
+  limits: Partial<ReplicaConfig> = {};
+
   /** Error of this node's wall clock. */
   wallAheadMs = 0;
 
@@ -174,6 +177,7 @@ export class TestNode {
     return new Replica({
       config: {
         ...configOf(id, this.protocol, this.#applyEntriesMin),
+        ...this.limits,
         memoryBytes: this.memoryBytes,
         fitsMemory: this.memoryBytes !== undefined,
       },

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { KvQueryResult } from '../../../../src/core/machine/store/keys/kv-types.ts';
 import type { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import type { Input } from '../../../../src/core/replica/shared/input.ts';
-import { put, started, type ReplicaCluster, type TestNode } from '../replica-cluster.ts';
+import { put, started, ReplicaCluster, type TestNode } from '../replica-cluster.ts';
 
 /** Partitions a follower until its next entries are compacted, and then lets the first records of a snapshot arrive. */
 function receiving(prepare: (behind: TestNode) => void = () => undefined): {
@@ -131,7 +131,12 @@ test('an interrupted snapshot is resumed by the next leader', () => {
 });
 
 test('a stale read that waits for one snapshot to be stored is not served from the state that the next one discards', () => {
-  const cluster = started();
+  const cluster = new ReplicaCluster();
+  for (const node of cluster.nodes.values()) {
+    node.limits = { snapshotChunkBytes: 3_000, snapshotBytesPerTurn: 3_000 };
+    node.restart();
+  }
+  cluster.tick(40);
   const behind = [...cluster.nodes.values()].find((node) => node !== cluster.leader)!;
   const id = cluster.open();
   write(cluster, id, 1, 1);
@@ -150,6 +155,11 @@ test('a stale read that waits for one snapshot to be stored is not served from t
     by: 'internal',
   } as const;
   behind.run = (inputs, now) => {
+    // The disk confirms the first snapshot once the second has discarded the state.
+    if (behind.replica.records.size === 0 && behind.holdsSnapshot) {
+      behind.holdsSnapshot = false;
+      return [...run([{ kind: 'tick' }], now), ...run(inputs, now)];
+    }
     const hasChunk = inputs.some(
       (each) => each.kind === 'message' && each.message.kind === 'snapshot-request',
     );
@@ -162,10 +172,8 @@ test('a stale read that waits for one snapshot to be stored is not served from t
   });
   cluster.tick(20);
   fallBehind(() => write(cluster, id, 601, 1_200));
-  for (let tick = 0; tick < 200 && behind.replica.records.size > 0; tick++) cluster.tick(1);
-  expect(behind.replica.records.size).toBe(0);
-  behind.holdsSnapshot = false;
-  cluster.tick(100);
+  cluster.tick(200);
+  expect(behind.holdsSnapshot).toBe(false);
   const results = behind.replies.filter((reply) => reply.caller === 1_000_000 && reply.kind === 'result');
   expect(results.length).toBeGreaterThan(0);
   for (const reply of results) expect(reply).toMatchObject({ result: { entry: { key: 'key-1' } } });
