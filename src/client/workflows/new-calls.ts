@@ -1,5 +1,6 @@
 /** Validates the arguments of `run`'s calls, and returns what the cluster records of them. */
 
+import { inspect } from 'node:util';
 import {
   ATTEMPTS_MAX,
   MESSAGE_BYTES_MAX,
@@ -80,7 +81,7 @@ export function newSleep(name: string, durationMs: number): NewCall {
 export function newSleepUntil(name: string, time: PointInTime): NewCall {
   checkArguments(arguments, { call: 'run.sleepUntil()', count: 2 });
   const wallMs = toWallMs(time);
-  demand(!Number.isNaN(wallMs), `a valid date, not ${String(time)}`);
+  demand(!Number.isNaN(wallMs), `a valid date, not ${inspect(time)}`);
   return { kind: 'wait', name, dueWallMs: Math.max(0, wallMs) };
 }
 

@@ -136,7 +136,7 @@ async function runProgram(program: Program, platform: Platform): Promise<unknown
       app.process.run(async (client) => {
         const result = await call(client, app.held, app.id).catch((error: StoreError) => error.code);
         if (app.state !== 'crashed' && result !== undefined)
-          trace.push(`${app.id} ${act}: ${String(result)}`);
+          trace.push(`${app.id} ${act}: ${JSON.stringify(result)}`);
       });
     await platform.settle();
     const running = apps.filter(({ state }) => state === 'running');

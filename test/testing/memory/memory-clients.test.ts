@@ -47,7 +47,7 @@ test('a crash fails the waiting calls, stops the workers, and leaves a running j
   const write = client.kv.put('late', '');
   client.crash();
   await expect(write).rejects.toMatchObject({ code: 'CLOSED' });
-  await working;
+  await working.done;
   await client.close();
   expect([signals[0]?.aborted, await store.kv.get('late')]).toEqual([true, undefined]);
   const attempts: number[] = [];

@@ -14,6 +14,10 @@ function takePart({ locks }: Client, options: ShardOptions): Promise<void> {
     .run(({ signal }) => once(signal, 'abort'), { signals: false, ...options });
 }
 
+function own(machine: string) {
+  return { machine, may: 'own', from: 'shards/tenants/', to: 'shards/tenants0' } as const;
+}
+
 function untilOwners({ locks }: Client, expected: string): Promise<unknown> {
   return until(`the owners ${expected}`, async () => {
     const owners = await locks.shards('tenants', 4).owners();
@@ -41,8 +45,6 @@ test('a joined service gives up its shards while it is drained, and when it clos
 });
 
 test('a member needs only its own keys and locks, and fails without the locks', async () => {
-  const own = (machine: string) =>
-    ({ machine, may: 'own', from: 'shards/tenants/', to: 'shards/tenants0' }) as const;
   await using guarded = await GuardedCluster.start(1, {
     ann: [own('kv'), own('kvorum-lock')],
     bob: [own('kv')],

@@ -134,7 +134,7 @@ test('a failing shard is reported and retried, and its member keeps all its shar
     return once(signal, 'abort');
   };
   const a = await start(store, 'a', { work });
-  while (failures >= 0) {
+  for (let retry = 0; retry < 3; retry++) {
     expect(await ownersOf(store)).toBe('aaaaaa');
     store.advance(30_000);
     await store.settled();
@@ -220,9 +220,9 @@ test('members recover from a broken lock, a revoked lease and deleted keys', asy
   await store.locks.break('shards/tenants/1');
   expect([await ownersOf(store), a.working()]).toEqual(['aaabbb', [0, 2, 1]]);
   await store.leases.revoke((await store.kv.get('shards/tenants/members/a'))!.lease!);
-  expect([...(await ownersOf(store))].sort().join('')).toBe('aaabbb');
+  expect((await ownersOf(store)).split('').sort().join('')).toBe('aaabbb');
   await store.kv.deletePrefix('shards/');
-  expect([...(await ownersOf(store))].sort().join('')).toBe('aaabbb');
+  expect((await ownersOf(store)).split('').sort().join('')).toBe('aaabbb');
   expect(a.errors).toEqual([]);
 });
 

@@ -109,11 +109,6 @@ function startMember(
   { count, all }: { readonly count: number; readonly all: readonly Member[] },
 ): Member {
   const member = { id, process, stop: new AbortController(), scopes: new Set<ShardScope>() };
-  // A failure must end the case, which the member's own error handling would prevent.
-  const fail = (error: unknown): void =>
-    VirtualProcess.current.run(() => {
-      throw error;
-    });
   process.run(async () => {
     await using client = connect(endpoints, { onConnection: () => undefined });
     const work = async (scope: ShardScope): Promise<void> => {
@@ -122,7 +117,6 @@ function startMember(
       member.scopes.add(scope);
       while (!scope.signal.aborted) await increment(client, scope);
     };
-    const onError = (error: unknown): void => void (error instanceof StoreError || fail(error));
     const options = {
       id,
       ttlMs: TTL_MS,
@@ -134,6 +128,17 @@ function startMember(
     await client.locks.shards('counters', count).run(work, options).catch(fail);
   });
   return member;
+}
+
+/** Ends the case. A plain `throw` would only reach the member's own error handling. */
+function fail(error: unknown): void {
+  VirtualProcess.current.run(() => {
+    throw error;
+  });
+}
+
+function onError(error: unknown): void {
+  if (!(error instanceof StoreError)) fail(error);
 }
 
 /** Passes no signal, so that only the fence stops a former owner's write. */
