@@ -1,5 +1,7 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject } from '../src/lib/base/is-object.ts';
+import { removeFileSync } from '../src/lib/files/persist-file.ts';
 import { readJson, writeJson } from './json-file.ts';
 import type { LocalProcess } from './local-process.ts';
 import { choosePort, type ServedCluster, Sidecars } from './sidecars.ts';
@@ -18,6 +20,7 @@ export interface AgentPorts {
  * The Consul-compatible agent of a local cluster. Its directory `consul` holds these files:
  *
  *     agent.json      ports of the agent
+ *     unwanted.json   present after `--no-consul`
  *     process.json    the most recently started process
  *     consul.log      everything that it has printed
  *     services/       the services registered with it
@@ -47,6 +50,20 @@ export class LocalAgent {
 
   get process(): LocalProcess {
     return this.sidecars.processFor(NAME);
+  }
+
+  /** Whether a start of the cluster includes the agent. */
+  get isWanted(): boolean {
+    return !existsSync(this.#unwantedPath);
+  }
+
+  set isWanted(isWanted: boolean) {
+    if (isWanted) removeFileSync(this.#unwantedPath);
+    else writeJson(this.#unwantedPath, {});
+  }
+
+  get #unwantedPath(): string {
+    return join(this.#directory, 'unwanted.json');
   }
 
   /** The ports that the agent last used; undefined before its first start. */

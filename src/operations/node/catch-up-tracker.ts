@@ -4,6 +4,7 @@ import type { MemberProgress } from '../../wire/admin-frames.ts';
 /** Describes a learner's replication lag and its catch-up rate, measured between consecutive progress reports. */
 export class CatchUpTracker {
   #before: { readonly atMs: number; readonly progress: MemberProgress } | undefined;
+  #hasResponded = false;
 
   /** Returns the progress as the fields of a log line. */
   fields(progress: MemberProgress): Readonly<Record<string, string | number | undefined>> {
@@ -17,7 +18,8 @@ export class CatchUpTracker {
   describe(progress: MemberProgress): string {
     const { entriesPerSecond, bytesPerSecond } = this.#measure(progress);
     const { state, recentlyActive, entriesBehind, bytesBehind } = progress;
-    if (!recentlyActive) return 'it has not responded yet';
+    this.#hasResponded ||= recentlyActive;
+    if (!recentlyActive) return this.#hasResponded ? 'it is slow to respond' : 'it has not responded yet';
     if (state === 'snapshot') {
       return withRate(`snapshot ${describeSnapshotProgress(progress)}`, bytesPerSecond, sizeText);
     }

@@ -121,7 +121,7 @@ test('continuous backup outlasts an outage, and the bucket alone lists, drills, 
   expect(JSON.parse(drill.stdout)).toMatchObject({ keys: 1 });
   expect([JSON.parse(restored.stdout), restored.stderr]).toMatchObject([
     { revision },
-    expect.stringMatching(/^a later erasure may go unnoticed: .*no node responds.*\n$/),
+    expect.stringMatching(/^The former cluster could not be asked .*no node responds.*\n$/),
   ]);
   expect(s3.requests).toContainEqual(expect.stringContaining('continuation-token'));
 });

@@ -96,6 +96,8 @@ export class RestoreSource {
   readonly #identities: Identities;
   readonly #lineage: ClusterLineage | undefined;
   #replayed: Promise<Replayed> | undefined;
+  /** Why `checkErasure` could not ask the backup's cluster. */
+  #unasked: string | undefined;
 
   /** @param lineage - that of the running cluster which the command works on */
   constructor(source: string, flags: PointFlags, identities: Identities, lineage?: ClusterLineage) {
@@ -131,7 +133,7 @@ export class RestoreSource {
       erasure ??= await askCluster(header, this.#flags, client).catch((error: unknown) => {
         // Only a restore as a new cluster must work while the cluster is gone.
         if (client !== undefined) throw error;
-        note(`a later erasure may go unnoticed: ${errorMessage(error)}`);
+        this.#unasked = errorMessage(error);
         return undefined;
       });
     if (erasure === undefined) return;
@@ -141,6 +143,14 @@ export class RestoreSource {
     if (restoreErased) return printWarning(`${message}. Delete and erase that data again after the restore.`);
     const advice = 'Add --restore-erased, and afterwards delete and erase that data again.';
     throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, message, advice);
+  }
+
+  /** Says if `checkErasure` has not reached the cluster. Call it after the result, since that is no failure. */
+  noteUnaskedCluster(): void {
+    if (this.#unasked === undefined) return;
+    note(
+      `The former cluster could not be asked whether it erased data after this backup. If it did, erase that data again. (${this.#unasked})`,
+    );
   }
 
   async #replay(): Promise<Replayed> {

@@ -114,6 +114,7 @@ async function drill(
   );
   await using cluster = await DrillCluster.start(source.bytes(), machine);
   await source.checkErasure(cluster.header, { restoreErased: true });
+  source.noteUnaskedCluster();
   const keys = await cluster.check();
   printDrillResult(file, cluster, {
     keys,

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { Backup, BackupHeader } from '../../../../src/node/backup/backup-file.ts';
+import type { RestoredBackup } from '../../../../src/node/backup/restore-backup.ts';
 import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
 import { dataCommand, withClient, type CliContext } from '../../../connection/data-command.ts';
 import { checkDryRun } from '../../../connection/run-change.ts';
@@ -21,6 +22,7 @@ import { readLineage } from './lineage-flags.ts';
 const HELP = `
 With a directory, the command creates the first node of a new cluster there. Start it with
 \`npx kvorum node --dir DIR --address HOST:PORT\`, and add others with \`npx kvorum node --join\`.
+For a local cluster, restore into DIR/n1, and run \`npx kvorum cluster start --dir DIR\`.
 
 With --prefix instead, it restores the keys with this prefix into a running cluster. Existing keys are
 left unchanged, unless you add --overwrite. Gateway keys (kvorum/gateway/) are skipped, unless the prefix
@@ -90,12 +92,16 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
       note(`revision ${header.revision} of cluster ${header.clusterId} can be restored to ${directory}`);
     // A dry run reports no losses, because a full restore accepts only an empty directory.
     await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] }));
-    return;
+    return source.noteUnaskedCluster();
   }
-  const { header, clusterId, nodeId, authMode } = await restoreBackup(source.bytes(), directory, {
-    checkHeader,
-  });
-  if (json) return printJson({ clusterId, node: nodeId, revision: header.revision, authMode });
+  const restored = await restoreBackup(source.bytes(), directory, { checkHeader });
+  const { header, clusterId, nodeId, authMode } = restored;
+  if (json) printJson({ clusterId, node: nodeId, revision: header.revision, authMode });
+  else noteRestored(restored, directory);
+  source.noteUnaskedCluster();
+}
+
+function noteRestored({ header, clusterId, nodeId, authMode }: RestoredBackup, directory: string): void {
   note(`restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`);
   for (const line of describeRestoredAccess(authMode)) note(line);
   note('Later deletions and erasures are undone too. Repeat those that must last.');

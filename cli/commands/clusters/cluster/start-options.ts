@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { PORT_MAX, wholeParser } from '../../../input/parsers.ts';
+import type { IdentityFlags } from '../backup/key-flags.ts';
 import type { ClusterFlags } from './run.ts';
 
 export const DEFAULT_PORT = 7401;
@@ -16,11 +17,13 @@ export interface OpenFlags extends ClusterFlags {
   readonly machine?: readonly string[];
 }
 
-export interface StartFlags extends OpenFlags {
+export interface StartFlags extends OpenFlags, IdentityFlags {
+  /** Backup from which to create the cluster. */
+  readonly from?: string;
   /** Whether to serve a shop as well. */
   readonly shop?: boolean;
-  /** Whether to start a Consul-compatible agent. */
-  readonly consul: boolean;
+  /** Whether to start a Consul-compatible agent; undefined means as at the last start. */
+  readonly consul?: boolean;
   /** Whether to start an etcd-compatible server beside each node. */
   readonly etcd?: boolean;
   readonly detach?: boolean;

@@ -87,7 +87,9 @@ test('a restore knows of an erasure without permission for the status, and says 
   const gone = `127.0.0.1:${(await freePorts(1))[0]}`;
   expect(await run([...words, temporaryDirectory()], { endpoints: [gone] })).toMatchObject({
     status: 0,
-    stderr: expect.stringMatching(/a later erasure may go unnoticed[^]*erasures are undone/),
+    stderr: expect.stringMatching(
+      /^restored [^]*erasures are undone[^]*could not be asked whether it erased.*\n$/,
+    ),
   });
 });
 
