@@ -32,6 +32,7 @@ import { spareNotes } from '../clusters/member/spare-notes.ts';
 
 interface OpenAlert extends Pick<Alert, 'id' | 'name' | 'subject' | 'severity' | 'text' | 'sinceWallMs'> {
   readonly silenced: boolean;
+  readonly clearing: boolean;
 }
 
 const ALERTS_TIMEOUT_MS = 2_000;
@@ -120,9 +121,9 @@ async function openAlerts(
     const { alerts, silences } = await client.alerts.list({ ...call, timeoutMs, consistency });
     return alerts
       .filter(({ endWallMs }) => endWallMs === undefined)
-      .map(({ id, name, subject, severity, text, sinceWallMs }) => {
+      .map(({ id, name, subject, severity, text, sinceWallMs, isClearing: clearing = false }) => {
         const silenced = silencesOf({ name, subject }, silences).length > 0;
-        return { id, name, subject, severity, text: rewordStored(text), sinceWallMs, silenced };
+        return { id, name, subject, severity, text: rewordStored(text), sinceWallMs, silenced, clearing };
       });
   } catch (error) {
     if (!(error instanceof StoreError) || error.code === 'ABORTED') throw error;
@@ -139,7 +140,10 @@ function alertNotes(alerts: readonly OpenAlert[] | StoreError = []): readonly st
   const rest = alerts.length - shown.length;
   const count = plural(rest, shown.length > 0 ? 'more open alert' : 'open alert');
   return [
-    ...shown.map(({ name, subject, text }) => `critical alert ${`${name} ${subject}`.trimEnd()}: ${text}`),
+    ...shown.map(
+      ({ name, subject, text, clearing }) =>
+        `critical alert ${`${name} ${subject}`.trimEnd()}${clearing ? ' is clearing, since its cause has ended. It was' : ''}: ${text}`,
+    ),
     ...(rest > 0 ? [`${count}; see \`npx kvorum alert list\``] : []),
   ];
 }

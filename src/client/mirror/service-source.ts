@@ -4,6 +4,7 @@ import type {
   ServiceInstance,
 } from '../../core/machine/features/registry/registry-types.ts';
 import { toBinary } from '../bytes.ts';
+import type { Reply } from '../calls/call.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { sameEvent } from '../collection/live/merged-writes.ts';
 import { expectKind } from '../machine-client.ts';
@@ -25,7 +26,7 @@ export function serviceSource(
     async *read(call) {
       for (let after: string | undefined = ''; after !== undefined;) {
         const query: RegistryQueryRequest = { kind: 'lookup', service, ...(after !== '' && { after }) };
-        const reply = await channel.query(
+        const reply: Reply = await channel.query(
           MACHINE,
           () => query,
           call,

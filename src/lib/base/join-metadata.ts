@@ -4,6 +4,15 @@ export const KEEP_ALIVE_FIELD = 'keepAliveMs';
 export const REPORTS_FIELD = 'tells';
 /** Metadata field that identifies the primary process of a `node:cluster` worker. */
 export const PRIMARY_FIELD = 'primaryProcess';
+/** Metadata field with the port of those reports, if it is not the instance's own. */
+export const REPORTS_PORT_FIELD = 'tellsPort';
+/** The metadata fields that only Kvorum reads, and that tables omit. */
+export const INTERNAL_FIELDS: ReadonlySet<string> = new Set([
+  KEEP_ALIVE_FIELD,
+  REPORTS_FIELD,
+  REPORTS_PORT_FIELD,
+  PRIMARY_FIELD,
+]);
 /** Word in `REPORTS_FIELD` by which a joined server asks callers to name the target of each request. */
 export const TARGET_WORD = 'target';
 

@@ -4,6 +4,7 @@ import type {
   ServiceInstance,
   ServiceSummary,
 } from '../../../../src/core/machine/features/registry/registry-types.ts';
+import { INTERNAL_FIELDS } from '../../../../src/lib/base/join-metadata.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
 import { addLimitFlag, collect } from '../../../input/parsers.ts';
@@ -95,7 +96,9 @@ function instanceRow(instance: ServiceInstance): readonly string[] {
     addressOf(instance),
     status,
     listed(tags),
-    listed(Object.entries(meta).map((pair) => pair.join('='))),
+    listed(
+      Object.entries(meta).flatMap(([name, value]) => (INTERNAL_FIELDS.has(name) ? [] : `${name}=${value}`)),
+    ),
   ];
 }
 

@@ -83,8 +83,10 @@ function isResolved({ endWallMs }: Alert): boolean {
   return endWallMs !== undefined;
 }
 
-function rowOf({ name, subject, severity, text, sinceWallMs, endWallMs, told }: Alert): readonly string[] {
-  const state = endWallMs === undefined ? severity : `over ${formatTimestamp(endWallMs)}`;
+function rowOf(alert: Alert): readonly string[] {
+  const { name, subject, severity, text, sinceWallMs, endWallMs, told } = alert;
+  const openState = alert.isClearing === true ? `${severity}, clearing` : severity;
+  const state = endWallMs === undefined ? openState : `over ${formatTimestamp(endWallMs)}`;
   return [
     formatTimestamp(sinceWallMs),
     name,

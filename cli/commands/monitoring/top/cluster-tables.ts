@@ -15,7 +15,7 @@ import { signs, withAsciiFallback } from '../../../output/signs.ts';
 const RATES = ['REQUESTS/S', 'ERRORS', 'P50', 'P99'];
 
 /** Columns that are dropped in a narrow terminal, least important first. */
-const OPTIONAL_COLUMNS = ['P50', 'DISK FREE', 'WHOLE', 'MEMORY', 'BEHIND', 'LAST HOUR'];
+const OPTIONAL_COLUMNS = ['P50', 'DISK FREE', 'WITH DEPENDENCIES', 'MEMORY', 'BEHIND', 'LAST HOUR'];
 
 /** Sort order: unhealthy nodes come first. */
 const RANKS: readonly NodeRow['health'][] = ['sick', 'warning', 'fine'];
@@ -48,7 +48,9 @@ export function viewOfCluster(
     );
   };
   const mean =
-    performance === null ? [] : [`P ${percentText(performance)}, the mean performance of the services`];
+    performance === null
+      ? []
+      : [`${percentText(performance)} of requests succeed within 1 s, as a mean of the services`];
   // Skip nameless nodes: they are not responding at all, which their rows in the node table already show.
   const unheard = silent.rows
     .filter(({ kind, name }) => kind !== 'node' || name !== '')
@@ -72,7 +74,7 @@ export function viewOfCluster(
           .map((node) => nodeCells(node, trafficByNode.get(node.name), columns)),
       ),
       table(
-        ['SERVICE', ...RATES, 'P', 'A', 'WHOLE', 'LAST HOUR'],
+        ['SERVICE', ...RATES, 'OK IN 1 S', 'AVAILABLE', 'WITH DEPENDENCIES', 'LAST HOUR'],
         services.rows.map((row) => serviceCells(row, columns)),
       ),
       table(

@@ -37,9 +37,9 @@ const INTERVAL_MS = 2_000;
 const REST_FACTOR = 4;
 
 const HELP = `
-Rates, errors and latencies cover the last 30 seconds, and the sparklines show the last hour. P is the share of requests
-in the last hour that succeeded within a second. A is the availability, derived from the
-instances that responded. WHOLE is the availability of a request, which needs the service and all services that it calls.
+Rates, errors and latencies cover the last 30 seconds, and the sparklines show the last hour. OK IN 1 S is the share of
+requests in the last hour that succeeded within a second. AVAILABLE is derived from the instances that responded.
+WITH DEPENDENCIES is the availability of a request, which needs the service and all services that it calls.
 
 With --clients, TIME is the share of a node's main thread, and LATENCY the time that a request spends in that node.
 The clients of other users and their prefixes need the permission cluster:audit.`;

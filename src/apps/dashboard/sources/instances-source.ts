@@ -1,5 +1,6 @@
 import type { RegistryClient } from '../../../client/registry-client.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
+import { INTERNAL_FIELDS } from '../../../lib/base/join-metadata.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
@@ -19,15 +20,7 @@ const INSTANCES_MAX = 500;
 const METADATA_MAX = 8;
 
 /** Metadata keys left out of the Metadata column: they are shown elsewhere on the page, or are for internal use. */
-const SHOWN_ELSEWHERE: ReadonlySet<string> = new Set([
-  'problem',
-  'lacks',
-  'weight',
-  'tells',
-  'tellsPort',
-  'keepAliveMs',
-  'primaryProcess',
-]);
+const SHOWN_ELSEWHERE: ReadonlySet<string> = new Set(['problem', 'lacks', 'weight', ...INTERNAL_FIELDS]);
 
 const RANKS: Readonly<Record<Health, number>> = { sick: 0, warning: 1, fine: 2 };
 

@@ -14,7 +14,8 @@ export function openAlerts({ alerts, silences }: AlertList): readonly AlertRow[]
     .map((alert): AlertRow => {
       const { id, name, subject, severity, text, sinceWallMs } = alert;
       const silentUntilMs = silentUntil(alert);
-      const row = { id, name, subject, severity, text: truncateNote(text), sinceMs: sinceWallMs };
+      const shown = alert.isClearing === true ? `Clearing, since its cause has ended. It was: ${text}` : text;
+      const row = { id, name, subject, severity, text: truncateNote(shown), sinceMs: sinceWallMs };
       return silentUntilMs === undefined ? row : { ...row, silentUntilMs };
     })
     .toSorted((one, other) => rankOf(one) - rankOf(other));

@@ -60,7 +60,7 @@ test('the tables list processes without metrics, and user-supplied names cannot 
   const { head, tables } = viewOfCluster('n1 leads.', NODES, report, undefined);
   expect(head).toEqual([
     'n1 leads.',
-    'P 100 %, the mean performance of the services',
+    '100 % of requests succeed within 1 s, as a mean of the services',
     'x\\u000a at i:1 reports no metrics: it hangs',
   ]);
   const lines = fitTables(head, tables, { columns: 0, rows: 0 });

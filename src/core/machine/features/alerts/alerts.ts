@@ -109,10 +109,10 @@ function changeAlerts(records: Records, isMeant: (id: number) => boolean, change
 function listAlerts(records: ReadRecords): AlertList {
   const open: Alert[] = [];
   const pending: PendingAlert[] = [];
-  for (const { alert, name, subject, severity, text, sinceWallMs, waitMs } of conditionsIn(records)) {
+  for (const { alert, name, subject, severity, text, sinceWallMs, waitMs, goneMs } of conditionsIn(records)) {
     const seen = { name, subject, severity, text, sinceWallMs };
     if (alert === undefined) pending.push({ ...seen, dueWallMs: sinceWallMs + waitMs });
-    else open.push({ ...alert, ...seen });
+    else open.push({ ...alert, ...seen, ...(goneMs !== undefined && { isClearing: true }) });
   }
   return {
     alerts: [...open.toSorted((one, other) => one.id - other.id), ...resolvedAlertsIn(records).toReversed()],

@@ -49,7 +49,7 @@ test('an alert opens after its condition has lasted 10 s, and resolves 10 s afte
   expect(alerts.list).toEqual([alert]);
   alerts.report([], { source: 'b' });
   alerts.pass(9_999);
-  expect(alerts.list).toEqual([alert]);
+  expect(alerts.list).toEqual([{ ...alert, isClearing: true }]);
   alerts.pass(1);
   expect(alerts.list).toEqual([{ ...alert, endWallMs: expect.any(Number) }]);
   expect(alerts.events).toEqual(['alert-began', 'alert-ended']);
