@@ -32,7 +32,7 @@ import { type NodeRoute, nodeSamples, nodeWatch, PATHS, ROUTES } from './node-sa
 /** The samples that each exemption covers, by its words in the manual. */
 const EXEMPTIONS = {
   'Status, metrics and the member list follow the stored state':
-    /health|status|stages|metrics|figures|member-list/,
+    /health|status|stages|costs|metrics|figures|member-list/,
   'The permission to skip a log entry follows the stored state too': /skip-entry/,
   'A node that is cut off or behind cannot know of a change':
     /\/|stale-query|watch|status|member-list|skip|join/,
@@ -45,8 +45,8 @@ const SHORT_LOG = { logEntriesMax: 20, logEntriesKept: 2, stateWriteTicks: 10 };
 const NEAR: NearEntitlements = {
   reader: /query|watch/,
   writer: /^command/,
-  status: /^(GET .health|\w+ .status|status-request)/,
-  metrics: /figures|metrics|stages/,
+  status: /^(GET .health|GET .usage|\w+ .status|status-request)/,
+  metrics: /figures|metrics|stages|costs/,
   members: /member-(list|check)/,
   backup: /backup/,
   audit: /audit/,
