@@ -108,8 +108,13 @@ function openTerminal(): WriteStream | undefined {
   return tryOr(() => new WriteStream(openTerminalDevice()), undefined);
 }
 
-function printDryRun({ json = false }: ConfirmFlags, gone: readonly string[]): void {
-  if (json) return printJson({ dryRun: true, gone });
+/**
+ * Prints what a command would change.
+ *
+ * @param details - further fields for `--json`
+ */
+export function printDryRun({ json = false }: ConfirmFlags, gone: readonly string[], details?: object): void {
+  if (json) return printJson({ dryRun: true, gone, ...details });
   for (const line of gone) print(printable(line));
   note('This was a dry run: nothing was changed.');
 }

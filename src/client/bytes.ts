@@ -59,14 +59,14 @@ export function bytesText(bytes: Uint8Array): string {
 }
 
 /**
- * Parses bytes as JSON.
+ * Parses bytes as JSON, without the byte order mark that an editor may have added.
  *
  * @param what - names the bytes in the error, such as `the value of "user/ann"`
  * @throws StoreError BAD_REQUEST if they are not JSON
  */
 export function bytesJson(bytes: Uint8Array, what: () => string): unknown {
   try {
-    return JSON.parse(bytesText(bytes));
+    return JSON.parse(bytesText(bytes).replace(/^\ufeff/, ''));
   } catch (cause) {
     throw new StoreError('BAD_REQUEST', `${what()} is not JSON`, {
       advice: 'Read it with text(), or store it as JSON.stringify(value).',

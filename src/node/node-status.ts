@@ -182,11 +182,12 @@ function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
   if (state === undefined) return ofBudgets;
   const advice =
     member === undefined
-      ? `raise the limit on every node${cause === 'configuration' ? '' : ' with --limit stateBytesMax=N'}`
-      : `give node ${member} more memory, since its memory determines the limit`;
+      ? `Raise the limit on every node${cause === 'configuration' ? '' : ' with --limit stateBytesMax=N'}`
+      : `Give node ${member} more memory, since its memory determines the limit`;
   const message =
     `the store is ${state}: its records use ${percent(stateShare)} % of stateBytesMax, which is ` +
-    `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, which \`npx kvorum usage\` lists, or ${advice}` +
+    `${sizeText(bytes)}. At 100 %, new data is rejected. ${advice}. Or free what \`npx kvorum usage\` lists: ` +
+    'shorten kept history with `npx kvorum history keep`, or delete records' +
     describeIdempotencyRecords(status.idempotencyRecords);
   return [{ code: 'NO_SPACE', kind: 'store-full', message }, ...ofBudgets];
 }
@@ -198,7 +199,7 @@ function diskValueAlarms({ diskValues }: ReplicaStatus): readonly Alarm[] {
   if (state === undefined) return [];
   const message =
     `the store is ${state}: its values on disk use ${percent(bytes / bytesMax)} % of diskValueBytesMax, which is ` +
-    `${sizeText(bytesMax)}. Delete documents, or raise the limit on every node with --limit diskValueBytesMax=N`;
+    `${sizeText(bytesMax)}. Raise the limit on every node with --limit diskValueBytesMax=N, or delete documents`;
   return [{ code: 'NO_SPACE', kind: 'disk-values-full', message }];
 }
 

@@ -22,7 +22,7 @@ export function quotaAlarms(quotas: readonly KeyQuota[]): readonly Alarm[] {
   const others = scarce.length > NAMED_MAX ? ` and ${scarce.length - NAMED_MAX} more` : '';
   const message =
     `keys nearly fill the quota of their prefix: ${named.join(', ')}${others}. At 100 %, puts that need more ` +
-    'are refused. Delete keys, or raise the quota: `npx kvorum quota list`';
+    'are refused. Raise the quota, or delete keys: `npx kvorum quota list`';
   return [{ code: 'NO_SPACE', kind: 'quota-full', message }];
 }
 

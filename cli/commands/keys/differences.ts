@@ -9,7 +9,8 @@ import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure } from '../../output/failure.ts';
 import { printDone, toJsonBytes, toWord } from '../../output/output.ts';
 
-type Replaced = Replacement & { readonly kind: 'replaced' };
+/** A replacement that has succeeded. */
+export type Replaced = Replacement & { readonly kind: 'replaced' };
 
 /** Returns a heading and a line diff for each key. */
 export function differenceLines(differences: readonly KeyDifference[]): readonly string[] {
@@ -46,9 +47,17 @@ export function requireReplaced(result: Replacement): Replaced {
   );
 }
 
-/** Reports how many keys were written, and at which revision. */
-export function printReplaced(flags: DataFlags, { revision, differences: { length } }: Replaced): void {
+/**
+ * Reports how many keys were written, and at which revision.
+ *
+ * @param details - further fields for `--json`
+ */
+export function printReplaced(
+  flags: DataFlags,
+  { revision, differences: { length } }: Replaced,
+  details?: object,
+): void {
   const message =
     length === 0 ? 'nothing differs' : `${plural(length, 'key')} changed at revision ${revision}`;
-  printDone(flags, { changed: length, revision }, message);
+  printDone(flags, { changed: length, revision, ...details }, message);
 }

@@ -1,6 +1,7 @@
-import { TXN, type TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
+import { TXN, type TxnRequest, type TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { pickFields } from '../../lib/base/read-fields.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { refusal } from '../kv/key-results.ts';
 import type { WriteOptions } from '../options.ts';
@@ -23,13 +24,15 @@ export function sendFenced<T>(
 ): Promise<T> {
   const request = (): object => {
     const command = builtBody(body());
-    const operation =
-      machine === 'kv' || machine === TXN ? command : { kind: 'command', machine, body: command };
-    return {
-      kind: 'txn',
-      compare: [withOwnFields({ target: 'fence' }, { ...options.fence })],
-      success: [operation],
-    };
+    const fenced = { kind: 'txn', compare: [withOwnFields({ target: 'fence' }, { ...options.fence })] };
+    if (machine !== TXN)
+      return {
+        ...fenced,
+        success: [machine === 'kv' ? command : { kind: 'command', machine, body: command }],
+      };
+    // Only the outermost transaction may have a note.
+    const { message, rollbackTo, ...inner } = { ...(command as TxnRequest) };
+    return { ...fenced, success: [inner], ...withoutUndefined({ message, rollbackTo }) };
   };
   return channel.command(TXN, request, pickFields(options, CALL_OPTIONS), (reply) =>
     shape({ ...reply, result: resultOf(machine, reply.result as TxnResult) }),

@@ -1,16 +1,22 @@
 /** Compares two states of some keys, and replaces one by the other in one conditional transaction. */
 
-import { TXN_PARTS_MAX } from '../../core/machine/root/txn/txn-requests.ts';
+import { TXN_PARTS_MAX, type TxnRequest, type TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
+import {
+  REVISION_MESSAGE_LENGTH_MAX,
+  type RevisionNote,
+} from '../../core/machine/store/history/mvcc-requests.ts';
 import { INTERNAL_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { badRequest } from '../../lib/base/read-fields.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { binaryText, type Bytes, fromBinary, toBinary } from '../bytes.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import type { KvClient } from '../kv/kv-client.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { op } from '../txn/operations.ts';
-import { failureOf, type Txn } from '../txn/txn.ts';
+import { failureOf, sendTxn, Txn } from '../txn/txn.ts';
 
 /** One key, or all keys with a prefix. */
 export type KeyOrPrefix = Bytes | { readonly prefix: Bytes };
@@ -43,6 +49,14 @@ export interface KeySnapshot {
   readonly revision: Revision;
   /** The entries by their keys, which are binary strings. */
   readonly entries: ReadonlyMap<string, KeyValue>;
+}
+
+/** What a replacement records in the kept history. */
+export interface ReplacementNote {
+  /** The caller's message. A cluster below protocol 23 refuses it. */
+  readonly message: string | undefined;
+  /** What is recorded otherwise, if the cluster supports it. */
+  readonly defaults: RevisionNote;
 }
 
 /** Maximum number of keys that one replacement writes. Its two comparisons are parts of the transaction too. */
@@ -94,16 +108,27 @@ export function checkReplaceable(keys: KeyOrPrefix): void {
     );
 }
 
+/** @throws StoreError BAD_REQUEST if a revision cannot have this message */
+export function checkMessage(message: string | undefined): void {
+  if (message === undefined) return;
+  const { length } = Array.from(message);
+  if (length === 0 || length > REVISION_MESSAGE_LENGTH_MAX)
+    throw badRequest(
+      `a message must have 1 to ${REVISION_MESSAGE_LENGTH_MAX} characters, not ${length}`,
+      'Say in one sentence why the keys change.',
+    );
+}
+
 /**
  * Writes what differs between a snapshot and the wanted values, unless any of its keys has changed since.
  *
- * @param txn - an empty transaction
  * @throws StoreError BAD_REQUEST if a key that differs expires, or the differences exceed one transaction
  */
 export async function replaceKeys(
-  txn: Txn,
+  channel: ClusterChannel,
   { keys, revision, entries }: KeySnapshot,
   wanted: KeyValues,
+  { message, defaults }: ReplacementNote,
   options: CallOptions & Pick<WriteOptions, 'fence'>,
 ): Promise<Replacement> {
   const differences = compareValues(entries, wanted);
@@ -111,18 +136,29 @@ export async function replaceKeys(
   const writes = differences.map(({ keyBytes, after }) =>
     after === undefined ? op.delete(keyBytes) : op.put(keyBytes, after),
   );
+  const txn = new Txn(channel);
   // In a range, the first comparison finds puts. The second finds deletions, which raise no key's revision.
   const unchanged = isOneKey(keys)
     ? txn.if(keys, 'modRevision', '=', entries.get(toBinary(keys))?.modRevision ?? 0)
     : txn.if(keys, 'modRevision', '<', revision + 1).if(keys, 'count', '=', entries.size);
-  const outcome = await unchanged
-    .do(writes)
-    .commit(options)
-    .catch((error: unknown) => Promise.reject(explainSize(error, differences)));
-  if (outcome.kind === 'refused') throw failureOf(outcome, { isKeyWrite: true });
-  return outcome.kind === 'success'
-    ? { kind: 'replaced', revision: outcome.revision, differences }
-    : { kind: 'conflict', since: revision };
+  const request = unchanged.do(writes).request as TxnRequest;
+  const send = (note: RevisionNote): Promise<Replacement> =>
+    sendTxn(channel, { ...request, ...note }, options, (reply): Replacement => {
+      const outcome = reply.result as TxnResult;
+      if (outcome.kind === 'refused') throw failureOf(outcome, { isKeyWrite: true });
+      return outcome.succeeded
+        ? { kind: 'replaced', revision: reply.revision, differences }
+        : { kind: 'conflict', since: revision };
+    }).catch((error: unknown) => Promise.reject(explainSize(error, differences)));
+  // Without differences, there is no revision to describe.
+  if (differences.length === 0) return send({});
+  try {
+    return await send({ ...defaults, ...withoutUndefined({ message }) });
+  } catch (error) {
+    const isOldCluster = error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED';
+    if (isOldCluster && message === undefined) return send({});
+    throw error;
+  }
 }
 
 function checkDifferences(

@@ -78,7 +78,7 @@ function overIndented({ code, pos: [at] }: YAMLParseError, text: string): YamlIs
 }
 
 /** Finds aliases without an anchor. An unquoted `*` starts an alias, but usually means a wildcard: `*.example.com`. */
-function missingAnchors(document: Document): readonly YamlIssue[] {
+export function missingAnchors(document: Document): readonly YamlIssue[] {
   const anchors = new Set<string>();
   const issues: YamlIssue[] = [];
   visit(document, {

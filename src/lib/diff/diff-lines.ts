@@ -11,18 +11,26 @@ const EDITS_MAX = 2_000;
  */
 export function diffLines(before: readonly string[], after: readonly string[]): readonly string[] {
   const lines = allLines(before, after);
+  return shownPositions(lines).map((position) => (position === undefined ? '…' : (lines[position] ?? '')));
+}
+
+/** Returns the positions of the changed lines and their context, with undefined in place of each run of other lines. */
+export function shownPositions(lines: readonly string[]): readonly (number | undefined)[] {
   const isChanged = lines.map((line) => !line.startsWith(' '));
   const isShown = lines.map((_, position) =>
     isChanged.slice(Math.max(0, position - CONTEXT_LINES), position + CONTEXT_LINES + 1).includes(true),
   );
-  return lines.flatMap((line, position) => {
-    if (isShown[position] === true) return [line];
-    return isShown[position - 1] === true || (position === 0 && isShown.includes(true)) ? ['…'] : [];
+  return lines.flatMap((_, position): (number | undefined)[] => {
+    if (isShown[position] === true) return [position];
+    return isShown[position - 1] === true || (position === 0 && isShown.includes(true)) ? [undefined] : [];
   });
 }
 
-/** Skips the equal lines at both ends, so that they stay unchanged even beside a very large change. */
-function allLines(before: readonly string[], after: readonly string[]): readonly string[] {
+/**
+ * Like `diffLines`, but with every unchanged line. It skips the equal lines at both ends, so that they stay unchanged even
+ * beside a very large change.
+ */
+export function allLines(before: readonly string[], after: readonly string[]): readonly string[] {
   const shorter = Math.min(before.length, after.length);
   let head = 0;
   while (head < shorter && before[head] === after[head]) head++;

@@ -4,10 +4,11 @@ import { sizeText } from '../text/size.ts';
 
 type MetricValue = number | null | undefined;
 
-/** Formats a rate in requests per second. */
+/** Formats a rate in requests per second. A positive rate is never rounded to 0. */
 export function rateText(perSecond: MetricValue): string {
-  const maximumFractionDigits = (perSecond ?? 0) < 10 ? 1 : 0;
-  return perSecond?.toLocaleString('en', { maximumFractionDigits }) ?? '–';
+  const rate = perSecond ?? 0;
+  const digits = rate < 0.1 ? { maximumSignificantDigits: 1 } : { maximumFractionDigits: rate < 10 ? 1 : 0 };
+  return perSecond?.toLocaleString('en', digits) ?? '–';
 }
 
 /** Formats a request's latency, such as 1.5 ms. */

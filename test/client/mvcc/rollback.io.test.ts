@@ -129,3 +129,48 @@ test('the revisions of a kept prefix are listed page by page, with their times',
     { prefix: 'ä/', revisions: 3, floor: await store.past.keptFloor('ä/') },
   ]);
 });
+
+test('a rollback records its target or its message, also under a fence', async () => {
+  await using store = memoryStore();
+  await store.past.keepPrefix('config/', { revisionsMax: 10 });
+  const one = await publish(store, { 'config/a': '1' });
+  const two = await publish(store, { 'config/a': '2' });
+  const newest = async () => (await store.past.history('config/a').next()).value?.author;
+  await store.past.rollback(CONFIG, one);
+  expect(await newest()).toMatchObject({ user: 'anonymous', message: `Roll back to revision ${one}` });
+  await using held = await store.locks.mutex('deploy').lock();
+  await store.past.rollback(CONFIG, two, { message: '😀'.repeat(500), fence: held.fence });
+  expect((await newest())?.message).toBe('😀'.repeat(500));
+  for (const message of ['', 'x'.repeat(501)])
+    await expect(store.past.rollback(CONFIG, one, { message })).rejects.toThrow('1 to 500 characters');
+});
+
+test.each([
+  ['size', { revisionsMax: 100, bytesMax: 2 ** 20 }],
+  ['count', { revisionsMax: 1 }],
+])(
+  'a rollback in parts keeps its target beyond the limit of the %s, until another change',
+  async (_, limits) => {
+    await using store = memoryStore();
+    await store.past.keepPrefix('config/', limits);
+    const keys = ['config/a', 'config/b', 'config/c'];
+    const good = await publish(store, Object.fromEntries(keys.map((key) => [key, 'x'.repeat(500_000)])));
+    await store.past.compact(await publish(store, {}));
+    for (const key of keys) await store.past.rollback(key, good);
+    expect([await store.kv.count(CONFIG), await store.past.keptFloor('config/')]).toEqual([3, good]);
+    await store.kv.put('config/d', '');
+    expect(await store.past.keptFloor('config/')).toBeGreaterThan(good);
+  },
+);
+
+test('a rollback does not revive a key that has expired, or whose lease was revoked', async () => {
+  await using store = memoryStore({ time: 'virtual' });
+  const lease = await store.leases.grant({ ttlMs: 600_000 });
+  await store.kv.put('config/ttl', '', { ttlMs: 1_000 });
+  const { revision } = await store.kv.put('config/lease', '', { lease });
+  store.advance(1_000);
+  await lease.revoke();
+  expect((await store.kv.get('config/lease', { revision }))?.lease).toBe(lease.id);
+  for (const key of ['config/ttl', 'config/lease'])
+    await expect(store.past.rollback(key, revision)).rejects.toThrow('has or had a TTL');
+});

@@ -2,7 +2,7 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { setUpNode } from '../../cli/set-up-node.ts';
@@ -73,4 +73,23 @@ test('the guide leads from a checkout to a reloaded nginx, and back from a bad c
 
   await type(PAGE, 'config/ repo/');
   expect(readFileSync(join(cwd, 'repo/app/database.json'), 'utf8')).toBe('{ "poolSize": 10 }\n');
+});
+
+test("the guide's script leaves no file that nginx refuses, and removes the last file", async () => {
+  const { cluster, client } = await setUpNode();
+  const cwd = temporaryDirectory();
+  const type = shellIn(cwd, { KVORUM_ENDPOINTS: cluster.endpoints.join() });
+  const url = await startNginx(cwd);
+  const reload = () => type(PAGE, 'cat > reload', (lines) => `${lines}\nsh reload-nginx.sh`);
+  const valid = 'location /mode { return 200 safe; }';
+  await client.kv.put('config/nginx/mode.conf', valid);
+  await reload();
+  await until('the location', async () => (await probe(url)).ok);
+  await client.kv.put('config/nginx/mode.conf', 'location /mode { retrun 200 fast; }');
+  await expect(reload()).rejects.toThrow('retrun');
+  expect(readFileSync(join(cwd, 'conf.d/mode.conf'), 'utf8')).toBe(valid);
+  await client.kv.delete('config/nginx/mode.conf');
+  await reload();
+  await until('its removal', async () => (await probe(url)).status === 404);
+  expect(readdirSync(join(cwd, 'conf.d'))).toEqual([]);
 });

@@ -5,8 +5,8 @@ import { cellText, isNumeric } from '../../../../src/sql/result-text.ts';
 import type { SqlResult } from '../../../../src/sql/sql.ts';
 import { context } from '../../../context.ts';
 import { note, print, printTable } from '../../../output/output.ts';
+import { toStdout } from '../../../output/paged-listing.ts';
 import { printable } from '../../../output/printable.ts';
-import { toStdout } from '../../keys/export.ts';
 
 export interface FormatFlags {
   readonly json?: boolean;

@@ -1,80 +1,142 @@
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { toBinary } from '../../../../src/client/bytes.ts';
 import {
+  checkMessage,
   compareValues,
+  type KeySnapshot,
   type KeyValues,
   readKeySnapshot,
   replaceKeys,
 } from '../../../../src/client/mvcc/replace-keys.ts';
-import { errorMessage } from '../../../../src/lib/base/errors.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
+import { findJsonError, isJsonName } from '../../../../src/lib/config/find-json-error.ts';
+import { sizeText } from '../../../../src/lib/text/size.ts';
 import type { CliContext, DataFlags } from '../../../connection/data-command.ts';
-import { runChange } from '../../../connection/run-change.ts';
-import type { ConfirmFlags } from '../../../input/confirm.ts';
-import { badUsage } from '../../../output/failure.ts';
+import { checkDryRun, runChange } from '../../../connection/run-change.ts';
+import { type ConfirmFlags, printDryRun } from '../../../input/confirm.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { printable } from '../../../output/printable.ts';
-import { differencePrompt, printReplaced, requireReplaced } from '../differences.ts';
-import { type DirectoryFlags, isHidden, listDirectory, readDirectoryPrefix } from './directory-files.ts';
+import {
+  differenceLines,
+  differencePrompt,
+  printReplaced,
+  type Replaced,
+  requireReplaced,
+} from '../differences.ts';
+import { type MessageFlag, warnUnlessKept } from '../history/message-flag.ts';
+import { type DirectoryFlags, readDirectoryPrefix } from './directory-flags.ts';
+import { compileGlobs, FileSelection } from './file-selection.ts';
+import { GitCheckout } from './git-checkout.ts';
+import { selectFiles } from './select-files.ts';
+import { NAMED_PATHS_MAX, noteSkipped } from './skipped-paths.ts';
 
 /** The flags of `kvorum import` that apply to a directory. */
-export interface ImportDirectoryFlags extends DataFlags, ConfirmFlags, DirectoryFlags {
+export interface ImportDirectoryFlags extends DataFlags, ConfirmFlags, DirectoryFlags, MessageFlag {
   readonly ifRev?: number;
+  readonly skipCheck?: readonly string[];
 }
 
-/** Maximum number of invalid files that one error names. */
-const ERRORS_MAX = 10;
+/** A file to publish. */
+interface ImportedFile {
+  /** Relative to the directory. */
+  readonly path: string;
+  readonly key: string;
+  /** The path to read. */
+  readonly source: string;
+}
 
-/** Stores each file under the prefix and its relative path. It writes what differs in one conditional transaction. */
+/** Stores each selected file under the prefix and its relative path. It writes what differs in one conditional transaction. */
 export async function importDirectory(
   cli: CliContext,
   directory: string,
   flags: ImportDirectoryFlags,
 ): Promise<void> {
   const prefix = readDirectoryPrefix(flags);
-  const files = await readFiles(directory, prefix);
+  const { message } = flags;
+  checkMessage(message);
+  const selection = new FileSelection(flags);
+  const isSelected = (path: string): boolean => selection.skipReason(path) === undefined;
+  const { paths, skipped, hasIgnored } = selectFiles(directory, selection, flags);
+  noteSkipped(flags, skipped);
+  // A failed checkout leaves an empty directory, which must not prune all keys.
+  if (paths.length === 0)
+    throw badUsage(`${printable(directory)} has no files to import; nothing was changed`);
+  const checkout = flags.git && message === undefined ? GitCheckout.find(directory) : undefined;
+  const defaults = withoutUndefined({ message: checkout?.describe(isSelected, { hasIgnored }) });
   const options = { ...cli.call, ...withoutUndefined({ revision: flags.ifRev }) };
   const current = await readKeySnapshot(cli.client.kv, { prefix }, options);
-  const { length } = toBinary(prefix);
-  const staying = [...current.entries].filter(([key]) => flags.prune !== true || isHidden(key.slice(length)));
-  const wanted: KeyValues = new Map([...staying, ...files]);
+  const files = paths.map((path) => ({ path, key: prefix + path, source: join(directory, path) }));
+  checkSizes(files, current, cli.client.channel.frameBytesMax ?? Infinity);
+  const staying = [...current.entries].filter(
+    ([, { key }]) => flags.prune !== true || !isSelected(key.slice(prefix.length)),
+  );
+  const wanted: KeyValues = new Map([...staying, ...(await readFiles(files, flags))]);
+  await warnUnlessKept(cli, { prefix }, flags);
+  const change = async ({ client, call }: CliContext): Promise<Replaced> =>
+    requireReplaced(await replaceKeys(client.channel, current, wanted, { message, defaults }, call));
+  if (flags.dryRun === true) {
+    await checkDryRun(cli, flags, change);
+    return printDryRun(flags, differenceLines(compareValues(current.entries, wanted)), { skipped });
+  }
   await runChange(cli, flags, {
     look: () => differencePrompt(compareValues(current.entries, wanted)),
-    change: async ({ client, call }) =>
-      requireReplaced(await replaceKeys(client.txn(), current, wanted, call)),
-    report: (replaced) => printReplaced(flags, replaced),
+    change,
+    report: (replaced) => printReplaced(flags, replaced, { skipped }),
   });
 }
 
-/** @throws CommandFailure BAD_USAGE if there is no file, or with the files that do not parse */
-async function readFiles(directory: string, prefix: string): Promise<KeyValues> {
-  const { files } = listDirectory(directory);
-  // A failed checkout leaves an empty directory, which must not prune all keys.
-  if (files.length === 0) throw badUsage(`${printable(directory)} has no files; nothing was changed`);
+/**
+ * Refuses files that exceed one request, before any is read. Only those whose size differs from their key's count, since
+ * the others may need no write.
+ */
+function checkSizes(files: readonly ImportedFile[], { entries }: KeySnapshot, bytesMax: number): void {
+  const changed = files
+    .map(({ key, source }) => ({ key, bytes: statSync(source).size }))
+    .filter(({ key, bytes }) => entries.get(toBinary(key))?.value.length !== bytes);
+  const total = changed.reduce((sum, { bytes }) => sum + bytes, 0);
+  if (total <= bytesMax) return;
+  const { key, bytes } = changed.reduce((one, other) => (other.bytes > one.bytes ? other : one));
+  throw new StoreError(
+    'FRAME_TOO_LARGE',
+    `the changed files have ${sizeText(total)}, and one transaction holds at most ${sizeText(bytesMax)}; nothing was changed. ` +
+      `The largest value is that of ${JSON.stringify(key)}, with ${sizeText(bytes)}`,
+    {
+      advice:
+        'Leave large files out with --exclude GLOB, or repeat this for each of several longer prefixes.',
+    },
+  );
+}
+
+/** @throws CommandFailure BAD_USAGE with the files that do not parse */
+async function readFiles(
+  files: readonly ImportedFile[],
+  { skipCheck = [] }: ImportDirectoryFlags,
+): Promise<KeyValues> {
+  const isUnchecked = compileGlobs(skipCheck, { dot: true });
   const values = new Map<string, { readonly value: Uint8Array }>();
   const errors: string[] = [];
-  for (const path of files) {
-    const value = readFileSync(join(directory, path));
-    const error = await findSyntaxError(path, value);
-    if (error !== undefined && errors.push(printable(`${path}: ${error}`)) === ERRORS_MAX) break;
-    values.set(toBinary(prefix + path), { value });
+  for (const { path, key, source } of files) {
+    const value = readFileSync(source);
+    const error = isUnchecked(path) ? undefined : await findSyntaxError(path, value);
+    if (error !== undefined && errors.push(printable(`${path}: ${error}`)) === NAMED_PATHS_MAX) break;
+    values.set(toBinary(key), { value });
   }
-  if (errors.length > 0) throw badUsage(`nothing was imported. ${errors.join('\n')}`);
-  return values;
+  if (errors.length === 0) return values;
+  throw new CommandFailure(
+    'BAD_USAGE',
+    EXIT.badUsage,
+    `nothing was imported. ${errors.join('\n')}`,
+    'Correct these files. To publish a template, or JSON with comments, name it with --skip-check GLOB.',
+  );
 }
 
 async function findSyntaxError(path: string, value: Buffer): Promise<string | undefined> {
-  if (!/\.(?:json|ya?ml)$/i.test(path)) return undefined;
+  if (!isJsonName(path) && !/\.ya?ml$/i.test(path)) return undefined;
   if (!isUtf8(value)) return 'is not UTF-8';
-  const text = value.toString();
-  if (!/\.json$/i.test(path))
-    return (await import('../../../../src/lib/config/find-yaml-error.ts')).findYamlError(text);
-  if (text.startsWith('\ufeff')) return 'starts with a byte order mark, which JSON does not allow';
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (error) {
-    return errorMessage(error);
-  }
+  if (isJsonName(path)) return findJsonError(value.toString());
+  return (await import('../../../../src/lib/config/find-yaml-error.ts')).findYamlError(value.toString());
 }

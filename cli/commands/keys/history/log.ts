@@ -12,9 +12,10 @@ import { parseWhole } from '../../../input/parsers.ts';
 import { parseStart } from '../../../input/period.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure, notFound } from '../../../output/failure.ts';
-import { note, printJson, printTable, shortenCell, toJsonBytes, toLine } from '../../../output/output.ts';
+import { note, shortenCell, toJsonBytes, toLine } from '../../../output/output.ts';
+import { inPages, PagedJson, PagedTable } from '../../../output/paged-listing.ts';
 import { eventJson } from '../../../shared/event-json.ts';
-import { auditedRevisionSince, type ChangeAuthor, readAuthors } from './change-authors.ts';
+import { auditedRevisionSince, type ChangeAuthor, ChangeAuthors } from './change-authors.ts';
 
 const HEADINGS = ['REVISION', 'CHANGE', 'VERSION', 'VALUE'];
 /** Maximum number of lines of a value that a terminal shows. */
@@ -30,12 +31,8 @@ interface LogFlags extends DataFlags, ReadFlags {
   readonly since?: number;
 }
 
-/** The selected changes of a key, and what follows the last one. */
-interface KeyLog {
-  readonly changes: readonly KvEvent[];
-  /** `flags`: a change that the flags exclude; `untimed`: one that `--since` cannot judge; `history`: no change. */
-  readonly end: 'flags' | 'untimed' | 'history';
-}
+/** What follows the last selected change: one that the `flags` exclude, an `untimed` one that `--since` cannot judge, or none. */
+type LogEnd = 'flags' | 'untimed' | 'history';
 
 /** Adds `kvorum log`, which prints the changes of a key, or the revisions of a kept prefix. */
 export function addLogCommand(parent: Command): void {
@@ -62,41 +59,65 @@ function historyOptions({ call }: CliContext, flags: LogFlags): HistoryOptions {
 }
 
 async function printKeyLog(cli: CliContext, key: string, flags: LogFlags): Promise<void> {
-  const log = await readKeyLog(cli, key, flags);
-  const { changes, end } = log;
   const oldestRevision = await cli.client.past.oldestRevision(key, { ...cli.call, ...readOptions(flags) });
-  if (changes.length === 0 && flags.limit !== 0) throw noChange(key, log, oldestRevision, flags);
-  const authors = await readAuthors(cli, key, changes);
-  if (flags.json === true) {
-    const listed = changes.map((change) => ({ ...eventJson(change), ...authors.get(change.revision) }));
-    printJson({ changes: listed, oldestRevision });
-  } else {
-    const rows = changes.flatMap((change) => rowsOf(change, authors.get(change.revision)));
-    printTable(authors.size === 0 ? HEADINGS : [...HEADINGS, 'TIME', 'BY'], rows);
+  const changeAuthors = new ChangeAuthors(cli, key, oldestRevision);
+  const [json, table] = [new PagedJson('changes'), new PagedTable()];
+  let end = 'history' as LogEnd;
+  let isEmpty = true;
+  const selected = selectChanges(cli, key, flags, (reason) => (end = reason));
+  for await (const changes of inPages(selected, ({ value }) => value?.length ?? 0)) {
+    isEmpty = false;
+    const authors = await changeAuthors.of(changes);
+    if (flags.json === true)
+      await json.print(changes.map((change, at) => ({ ...eventJson(change), ...authors[at] })));
+    else
+      await table.print(
+        keyHeadings(authors),
+        changes.flatMap((change, at) => rowsOf(change, authors[at])),
+      );
+  }
+  if (isEmpty && flags.limit !== 0) throw noChange(key, end, oldestRevision, flags);
+  if (flags.json === true) await json.end({ oldestRevision });
+  else {
+    if (isEmpty) await table.print(HEADINGS, []);
     if (end === 'history' && oldestRevision > 1)
       note(`The history begins at revision ${oldestRevision}; earlier changes are compacted.`);
   }
   if (end === 'untimed') note('Earlier changes have no recorded time. Omit --since to list them.');
 }
 
-async function readKeyLog(cli: CliContext, key: string, flags: LogFlags): Promise<KeyLog> {
+function keyHeadings(authors: readonly (ChangeAuthor | undefined)[]): readonly string[] {
+  if (authors.every((author) => author === undefined)) return HEADINGS;
+  return [
+    ...HEADINGS,
+    'TIME',
+    'BY',
+    ...(authors.some((author) => author?.message !== undefined) ? ['MESSAGE'] : []),
+  ];
+}
+
+/** @param onEnd - called if the selection ends before the history does */
+async function* selectChanges(
+  cli: CliContext,
+  key: string,
+  flags: LogFlags,
+  onEnd: (end: LogEnd) => void,
+): AsyncGenerator<KvEvent, void, undefined> {
   const { limit = Infinity, since } = flags;
-  const changes: KvEvent[] = [];
+  let count = 0;
   let audited: Awaited<ReturnType<typeof auditedRevisionSince>> | undefined;
   for await (const change of cli.client.past.history(key, historyOptions(cli, flags))) {
-    if (changes.length >= limit || (change.author?.wallMs ?? Infinity) < (since ?? 0))
-      return { changes, end: 'flags' };
+    if (count++ >= limit || (change.author?.wallMs ?? Infinity) < (since ?? 0)) return onEnd('flags');
     if (since !== undefined && change.author === undefined) {
       audited ??= await auditedRevisionSince(cli, key, since);
-      if (change.revision < audited.first) return { changes, end: audited.isComplete ? 'flags' : 'untimed' };
+      if (change.revision < audited.first) return onEnd(audited.isComplete ? 'flags' : 'untimed');
     }
-    changes.push(change);
+    yield change;
   }
-  return { changes, end: 'history' };
 }
 
 /** Explains an empty listing. It claims that there was no change only for what the records cover. */
-function noChange(key: string, { end }: KeyLog, oldestRevision: number, flags: LogFlags): CommandFailure {
+function noChange(key: string, end: LogEnd, oldestRevision: number, flags: LogFlags): CommandFailure {
   const { since } = flags;
   if (end === 'untimed') {
     const message = 'the cluster has not recorded when changes were made';
@@ -117,10 +138,11 @@ function beforeText({ before }: LogFlags): string {
 }
 
 /** Returns a row for a change, and one for each further line of its value. */
-function rowsOf(change: KvEvent, author: ChangeAuthor | undefined): readonly (readonly string[])[] {
+function rowsOf(change: KvEvent, author?: ChangeAuthor): readonly (readonly string[])[] {
   const { revision, kind, expired, version, value } = change;
   const [first = '', ...others] = value === undefined ? [] : valueLines(value);
-  const signature = author === undefined ? [] : [formatTimestamp(Date.parse(author.time)), author.user];
+  const signature =
+    author === undefined ? [] : [formatTimestamp(Date.parse(author.time)), author.user, author.message ?? ''];
   return [
     [String(revision), expired ? 'expire' : kind, String(version), first, ...signature],
     ...others.map((line) => ['', '', '', line]),
@@ -139,35 +161,47 @@ function valueLines(value: Uint8Array): readonly string[] {
 
 async function printPrefixLog(cli: CliContext, prefix: string, flags: LogFlags): Promise<void> {
   const { limit = Infinity, since = 0 } = flags;
-  const revisions: KvRevision[] = [];
-  let isWhole = true;
-  for await (const each of cli.client.past.revisions(prefix, historyOptions(cli, flags))) {
-    isWhole = revisions.length < limit && each.wallMs >= since;
-    if (!isWhole) break;
-    revisions.push(each);
-  }
   const floor = await cli.client.past.keptFloor(prefix, { ...cli.call, ...readOptions(flags) });
-  if (flags.json === true) {
-    const listed = revisions.map(({ wallMs, ...rest }) => ({
-      ...rest,
-      time: new Date(wallMs).toISOString(),
-    }));
-    return printJson({ revisions: listed, floor });
+  const [json, table] = [new PagedJson('revisions'), new PagedTable()];
+  let count = 0;
+  let isWhole = true as boolean;
+  async function* selectRevisions(): AsyncGenerator<KvRevision, void, undefined> {
+    for await (const each of cli.client.past.revisions(prefix, historyOptions(cli, flags))) {
+      isWhole = count < limit && each.wallMs >= since;
+      if (!isWhole) return;
+      count++;
+      yield each;
+    }
   }
-  const rows = revisions.map((each) => revisionRow(each, prefix));
-  if (rows.length > 0) printTable(['REVISION', 'TIME', 'BY', 'CHANGES'], rows);
+  const bytesOf = ({ changes }: KvRevision): number => changes.reduce((sum, { key }) => sum + key.length, 0);
+  for await (const page of inPages(selectRevisions(), bytesOf)) {
+    if (flags.json === true)
+      await json.print(
+        page.map(({ wallMs, ...rest }) => ({ ...rest, time: new Date(wallMs).toISOString() })),
+      );
+    else await printRevisions(table, page, prefix);
+  }
+  if (flags.json === true) return json.end({ floor });
   if (isWhole) note(`The kept history begins after revision ${floor}, which can still be read and restored.`);
-  else if (rows.length === 0 && limit > 0)
+  else if (count === 0 && limit > 0)
     note(`No key with this prefix has changed${beforeText(flags)} since ${formatTimestamp(since)}.`);
 }
 
-function revisionRow(
-  { revision, wallMs, user, changes, count }: KvRevision,
-  prefix: string,
-): readonly string[] {
+function printRevisions(table: PagedTable, revisions: readonly KvRevision[], prefix: string): Promise<void> {
+  const hasMessages = revisions.some(({ message }) => message !== undefined);
+  const rows = revisions.map((each) => [
+    String(each.revision),
+    formatTimestamp(each.wallMs),
+    each.user,
+    ...(hasMessages ? [each.message ?? ''] : []),
+    summarizeChanges(each, prefix),
+  ]);
+  return table.print(['REVISION', 'TIME', 'BY', ...(hasMessages ? ['MESSAGE'] : []), 'CHANGES'], rows);
+}
+
+function summarizeChanges({ changes, count }: KvRevision, prefix: string): string {
   const named = changes.map(({ kind, key }) => `${kind} ${key.slice(prefix.length) || key}`);
   const whole = [...named, ...(count > named.length ? [`and ${count - named.length} more`] : [])].join(', ');
   const shown = shortenCell(whole);
-  const summary = shown === whole ? whole : `${plural(count, 'key')}: ${shown}`;
-  return [String(revision), formatTimestamp(wallMs), user, summary];
+  return shown === whole ? whole : `${plural(count, 'key')}: ${shown}`;
 }

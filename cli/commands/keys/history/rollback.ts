@@ -17,12 +17,13 @@ import {
   printReplaced,
   requireReplaced,
 } from '../differences.ts';
+import { type MessageFlag, warnUnlessKept } from './message-flag.ts';
 
 interface DiffFlags extends DataFlags {
   readonly prefix?: string;
 }
 
-interface RollbackFlags extends DiffFlags, ConfirmFlags {
+interface RollbackFlags extends DiffFlags, ConfirmFlags, MessageFlag {
   readonly ifRev?: number;
 }
 
@@ -63,9 +64,12 @@ export function addRollbackCommand(parent: Command): void {
       'only if none of the keys has changed after this revision',
       wholeParser(1, Number.MAX_SAFE_INTEGER),
     )
+    .option('--message <text>', 'why, for the kept history (default: the revision that is restored)')
     .addHelpText('after', ROLLBACK_HELP);
   onCluster(addConfirmFlags(command), async (cli, operands: readonly string[], flags: RollbackFlags) => {
     const [keys, revision] = readOperands(operands, flags, { revisionsMax: 1 });
+    const { message } = flags;
+    await warnUnlessKept(cli, keys, flags);
     let ifRevision = flags.ifRev;
     await runChange(cli, flags, {
       look: async () => {
@@ -77,7 +81,10 @@ export function addRollbackCommand(parent: Command): void {
       },
       change: async ({ client, call }) =>
         requireReplaced(
-          await client.past.rollback(keys, revision, { ...call, ...withoutUndefined({ ifRevision }) }),
+          await client.past.rollback(keys, revision, {
+            ...call,
+            ...withoutUndefined({ ifRevision, message }),
+          }),
         ),
       report: (replaced) => printReplaced(flags, replaced),
     });

@@ -86,7 +86,8 @@ async function put(
 ): Promise<CommandResult> {
   const options = keepTtl ? { keepTtl } : {};
   const result = await client.kv.compareAndSet(key, { modRevision: ifRevision }, value, options);
-  if (result.kind === 'put') return done(`The key was changed at revision ${result.revision}.`);
+  if (result.kind === 'put')
+    return done(`The key was ${ifRevision === 0 ? 'created' : 'changed'} at revision ${result.revision}.`);
   const { current } = result;
   if (current === undefined) return refused('The key was deleted in the meantime, so nothing was changed.');
   // The viewer saves again if the response to the first attempt was lost.
@@ -113,11 +114,14 @@ async function restoreKey(
   { client: { past } }: ActionContext,
 ): Promise<CommandResult> {
   const result = await past.rollback(keyOfName(key), revision, { ifRevision });
-  const isRestored =
-    result.kind === 'replaced' || (await past.diff(keyOfName(key), revision)).differences.length === 0;
-  return isRestored
-    ? done(`The key is restored to revision ${revision}.`)
-    : refused('The key was changed in the meantime, so nothing was restored.');
+  // The viewer restores again if the response to the first attempt was lost.
+  const { differences } = result.kind === 'replaced' ? result : await past.diff(keyOfName(key), revision);
+  if (differences.length === 0) return done(`The key already is as it was at revision ${revision}.`);
+  if (result.kind === 'conflict')
+    return refused('The key was changed in the meantime, so nothing was restored.');
+  return differences[0]?.kind === 'delete'
+    ? done(`The key was deleted, since it did not exist at revision ${revision}.`)
+    : done(`The key is restored to revision ${revision}.`);
 }
 
 async function rollBack(

@@ -1,8 +1,11 @@
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
 import { unlessCode } from '../../../lib/base/unless-code.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
-import { diffValues, textOrSize } from '../../../lib/diff/diff-values.ts';
-import type { KeyChange, KeyHistory, KeyVersion } from './keys-data.ts';
+import { textOrSize } from '../../../lib/diff/diff-values.ts';
+import { numberedDiff } from '../../../lib/diff/numbered-diff.ts';
+import { plural } from '../../../lib/text/plural.ts';
+import type { KeyChange, KeyComparison, KeyHistory, KeyVersion } from './keys-data.ts';
 import { shownValue, VALUE_BYTES_MAX } from './shown-value.ts';
 import type { SourceContext } from './view-source.ts';
 
@@ -13,7 +16,8 @@ const LISTED_BYTES_MAX = 200;
 
 /**
  * Returns a function that reads the history of a key, and reuses it until the key or its oldest revision changes. The parameter `before` selects
- * older changes, and `revision` opens a version, which is compared with `against` or else with the latest one.
+ * older changes, and `revision` opens a version, which is compared with `against` or else with the latest one. The
+ * latest version is compared with the one before it.
  */
 export function keyHistoryReader(
   context: SourceContext,
@@ -28,18 +32,36 @@ export function keyHistoryReader(
   return async (entry) => {
     const latest = entry?.modRevision ?? (await readChanges(context, key, 1))[0]?.revision ?? 0;
     const oldestRevision = await client.past.oldestRevision(key, call);
-    if (known?.latest === latest && known.oldestRevision === oldestRevision) return known;
+    const isKept = unlessCode(client.past.keptFloor(key, call), 'BAD_REQUEST').then(
+      (floor) => floor !== undefined,
+    );
+    const lacksRule = (await ifAllowed(isKept)) === false;
+    if (known?.latest === latest && known.oldestRevision === oldestRevision) return { ...known, lacksRule };
     const changes = await readChanges(context, key, CHANGES_MAX + 1, before);
     const isOpen = revision !== undefined && latest > 0;
+    const chosen = [against, latest].find((each) => each !== undefined && each !== revision);
+    const other = chosen ?? (await previousRevision(context, key, latest, oldestRevision));
     known = {
       latest,
       changes: changes.slice(0, CHANGES_MAX),
       hasOlder: changes.length > CHANGES_MAX,
       oldestRevision,
-      opened: isOpen && (await readVersion(context, key, revision, against ?? latest)),
+      lacksRule,
+      opened: isOpen && (await readVersion(context, key, entry, { revision, against: other })),
     };
     return known;
   };
+}
+
+/** Returns the change before a key's latest one, or else the revision before its creation; undefined if neither can be read. */
+async function previousRevision(
+  context: SourceContext,
+  key: Uint8Array,
+  latest: number,
+  oldestRevision: number,
+): Promise<number | undefined> {
+  const [previous] = await readChanges(context, key, 1, latest);
+  return previous?.revision ?? (latest > Math.max(1, oldestRevision) ? latest - 1 : undefined);
 }
 
 function parseRevision(text: string | null): number | undefined {
@@ -60,30 +82,54 @@ async function readChanges(
 }
 
 function changeOf({ revision, expired, value, author }: KvEvent): KeyChange {
-  const signed = { revision, ...(author && { atMs: author.wallMs, user: author.user }) };
+  const signed = {
+    revision,
+    ...(author && { atMs: author.wallMs, user: author.user }),
+    ...withoutUndefined({ message: author?.message }),
+  };
   if (value === undefined) return { ...signed, kind: expired ? 'expired' : 'deleted' };
   return { ...signed, kind: 'put', value: shownValue(value, LISTED_BYTES_MAX) };
 }
 
+/** @param against - the revision to compare with; undefined if there is none */
 async function readVersion(
   { client, signal }: SourceContext,
   key: Uint8Array,
-  revision: number,
-  against: number,
+  current: KeyValue | undefined,
+  { revision, against }: { readonly revision: number; readonly against: number | undefined },
 ): Promise<KeyVersion | 'unreadable'> {
-  const call = { signal, consistency: 'stale' } as const;
-  const reads = Promise.all([
-    client.kv.get(key, { ...call, revision }),
-    client.past.diff(key, against, { ...call, to: revision }),
-  ]);
+  const read = (at: number): Promise<KeyValue | undefined> =>
+    client.kv.get(key, { signal, consistency: 'stale', revision: at });
+  const reads = Promise.all([read(revision), against === undefined ? undefined : read(against)]);
   const found = await unlessCode(reads, 'REVISION_COMPACTED', 'REVISION_FUTURE');
   if (found === undefined) return 'unreadable';
-  const [entry, { differences }] = found;
+  const [entry, other] = found;
+  const restore = compare(current, entry);
+  // This is the rule by which `past.rollback` refuses.
+  const expires =
+    restore.effect === 'none'
+      ? current?.expires === true && entry?.expires === false
+      : current?.expires === true || entry?.expires === true;
   return {
     revision,
-    against,
     value: entry !== undefined && shownValue(entry.value, VALUE_BYTES_MAX),
-    lines: differences.flatMap(({ before, after }) => diffValues(textOrSize(before), textOrSize(after))),
-    isSame: differences.length === 0,
+    compared: against !== undefined && { against, ...compare(other, entry) },
+    restore: expires ? 'expires' : restore,
   };
+}
+
+function compare(before: KeyValue | undefined, after: KeyValue | undefined): KeyComparison {
+  const diff = numberedDiff(textOf(before), textOf(after));
+  if (before === undefined) return { effect: after === undefined ? 'none' : 'create', diff };
+  if (after === undefined) return { effect: 'delete', diff };
+  return { effect: Buffer.compare(before.value, after.value) === 0 ? 'none' : 'change', diff };
+}
+
+/** The revision tells two binary values of one size apart. */
+function textOf(entry: KeyValue | undefined): string {
+  if (entry === undefined) return '';
+  const text = textOrSize(entry.value);
+  return typeof text === 'string'
+    ? text
+    : `(${plural(entry.value.length, 'byte')} of binary data, from revision ${entry.modRevision})\n`;
 }

@@ -1,3 +1,5 @@
+import type { NumberedDiff } from '../../../lib/diff/numbered-diff.ts';
+
 /** A key, or all keys with a common prefix. */
 export interface KeyRow {
   /** The key or prefix, encoded for the page's URL. */
@@ -9,6 +11,8 @@ export interface KeyRow {
   readonly version?: number;
   /** Start of the value. Undefined for a folder, and until the value has been read. */
   readonly value?: ShownValue;
+  /** Set if the key, or every key of the folder, is deleted, and has a kept history. */
+  readonly isDeleted?: true;
 }
 
 /** A value prepared for display, as text or in hex, and possibly truncated. */
@@ -41,17 +45,26 @@ export interface KeyChange {
   /** Time of the change, in wall-clock ms since 1970. Like `user`, it is known only under a kept prefix. */
   readonly atMs?: number;
   readonly user?: string;
+  /** Why the change was made, in its author's words. */
+  readonly message?: string;
 }
 
-/** A key at one revision, compared with another revision. */
+/** How a key differs from one revision to another. */
+export interface KeyComparison {
+  readonly effect: 'create' | 'change' | 'delete' | 'none';
+  /** The diff of the whole values. */
+  readonly diff: NumberedDiff;
+}
+
+/** A key at one revision. */
 export interface KeyVersion {
   readonly revision: number;
-  readonly against: number;
   /** False if the key did not exist. */
   readonly value: ShownValue | false;
-  /** The diff of the whole values, from `against` to `revision`. */
-  readonly lines: readonly string[];
-  readonly isSame: boolean;
+  /** From the revision `against` to this one; false if the history has no other. */
+  readonly compared: (KeyComparison & { readonly against: number }) | false;
+  /** What restoring this revision does to the current key. `expires` if a TTL or lease prevents that. */
+  readonly restore: KeyComparison | 'expires';
 }
 
 export interface KeyHistory {
@@ -62,6 +75,8 @@ export interface KeyHistory {
   readonly hasOlder: boolean;
   /** The revision at which the history begins. */
   readonly oldestRevision: number;
+  /** Whether the key is known to lie under no kept prefix. */
+  readonly lacksRule: boolean;
   /** The version that the viewer has opened; false if there is none. */
   readonly opened: KeyVersion | 'unreadable' | false;
 }
@@ -72,6 +87,8 @@ export interface KeysData {
   readonly keys: readonly KeyRow[];
   /** Whether there are more keys than are listed. */
   readonly more: boolean;
+  /** Whether the viewer may read the selected key, but not list the prefix. */
+  readonly isListDenied: boolean;
   /** Encoded name of the selected key; empty if none is selected. */
   readonly key: string;
   /** The selected key, or false if none is selected or it does not exist (JSON cannot carry `undefined`). */

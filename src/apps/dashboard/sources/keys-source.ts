@@ -1,9 +1,11 @@
 import { isUtf8 } from 'node:buffer';
+import { fromBinary, toBinary } from '../../../client/bytes.ts';
 import type { Client } from '../../../client/client.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { HEX, nameOfText } from '../key-name.ts';
+import { DeletedNames } from './deleted-names.ts';
 import { keyHistoryReader } from './key-history.ts';
 import type { KeyRow, KeysData, ShownEntry } from './keys-data.ts';
 import { shownValue, VALUE_BYTES_MAX } from './shown-value.ts';
@@ -26,15 +28,20 @@ export const followKeys: ViewSource = (context) => {
   const key = keyOfName(query.get('key') ?? '');
   const ttlTracker = new KeyTtlTracker(client, signal);
   const previews = new ValuePreviews(client, signal);
+  const deletedNames = new DeletedNames(client, prefix, signal);
   const readHistory = keyHistoryReader(context, key);
   return polled(POLL_INTERVAL_MS, async (): Promise<KeysData> => {
     const entry = key.length === 0 ? undefined : await client.kv.get(key, call);
     const history = key.length > 0 && (await readHistory(entry));
-    const { keys, more } = await searchLevel(client, prefix, query.get('q') ?? '', signal);
+    const search = searchLevel(client, prefix, query.get('q') ?? '', deletedNames, signal);
+    // A viewer may have permission for the key alone.
+    const level = await (key.length > 0 ? ifAllowed(search) : search);
+    const { keys = [], more = false } = level ?? {};
     return {
       prefix: nameOfKey(prefix),
       keys: await previews.addTo(keys),
       more,
+      isListDenied: level === undefined,
       key: query.get('key') ?? '',
       entry: entry !== undefined && { ...shownEntry(entry), ...(await ttlTracker.of(entry)) },
       history,
@@ -48,14 +55,35 @@ async function searchLevel(
   client: Client,
   prefix: Uint8Array,
   searched: string,
+  deletedNames: DeletedNames,
   signal: AbortSignal,
 ): Promise<Pick<KeysData, 'keys' | 'more'>> {
-  const level = await readLevel(client, prefix, signal);
+  const deleted = await deletedNames.read();
+  const level = withDeleted(await readLevel(client, prefix, signal), prefix, deleted);
   if (!level.more || searched === '') return level;
-  const { keys } = await readLevel(client, Buffer.concat([prefix, Buffer.from(searched)]), signal);
+  const start = Buffer.concat([prefix, Buffer.from(searched)]);
+  const { keys } = withDeleted(await readLevel(client, start, signal), start, deleted);
   const listed = new Set(level.keys.map(({ name }) => name));
   // The matches come first, so that their values are read first.
   return { keys: [...keys.filter(({ name }) => !listed.has(name)), ...level.keys], more: true };
+}
+
+/** Adds the deleted names that begin with `start`, as far as the listing reaches and does not have them. */
+function withDeleted(
+  { keys, more }: Pick<KeysData, 'keys' | 'more'>,
+  start: Uint8Array,
+  deleted: readonly string[],
+): Pick<KeysData, 'keys' | 'more'> {
+  const rows = new Map(keys.map((row) => [toBinary(keyOfName(row.name)), row]));
+  const first = toBinary(start);
+  const last = more ? [...rows.keys()].at(-1) : undefined;
+  for (const name of deleted) {
+    if (rows.has(name) || !name.startsWith(first) || (last !== undefined && name > last)) continue;
+    const isFolder = name.endsWith('/') && name !== first;
+    rows.set(name, { name: nameOfKey(fromBinary(name)), isFolder, isDeleted: true });
+  }
+  const sorted = [...rows].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, row]) => row);
+  return { keys: sorted.slice(0, KEYS_MAX), more: more || sorted.length > KEYS_MAX };
 }
 
 async function readLevel(

@@ -107,6 +107,8 @@ export const SINCE = {
   largerDeletions: 22,
   sameSecondRevocation: 22,
 
+  expiryInTombstones: 23,
   idempotencyBudget: 23,
+  revisionNotes: 23,
   strictRuns: 23,
 } as const;

@@ -1,53 +1,16 @@
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname, join } from 'node:path';
+import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { readPrefixVariables } from '../../../../cli/commands/apps/prefix-variables.ts';
 import { REPLACED_KEYS_MAX } from '../../../../src/client/mvcc/replace-keys.ts';
+import { op } from '../../../../src/client/txn/operations.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { run, start } from '../../run-cli.ts';
-import { setUpNode } from '../../set-up-node.ts';
-
-type Files = Readonly<Record<string, string | Uint8Array>>;
-
-function directoryOf(files: Files): string {
-  const directory = temporaryDirectory();
-  for (const [path, contents] of Object.entries(files)) {
-    mkdirSync(dirname(join(directory, path)), { recursive: true });
-    writeFileSync(join(directory, path), contents);
-  }
-  return directory;
-}
+import { directoryOf, type Files, setUp } from './directory-fixture.ts';
 
 function many(count: number, value: string | Uint8Array): Files {
   return Object.fromEntries(Array.from({ length: count }, (_, at) => [`f${at}`, value]));
-}
-
-async function setUp() {
-  const { cluster, client } = await setUpNode();
-  const { endpoints } = cluster;
-  const kvorum = (line: string, ...more: string[]) => run([...line.split(' '), ...more], { endpoints });
-  return {
-    client,
-    endpoints,
-    kvorum,
-    publish: (files: Files, ...more: string[]) =>
-      kvorum('import --prefix config/ --prune', directoryOf(files), ...more),
-    revision: async () => (await client.kv.read('none')).revision,
-    stored: async (options = {}) => {
-      const { entries } = await client.kv.range({ prefix: 'config/' }, options);
-      return Object.fromEntries(entries.map((entry) => [entry.key.slice('config/'.length), entry.text()]));
-    },
-  };
 }
 
 test('a directory is published in one revision, compared, and rolled back after a compaction', async () => {
@@ -56,7 +19,7 @@ test('a directory is published in one revision, compared, and rolled back after 
   await client.kv.put('config/.own', 'stays');
   const good = (await revision()) + 1;
   const first = { 'env/MODE': 'safe\n', 'old.yaml': 'a: !Ref b\n---\nc: 1\n' };
-  await publish({ ...first, '.git/HEAD': '' });
+  await publish({ ...first, '.hidden/a': '' });
   expect((await publish(first)).stderr).toBe('nothing differs\n');
   const second = { 'env/MODE': 'fast', logo: Uint8Array.of(255) };
   const diff =
@@ -118,18 +81,16 @@ test('an import writes nothing if any file is unfit, or the files exceed a trans
   const before = await revision();
   for (const [files, named] of [
     [{ ok: '', 'a.json': '{' }, 'a.json'],
-    [{ 'a.json': '\ufeff{}' }, 'byte order mark'],
+    [{ 'a.json': '// comment\n{}' }, '--skip-check'],
+    [{ 'a.yaml': 'a: 1\nb:\n  c: 1\n  "c": 2\n' }, 'must be unique at line 4, column 3'],
     [{ 'd/a.YML': 'a: [1' }, 'd/a.YML'],
     [{ 'a.yaml': 'a: *missing' }, 'a.yaml'],
-    [{ '.git/HEAD': '' }, 'has no files'],
+    [{ '.env': '' }, 'has no files'],
     [{ ok: '', large: new Uint8Array(2_000_000) }, 'config/large'],
     [many(9, new Uint8Array(1_000_000)), 'longer prefixes'],
     [many(REPLACED_KEYS_MAX, ''), `at most ${REPLACED_KEYS_MAX}`],
   ] as const)
     expect(await publish(files)).toMatchObject({ status: 2, stderr: expect.stringContaining(named) });
-  const linked = directoryOf({ a: '' });
-  symlinkSync('a', join(linked, 'b'));
-  expect((await kvorum('import --prefix config/', linked)).stderr).toContain('is a symbolic link');
   for (const line of [
     'import',
     'import --prefix config',
@@ -165,13 +126,13 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
   const { client, kvorum, publish } = await setUp();
   await publish({ 'a.yaml': 'a: 1\rb: 2\r', 'run.sh': 'new', 'was-file/a': '1', 'was-directory': '2' });
   await client.kv.put('config/../outside', '');
-  const directory = directoryOf({ 'run.sh': 'old', 'was-file': '', 'was-directory/a': '', '.git/HEAD': '' });
+  const directory = directoryOf({ 'run.sh': 'old', 'was-file': '', 'was-directory/a': '', '.keep': '' });
   chmodSync(join(directory, 'run.sh'), 0o775);
   const exporting = (...more: string[]) => kvorum('export --prefix config/', directory, ...more);
   expect((await exporting()).stderr).toContain('add --force');
   expect((await exporting('--force')).stderr).toContain('add --prune');
   for (const key of ['config/run.sh/a', 'config/a//b', 'config/', 'config/a\nb']) {
-    await client.kv.put(key, '');
+    await client.kv.put(key, 'value');
     expect((await exporting('--force', '--prune')).stderr).toContain('cannot be the path of a file');
     await client.kv.delete(key);
   }
@@ -179,14 +140,16 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
   expect(readFileSync(join(directory, 'run.sh'), 'utf8')).toBe('old');
   expect(await exporting('--force', '--prune')).toMatchObject({ status: 0 });
   expect(readdirSync(directory).toSorted()).toEqual([
-    '.git',
+    '.keep',
     'a.yaml',
     'run.sh',
     'was-directory',
     'was-file',
   ]);
   expect(statSync(join(directory, 'run.sh')).mode & 0o777).toBe(0o775);
-  expect((await kvorum('import --prefix config/ --prune', directory)).stderr).toBe('nothing differs\n');
+  expect((await kvorum('import --prefix config/ --prune', directory)).stderr).toBe(
+    'skipped as dot files, which --include adds: .keep\nnothing differs\n',
+  );
 });
 
 test('export prunes nothing if a key would replace a directory with a hidden file', async () => {
@@ -266,6 +229,28 @@ test('exec takes its variables from a prefix, and refuses keys that cannot be va
       stderr: expect.stringContaining(`env/${name}`),
     });
     await client.kv.delete(`env/${name}`);
+  }
+});
+
+test('variables come in layers, without folder keys and byte order marks', async () => {
+  const { client, kvorum } = await setUp();
+  const keys = { '': '', A: '\ufeffbase\r\n', B: 'base', 'db.host': 'db1', 'prod/': '', 'prod/B': 'prod' };
+  for (const [name, value] of Object.entries(keys)) await client.kv.put(`env/${name}`, value);
+  const exec = (...prefixes: string[]) =>
+    kvorum(`exec ${prefixes.map((prefix) => `--env-prefix ${prefix}`).join(' ')} -- printenv A B db.host`);
+  expect((await exec('env/', 'env/prod/')).stdout).toBe('base\nprod\ndb1\n');
+  expect((await exec('env/prod/', 'env/')).stdout).toBe('base\nbase\ndb1\n');
+  expect(await exec('env/', 'env/prod/', 'typo/')).toMatchObject({ status: 1, stdout: '' });
+});
+
+test('all layers are read at one revision', async () => {
+  const { client } = await setUp();
+  const write = (value: string) => client.txn().do(op.put('one/A', value), op.put('two/B', value)).commit();
+  await write('0');
+  for (const value of ['1', '2', '3']) {
+    // The write is sent while the first layer is being read.
+    const [{ A, B }] = await Promise.all([readPrefixVariables(client, ['one/', 'two/'], {}), write(value)]);
+    expect(A).toBe(B);
   }
 });
 

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
+import { until } from '../../../support/until.ts';
 
 interface DevToolsMessage {
   readonly id?: number;
@@ -112,6 +113,14 @@ export class Browser implements AsyncDisposable {
     const { result, exceptionDetails: failure } = await this.send('Runtime.evaluate', options);
     if (failure !== undefined) throw new Error(failure.exception?.description ?? failure.text);
     return result.value;
+  }
+
+  /** Waits for the element that an XPath selects, and evaluates an expression on it, in which it is `element`. */
+  on<Value>(path: string, expression: string): Promise<Value> {
+    const find = `document.evaluate(${JSON.stringify(path)}, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`;
+    return until(path, () =>
+      this.evaluate<Value | undefined>(`((element) => element ? ${expression} : undefined)(${find})`),
+    );
   }
 
   /** Records the browser's tasks until `work` is done, with CPU times that exclude waits on a busy host. */

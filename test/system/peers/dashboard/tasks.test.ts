@@ -116,14 +116,7 @@ async function open(name: string, address = ''): Promise<void> {
   interactions = 0;
 }
 
-/** Waits for the element that an XPath selects, and evaluates an expression on it, in which it is `element`. */
-function on<Value>(path: string, expression: string): Promise<Value> {
-  const find = `document.evaluate(${JSON.stringify(path)}, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`;
-  return until(path, () =>
-    browser.evaluate<Value | undefined>(`((element) => element ? ${expression} : undefined)(${find})`),
-  );
-}
-
+const on = <Value>(path: string, expression: string): Promise<Value> => browser.on(path, expression);
 const see = (text: string): Promise<string> => on(`//main[contains(., "${text}")]`, 'element.innerText');
 
 /** One interaction: a click on a link or button. */

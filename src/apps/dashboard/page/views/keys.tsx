@@ -16,7 +16,7 @@ const NO_VERSION = { revision: undefined, against: undefined, before: undefined 
 
 /** Shows the keys as a tree with `/` as the separator, and the selected key. */
 export function Keys({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
-  const { keys, more = false, key: known, entry, history } = parts as Partial<KeysData>;
+  const { keys, more = false, isListDenied = false, key: known, entry, history } = parts as Partial<KeysData>;
   const prefix = location.get('in') ?? '';
   const key = location.get('key') ?? '';
   const isUnused = keys?.length === 0 && parts['prefix'] === '' && key === '';
@@ -29,9 +29,9 @@ export function Keys({ pageState: { parts }, location, filter }: ViewProps): JSX
           {history && <KeyChanges name={key} history={history} location={location} />}
         </>
       )}
-      {isUnused ? (
-        <GettingStarted area="keys" />
-      ) : (
+      {isListDenied && <p class="dim">You have no permission to list the other keys at this level.</p>}
+      {isUnused && <GettingStarted area="keys" />}
+      {!isUnused && !isListDenied && (
         <DataTable
           title={<Path prefix={prefix} location={location} />}
           rows={keys ?? []}
@@ -90,9 +90,14 @@ function columnsAt(prefix: string, location: PageLocation): readonly Column<KeyR
   return [
     {
       title: 'Key',
-      cellOf: ({ name, isFolder }) => {
+      cellOf: ({ name, isFolder, isDeleted }) => {
         const address = isFolder ? { in: name, key: undefined, q: undefined } : { key: name };
-        return <a href={urlWith(location, { ...address, ...NO_VERSION })}>{nameBelow(prefix, name)}</a>;
+        return (
+          <>
+            <a href={urlWith(location, { ...address, ...NO_VERSION })}>{nameBelow(prefix, name)}</a>
+            {isDeleted && <span class="tag plain">deleted</span>}
+          </>
+        );
       },
     },
     {

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ActionButton } from '../action-button.tsx';
+import { JsonWarning } from './json-warning.tsx';
 
 export interface NewKeyProps {
   /** The level that is open, with which the name begins. */
@@ -61,7 +62,9 @@ export function NewKey({ prefix, onCreated }: NewKeyProps): JSX.Element {
           }}
           isHidden={name === ''}
           isDefault
-        />
+        >
+          <JsonWarning name={name} value={value} />
+        </ActionButton>
         <button type="button" class="small" onClick={close}>
           Discard
         </button>

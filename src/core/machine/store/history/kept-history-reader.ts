@@ -73,11 +73,11 @@ export class KeptHistoryReader implements ChangeSource {
       yield name.slice(1);
   }
 
-  /** Returns who made a revision, and when; undefined unless it is kept. */
+  /** Returns who made a revision, when and why; undefined unless it is kept. */
   authorOf(revision: Revision): KvAuthor | undefined {
     if (revision <= this.first) return undefined;
     const kept = this.#versions.get<KeptRevision>(revisionKey(this.#prefix, revision));
-    return kept && { wallMs: kept[0], user: kept[1] };
+    return kept && toAuthor(kept);
   }
 
   /** If a restore has skipped a revision, returns the next one that can be read. */
@@ -92,8 +92,8 @@ export class KeptHistoryReader implements ChangeSource {
   /** Yields the kept revisions before one, newest first. */
   *revisions(before: Revision): Generator<KvAuthor & { readonly revision: Revision }, void, undefined> {
     const bounds = { after: this.first, upTo: Math.min(before - 1, this.#last), reverse: true };
-    for (const [revision, [wallMs, user]] of readRevisions(this.#versions, this.#prefix, bounds))
-      yield { revision, wallMs, user };
+    for (const [revision, kept] of readRevisions(this.#versions, this.#prefix, bounds))
+      yield { revision, ...toAuthor(kept) };
   }
 
   /** Lists what a revision changed under a prefix, up to `REVISION_CHANGES_MAX` keys or about `bytesMax` bytes of them. */
@@ -115,4 +115,8 @@ export class KeptHistoryReader implements ChangeSource {
     }
     return { changes, count: this.#versions.count(...bounds) };
   }
+}
+
+function toAuthor([wallMs, user, , message]: KeptRevision): KvAuthor {
+  return message === undefined ? { wallMs, user } : { wallMs, user, message };
 }

@@ -1,7 +1,7 @@
 /**
  * The records of the space `kvorum-versions`, which holds the kept history (see `kept-history.ts`):
  * - `s<prefix>`: the floor and the usage of a kept prefix.
- * - `r<length of the prefix><prefix><revision>`: the time, author and size of a revision.
+ * - `r<length of the prefix><prefix><revision>`: the time, author, size and message of a revision.
  * - `c<revision><key>`: the event of a key, and the record that a deletion removed.
  * - `k<key>`: the revision at which a key was deleted. One at or below the floor may be outdated.
  * - `o<prefix>`: the revision up to which the records of a prefix are outdated, and wait for their removal.
@@ -18,7 +18,18 @@ import type { KeptUsage } from './mvcc-requests.ts';
 /** A copy of a key's event. A deletion also has the record that it removed. */
 export type KeptChange = readonly [kind: 'put' | 'delete', event: readonly unknown[], deleted?: KvRow];
 /** `bytes` is the size of the revision's records. */
-export type KeptRevision = readonly [wallMs: number, user: string, bytes: number];
+export type KeptRevision = readonly [wallMs: number, user: string, bytes: number, message?: string];
+
+/** The latest rollbacks, as far as they have exceeded the limits of a prefix with no other change between them. */
+export interface RollbackExcess {
+  readonly revisions: number;
+  readonly bytes: number;
+}
+
+/** The stored usage of a kept prefix. */
+export interface UsageRecord extends KeptUsage {
+  readonly excess?: RollbackExcess;
+}
 
 /** The length keeps the outdated revisions of a removed rule apart from those of a new rule that overlaps it. */
 export function revisionKey(prefix: string, revision: Revision): string {
@@ -40,8 +51,8 @@ export function changedKeyOf(recordKey: string): string {
   return recordKey.slice(1 + ORDERED_KEY_LENGTH);
 }
 
-export function readUsage(versions: ReadRecords, prefix: string): KeptUsage {
-  return present(versions.get<KeptUsage>(`s${prefix}`), 'a kept prefix has its usage');
+export function readUsage(versions: ReadRecords, prefix: string): UsageRecord {
+  return present(versions.get<UsageRecord>(`s${prefix}`), 'a kept prefix has its usage');
 }
 
 /** Yields the stored revisions of a kept prefix that lie after `after`, up to and including `upTo`. */

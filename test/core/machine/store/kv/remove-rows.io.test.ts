@@ -144,8 +144,7 @@ class Model {
   }
 
   #expire(ended: string | number): void {
-    for (const [key, [created, modified, version, value, expiry]] of this.#keys)
-      if (expiry === ended) this.#delete(key, [created, modified, -version, value]);
+    for (const [key, row] of this.#keys) if (row[4] === ended) this.#delete(key, row);
   }
 
   #delete(key: string, row: KvRow): void {

@@ -1,0 +1,233 @@
+/** Imports and exports of trees as people have them. It needs git. */
+
+import { execFileSync } from 'node:child_process';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { run } from '../../run-cli.ts';
+import { checkoutOf, directoryOf, git, setUp } from './directory-fixture.ts';
+
+const IMPORT = 'import --prefix config/ --prune';
+const EXPORT = 'export --prefix config/ --force --prune';
+const NOBODY = 65_534;
+
+const failure = (text: string) => ({ status: 2, stderr: expect.stringContaining(text) });
+const listing = (directory: string) =>
+  readdirSync(directory, { recursive: true, encoding: 'utf8' }).toSorted();
+
+test('an ignored file stops an import until a flag names it, unless the whole directory is ignored', async () => {
+  const { kvorum, stored } = await setUp();
+  const repo = checkoutOf({
+    '.gitignore': '*.env\nout/\n',
+    'app/a': '1',
+    'app/local.env': 'secret',
+    'out/b.env': '2',
+  });
+  const app = join(repo, 'app');
+  expect(await kvorum(IMPORT, app)).toMatchObject(failure('git ignores "local.env"'));
+  expect(await kvorum(IMPORT, app, '--dry-run')).toMatchObject(failure('--exclude'));
+  expect(await stored()).toEqual({});
+  expect((await kvorum(IMPORT, app, '--exclude', '*.env')).stderr).toContain(
+    'skipped by --exclude: local.env',
+  );
+  expect(await stored()).toEqual({ a: '1' });
+  await kvorum(IMPORT, repo, '--include', '{**,.*,.git/**}', '--exclude', 'out/');
+  expect(Object.keys(await stored())).toEqual(['.gitignore', 'app/a', 'app/local.env']);
+  await kvorum(IMPORT, join(repo, 'out'));
+  expect(await stored()).toEqual({ '.gitignore': expect.any(String), 'b.env': '2' });
+});
+
+test('a nested checkout has its own rules, and a pattern for all files does not ignore their directory', async () => {
+  const { kvorum } = await setUp();
+  const repo = directoryOf({ 'lib/.gitignore': '*\n!a\n', 'lib/a': '', 'lib/secret': '' });
+  git(repo, 'init');
+  expect(await kvorum(IMPORT, join(repo, 'lib'))).toMatchObject(failure('git ignores "secret"'));
+  git(join(repo, 'lib'), 'init');
+  expect(await kvorum(IMPORT, join(repo, 'lib'))).toMatchObject(failure('git ignores "secret"'));
+  expect(await kvorum(IMPORT, repo)).toMatchObject(failure('git ignores "lib/secret"'));
+  expect(await kvorum(IMPORT, repo, '--exclude', 'secret')).toMatchObject({ status: 0 });
+});
+
+test('if git fails or is missing in a checkout, both commands stop and name --no-git', async () => {
+  const { endpoints, kvorum, stored } = await setUp();
+  const broken = directoryOf({ '.git': 'gitdir: missing\n', a: '1' });
+  expect(await kvorum(IMPORT, broken)).toMatchObject(failure('--no-git'));
+  const withoutGit = (directory: string) =>
+    run([...IMPORT.split(' '), directory], { endpoints, env: { PATH: broken } });
+  expect(await withoutGit(checkoutOf({ a: '1' }))).toMatchObject(failure('--no-git'));
+  expect(await withoutGit(directoryOf({ b: '2' }))).toMatchObject({ status: 0 });
+  expect(await kvorum(EXPORT, broken)).toMatchObject(failure('--no-git'));
+  expect(await kvorum(IMPORT, broken, '--no-git')).toMatchObject({ status: 0 });
+  expect(await stored()).toEqual({ a: '1' });
+});
+
+test('a link is read if its target is selected, and an export leaves it alone', async () => {
+  const { client, kvorum, stored } = await setUp();
+  const outside = directoryOf({ file: 'outside' });
+  const tree = directoryOf({ 'available/site': '1', 'available/.secret': '', '.env': '' });
+  symlinkSync(join(tree, 'available/site'), join(tree, 'default'));
+  symlinkSync('available', join(tree, 'enabled'));
+  for (const target of [join(outside, 'file'), '.env', 'missing', '.', 'available/link']) {
+    const link = join(tree, 'available/link');
+    symlinkSync(target.startsWith('/') || target === '.' ? target : `../${target}`, link);
+    expect(await kvorum(IMPORT, tree)).toMatchObject(failure('"available/link"'));
+    expect(await kvorum(IMPORT, tree, '--exclude', 'link')).toMatchObject({ status: 0 });
+    rmSync(link);
+  }
+  expect(await stored()).toEqual({ 'available/site': '1', default: '1', 'enabled/site': '1' });
+  symlinkSync(outside, join(tree, 'elsewhere'));
+  for (const path of ['default', 'elsewhere/file', 'enabled/new']) await client.kv.put(`config/${path}`, '2');
+  expect((await kvorum(EXPORT, tree)).stderr).toContain(
+    'symbolic links: default, elsewhere/file, enabled/new',
+  );
+  expect(readlinkSync(join(tree, 'enabled'))).toBe('available');
+  expect([join(tree, 'default'), join(outside, 'file')].map((path) => readFileSync(path, 'utf8'))).toEqual([
+    '1',
+    'outside',
+  ]);
+});
+
+test('a pipe stops an import, and survives an export', async () => {
+  const { kvorum, publish } = await setUp();
+  await publish({ a: '' });
+  const tree = directoryOf({ b: '' });
+  execFileSync('mkfifo', [join(tree, 'pipe')]);
+  expect(await kvorum(IMPORT, tree)).toMatchObject(failure('no regular files: "pipe"'));
+  await kvorum(EXPORT, tree);
+  expect(listing(tree)).toEqual(['a', 'pipe']);
+});
+
+test('a byte order mark passes, and a flag turns the check off for the named files alone', async () => {
+  const { client, publish } = await setUp();
+  const files = {
+    'a.json': '\ufeff{ "pool": 1 }\r\n',
+    'a.yaml': '\ufeffa: 1\n',
+    'chart/templates/b.yaml': '{{- if x }}\na: [\n',
+  };
+  expect(await publish(files, '--skip-check', '*.json')).toMatchObject(failure('b.yaml'));
+  expect(await publish(files, '--skip-check', 'templates')).toMatchObject({ status: 0 });
+  const entry = await client.kv.get('config/a.json');
+  expect([entry?.text(), entry?.json()]).toEqual([files['a.json'], { pool: 1 }]);
+});
+
+test('a file that is too large to read is refused by name', async () => {
+  const { kvorum } = await setUp();
+  const tree = directoryOf({ a: '', 'dump.sql': '' });
+  truncateSync(join(tree, 'dump.sql'), 3e9);
+  expect(await kvorum(IMPORT, tree)).toMatchObject(failure('config/dump.sql'));
+});
+
+test('a revision names its commit or its target, unless it has a message', async () => {
+  const { client, kvorum, publish } = await setUp();
+  expect((await publish({ a: '0' }, '--message', 'why')).stderr).toContain('only under a kept prefix');
+  await client.past.keepPrefix('config/', { revisionsMax: 100 });
+  const newest = async () => JSON.parse((await kvorum('log --prefix config/ --json')).stdout).revisions[0];
+  const repo = checkoutOf({ 'app/a': '1', other: '' }, 'Raise the pool');
+  const app = join(repo, 'app');
+  const commit = `${git(repo, 'rev-parse', '--short', 'HEAD').trim()} Raise the pool (Ann Li)`;
+  for (const path of ['other', 'app/.unselected']) writeFileSync(join(repo, path), 'changed');
+  await kvorum(IMPORT, app);
+  const { revision, ...first } = await newest();
+  expect(first).toMatchObject({ user: 'anonymous', message: commit });
+  writeFileSync(join(app, 'a'), '2');
+  await kvorum(IMPORT, app);
+  expect((await newest()).message).toBe(`${commit}, with uncommitted changes`);
+  await kvorum(`history rollback --prefix config/ ${revision}`);
+  expect((await kvorum('log config/a')).stdout).toMatch(
+    new RegExp(`BY +MESSAGE\\n.* anonymous +Roll back to revision ${revision}\\n`),
+  );
+  await kvorum(`history rollback config/a ${revision + 1} --message`, 'one\n\u001b[2Jtwo');
+  expect((await kvorum('log --prefix config/')).stdout).toContain(
+    String.raw`anonymous  one\u000a\u001b[2Jtwo`,
+  );
+  expect(await publish({ a: '3' }, '--message', 'x'.repeat(501))).toMatchObject(failure('500 characters'));
+  await kvorum(IMPORT, checkoutOf({ a: '4' }, '😀'.repeat(600)));
+  expect(Array.from((await client.past.revisions('config/').next()).value?.message ?? '')).toHaveLength(500);
+  await publish({ a: '5' });
+  expect(await newest()).not.toHaveProperty('message');
+});
+
+test('log prints a history of several pages as one table, or one JSON object', async () => {
+  const { client, kvorum } = await setUp();
+  await client.past.keepPrefix('config/', { revisionsMax: 2_000 });
+  await Promise.all(Array.from({ length: 1_001 }, (_, at) => client.kv.put('config/a', String(at))));
+  for (const [keys, field] of [
+    ['config/a', 'changes'],
+    ['--prefix config/', 'revisions'],
+  ] as const) {
+    expect((await kvorum(`log ${keys}`)).stdout.match(/^REVISION|^\d+/gm)).toHaveLength(1_002);
+    expect(JSON.parse((await kvorum(`log ${keys} --json`)).stdout)[field]).toHaveLength(1_001);
+    expect(JSON.parse((await kvorum(`log ${keys} --json --limit 0`)).stdout)[field]).toEqual([]);
+  }
+});
+
+test('an export has a dry run, skips folder keys, checks every path first, and may be empty', async () => {
+  const { client, kvorum, publish } = await setUp();
+  await publish({ changed: 'new', 'new/a': '', same: '' });
+  for (const key of ['config/', 'config/new/']) await client.kv.put(key, '');
+  const tree = directoryOf({ changed: 'old', 'old/a': '', same: '' });
+  const before = listing(tree);
+  expect((await kvorum(EXPORT, tree, '--dry-run')).stdout).toBe(
+    'change changed\ncreate new/a\ndelete old/a\n',
+  );
+  expect(await kvorum(EXPORT, join(tree, 'absent/'), '--dry-run')).toMatchObject({ status: 0 });
+  const long = `config/z${'/abcdefghi'.repeat(408)}`;
+  await client.kv.put(long, '');
+  for (const more of [[], ['--dry-run']])
+    expect(await kvorum(EXPORT, tree, ...more)).toMatchObject(failure('is too long'));
+  expect([listing(tree), readFileSync(join(tree, 'changed'), 'utf8')]).toEqual([before, 'old']);
+  await client.kv.deletePrefix('config/');
+  expect(await kvorum(EXPORT, tree)).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('--allow-empty'),
+  });
+  expect(await kvorum(EXPORT, tree, '--allow-empty')).toMatchObject({ status: 0 });
+  expect(listing(tree)).toEqual([]);
+});
+
+test('no glob makes an export write into .git, or outside its directory', async () => {
+  const { client, kvorum } = await setUp();
+  const parent = directoryOf({ 'tree/a': '' });
+  for (const path of ['a', '.git/config', '.GIT/config']) await client.kv.put(`config/${path}`, '');
+  const exporting = (glob: string) => kvorum(EXPORT, join(parent, 'tree'), '--include', glob);
+  expect(await exporting('.*')).toMatchObject({ status: 0 });
+  await client.kv.put('config/../outside', '');
+  expect(await exporting('../outside')).toMatchObject(failure('cannot be the path'));
+  expect(listing(parent)).toEqual(['tree', 'tree/a']);
+});
+
+// Only root can give a file to another user.
+test.runIf(process.getuid?.() === 0)(
+  'a replaced file keeps its owner, group and mode, or nothing changes',
+  async () => {
+    const { endpoints, kvorum, publish } = await setUp();
+    await publish({ added: '', own: 'new' });
+    const tree = directoryOf({ old: '', own: 'old' });
+    const file = join(tree, 'own');
+    chmodSync(tree, 0o777);
+    chownSync(file, NOBODY - 1, NOBODY - 2);
+    chmodSync(file, 0o664);
+    expect(await run([...EXPORT.split(' '), tree], { endpoints, user: NOBODY, cwd: tree })).toMatchObject(
+      failure('cannot keep its owner'),
+    );
+    expect(listing(tree)).toEqual(['old', 'own']);
+    await kvorum(EXPORT, tree);
+    expect([statSync(file), readFileSync(file, 'utf8'), existsSync(join(tree, 'old'))]).toMatchObject([
+      { uid: NOBODY - 1, gid: NOBODY - 2, mode: 0o100_664 },
+      'new',
+      false,
+    ]);
+  },
+);
