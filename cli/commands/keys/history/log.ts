@@ -173,8 +173,7 @@ async function printPrefixLog(cli: CliContext, prefix: string, flags: LogFlags):
       yield each;
     }
   }
-  const bytesOf = ({ changes }: KvRevision): number => changes.reduce((sum, { key }) => sum + key.length, 0);
-  for await (const page of inPages(selectRevisions(), bytesOf)) {
+  for await (const page of inPages(selectRevisions(), keyBytesOf)) {
     if (flags.json === true)
       await json.print(
         page.map(({ wallMs, ...rest }) => ({ ...rest, time: new Date(wallMs).toISOString() })),
@@ -185,6 +184,10 @@ async function printPrefixLog(cli: CliContext, prefix: string, flags: LogFlags):
   if (isWhole) note(`The kept history begins after revision ${floor}, which can still be read and restored.`);
   else if (count === 0 && limit > 0)
     note(`No key with this prefix has changed${beforeText(flags)} since ${formatTimestamp(since)}.`);
+}
+
+function keyBytesOf({ changes }: KvRevision): number {
+  return changes.reduce((sum, { key }) => sum + key.length, 0);
 }
 
 function printRevisions(table: PagedTable, revisions: readonly KvRevision[], prefix: string): Promise<void> {

@@ -58,12 +58,13 @@ const scenario = fc.record({
 });
 type Scenario = typeof scenario extends fc.Arbitrary<infer Value> ? Value : never;
 
-function modelOf({ files, links, tracked, ignores, includes, excludes }: Scenario) {
   const matches = (
     table: Readonly<Record<string, RegExp>>,
     chosen: readonly string[],
     path: string,
   ): boolean => chosen.some((pattern) => table[pattern]!.test(path));
+
+function modelOf({ files, links, tracked, ignores, includes, excludes }: Scenario) {
   const isSkipped = (path: string): boolean =>
     matches(EXCLUDES, excludes, path) || (/(^|\/)\./.test(path) && !matches(INCLUDES, includes, path));
   const isIgnored = (path: string): boolean => matches(IGNORES, ignores, path) && !tracked.includes(path);

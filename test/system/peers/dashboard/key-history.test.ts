@@ -55,6 +55,9 @@ const click = (label: string | number, within = ''): Promise<unknown> =>
 const put = async (key: string, value: string, options = {}): Promise<number> =>
   (await client.kv.put(key, value, options)).revision;
 
+    const json = (pool: number): string =>
+      JSON.stringify({ hosts: Array.from({ length: 200 }, (_, at) => `host-${at}`), pool });
+
 async function type(path: string, text: string): Promise<void> {
   await browser.on(path, '(element.focus(), element.select(), true)');
   await browser.send('Input.insertText', { text });
@@ -141,8 +144,6 @@ describe.each([1_280, 390])('at %i px', (width) => {
 
   test('a diff marks the change within one line of JSON, and shows a change of line ends', async () => {
     const key = `${level}compact.json`;
-    const json = (pool: number): string =>
-      JSON.stringify({ hosts: Array.from({ length: 200 }, (_, at) => `host-${at}`), pool });
     await put(key, json(10));
     await open(`key=${key}&revision=${await put(key, json(20))}`);
     expect(await browser.on('//*[@class="added"]//mark', 'element.textContent')).toBe('20');
