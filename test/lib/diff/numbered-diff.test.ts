@@ -27,8 +27,7 @@ test('a changed line break is a difference', () => {
   expect(rowsOf('a\r\nb\n', 'a\nb')).toEqual(['1 - a[\r\n]', '2 - b[\n]', '- 1 a[\n]', '- 2 b']);
 });
 
-  const line = (value: number): string =>
-    JSON.stringify({ a: 'x'.repeat(5_000), value, z: 'y'.repeat(5_000) });
+const line = (value: number): string => JSON.stringify({ a: 'x'.repeat(5_000), value, z: 'y'.repeat(5_000) });
 
 test('a change within a very long line keeps only its context', () => {
   expect(rowsOf(line(1), line(2))[1]).toMatch(/^.{1,200}"value":\[2\].{1,200}$/);

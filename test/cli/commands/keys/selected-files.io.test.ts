@@ -58,11 +58,8 @@ const scenario = fc.record({
 });
 type Scenario = typeof scenario extends fc.Arbitrary<infer Value> ? Value : never;
 
-  const matches = (
-    table: Readonly<Record<string, RegExp>>,
-    chosen: readonly string[],
-    path: string,
-  ): boolean => chosen.some((pattern) => table[pattern]!.test(path));
+const matches = (table: Readonly<Record<string, RegExp>>, chosen: readonly string[], path: string): boolean =>
+  chosen.some((pattern) => table[pattern]!.test(path));
 
 function modelOf({ files, links, tracked, ignores, includes, excludes }: Scenario) {
   const isSkipped = (path: string): boolean =>

@@ -55,8 +55,8 @@ const click = (label: string | number, within = ''): Promise<unknown> =>
 const put = async (key: string, value: string, options = {}): Promise<number> =>
   (await client.kv.put(key, value, options)).revision;
 
-    const json = (pool: number): string =>
-      JSON.stringify({ hosts: Array.from({ length: 200 }, (_, at) => `host-${at}`), pool });
+const json = (pool: number): string =>
+  JSON.stringify({ hosts: Array.from({ length: 200 }, (_, at) => `host-${at}`), pool });
 
 async function type(path: string, text: string): Promise<void> {
   await browser.on(path, '(element.focus(), element.select(), true)');
